@@ -141,7 +141,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	if err != nil {
 		return err
 	}
-	if err := a.pin(ctx, plan, s.placement, holders, roots); err != nil {
+	if err := a.pin(ctx, s, holders, roots); err != nil {
 		return err
 	}
 	for _, root := range roots {
@@ -164,7 +164,8 @@ func (a *Adder) read(ctx context.Context, upload *multipart.Reader, plan plan, s
 }
 
 // pin proposes every root and notes in roots who holds it.
-func (a *Adder) pin(ctx context.Context, plan plan, placement api.Placement, holders []peer.ID, roots []api.AddedOutput) error {
+func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
+	plan, placement := s.plan, s.placement
 	if plan.params.OnlyHash {
 		return nil
 	}
@@ -193,7 +194,7 @@ func (a *Adder) pin(ctx context.Context, plan plan, placement api.Placement, hol
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: allocations, Keep: true}
+			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: allocations, Failed: s.failed(), Keep: true}
 			if plan.params.RequestID != "" {
 				// One add can have many roots, and each is a request of its own.
 				request.RequestID = plan.params.RequestID + "/" + root.Cid.String()

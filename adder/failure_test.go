@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime/multipart"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,6 +72,9 @@ func TestADestinationFails(t *testing.T) {
 					}
 					if len(w.pins[0].Allocations) != 3-len(c.broken) {
 						t.Errorf("allocations %v", w.pins[0].Allocations)
+					}
+					if failed := slices.Sorted(slices.Values(w.pins[0].Failed)); !slices.Equal(failed, slices.Sorted(maps.Keys(c.broken))) {
+						t.Errorf("the leader hears that %v failed", failed)
 					}
 				}
 				for id, open := range w.open {

@@ -227,6 +227,14 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	return holders, nil
 }
 
+// failed are the destinations that were dropped.
+func (s *sink) failed() (ids []peer.ID) {
+	for _, f := range s.failures {
+		ids = append(ids, f.peer)
+	}
+	return ids
+}
+
 // abandon waits until no destination is at work. The context that was given to
 // put must have ended.
 func (s *sink) abandon() {

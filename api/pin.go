@@ -121,12 +121,12 @@ type Pin struct {
 	PinOptions
 	Cid         Cid       `json:"cid"`
 	Type        PinType   `json:"type"`
-	Allocations []peer.ID `json:"allocations"`        // the peers that hold a replica; empty: every peer
-	MaxDepth    int       `json:"max_depth"`          // the mode as a number: how many levels below the root are kept; -1: all
-	Reference   *Cid      `json:"reference"`          // always null; kept for the incumbent's clients
-	Timestamp   time.Time `json:"timestamp"`          // when the pin was last asked for, to the microsecond; a whole second where no more is known
-	Revision    uint64    `json:"revision,omitempty"` // log index of the last change; 0: never stored
-	Inherited   Inherited `json:"-"`                  // is the pinset's own note
+	Allocations []peer.ID `json:"allocations"`                           // the peers that hold a replica; empty: every peer
+	MaxDepth    int       `json:"max_depth"`                             // the mode as a number: how many levels below the root are kept; -1: all
+	Reference   *Cid      `json:"reference" codec:"reference,omitempty"` // always null; kept for the incumbent's clients
+	Timestamp   time.Time `json:"timestamp"`                             // when the pin was last asked for, to the microsecond; a whole second where no more is known
+	Revision    uint64    `json:"revision,omitempty"`                    // log index of the last change; 0: never stored
+	Inherited   Inherited `json:"-"`                                     // is the pinset's own note
 }
 
 // UnmarshalJSON reads a pin; without it the promoted method of PinOptions
@@ -219,9 +219,12 @@ func (p Pin) Expired(now time.Time) bool {
 type PinRequest struct {
 	Cid     Cid
 	Options PinOptions
-	// Allocations, when set, are final (an add that already wrote there).
+	// Allocations, when set, are those that an add has written to: they hold the pin.
 	Allocations []peer.ID
-	RequestID   string
+	// Failed are those that this add could not write to. Others take their places, where
+	// there are any, and fetch the pin.
+	Failed    []peer.ID `json:",omitempty"`
+	RequestID string
 	// Revision, unless 0, is the only one at which the pin is replaced; at any
 	// other it is a conflict. A recursive pin may then become a direct one.
 	Revision uint64

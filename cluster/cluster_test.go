@@ -480,6 +480,39 @@ func TestAddedAgain(t *testing.T) {
 	}
 }
 
+// A destination that failed is replaced when the pin is made, and not by itself, though
+// it still counts as up.
+func TestFailedDestinationIsReplaced(t *testing.T) {
+	p := func(numbers ...int) (ids []peer.ID) {
+		for _, n := range numbers {
+			ids = append(ids, testPeer(n))
+		}
+		return ids
+	}
+	for name, test := range map[string]struct {
+		added, failed, want []peer.ID
+		down                []int
+		least, most         int
+	}{
+		"by the only other one":   {added: p(1), failed: p(2), down: []int{3}, least: 1, most: 2, want: p(1, 0)},
+		"as far as there are any": {added: p(1), failed: p(2, 3), least: 1, most: 3, want: p(1, 0)},
+		"by nobody":               {added: p(0, 1), failed: p(2), down: []int{3}, least: 1, most: 3, want: p(0, 1)},
+		"a holder is away, too":   {added: p(0, 1), failed: p(2), down: []int{1, 3}, least: 2, most: 3, want: p(0, 1)},
+	} {
+		w := newWorld(t, 4, nil)
+		for _, i := range test.down {
+			w.down(i)
+		}
+		for i := range 20 { // the order of the peers is another for each
+			request := pinRequest(testCid(i), api.PinOptions{ReplicationFactorMin: test.least, ReplicationFactorMax: test.most})
+			request.Allocations, request.Failed = test.added, test.failed
+			if result, err := w.cluster.Pin(t.Context(), request); err != nil || !slices.Equal(result.Pin.Allocations, test.want) {
+				t.Fatalf("%s: held by %v, want %v; %v", name, result.Pin.Allocations, test.want, err)
+			}
+		}
+	}
+}
+
 // Who holds a root directly does not hold what was added below it.
 func TestAddedOverADirectPin(t *testing.T) {
 	w := newWorld(t, 5, nil)

@@ -185,7 +185,7 @@ func (c *Decider) plan(ctx context.Context, req api.PinRequest, current api.Pin,
 		if len(added) == 0 {
 			return api.Pin{}, api.Errorf(api.CodeConflict, "the peers that %s was added to have been removed meanwhile; add it again", req.Cid)
 		}
-		pin.Allocations = c.keepHolders(ctx, current, added, options)
+		pin.Allocations = standIns(ctx, c, req, options, c.keepHolders(ctx, current, added, options))
 	default:
 		decision, err := by.place(ctx, placingAgain(ctx, c, by, current, req.Cid, options, have))
 		if err != nil {
@@ -233,38 +233,6 @@ func endsEarlier(current api.Pin) error {
 		stays = "until " + current.ExpireAt.Format(time.RFC3339)
 	}
 	return api.Errorf(api.CodeProtected, "%s is protected and stays %s, so it gets no earlier end; to end it all the same use 'cluster-ctl pin add --force', or force=true in the REST API", current.Cid, stays)
-}
-
-// keepHolders says who holds what was added to some peers. Content that was
-// added before stays where it is: holders that have it now are kept, up to the
-// maximum, and the new copies fill up what is missing. Without that, adding the
-// same files every night would move them every night. What the user asked to
-// have on certain peers goes there, and holders of the root alone do not count.
-func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer.ID, options api.PinOptions) []peer.ID {
-	most := options.ReplicationFactorMax
-	if current.Revision == 0 || current.Mode != options.Mode || len(options.UserAllocations) > 0 || most < 1 {
-		return slices.Clone(added)
-	}
-	var kept []peer.ID
-	if slices.ContainsFunc(current.Allocations, func(id peer.ID) bool { return !slices.Contains(added, id) }) {
-		status, err := c.statuses.Status(ctx, current.Cid, false)
-		if err != nil {
-			c.logger.Debug("holders of an earlier add not asked", "cid", current.Cid, "err", err)
-		}
-		for _, id := range current.Allocations {
-			if slices.Contains(added, id) || status.PeerMap[id.String()].Trusted() == api.StatusPinned {
-				kept = append(kept, id)
-			}
-		}
-	} else {
-		kept = slices.Clone(current.Allocations)
-	}
-	for _, id := range added {
-		if len(kept) < most && !slices.Contains(kept, id) {
-			kept = append(kept, id)
-		}
-	}
-	return kept[:min(len(kept), most)]
 }
 
 // inherit takes the options of an existing pin for a pin-update, with what that one had

@@ -32,8 +32,8 @@ type repair struct {
 	c      *Duties
 	done   map[peer.ID]repaired
 	usable int // most peers that could take replicas at a time, in this term
-	// again is when to look next for pins with too few replicas: an add whose
-	// destination failed leaves one behind.
+	// again is when to look next for pins with too few replicas: one that is made while a
+	// peer is away for a moment may have.
 	again time.Time
 }
 

@@ -88,10 +88,18 @@ func (c *testCluster) drainWhileAdding(files int) {
 	c.peers = others
 	t.Logf("%d files", len(uploaded.content))
 	for root, content := range uploaded.content {
-		pin, err := others[0].rest.Allocation(t.Context(), root)
-		if err != nil || pin.AllocatedTo(drained.id) || len(pin.Allocations) != pin.ReplicationFactorMax {
-			t.Errorf("%s is on %v, %v", root, pin.Allocations, err)
-		}
+		// A peer that is busy may count as suspect, and what was added meanwhile gets its second
+		// holder from repair, which can take two minutes.
+		eventually(t, 3*time.Minute, "the holders of "+root.String(), func(ctx context.Context) error {
+			pin, err := others[0].rest.Allocation(ctx, root)
+			if pin.AllocatedTo(drained.id) {
+				t.Fatalf("INV-DRAIN: %s is on %v", root, pin.Allocations)
+			}
+			if err == nil && len(pin.Allocations) != pin.ReplicationFactorMax {
+				err = fmt.Errorf("it is on %v", pin.Allocations)
+			}
+			return err
+		})
 		eventually(t, time.Minute, "every byte of "+root.String(), func(ctx context.Context) error {
 			got, err := others[random.IntN(3)].cat(ctx, root.String())
 			if err == nil && !bytes.Equal(got, content) {
