@@ -212,6 +212,33 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
+// Pins that end together go together, however many they are. One that is given more time
+// meanwhile stays.
+func TestExpiryOfMany(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, nil)
+		lines := make([]api.BulkLine, 1500)
+		for i := range lines {
+			lines[i] = bulkPin(i+1, i, api.PinOptions{ExpireAt: time.Now().Add(time.Minute)})
+		}
+		last := &lines[len(lines)-1]
+		last.Options.ExpireAt = last.Options.ExpireAt.Add(time.Second)
+		bulkAll(t, w.cluster, lines)
+		time.Sleep(2 * time.Minute)
+		w.before = func() {
+			if _, err := w.cluster.Pin(t.Context(), pinRequest(last.Cid, api.PinOptions{})); err != nil {
+				t.Error(err)
+			}
+		}
+		w.pace = 10 * time.Millisecond
+		began := time.Now()
+		w.cluster.duties.Expire(t.Context())
+		if left, took := w.state.Stats().Pins, time.Since(began); left != 1 || w.get(last.Cid).Revision == 0 || took > time.Second {
+			t.Errorf("%d pins are left after %s, want the last alone", left, took)
+		}
+	})
+}
+
 func TestJoinChecks(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	good := api.JoinRequest{Credential: "c", Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: testPeer(5)}}

@@ -55,7 +55,7 @@ func TestReadersDuringApplyAndRestore(t *testing.T) {
 	read(func() error { _, _, err := p.Get(testCid(1)); return err })
 	read(func() error { _, _, err := p.Hash(); return err })
 	read(func() error { _, err := p.Members(); return err })
-	read(func() error { _, err := p.Expired(epoch, 10); return err })
+	read(func() error { _, err := firstExpired(p, epoch, 10); return err })
 	read(func() error {
 		changed := p.Changed()
 		if stats := p.Stats(); stats.Pins%2 != 0 || stats.Peers[testPeer(1)] != stats.Pins {
@@ -125,7 +125,7 @@ func TestCloseEndsListings(t *testing.T) {
 	if err := p.Restore("x"); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("restore after close: %v", err)
 	}
-	if _, err := p.Expired(time.Now(), 1); api.CodeOf(err) != api.CodeUnavailable {
+	if _, err := firstExpired(p, time.Now(), 1); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("read after close: %v", err)
 	}
 	if p.Applied() != 10 || p.Stats().Pins != 10 {

@@ -46,7 +46,7 @@ func FuzzApply(f *testing.F) {
 			}
 		}
 		checkClean(t, p)
-		if _, err := p.Expired(epoch, 10); err != nil {
+		if _, err := firstExpired(p, epoch, 10); err != nil {
 			t.Error(err)
 		}
 		if err := p.Close(); err != nil {

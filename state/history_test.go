@@ -172,7 +172,7 @@ func compareListings(t testingT, p *state.Pinset, order []api.Pin) {
 	compareWanting(t, p, order)
 	checkClean(t, p)
 	for _, now := range []time.Time{epoch.Add(4 * time.Second), epoch.Add(time.Hour)} {
-		expired, err := p.Expired(now, 100)
+		expired, err := firstExpired(p, now, 100)
 		want := slices.DeleteFunc(slices.Clone(order), func(pin api.Pin) bool { return !pin.Expired(now) })
 		slices.SortStableFunc(want, func(a, b api.Pin) int { return a.ExpireAt.Compare(b.ExpireAt) })
 		if err != nil || fmt.Sprint(expired) != fmt.Sprint(want) {

@@ -70,22 +70,22 @@ func (g *generation) decodePin(c cid.Cid, value []byte) (api.Pin, error) {
 	return layout.PinFromProto(c, stored, *g.peers.Load())
 }
 
-// Expired returns up to limit pins whose time is over, the earliest first.
-func (r *reader) Expired(now time.Time, limit int) ([]api.Pin, error) {
+// Expired calls each with the pins whose time is over, the earliest first, until it says
+// that that is enough. They are those of one moment; memory is constant.
+func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 	g, err := r.databases.acquire()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.databases.release(g)
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
-	var out []api.Pin
 	stop := errors.New("enough")
 	err = layout.Scan(snapshot, []byte{layout.PrefixExpiry}, func(key, _ []byte) error {
 		if len(key) < 9 {
 			return fmt.Errorf("expiry key %x is too short", key)
 		}
-		if len(out) >= limit || layout.ExpirySeconds(key) > now.Unix() {
+		if layout.ExpirySeconds(key) > now.Unix() {
 			return stop
 		}
 		c, err := cid.Cast(key[9:])
@@ -100,13 +100,15 @@ func (r *reader) Expired(now time.Time, limit int) ([]api.Pin, error) {
 			return fmt.Errorf("index by expiry names %s, which does not exist", c)
 		}
 		pin, err := g.decodePin(c, value)
-		out = append(out, pin)
+		if err == nil && !each(pin) {
+			return stop
+		}
 		return err
 	})
 	if err != nil && !errors.Is(err, stop) {
-		return nil, fmt.Errorf("list expired pins: %w", err)
+		return fmt.Errorf("list expired pins: %w", err)
 	}
-	return out, nil
+	return nil
 }
 
 // Changes returns what changed after an index, in order, each CID once per

@@ -147,7 +147,7 @@ var readers = map[string]func(*state.Pinset) (string, error){
 		return fmt.Sprint(n, m), errors.Join(err, err2)
 	},
 	"expired": func(p *state.Pinset) (string, error) {
-		pins, err := p.Expired(epoch.Add(10000*time.Hour), 1000)
+		pins, err := firstExpired(p, epoch.Add(10000*time.Hour), 1000)
 		return fmt.Sprint(pins), err
 	},
 	"changes": func(p *state.Pinset) (string, error) {

@@ -298,7 +298,7 @@ func TestExpired(t *testing.T) {
 	apply(t, p, 1, expiring(1, epoch.Add(2*time.Second)), expiring(2, epoch.Add(time.Second)), expiring(3, time.Time{}), expiring(4, time.Unix(-5, 0)))
 	check := func(at time.Time, limit int, want ...int) {
 		t.Helper()
-		got, err := p.Expired(at, limit)
+		got, err := firstExpired(p, at, limit)
 		if err != nil || len(got) != len(want) {
 			t.Fatalf("expired: %d pins, %v, want %d", len(got), err, len(want))
 		}
@@ -397,4 +397,13 @@ func TestCheckpointAndRestore(t *testing.T) {
 	if mustHash(t, a) != mustHash(t, b) {
 		t.Error("hashes differ")
 	}
+}
+
+// firstExpired lists some of the pins whose time is over.
+func firstExpired(p *state.Pinset, now time.Time, limit int) (pins []api.Pin, err error) {
+	err = p.Expired(now, func(pin api.Pin) bool {
+		pins = append(pins, pin)
+		return len(pins) < limit
+	})
+	return pins, err
 }

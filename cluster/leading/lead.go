@@ -3,11 +3,13 @@ package leading
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -19,7 +21,7 @@ const (
 	expiryInterval  = 5 * time.Second
 	versionInterval = 10 * time.Second
 	lookInterval    = time.Second
-	expiryBatch     = 1000
+	expiryAtOnce    = 64
 	// firstReports is when everyone has reported what time it is.
 	firstReports = 8 * time.Second
 )
@@ -63,27 +65,37 @@ func (c *Duties) Mover() *mover.Mover {
 		newRepair(c), newDoubting(c), newDraining(c), newExcess(c), newMisplaced(c), newAdopting(c), newBalancing(c))
 }
 
-// Expire unpins what has outlived its time.
+// Expire unpins all that has outlived its time, some pins at once: they share entries of the
+// log, and take no more of it than so many users would. What is left after a failure is for
+// the next call.
 func (c *Duties) Expire(ctx context.Context) {
 	now, wait := c.clock.TimeToExpire()
 	if c.clock.NoteExpiry(wait); wait != "" {
 		return
 	}
-	pins, err := c.state.Expired(now, expiryBatch)
+	unpinning, ctx := errgroup.WithContext(ctx)
+	unpinning.SetLimit(expiryAtOnce)
+	err := c.state.Expired(now, func(pin api.Pin) bool {
+		unpinning.Go(func() error { return c.expire(ctx, pin, now) })
+		return ctx.Err() == nil
+	})
 	if err != nil {
 		c.logger.Error("expired pins not read", "err", err)
-		return
 	}
-	for _, pin := range pins {
-		cmd := state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: now}
-		_, err := c.agreement.Propose(ctx, cmd)
-		switch {
-		case err == nil:
-			c.logger.Info("pin expired", "cid", pin.Cid, "expire_at", pin.ExpireAt)
-		case errors.Is(err, api.ErrConflict), errors.Is(err, api.ErrNotFound): // changed meanwhile
-		default:
-			c.logger.Warn("expired pin not removed yet", "cid", pin.Cid, "err", err)
-			return
-		}
+	if err := unpinning.Wait(); err != nil {
+		c.logger.Warn("expired pin not removed yet", "err", err)
 	}
+}
+
+// expire unpins a pin unless it was changed meanwhile. The command is never sent again, so
+// it has no request id.
+func (c *Duties) expire(ctx context.Context, pin api.Pin, now time.Time) error {
+	_, err := c.agreement.Propose(ctx, state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, At: now})
+	switch {
+	case err == nil:
+		c.logger.Info("pin expired", "cid", pin.Cid, "expire_at", pin.ExpireAt)
+	case !errors.Is(err, api.ErrConflict) && !errors.Is(err, api.ErrNotFound):
+		return fmt.Errorf("unpin %s: %w", pin.Cid, err)
+	}
+	return nil
 }
