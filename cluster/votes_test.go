@@ -155,3 +155,40 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 		}
 	})
 }
+
+// The first reports that a new leader gets lack the entry with which it began. It waits for the
+// next ones before it calls anybody behind, and no longer.
+func TestNewLeaderWaitsForReports(t *testing.T) {
+	for name, ask := range map[string]func(*world) error{
+		"transfer": func(w *world) error { return w.cluster.TransferLeadership(w.t.Context(), testPeer(1)) },
+		"promote": func(w *world) error {
+			return w.cluster.SetRole(w.t.Context(), api.RoleRequest{Peer: testPeer(2), Role: api.RoleVoter})
+		},
+		"leave": func(w *world) error {
+			err := w.cluster.leader.RemovePeer(w.t.Context(), api.RemoveRequest{Peer: testPeer(0)})
+			if errors.Is(err, api.ErrNoLeader) { // it has handed over
+				return nil
+			}
+			return err
+		},
+	} {
+		for reports, want := range map[time.Duration]api.Code{2 * time.Second: "", time.Minute: api.CodeConflict} {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 3, nil)
+				w.transfer = func(peer.ID) error { return nil }
+				w.members[2].Voter = false
+				w.applied = map[peer.ID]uint64{testPeer(1): w.index - 1, testPeer(2): w.index - 1}
+				w.cluster.leader.Begin()
+				defer time.AfterFunc(reports, func() {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					w.applied = nil
+				}).Stop()
+				began := time.Now()
+				if err := ask(w); api.CodeOf(err) != want || time.Since(began) > 6*time.Second {
+					t.Errorf("%s, with reports after %s: %v after %s", name, reports, err, time.Since(began))
+				}
+			})
+		}
+	}
+}

@@ -26,6 +26,7 @@ const farBehind = time.Duration(math.MaxInt64)
 type progress struct {
 	mu      sync.Mutex
 	samples []progressSample // the oldest first, indexes ascending
+	began   time.Time        // this leadership
 }
 
 // progressSample is when an index was first seen to be applied.
@@ -38,7 +39,15 @@ type progressSample struct {
 func (p *progress) begin() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.samples = p.samples[:0]
+	p.samples, p.began = p.samples[:0], time.Now()
+}
+
+// young says that this leader may not have heard yet who is up and has all: the first reports
+// come before their senders have applied the entry with which it began.
+func (p *progress) young() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.began) < caughtUp
 }
 
 // note takes a sample.

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -83,16 +84,21 @@ func (c *Seats) quorumWithout(members []api.RaftMember, id peer.ID) error {
 
 // handOver gives leadership to the first other voter that takes it.
 func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
-	err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
-	for _, m := range members {
-		if m.ID == c.cfg.Self || c.fitToLead(m.ID) != nil {
-			continue
+	return c.patiently(ctx, func() error {
+		if !c.log.IsLeader() {
+			return agreement.NotLeader()
 		}
-		if err = c.membership.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
-			return err
+		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
+		for _, m := range members {
+			if m.ID == c.cfg.Self || c.fitToLead(m.ID) != nil {
+				continue
+			}
+			if err = c.membership.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
+				return err
+			}
 		}
-	}
-	return err
+		return err
+	})
 }
 
 // unmissed are the peers that this leader has removed after the others were seen to lack

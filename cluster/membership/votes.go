@@ -2,12 +2,14 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -95,7 +97,7 @@ func (c *Seats) SetRole(ctx context.Context, req api.RoleRequest) error {
 	switch req.Role {
 	case api.RoleAuto:
 	case api.RoleVoter:
-		if err := c.fitToVote(req.Peer); !member.Voter && err != nil {
+		if err := c.fitToVote(ctx, member); err != nil {
 			return err
 		}
 	case api.RoleLearner:
@@ -149,8 +151,25 @@ func (c *Seats) fitToLead(id peer.ID) error {
 }
 
 // fitToVote refuses a vote to a peer that would not use it.
-func (c *Seats) fitToVote(id peer.ID) error {
-	return c.upToDate(id, "a vote that is not cast counts against the others")
+func (c *Seats) fitToVote(ctx context.Context, member api.RaftMember) error {
+	if member.Voter {
+		return nil
+	}
+	return c.patiently(ctx, func() error { return c.upToDate(member.ID, "a vote that is not cast counts against the others") })
+}
+
+// lookAgain is how often a new leader looks whether the reports that it waits for have come.
+const lookAgain = 100 * time.Millisecond
+
+// patiently tries again what is refused for the state of other peers, while this leader is too
+// new to know it.
+func (c *Seats) patiently(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if !errors.Is(err, api.ErrConflict) || !c.progress.young() || !pause.For(ctx, lookAgain) {
+			return err
+		}
+	}
 }
 
 // upToDate refuses a peer that is not up, and says why that matters, or is
@@ -179,7 +198,7 @@ func (c *Seats) stepDown(ctx context.Context, members []api.RaftMember) error {
 
 // TransferLeadership makes another voter the leader.
 func (c *Seats) TransferLeadership(ctx context.Context, to peer.ID) error {
-	if err := c.fitToLead(to); err != nil {
+	if err := c.patiently(ctx, func() error { return c.fitToLead(to) }); err != nil {
 		return err
 	}
 	return c.membership.TransferLeadership(ctx, to)
