@@ -25,35 +25,38 @@ const (
 // or let go of it. Its JSON is {"cid":…, options…}, {"path":…, options…} or
 // {"unpin": CID or path}. With "force": true it does to a protected pin what it says, and with "confirm": TOKEN
 // it unpins though many pins have gone.
+//
+// Between peers each field that is sent costs about the same, so empty ones are left out
+// (the codec tags, here and in what a line and its result are made of).
 type BulkLine struct {
-	Line    int // number in the input, from 1
-	Cid     Cid // undefined: Path says what it is about
-	Path    Path
-	Unpin   bool
-	Force   bool // also if the pin is protected
-	Options PinOptions
+	Line    int        // number in the input, from 1
+	Cid     Cid        `codec:",omitempty"` // undefined: Path says what it is about
+	Path    Path       `codec:",omitempty"`
+	Unpin   bool       `codec:",omitempty"`
+	Force   bool       `codec:",omitempty"` // also if the pin is protected
+	Options PinOptions `codec:",omitempty"`
 	// Import, when set, says that the pin comes from an export. It has no JSON.
-	Import *Import
+	Import *Import `codec:",omitempty"`
 	// Revision, when set, is that of the pin that is to go: an unpin leaves any
 	// other as it is. It has no JSON.
-	Revision uint64
+	Revision uint64 `codec:",omitempty"`
 	// RequestID makes a repeat of the line safe, as that of PinRequest does.
-	RequestID string
+	RequestID string `codec:",omitempty"`
 	// Confirm is the token of an unconfirmed unpin that is repeated.
-	Confirm string `json:",omitempty"`
+	Confirm string `codec:",omitempty"`
 	// By is who asks, for all lines that are decided with this one: only the first
 	// has it.
-	By *Asker `json:",omitempty"`
+	By *Asker `codec:",omitempty"`
 	// Err, when set, is what is wrong with the line: it is answered, in its
 	// place, and not carried out.
-	Err *Error
+	Err *Error `codec:",omitempty"`
 }
 
 // Import is what an export says of a pin besides its options, of which
 // PinUpdate is no wish here but a note that is kept.
 type Import struct {
 	Timestamp   time.Time // zero: now
-	Allocations []peer.ID // they hold as far as they are members
+	Allocations []peer.ID `codec:",omitempty"` // they hold as far as they are members
 }
 
 // bulkJSON are the keys of a line. A pin as the listings show it is a line too:
@@ -244,11 +247,11 @@ func (w *objectWriter) put(key string, value any, present bool) {
 }
 
 // BulkResult is what became of a line: the stored pin (of an unpin: the pin as
-// it was) and the log index that a reader can wait for, or an error.
+// it was; of an import: none) and the log index that a reader can wait for, or an error.
 type BulkResult struct {
 	Line  int
 	Cid   Cid
-	Pin   Pin
+	Pin   Pin `codec:",omitempty"`
 	Index uint64
-	Err   *Error
+	Err   *Error `codec:",omitempty"`
 }

@@ -27,16 +27,16 @@ const (
 
 // PinOptions are a user's wishes for a pin. Each field has a row in Options.
 type PinOptions struct {
-	ReplicationFactorMin int                   `json:"replication_factor_min"` // replicas that it must have; 0: the cluster's default, -1 (both): every peer
-	ReplicationFactorMax int                   `json:"replication_factor_max"` // replicas that it should have
-	Name                 string                `json:"name"`
-	Mode                 PinMode               `json:"mode"`
-	ShardSize            uint64                `json:"shard_size"`
-	UserAllocations      []peer.ID             `json:"user_allocations"` // peers to prefer; a wish of one request, never stored
-	ExpireAt             time.Time             `json:"expire_at"`        // zero: never
-	Metadata             map[string]string     `json:"metadata"`
-	PinUpdate            Cid                   `json:"pin_update"` // take options and replicas from this pin, at the moment of the request
-	Origins              []multiaddr.Multiaddr `json:"origins"`    // who surely has the blocks; each ends in /p2p/<id>
+	ReplicationFactorMin int                   `json:"replication_factor_min" codec:"replication_factor_min,omitempty"` // replicas that it must have; 0: the cluster's default, -1 (both): every peer
+	ReplicationFactorMax int                   `json:"replication_factor_max" codec:"replication_factor_max,omitempty"` // replicas that it should have
+	Name                 string                `json:"name" codec:"name,omitempty"`
+	Mode                 PinMode               `json:"mode" codec:"mode,omitempty"`
+	ShardSize            uint64                `json:"shard_size" codec:"shard_size,omitempty"`
+	UserAllocations      []peer.ID             `json:"user_allocations" codec:"user_allocations,omitempty"` // peers to prefer; a wish of one request, never stored
+	ExpireAt             time.Time             `json:"expire_at" codec:"expire_at,omitempty"`               // zero: never
+	Metadata             map[string]string     `json:"metadata" codec:"metadata,omitempty"`
+	PinUpdate            Cid                   `json:"pin_update" codec:"pin_update,omitempty"` // take options and replicas from this pin, at the moment of the request
+	Origins              []multiaddr.Multiaddr `json:"origins" codec:"origins,omitempty"`       // who surely has the blocks; each ends in /p2p/<id>
 	Priority             Priority              `json:"priority,omitempty"`
 	Protect              bool                  `json:"protect,omitempty"`   // unpinning it has to be forced
 	Require              []string              `json:"require,omitempty"`   // TAG=VALUE that the holders must have

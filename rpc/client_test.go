@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -48,6 +52,37 @@ func TestUnreachableInOneLine(t *testing.T) {
 		err := wireError("b", cause)
 		if want = fmt.Sprintf("peer %s cannot be reached: %s", peer.ID("b"), want); err.Error() != want || !errors.Is(err, cause) || api.CodeOf(err) != api.CodeUnavailable {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+// What is empty is not sent, and the rest has the names that peers of all versions know.
+func TestBulkLinesOnTheWire(t *testing.T) {
+	id, err := api.DecodeCid("bafkqaaa")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sent := api.BulkLine{Line: 1, Cid: id, Options: api.PinOptions{ReplicationFactorMax: 2, Name: "a", Metadata: map[string]string{}}}
+	var fields struct {
+		Options map[string]any
+		Path    *string
+	}
+	var came api.BulkLine
+	if err := errors.Join(recode(sent, &fields), recode(sent, &came)); err != nil {
+		t.Fatal(err)
+	}
+	if names := slices.Sorted(maps.Keys(fields.Options)); fields.Path != nil || !slices.Equal(names, []string{"metadata", "name", "replication_factor_max"}) {
+		t.Errorf("sent as %+v", fields)
+	}
+	if !reflect.DeepEqual(came, sent) {
+		t.Errorf("%+v came as %+v", sent, came)
+	}
+	for _, of := range []reflect.Type{reflect.TypeFor[api.PinOptions](), reflect.TypeFor[api.Pin]()} {
+		for field := range of.Fields() {
+			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if tag, has := field.Tag.Lookup("codec"); has && tag != name+",omitempty" {
+				t.Errorf("%s is sent as %q, and earlier versions know it as %q", field.Name, tag, name)
+			}
 		}
 	}
 }
