@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"math"
 	"os"
@@ -21,8 +22,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dev"
 )
 
-// exportOf writes an export of b.N pins to a file.
-func exportOf(b *testing.B, path string) {
+// exportOf writes an export of b.N pins to a file. Varied ones have names and creation times of
+// their own, so that their keys in those indexes come in no order.
+func exportOf(b *testing.B, path string, varied bool) {
 	file, err := os.Create(path)
 	if err != nil {
 		b.Fatal(err)
@@ -39,6 +41,10 @@ func exportOf(b *testing.B, path string) {
 		}
 		pin := api.Pin{Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash)), Type: api.TypeData, MaxDepth: api.ModeRecursive.MaxDepth(), Timestamp: time.Unix(1_600_000_000, 0).UTC(),
 			PinOptions: api.PinOptions{Name: "example", Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 2}}
+		if varied {
+			pin.Name = fmt.Sprintf("customer%d/file-%x.jpg", binary.BigEndian.Uint16(digest[8:])%1000, digest[10:14])
+			pin.Timestamp = pin.Timestamp.Add(time.Duration(binary.BigEndian.Uint32(digest[14:])%1e8) * time.Second)
+		}
 		if err := out.Write(pin); err != nil {
 			b.Fatal(err)
 		}
@@ -54,9 +60,14 @@ func exportOf(b *testing.B, path string) {
 // BenchmarkImport counts the pins of an export that three peers take in, in this process
 // with the command. It uses the ports of 'dev'.
 func BenchmarkImport(b *testing.B) {
+	b.Run("alike", func(b *testing.B) { benchmarkImport(b, false) })
+	b.Run("varied", func(b *testing.B) { benchmarkImport(b, true) })
+}
+
+func benchmarkImport(b *testing.B, varied bool) {
 	dir := b.TempDir()
 	file := filepath.Join(dir, "pins.ndjson")
-	exportOf(b, file)
+	exportOf(b, file, varied)
 	none := environment{lookup: func(string) (string, bool) { return "", false }}
 	defer none.collectLate(3)()
 	cluster, err := dev.New(dev.Options{Peers: 3, Dir: dir, Environment: none.lookup})

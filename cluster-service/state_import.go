@@ -25,7 +25,7 @@ import (
 const (
 	importBatch   = 5000    // pins: some chunks of a bulk write
 	importBytes   = 8 << 20 // about, of a batch
-	importAtOnce  = 2       // batches: one is read by the peer while it writes the other
+	importAtOnce  = 3       // batches: one is read by the peer while others are on their way to the leader
 	importRetries = 5       // of a batch in which pins failed that may succeed yet
 )
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,12 +18,14 @@ func importOf(i, lo, hi int, on ...peer.ID) api.BulkLine {
 		Options: api.PinOptions{ReplicationFactorMin: lo, ReplicationFactorMax: hi, Name: "old", PinUpdate: testCid(99), Metadata: map[string]string{"k": "v"}}}
 }
 
+// mustImport returns the result with the pin as it stands then.
 func (w *world) mustImport(line api.BulkLine) api.BulkResult {
 	w.t.Helper()
 	result := bulkAll(w.t, w.cluster, []api.BulkLine{line})[0]
 	if result.Err != nil {
 		w.t.Fatal(result.Err)
 	}
+	result.Pin = w.get(line.Cid)
 	return result
 }
 
@@ -60,6 +63,27 @@ func TestImportAgainChangesNothing(t *testing.T) {
 			t.Errorf("%s: stored at %d as %v and again at %d as %v", name, first.Pin.Revision, first.Pin.Allocations, w.index, again.Pin.Allocations)
 		}
 	}
+}
+
+// Imported pins whose answer was lost with the leader are stored once, and no peer keeps
+// an id for them in place of one that a single write needs.
+func TestImportAfterLostAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3, nil)
+		before := w.index
+		w.lose = 1
+		lines := []api.BulkLine{importOf(1, 1, 2)}
+		results, err := w.cluster.BulkChunk(t.Context(), lines)
+		if err != nil || results[0].Err != nil || w.lose != 0 {
+			t.Fatalf("%+v, %v; answers still to be lost: %d", results, err, w.lose)
+		}
+		if stored := w.get(testCid(1)).Revision; stored != before+1 || results[0].Index != stored {
+			t.Errorf("stored at %d, answered with %d, want %d", stored, results[0].Index, before+1)
+		}
+		if lines[0].RequestID != "" {
+			t.Errorf("it was sent as the request %s", lines[0].RequestID)
+		}
+	})
 }
 
 // An export of last month names the holders of then. The pin stays with those of now:

@@ -304,7 +304,9 @@ func doubt(lines []api.BulkLine, results []api.BulkResult) {
 // them, and has the codes of Pin.
 func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	for i := range lines {
-		if lines[i].RequestID == "" {
+		// An imported pin that stands is left as it is, so its repeat needs no memory: see
+		// docs/design/0006-bulk-writes.md.
+		if lines[i].RequestID == "" && lines[i].Import == nil {
 			lines[i].RequestID = agreement.NewRequestID()
 		}
 	}

@@ -62,6 +62,11 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 	if err != nil {
 		return nil, err
 	}
+	for i := range lines {
+		if lines[i].Import != nil { // nobody reads it, and it may have a long way
+			d.results[i].Pin = api.Pin{}
+		}
+	}
 	return d.results, nil
 }
 
