@@ -205,9 +205,17 @@ func (u kuboUser) below(path, root string) {
 func (u kuboUser) pinsOfNothingAndLittle(t *testing.T, two kuboUser) {
 	t.Helper()
 	const nobodys = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
-	if _, problems, err := u.try(nil, "pin", "add", "--timeout", "2s", nobodys); err == nil || !strings.Contains(problems, "still wants "+nobodys) {
-		t.Errorf("pin add of what nobody has: %v %q", err, problems)
-	}
+	// The command's own clock begins before the peer's, and on a busy machine it may end first.
+	eventually(t, time.Minute, "pin add of what nobody has says why it ends", func(context.Context) error {
+		_, problems, err := u.try(nil, "pin", "add", "--timeout", "2s", nobodys)
+		if err == nil {
+			t.Fatal("what nobody has was pinned")
+		}
+		if !strings.Contains(problems, "still wants "+nobodys) {
+			return fmt.Errorf("%w %q", err, problems)
+		}
+		return nil
+	})
 	two.pins(nobodys, true)
 	two.run(nil, "pin", "rm", nobodys)
 

@@ -28,7 +28,9 @@ func TestGarbage(t *testing.T) {
 	if _, err := c.peers[0].rest.Unpin(t.Context(), file); err != nil {
 		t.Fatal(err)
 	}
-	c.copies(t, time.Minute, 0)
+	for _, p := range c.peers { // no longer pinned is not yet let go of
+		waitStatus(t, p, file, api.StatusUnpinned)
+	}
 	out, told, err := c.peers[0].ctl(time.Minute, "ipfs", "gc")
 	if err != nil {
 		t.Fatalf("%v\n%s%s", err, out, told)

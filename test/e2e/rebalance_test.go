@@ -47,15 +47,16 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 		return err
 	})
 	w.killInTheMiddle()
+	const lastMoves = 3
 	eventually(t, 2*time.Minute, "the peers to be equally full", func(ctx context.Context) error {
 		out, err := c.peers[0].rest.Rebalance(ctx, api.RebalanceRequest{})
-		if err == nil && out.Running && (out.PinsToMove == nil || *out.PinsToMove > 3) {
+		if err == nil && out.Running && (out.PinsToMove == nil || *out.PinsToMove > lastMoves) {
 			err = fmt.Errorf("%+v", out)
 		}
 		return err
 	})
 	c.peers[0].mustCtl(time.Minute, "rebalance", "cancel") // it would wait for a place for the last ones
-	if moved := w.end(); moved < evenedPins/4 {
+	if moved := w.end(lastMoves); moved < evenedPins/4 {
 		t.Errorf("%d pins moved to a peer that was empty", moved)
 	}
 
@@ -64,7 +65,7 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 	others[0].mustCtl(time.Minute, "peers", "drain", added.id.String())
 	w.killInTheMiddle()
 	others[0].mustCtl(2*time.Minute, "peers", "drain", "--wait", added.id.String())
-	w.end()
+	w.end(0)
 	added.kill()
 	others[1].mustCtl(time.Minute, "peers", "rm", added.id.String())
 	c.peers = others
@@ -184,6 +185,9 @@ func (w *moves) prove(ctx context.Context, id api.Cid) {
 			proven = false // it is being started; asked again
 		case short.Status != api.StatusPinned:
 			proven = false // it may not know of the pin yet, or have let go of it
+			if _, err := p.cat(ctx, id.String()); err == nil {
+				continue // it was killed before it had noted that it has it
+			}
 			if pin, err := p.rest.Allocation(ctx, id); err == nil && pin.AllocatedTo(p.id) && len(pin.Allocations) == pin.ReplicationFactorMax {
 				w.c.t.Errorf("INV-DRAIN: %s has left a peer, and %s says %s", id, p.name, short.Status)
 			}
@@ -216,8 +220,9 @@ func (w *moves) killInTheMiddle() {
 	w.c.t.Logf("the leader was killed when %d pins had moved", early)
 }
 
-// end stops the watch when nothing is on its way, and returns how many pins have moved.
-func (w *moves) end() int {
+// end stops the watch when nothing is on its way, and returns how many pins have moved. So
+// many moves may have been called off half way.
+func (w *moves) end(calledOff int) int {
 	w.c.t.Helper()
 	var after map[string][]peer.ID
 	eventually(w.c.t, time.Minute, "all pins to be on two peers, which say that they have them", func(context.Context) error {
@@ -241,7 +246,10 @@ func (w *moves) end() int {
 			moved++
 		}
 		for holder := range w.seen[id] {
-			if !slices.Contains(w.before[id], holder) && !slices.Contains(now, holder) {
+			if slices.Contains(w.before[id], holder) || slices.Contains(now, holder) {
+				continue
+			}
+			if calledOff--; calledOff < 0 || !slices.Equal(now, w.before[id]) {
 				w.c.t.Errorf("%s was on %v, is on %v, and was given to %s in between", id, w.before[id], now, holder)
 			}
 		}

@@ -35,11 +35,22 @@ func TestRepairTime(t *testing.T) {
 	c.copies(t, time.Minute, 3*repairedPins)
 	took := time.Since(begun)
 
-	after, moved := c.allocations(leader), 0
+	var after map[string][]peer.ID
+	// It stays a holder of those of which the others did not say in time that they have them.
+	eventually(t, 3*time.Minute, "the killed peer holds nothing", func(context.Context) error {
+		after = c.allocations(leader)
+		for id, now := range after {
+			if slices.Contains(now, dead.id) {
+				return fmt.Errorf("%s is held by %v", id, now)
+			}
+		}
+		return nil
+	})
+	moved := 0
 	for id, was := range before {
 		now := after[id]
 		switch lost := slices.Contains(was, dead.id); {
-		case len(now) != 3 || slices.Contains(now, dead.id):
+		case len(now) != 3:
 			t.Fatalf("INV-REPLICAS: %s is held by %v", id, now)
 		case lost:
 			moved++

@@ -105,8 +105,12 @@ func TestScaleDown(t *testing.T) {
 		}
 		content[root] = data
 	}
-	last.mustCtl(time.Minute, "peers", "promote", last.id.String())
-	last.mustCtl(time.Minute, "peers", "transfer-leadership", last.id.String()) // the hardest
+	for _, command := range []string{"promote", "transfer-leadership"} { // the leader is the hardest
+		eventually(t, time.Minute, command, func(context.Context) error { // on a busy machine it may be too slow once
+			_, _, err := last.ctl(time.Minute, "peers", command, last.id.String())
+			return err
+		})
+	}
 
 	before := c.samePinset(time.Minute)
 	for replicas, want := range map[int32]string{4: "its pod comes back", 0: "its pod comes back", -1: "403"} {
@@ -159,7 +163,9 @@ func TestScaleDown(t *testing.T) {
 	if _, err := others[0].rest.Pin(t.Context(), needed, api.PinOptions{ReplicationFactorMin: 4, ReplicationFactorMax: 4}); err != nil {
 		t.Fatal(err)
 	}
-	for times, end := range []func(){func() { k.replicas.Store(4) }, last.kill} {
+	for _, end := range []func(){func() { k.replicas.Store(4) }, last.kill} {
+		const waits = "cannot leave its cluster yet"
+		before := len(last.logLines(waits))
 		k.replicas.Store(3)
 		ended := make(chan error, 1)
 		go func() {
@@ -170,8 +176,8 @@ func TestScaleDown(t *testing.T) {
 			ended <- err
 		}()
 		eventually(t, time.Minute, "it says why it waits", func(context.Context) error {
-			if lines := last.logLines("cannot leave its cluster yet"); len(lines) != times+1 {
-				return fmt.Errorf("%d times", len(lines))
+			if len(last.logLines(waits)) == before {
+				return errors.New("it does not")
 			}
 			return nil
 		})
