@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
-	pinner "github.com/ipfs/boxo/pinning/pinner"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
@@ -31,6 +30,7 @@ const garbageAtOnce = 1 << 16
 type findings struct {
 	pinned *mark.Mark
 	others *mark.Mark // what may be here in part: files, fetches, and what is wanted
+	lately wantedList // what may not have been wanted yet when that was marked
 }
 
 // feed lists the roots of one kind.
@@ -39,10 +39,12 @@ type feed struct {
 	of   func(context.Context, *opened, func(mark.Root) bool) error
 }
 
-var pinned = []feed{{"list pins", pinnedRoots}, {"list pins", lentRoots}}
+func (g *collection) pinned() []feed {
+	return []feed{{"list pins", g.pinnedRoots}, {"list pins", lentRoots}}
+}
 
-func (g *collection) others() []feed {
-	return []feed{{"read MFS root", fileRoots}, {"list what is wanted", g.wantedRoots}}
+func (g *collection) others(wanted wantedList) []feed {
+	return []feed{{"read MFS root", fileRoots}, {"list what is fetched", g.fetchedRoots}, {"list what is wanted", wanted.roots}}
 }
 
 // markedStore is what a marking reads.
@@ -75,12 +77,17 @@ func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error 
 // find marks what must be kept, while everybody works on. A pin that goes meanwhile may
 // leave a hole, so that one is believed when it is found twice.
 func (g *collection) find(ctx context.Context) (f findings, err error) {
+	c := g.node.config
+	if f.lately = c.Wanted; c.WatchWanted != nil {
+		f.lately = c.WatchWanted()
+	}
 	for range 2 {
+		g.pins = g.opened.store.ListPins()
 		f.pinned = mark.New(markedStore{g.opened}, nil)
 		f.others = mark.New(markedStore{g.opened}, f.pinned)
 		var hole *mark.HoleError
-		if err = g.run(ctx, f.pinned, pinned); err == nil {
-			return f, g.told(ctx, g.run(ctx, f.others, g.others()))
+		if err = g.run(ctx, f.pinned, g.pinned()); err == nil {
+			return f, g.told(ctx, g.run(ctx, f.others, g.others(c.Wanted)))
 		} else if !errors.As(err, &hole) {
 			break
 		}
@@ -101,35 +108,14 @@ func (g *collection) told(ctx context.Context, err error) error {
 	return nil
 }
 
-// pinnedRoots are Kubo's pins.
-func pinnedRoots(ctx context.Context, o *opened, add func(mark.Root) bool) error {
-	for _, pins := range []struct {
-		list      func(context.Context, bool) <-chan pinner.StreamedPin
-		recursive bool
-	}{{o.core.Pinning.RecursiveKeys, true}, {o.core.Pinning.DirectKeys, false}, {o.core.Pinning.InternalPins, true}} {
-		if err := addPins(ctx, pins.list, pins.recursive, add); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func addPins(ctx context.Context, list func(context.Context, bool) <-chan pinner.StreamedPin, recursive bool, add func(mark.Root) bool) error {
-	ctx, cancel := context.WithCancel(ctx) // ends the list where it is left early
-	defer cancel()
-	for p := range list(ctx, false) {
-		if p.Err != nil {
-			return p.Err
-		}
-		c := p.Pin.Key
+// pinnedRoots are those of Kubo's pins that were not marked yet.
+func (g *collection) pinnedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
+	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
 		if !recursive {
 			c = cid.NewCidV1(cid.Raw, c.Hash())
 		}
-		if !add(mark.Root{Cid: c, Whole: true}) {
-			return nil
-		}
-	}
-	return ctx.Err() // a list that is cut short does not say so
+		return add(mark.Root{Cid: c, Whole: true})
+	})
 }
 
 // sweep removes what nothing keeps, and tells how many blocks of how many. Others wait only
@@ -137,6 +123,7 @@ func addPins(ctx context.Context, list func(context.Context, bool) <-chan pinner
 // is removed unless all that must be kept is known for sure.
 func (g *collection) sweep(ctx context.Context) (removed, total int, err error) {
 	found, err := g.find(ctx)
+	defer g.pins.Close()
 	if err == nil {
 		err = g.node.written.Settle(ctx)
 	}
@@ -188,11 +175,11 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 	// What an add has written is forgotten when its pin must have arrived, so this comes before
 	// the pins are listed.
 	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.written.Has(dag.Key(c)) })
-	if err := g.run(ctx, found.pinned, pinned); err != nil { // by now there are a few more
+	if err := g.run(ctx, found.pinned, g.pinned()); err != nil { // those that were made meanwhile
 		return 0, g.told(ctx, err)
 	}
 	kept := mark.New(markedStore{o}, found.others)
-	if err := g.run(ctx, kept, g.others()); err != nil {
+	if err := g.run(ctx, kept, g.others(found.lately)); err != nil {
 		return 0, g.told(ctx, err)
 	}
 	for _, c := range garbage {

@@ -213,3 +213,48 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// While writers wait for a collection it looks at what is new, and not at every pin again. What
+// was pinned or wanted after the first look is kept all the same. (INV-PINNED)
+func TestCollectionLooksAtWhatIsNew(t *testing.T) {
+	ctx := testContext(t)
+	leaves := map[string]blocks.Block{}
+	var all []blocks.Block
+	for _, name := range []string{"ours", "the user's", "wanted", "garbage", "more garbage"} {
+		leaves[name] = rawBlock(t, []byte(name))
+		all = append(all, leaves[name], protobufBlock(t, leaves[name].Cid()))
+	}
+	root := func(name string) cid.Cid { return protobufBlock(t, leaves[name].Cid()).Cid() }
+	var n *Node
+	asked, watched := 0, false
+	c := testConfig(t)
+	c.Wanted = func(func(api.Pin) bool) error { // the pins were marked by now
+		if asked++; !watched {
+			t.Error("what changes while this is listed is not watched")
+		}
+		return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
+	}
+	c.WatchWanted = func() func(func(api.Pin) bool) error {
+		watched = true
+		return func(keep func(api.Pin) bool) error { keep(dataPin(root("wanted"))); return nil }
+	}
+	n = start(t, c)
+	n.collector.atOnce = 2
+	if err := n.PutBlocks(ctx, all); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.GC(ctx, nil); err != nil || asked != 1 {
+		t.Fatalf("all that is wanted was listed %d times, %v", asked, err)
+	}
+	for name, leaf := range leaves {
+		// A block in some hundreds is kept by chance, so only one of the others has to be gone.
+		if _, err := n.open.read(ctx, leaf.Cid()); err != nil && !strings.Contains(name, "garbage") {
+			t.Errorf("%s: %v", name, err)
+		} else if err != nil {
+			delete(leaves, name)
+		}
+	}
+	if len(leaves) == 5 {
+		t.Error("nothing was collected")
+	}
+}

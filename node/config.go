@@ -139,6 +139,9 @@ type Config struct {
 	// to keep, pinned yet or not, until the argument returns false. Garbage
 	// collection keeps what is local of it.
 	Wanted func(keep func(api.Pin) bool) error
+	// WatchWanted, when set, returns what lists as Wanted does, and may leave out the pins that have
+	// not changed since it was returned. A collection lists by that while all writers wait for it.
+	WatchWanted func() (lately func(keep func(api.Pin) bool) error)
 }
 
 // Validate reports every problem of the config at once.
@@ -225,6 +228,14 @@ func (c Config) released() (out Config, release func()) {
 				return held.Wanted(keep)
 			}
 			return errClosing
+		}
+	}
+	if c.WatchWanted != nil {
+		c.WatchWanted = func() func(keep func(api.Pin) bool) error {
+			if held := behind.Load(); held != nil {
+				return held.WatchWanted()
+			}
+			return func(func(api.Pin) bool) error { return errClosing }
 		}
 	}
 	if c.Lend != nil {

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"os"
+	"runtime"
+	"runtime/metrics"
 	"strconv"
 	"sync"
 	"testing"
@@ -36,7 +38,7 @@ func leafBlock(b testing.TB, r *rand.Rand, size int) blocks.Block {
 
 // BenchmarkCollect collects a quarter of many small files (GC_PINS, 100,000 of them) that
 // lie beside a large one (GC_BYTES, 1 GiB), while somebody writes a block now and then. It tells
-// for how long that waited at most. Run with -benchtime=1x.
+// for how long that waited at most, and how much memory the collection held. Run with -benchtime=1x.
 func BenchmarkCollect(b *testing.B) {
 	number := func(name string, otherwise int) int {
 		if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
@@ -84,7 +86,9 @@ func BenchmarkCollect(b *testing.B) {
 			}
 			wanted = wanted[len(some):]
 		}
-		done, longest := make(chan struct{}), time.Duration(0)
+		runtime.GC()
+		before := heapInUse()
+		done, longest, most := make(chan struct{}), time.Duration(0), before
 		var writing sync.WaitGroup
 		writing.Go(func() {
 			for {
@@ -97,7 +101,7 @@ func BenchmarkCollect(b *testing.B) {
 				if err := n.PutBlocks(ctx, []blocks.Block{leafBlock(b, r, 100)}); err != nil {
 					b.Error(err)
 				}
-				longest = max(longest, time.Since(begun))
+				longest, most = max(longest, time.Since(begun)), max(most, heapInUse())
 			}
 		})
 		removed := 0
@@ -110,6 +114,14 @@ func BenchmarkCollect(b *testing.B) {
 		writing.Wait()
 		b.ReportMetric(longest.Seconds(), "s-waited")
 		b.ReportMetric(float64(removed), "removed")
+		b.ReportMetric(float64(most-before)/(1<<20), "MiB-held")
 		b.StartTimer()
 	}
+}
+
+// heapInUse is how many bytes Go's collector has found to be in use the last time.
+func heapInUse() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }

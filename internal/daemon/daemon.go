@@ -181,7 +181,8 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		s.atStop("cluster swarm", h.Close)
 	}
 	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) },
-		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) })
+		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) },
+		func() func(keep func(api.Pin) bool) error { return wantedFromNow(d.state, d.ID(), d.tracker) })
 	var err error
 	d.enter("the pinset opens")
 	if d.state, err = d.openPinset(); err != nil {

@@ -76,8 +76,11 @@ func (s Seams) simulated() bool { return s.FS != nil }
 // turn begins a collection of garbage by the clock, unless other peers are at that.
 type turn func(ctx context.Context, urgent bool) (end func())
 
+// watch is node.Config.WatchWanted.
+type watch func() (lately func(keep func(api.Pin) bool) error)
+
 // realSeams fills in what is not replaced.
-func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects turn) Seams {
+func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects turn, changes watch) Seams {
 	s := o.Seams
 	if s.FS == nil {
 		s.FS = o.reserve.On(vfs.Default)
@@ -95,7 +98,7 @@ func (o Options) realSeams(h host.Host, connections int, others func() borrow.Le
 			if o.Config.IPFSNode != "" {
 				return reachNode(o, func() contract.Reading { return others().Reading() })
 			}
-			return openNode(o, connections, wanted, others, collects)
+			return openNode(o, connections, wanted, changes, others, collects)
 		}
 	}
 	if s.CommandVersion == 0 {
@@ -151,7 +154,7 @@ func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID,
 	return remote.Probe(ctx, at)
 }
 
-func openNode(o Options, connections int, wanted func(keep func(api.Pin) bool) error, others func() borrow.Lenders, collects turn) (Node, error) {
+func openNode(o Options, connections int, wanted func(keep func(api.Pin) bool) error, changes watch, others func() borrow.Lenders, collects turn) (Node, error) {
 	c := o.Config
 	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
 	for _, text := range c.IPFSAdmit {
@@ -184,8 +187,8 @@ func openNode(o Options, connections int, wanted func(keep func(api.Pin) bool) e
 		GatewayAt:  known(c.IPFSGatewayListen),
 		StorageMax: uint64(c.IPFSStorageMax),
 		Aside:      o.reserve.Missing,
-		Wanted:     wanted,
-		Turn:       collects,
+		Wanted:     wanted, WatchWanted: changes,
+		Turn: collects,
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return others().OfNode(ctx, node, wanted)
 		},

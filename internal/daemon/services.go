@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/borrow"
 	"github.com/holdfast-ipfs/holdfast/rpc"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // answers are what this peer tells others: as the leader, if it leads, and as a
@@ -259,6 +260,26 @@ func eachWanted(pins iter.Seq2[api.Pin, error], here statuses, keep func(api.Pin
 		}
 	}
 	return nil
+}
+
+// wantedFromNow returns what goes through the wanted pins of a peer that were made or changed from
+// now on, or through all once the pinset does not know any more which these are.
+func wantedFromNow(pinset *state.Pinset, self peer.ID, here statuses) func(keep func(api.Pin) bool) error {
+	since := pinset.Applied()
+	return func(keep func(api.Pin) bool) error {
+		changes, known := pinset.Changes(since)
+		if !known {
+			return eachWanted(pinset.Pins(api.PinFilter{Peer: self}), here, keep)
+		}
+		return eachWanted(func(yield func(api.Pin, error) bool) {
+			for _, change := range changes {
+				pin, exists, err := pinset.Get(change.Cid.Cid)
+				if (err != nil || exists && pin.AllocatedTo(self)) && !yield(pin, err) {
+					return
+				}
+			}
+		}, here, keep)
+	}
 }
 
 // givenUp are the pins that a peer does not try to fetch any more, because they are too large for

@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // told are statuses as a list has them, and as they are by now where that differs.
@@ -72,4 +75,62 @@ func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 	if err != nil || !slices.Equal(kept, []int{0, 1, 2, 4, 6, 7}) {
 		t.Errorf("kept %v, %v", kept, err)
 	}
+}
+
+// A collection hears of this peer's pins that have changed since it began, and of all where the
+// pinset does not know which these are.
+func TestWantedFromNow(t *testing.T) {
+	pinset, err := state.Open(vfs.NewMem(), "state")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pinset.Close()
+	hash := func(text string) multihash.Multihash {
+		sum, err := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return sum
+	}
+	self, other := peer.ID(hash("self")), peer.ID(hash("other"))
+	apply := func(command []byte) {
+		t.Helper()
+		if results, err := pinset.Apply(pinset.Applied()+1, [][]byte{command}); err != nil || results[0].(*state.Result).Err != nil {
+			t.Fatal(results, err)
+		}
+	}
+	pin := func(name string, replicas int, on ...peer.ID) {
+		t.Helper()
+		apply(state.PinCommand{At: time.Now(), Pin: api.Pin{Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash(name))), Type: api.TypeData, MaxDepth: -1, Allocations: on,
+			PinOptions: api.PinOptions{Name: name, Mode: api.ModeRecursive, ReplicationFactorMin: replicas, ReplicationFactorMax: replicas}}}.Encode())
+	}
+	pin("before", 1, self)
+	before := "checkpoint"
+	if err := pinset.Checkpoint(before); err != nil {
+		t.Fatal(err)
+	}
+	pin("just before", 1, self)
+	lately := wantedFromNow(pinset, self, told{})
+	expect := func(want ...string) {
+		t.Helper()
+		var names []string
+		err := lately(func(pin api.Pin) bool {
+			names = append(names, pin.Name)
+			return true
+		})
+		if err != nil || !slices.Equal(names, want) {
+			t.Errorf("%q are wanted, want %q; %v", names, want, err)
+		}
+	}
+	expect()
+	pin("here", 1, self)
+	pin("elsewhere", 1, other)
+	pin("everywhere", api.Everywhere)
+	pin("gone", 1, self)
+	apply(state.UnpinCommand{Cid: cid.NewCidV1(cid.Raw, hash("gone")), Expect: pinset.Applied()}.Encode())
+	expect("here", "everywhere")
+	if err := pinset.Restore(before); err != nil {
+		t.Fatal(err)
+	}
+	expect("before")
 }

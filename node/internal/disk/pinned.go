@@ -16,7 +16,9 @@ import (
 
 // The indexes by CID of Kubo's pinner: below each is a folder for every CID that is pinned, with an
 // entry for each of its pins.
-var pinIndexes = []string{"/pins/index/cidRindex", "/pins/index/cidDindex"}
+var pinIndexes = []string{recursiveIndex, "/pins/index/cidDindex"}
+
+const recursiveIndex = "/pins/index/cidRindex"
 
 // pinned is which CIDs may have a folder in the indexes of Kubo's pinner. For each new pin it looks into
 // four, which are empty as a rule, and for that each table of the database is opened. The zero value
@@ -25,6 +27,7 @@ type pinned struct {
 	writing sync.RWMutex // of entries; who begins to read all of them holds it alone
 	mu      sync.Mutex
 	folders presence.Set
+	list    *PinList // hears of new entries; nil: nobody does
 }
 
 // pinFolder is the folder in an index that a key is, or lies in.

@@ -74,6 +74,7 @@ func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 		defer written()
 	} else if folder, ok := pinFolder(key.String()); ok {
 		defer g.pinned.put(folder)()
+		defer g.pinned.written(key.String())
 	}
 	if err := g.Datastore.Put(ctx, key, value); err != nil || !isBlock(key) {
 		return Full(err)
@@ -245,6 +246,7 @@ type guardedBatch struct {
 	store  *Store
 	needs  demand
 	blocks []ds.Key // written or deleted
+	pins   []string // entries of the pinner's indexes
 	mends  *mending // nil: nothing damaged is written over
 
 	deletes bool // a block: what is put after that must stay after it
@@ -261,6 +263,7 @@ func (b *guardedBatch) Put(ctx context.Context, key ds.Key, value []byte) error 
 	if !isBlock(key) {
 		if _, ok := pinFolder(key.String()); ok { // Kubo does not do it
 			b.store.pinned.forget()
+			b.pins = append(b.pins, key.String())
 		}
 		return b.Batch.Put(ctx, key, value)
 	}
@@ -294,6 +297,9 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 
 // Commit writes what mends first: it may succeed where there is no space for the rest.
 func (b *guardedBatch) Commit(ctx context.Context) error {
+	for _, entry := range b.pins {
+		defer b.store.pinned.written(entry)
+	}
 	if m := b.mends; m != nil {
 		if err := b.commit(ctx, m.Batch, m.needs, true, m.blocks); err != nil {
 			return err
