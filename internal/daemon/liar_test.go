@@ -1,0 +1,174 @@
+package daemon
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/test"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/borrow"
+	"github.com/holdfast-ipfs/holdfast/internal/folder"
+)
+
+// keepers all have a root with some leaves. A node asks them in any order, so the liar is who is
+// asked first for the block that is forged. It sends other bytes for that one, every time.
+type keepers struct {
+	all    []blocks.Block // the root first
+	forged api.Cid
+	left   chan struct{} // closed when the answer with the lie was not read further
+	leave  func()
+
+	mu   sync.Mutex
+	liar peer.ID
+}
+
+func newKeepers(t *testing.T, forged int) *keepers {
+	t.Helper()
+	root := new(merkledag.ProtoNode)
+	h := &keepers{all: []blocks.Block{root}, left: make(chan struct{})}
+	for i := range 8 {
+		leaf := merkledag.NewRawNode(fmt.Append(nil, "leaf ", i))
+		if err := root.AddNodeLink(fmt.Sprint(i), leaf); err != nil {
+			t.Fatal(err)
+		}
+		h.all = append(h.all, leaf)
+	}
+	h.forged, h.leave = api.NewCid(h.all[forged].Cid()), sync.OnceFunc(func() { close(h.left) })
+	return h
+}
+
+func (h *keepers) lies(who peer.ID, c api.Cid) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if c == h.forged && h.liar == "" {
+		h.liar = who
+	}
+	return c == h.forged && h.liar == who
+}
+
+func (h *keepers) ask(_ context.Context, who peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+	return func(yield func(api.Block, error) bool) {
+		for _, c := range wanted {
+			sent, lie := api.Block{Cid: c}, h.lies(who, c)
+			for _, b := range h.all {
+				if b.Cid() == c.Cid {
+					sent.Data = bytes.Clone(b.RawData())
+				}
+			}
+			if lie {
+				sent.Data[len(sent.Data)/2] ^= 1
+			}
+			if !yield(sent, nil) {
+				if lie {
+					h.leave()
+				}
+				return
+			}
+		}
+	}
+}
+
+// borrower runs the node of a peer, which reaches so many holders through their peers alone.
+func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
+	t.Helper()
+	effective, err := config.Load("", func(string) (string, bool) { return "", false },
+		map[string]string{"ipfs.public": "false", "ipfs.swarm": "/ip4/127.0.0.1/tcp/0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	others := func() borrow.Lenders {
+		return borrow.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
+	}
+	n, err := openNode(Options{Folder: folder.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, nil, others, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(t.Context()) }()
+	select {
+	case <-n.Ready():
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+	infos := make([]peer.AddrInfo, count)
+	for i := range infos {
+		infos[i].ID = test.RandPeerIDFatal(t)
+	}
+	n.Peer(infos)
+	return n, infos
+}
+
+// forgeries are which block of a pin is forged: roots and the rest are fetched in different ways.
+var forgeries = map[string]int{"root": 0, "leaf": 4}
+
+// What one holder forges comes from another, and the pin is whole (INV-BYTES).
+func TestFetchBesideLiar(t *testing.T) {
+	for name, forged := range forgeries {
+		t.Run(name, func(t *testing.T) {
+			h := newKeepers(t, forged)
+			n, from := borrower(t, h, 2)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer cancel()
+			if err := n.Fetch(ctx, api.Pin{Cid: api.NewCid(h.all[0].Cid())}, from, nil, nil); err != nil {
+				t.Fatal(err)
+			}
+			for i, b := range h.all {
+				if got, err := n.LocalBlock(ctx, b.Cid()); err != nil || !bytes.Equal(got, b.RawData()) {
+					t.Errorf("block %d is %q, %v", i, got, err)
+				}
+			}
+			if stats := n.Stats(); stats.DamageFound > 0 || stats.FetchedCount != uint64(len(h.all)) {
+				t.Errorf("%d blocks were stored for a pin of %d, and %d are damaged", stats.FetchedCount, len(h.all), stats.DamageFound)
+			}
+			if h.lies("nobody", h.forged) {
+				t.Error("nobody has lied")
+			}
+		})
+	}
+}
+
+// A pin whose only holder forges a block is not fetched, and the forgery is not stored (INV-BYTES).
+func TestFetchFromLiarAlone(t *testing.T) {
+	for name, forged := range forgeries {
+		t.Run(name, func(t *testing.T) {
+			h := newKeepers(t, forged)
+			n, from := borrower(t, h, 1)
+			pin := api.Pin{Cid: api.NewCid(h.all[0].Cid())}
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer cancel()
+			ended := make(chan error, 1)
+			go func() { ended <- n.Fetch(ctx, pin, from, nil, nil) }()
+			select {
+			case err := <-ended:
+				t.Fatalf("the fetch has ended and the lie was not refused: %v", err)
+			case <-h.left:
+			}
+			cancel() // it would look for the block elsewhere, for minutes
+			if err := <-ended; err == nil {
+				t.Error("the pin is called fetched")
+			}
+			if _, err := n.LocalBlock(t.Context(), h.forged.Cid); api.CodeOf(err) != api.CodeNotFound || n.Stats().DamageFound > 0 {
+				t.Errorf("the forged block was stored: %v", err)
+			}
+			if missing, err := n.Check(t.Context(), pin, 0, nil); err != nil || !missing.Defined() {
+				t.Errorf("the pin is called whole: %v", err)
+			}
+		})
+	}
+}
