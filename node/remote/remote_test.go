@@ -231,6 +231,24 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+// TestCredentials: a text with a colon is a user and a password, any other one a token.
+func TestCredentials(t *testing.T) {
+	for given, want := range map[string]string{"": "", "ann:secret": "Basic YW5uOnNlY3JldA==", "a.token-of_Kubo": "Bearer a.token-of_Kubo"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if got := r.Header.Get("Authorization"); got != want {
+				t.Errorf("%q is sent as %q, want %q", given, got, want)
+			}
+			w.WriteHeader(http.StatusUnauthorized)
+		}))
+		_, _, err := remote.Probe(t.Context(), remote.Config{URL: server.URL, Authorization: given})
+		server.Close()
+		code(t, err, api.CodeUnauthorized)
+		if given != "" && strings.Contains(err.Error(), given) {
+			t.Errorf("the error tells the credentials: %v", err)
+		}
+	}
+}
+
 // TestAddOutlivesCollection: what an add has written stays when the node collects garbage
 // by itself, and goes when nothing has asked for it.
 func TestAddOutlivesCollection(t *testing.T) {
