@@ -3,6 +3,7 @@ package record
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -104,5 +105,24 @@ func TestFailed(t *testing.T) {
 	}
 	if rec := p.Failed(Record{}, api.StatusUnpinError, errors.New("no"), now); rec.Class != Unpin {
 		t.Errorf("a failed unpin waits in class %d", rec.Class)
+	}
+}
+
+// What failed together comes back spread evenly over a fifth more or less than its delay.
+func TestFailedAreSpread(t *testing.T) {
+	p := newPolicy()
+	for attempts, usual := range map[uint64]time.Duration{0: p.RetryMin, 10: p.RetryMax, 11: p.DeadDelay} {
+		p.Rand = rand.New(rand.NewPCG(1, attempts))
+		var parts [8]int
+		for range 100 * len(parts) {
+			delay := time.Duration(p.Failed(Record{Attempts: attempts}, api.StatusPinError, errors.New("no"), now).Due - now)
+			if delay < usual*8/10 || delay >= usual*12/10 {
+				t.Fatalf("one waits %s, want about %s", delay, usual)
+			}
+			parts[(delay-usual*8/10)/(usual/20)]++
+		}
+		if slices.Min(parts[:]) < 50 {
+			t.Errorf("around %s they come back in heaps: %v", usual, parts)
+		}
 	}
 }
