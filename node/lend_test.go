@@ -3,9 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -96,5 +100,121 @@ func TestFetchFromMemberThatBreaksOff(t *testing.T) {
 		if missing, err := sink.Check(t.Context(), dataPin(root), 0, nil); err != nil || missing.Defined() || given.Load() == 0 {
 			t.Errorf("%s: missing %s, %v; the member gave %d blocks", name, missing, err, given.Load())
 		}
+	}
+}
+
+// member is a holder without a node, which notes what it is asked for.
+type member struct {
+	blocks []blocks.Block
+	// before, unless nil, is called before a block is given, and may wait; false ends the answer.
+	before func(context.Context, blocks.Block) bool
+
+	mu       sync.Mutex
+	requests [][]cid.Cid
+}
+
+func (*member) infos() []peer.AddrInfo { return []peer.AddrInfo{{ID: "member"}} }
+
+// lendTo starts a node that knows of this member and nobody else.
+func (m *member) lendTo(t *testing.T, c Config) (n *Node, stop func()) {
+	t.Helper()
+	c.Lend, c.StallTimeout = m.lend, time.Minute
+	n, stop = startStoppable(t, c)
+	n.Peer(m.infos())
+	return n, stop
+}
+
+func (m *member) lend(ctx context.Context, _ peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	wanted = slices.Clone(wanted)
+	m.requests = append(m.requests, wanted)
+	return func(yield func(blocks.Block, error) bool) {
+		for _, b := range m.blocks {
+			if !slices.Contains(wanted, b.Cid()) {
+				continue
+			}
+			if m.before != nil && !m.before(ctx, b) || !yield(b, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (m *member) asked() [][]cid.Cid {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.requests)
+}
+
+// parent is a block that links to others, in their order.
+func parent(t *testing.T, children ...blocks.Block) blocks.Block {
+	t.Helper()
+	links := make([]cid.Cid, len(children))
+	for i, child := range children {
+		links[i] = child.Cid()
+	}
+	return protobufBlock(t, links...)
+}
+
+// A node that is stopped in the middle of a fetch asks, after its next start, for what it
+// lacks and for nothing else; also when it has collected garbage in between.
+func TestFetchGoesOnAfterRestart(t *testing.T) {
+	var all, inner []blocks.Block
+	for i := range 4 {
+		var leaves []blocks.Block
+		for j := range 25 {
+			leaves = append(leaves, rawBlock(t, fmt.Append(nil, "leaf ", i, j)))
+		}
+		all, inner = append(all, leaves...), append(inner, parent(t, leaves...))
+	}
+	root := parent(t, inner...)
+	all = append(append(all, inner...), root)
+	pin, c, ctx := dataPin(root.Cid()), testConfig(t), testContext(t)
+	c.Wanted = func(keep func(api.Pin) bool) error { keep(pin); return nil }
+
+	const before = 45
+	var given atomic.Int64
+	first := &member{blocks: all, before: func(ctx context.Context, _ blocks.Block) bool {
+		if given.Add(1) <= before {
+			return true
+		}
+		<-ctx.Done()
+		return false
+	}}
+	sink, stop := first.lendTo(t, c)
+	half, ended := make(chan struct{}), make(chan error, 1)
+	reached := sync.OnceFunc(func() { close(half) })
+	go func() {
+		ended <- sink.Fetch(ctx, pin, first.infos(), func(count, _ uint64) {
+			if count == before {
+				reached()
+			}
+		}, nil)
+	}()
+	select {
+	case <-half:
+	case <-ctx.Done():
+	}
+	stop()
+	if err := <-ended; err == nil || ctx.Err() != nil {
+		t.Fatalf("the first fetch was not stopped on its way: %v", err)
+	}
+
+	second := &member{blocks: all}
+	again, stop := second.lendTo(t, c)
+	defer stop()
+	if err := again.GC(ctx, nil); err != nil {
+		t.Fatal(err)
+	}
+	var total uint64
+	if err := again.Fetch(ctx, pin, second.infos(), func(count, _ uint64) { total = count }, nil); err != nil {
+		t.Fatal(err)
+	}
+	if asked := slices.Concat(second.asked()...); len(asked) != len(all)-before || total != uint64(len(all)) {
+		t.Errorf("with %d blocks of %d it asked for %d more, and counts %d", before, len(all), len(asked), total)
+	}
+	if missing := lacks(t, again, all); len(missing) > 0 {
+		t.Errorf("%d blocks are missing", len(missing))
 	}
 }

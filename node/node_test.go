@@ -52,6 +52,12 @@ func startStoppable(t testing.TB, c Config) (*Node, func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return n, runNode(t, n)
+}
+
+// runNode returns when a node is open.
+func runNode(t testing.TB, n *Node) (stop func()) {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
@@ -61,7 +67,7 @@ func startStoppable(t testing.TB, c Config) (*Node, func()) {
 		cancel()
 		t.Fatalf("node did not open: %v", err)
 	}
-	return n, func() {
+	return func() {
 		cancel()
 		if err := <-ended; err != nil {
 			t.Errorf("close: %v", err)
