@@ -150,6 +150,7 @@ type fetch struct {
 	missing []cid.Cid          // found missing, not asked for yet
 	lacking []cid.Cid          // that no member has who was asked
 	pending map[string]cid.Cid // asked for, by multihash
+	repeats map[string]int     // how many more links led to a raw leaf while it was asked for
 }
 
 // former is the pin that another one was made from.
@@ -225,7 +226,7 @@ func (o *former) total(ctx context.Context, f *fetch) error {
 
 func (f *fetch) run(ctx context.Context) error {
 	defer func() { f.progress(f.walk.Progress()) }()
-	f.pending = map[string]cid.Cid{}
+	f.pending, f.repeats = map[string]cid.Cid{}, map[string]int{}
 	if err := f.advance(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}
@@ -328,6 +329,7 @@ func (f *fetch) advance(ctx context.Context) error {
 				// them, then look again.
 				f.missing = append(f.missing, c)
 			}
+			f.repeat(c)
 			continue
 		}
 		local, err := f.opened.visitLocal(ctx, f.walk, c)
@@ -352,6 +354,8 @@ func (f *fetch) recheck(ctx context.Context) error {
 		}
 		if !local {
 			f.missing = append(f.missing, c)
+		} else if err := f.countRepeats(ctx, c); err != nil {
+			return err
 		}
 	}
 	return f.advance(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
 )
 
 // askAgain is after how long the members are asked again for what comes over bitswap.
@@ -163,9 +164,38 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 		if err := f.walk.Visit(b); err != nil {
 			return err
 		}
+		if err := f.countRepeats(ctx, b.Cid()); err != nil {
+			return err
+		}
 	}
 	f.progress(f.walk.Progress())
 	return f.advance(ctx)
+}
+
+// repeat notes a further link to a block that is asked for already. A raw leaf counts for each,
+// as it does where it was here before: all holders are to agree on the size of a pin.
+func (f *fetch) repeat(c cid.Cid) {
+	if c.Type() == cid.Raw {
+		f.repeats[dag.Key(c)]++
+	}
+}
+
+// countRepeats counts these links once the block is here.
+func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
+	times := f.repeats[dag.Key(c)]
+	if times == 0 {
+		return nil
+	}
+	delete(f.repeats, dag.Key(c))
+	size, err := f.opened.store.GetSize(ctx, disk.Key(c))
+	if err != nil {
+		return fmt.Errorf("look for block %s: %w", c, err)
+	}
+	leaf := cid.NewCidV1(cid.Raw, c.Hash())
+	for range times {
+		f.walk.Leaf(leaf, size)
+	}
+	return nil
 }
 
 // room is how many blocks more may be asked for of one pin, and refuses what has too many
@@ -213,7 +243,8 @@ func (f *fetch) ask(ctx context.Context, feeders *feeders) error {
 	var cids, later []cid.Cid
 	for i, c := range f.missing {
 		one, asked := f.pending[dag.Key(c)]
-		if asked && one.Equals(c) { // the walk has found a shorter way to it meanwhile
+		if asked && one.Equals(c) { // the walk has found another way to it meanwhile
+			f.repeat(c)
 			continue
 		}
 		if asked || i >= some {

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"testing"
+
+	blocks "github.com/ipfs/go-block-format"
+)
+
+// A raw leaf counts for each link to it, links side by side as one, and any other block once
+// (api.UsageNote). That is the same for a holder that fetches the pin and one that had it.
+func TestRepeatedBlocksCountAlike(t *testing.T) {
+	a, b, plain := rawBlock(t, []byte("a")), rawBlock(t, []byte("leaf b")), parent(t)
+	inner := parent(t, a, b)
+	root := parent(t, a, a, a, b, a, inner, plain, b, inner, plain)
+	counted := []blocks.Block{root, a, b, a, inner, a, b, plain, b}
+	// The leaves are still under way when the inner block turns out to link to them, too.
+	innerCame := make(chan struct{})
+	came := sync.OnceFunc(func() { close(innerCame) })
+	holder := &member{blocks: []blocks.Block{root, inner, plain, a, b}, before: func(ctx context.Context, next blocks.Block) bool {
+		if next == a {
+			select {
+			case <-innerCame:
+			case <-ctx.Done():
+			}
+		}
+		return true
+	}}
+	sink, stop := holder.lendTo(t, testConfig(t))
+	defer stop()
+	for _, how := range []string{"fetched", "here already"} {
+		var count, size uint64
+		if err := sink.Fetch(testContext(t), dataPin(root.Cid()), holder.infos(), func(c, s uint64) {
+			if count, size = c, s; count > 1 {
+				came()
+			}
+		}, nil); err != nil {
+			t.Fatal(err)
+		}
+		if count != uint64(len(counted)) || size != uint64(sizeOf(counted)) {
+			t.Errorf("%s: %d blocks of %d bytes, want %d of %d", how, count, size, len(counted), sizeOf(counted))
+		}
+	}
+}
