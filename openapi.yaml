@@ -3193,7 +3193,7 @@ paths:
                   blocks: 8000
                   bytes: 2.147483648e+09
                   pins: 240
-                note: a block that several pins need counts for each of them; a repository has it once, and what is not pinned on top
+                note: a block that several pins need counts for each of them, and a raw leaf for each link to it (links in a row as one); a repository has it once, and what is not pinned on top
                 peers:
                   - copies:
                       blocks: 4000

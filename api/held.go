@@ -9,7 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Amount is how much some pins are. A block counts for each pin that needs it.
+// Amount is how much some pins are. A block counts for each pin that needs it, and a raw leaf
+// for each link to it: see UsageNote.
 type Amount struct {
 	Pins   uint64 `json:"pins"`
 	Blocks uint64 `json:"blocks"`
@@ -33,7 +34,7 @@ type Held struct {
 func (h Held) All() Amount { return h.First.Plus(h.Everywhere).Plus(h.Other) }
 
 // UsageNote says what amounts of pins are, for whoever reads them.
-const UsageNote = "a block that several pins need counts for each of them; a repository has it once, and what is not pinned on top"
+const UsageNote = "a block that several pins need counts for each of them, and a raw leaf for each link to it (links in a row as one); a repository has it once, and what is not pinned on top"
 
 // Usage is how much the cluster keeps, as far as it is pinned. See UsageNote.
 type Usage struct {

@@ -194,10 +194,11 @@ func usageCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "usage",
 		Usage: "show how much the cluster keeps, in all and on each peer",
-		Description: "A block that several pins need counts for each of them, as if each were alone; ON DISK has it\n" +
-			"once, with all that is not pinned. What is not pinned yet does not count. Of all pins it is\n" +
-			"known at once, some seconds old; of those that flags select, such as --name-prefix backups/,\n" +
-			"the peers are asked, which takes its time.",
+		Description: "A block that several pins need counts for each of them, as if each were alone. Within a pin\n" +
+			"a raw leaf counts for each link to it, links in a row as one, and any other block once. ON DISK\n" +
+			"has each block once, with all that is not pinned. What is not pinned yet does not count. Of all\n" +
+			"pins it is known at once, some seconds old; of those that flags select, such as\n" +
+			"--name-prefix backups/, the peers are asked, which takes its time.",
 		Flags: slices.DeleteFunc(selectFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

@@ -15,7 +15,11 @@ func pinLsCommand(p *program) *cli.Command {
 		Usage:     "list the pinset, or one entry of it",
 		ArgsUsage: "[CID]",
 		Description: "Shows what must be kept and by whom. How far the peers got is what\n" +
-			"'cluster-ctl status' shows.",
+			"'cluster-ctl status' shows.\n" +
+			"\n" +
+			"With --size a block that several pins need counts for each of them. Within a pin a raw\n" +
+			"leaf counts for each link to it, links in a row as one, and any other block once. So\n" +
+			"content that repeats itself takes less of a disk than its size.",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "size", Usage: "show how large each pin is, and all together; the peers are asked for it, which takes longer"},
 			&cli.StringFlag{Name: "filter", Value: "all", Usage: "`TYPES` to list, joined by commas: pin, meta-pin, clusterdag-pin, shard-pin, all"},
