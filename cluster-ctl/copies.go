@@ -114,69 +114,6 @@ func rebalanceCommand(p *program) *cli.Command {
 		one("cancel", "end it; what has moved stays where it is", "", api.RebalanceRequest{Cancel: true}))
 }
 
-func scrubCommand(p *program) *cli.Command {
-	of := &cli.StringFlag{Name: "peer", Usage: "on the peer `PEER-ID` alone; default: on all"}
-	return group("scrub", "read every block that pins need, and fetch again what a disk has lost",
-		&cli.Command{
-			Name:      "start",
-			Usage:     "begin now, with all pins or with one",
-			ArgsUsage: "[CID]",
-			Description: "Every peer does this by itself within scrub.interval (30 days), so slowly that nobody feels it.\n" +
-				"Started by hand it goes as fast as scrub.bytes_per_second allows, and begins with the first\n" +
-				"pin. One that is paused goes on instead. What is damaged or missing is fetched from other\n" +
-				"peers; what nobody has is an alert (unmended), and the pin says so. With a CID its holders look\n" +
-				"at that pin alone, as 'cluster-ctl recover CID' has them do.",
-			Flags: []cli.Flag{of},
-			Action: func(c *cli.Context) error {
-				if !c.Args().Present() {
-					return p.scrub(c, api.ScrubRequest{Start: true})
-				}
-				if c.IsSet("peer") {
-					return usagef("give a CID or --peer, not both: a pin is looked at by all of its holders")
-				}
-				return p.recoverOne(c, false)
-			},
-		},
-		&cli.Command{
-			Name:  "status",
-			Usage: "show how far each peer is, how long it takes, and what it found",
-			Description: "The share is of what the peer's pins need. A block that several pins need is read for each\n" +
-				"of them. A scrub goes on after a restart from where it was.",
-			Flags:  append([]cli.Flag{of}, watchFlags()...),
-			Action: func(c *cli.Context) error { return p.scrub(c, api.ScrubRequest{}) },
-		},
-		&cli.Command{
-			Name:        "pause",
-			Usage:       "read nothing for some time",
-			Description: "It goes on by itself afterwards, or with 'scrub start'. Damage that is found by other ways is\nlooked after all the same.",
-			Flags:       []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "go on after `TIME`, at most 720h", Value: api.DefaultScrubPause}},
-			Action: func(c *cli.Context) error {
-				if c.Duration("for") <= 0 {
-					return usagef("--for %s: give a time, such as 2h", c.Duration("for"))
-				}
-				return p.scrub(c, api.ScrubRequest{Pause: true, For: c.Duration("for")})
-			},
-		})
-}
-
-// scrub sends a request about the peer that the flags name, and shows how the scrubs are.
-func (p *program) scrub(c *cli.Context, req api.ScrubRequest) error {
-	err := noArgs(c)
-	if err == nil {
-		req.Peer, err = peerFlag(c)
-	}
-	if err != nil {
-		return err
-	}
-	return p.watch(c, func(to *show.Screen) error {
-		all, err := p.cluster.Scrub(c.Context, req)
-		if err != nil {
-			return err
-		}
-		return show.One(to, all, show.Scrubs)
-	})
-}
-
 // peerFlag reads the flag --peer; "": it is not given.
 func peerFlag(c *cli.Context) (peer.ID, error) {
 	text := c.String("peer")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -98,7 +99,7 @@ func (f *fakeCopies) Scrub(_ context.Context, req api.ScrubRequest) ([]api.Scrub
 		out[i].Peer, out[i].PeerName = mustPeer(fakePeers[i].id), fakePeers[i].name
 	}
 	if req.Peer != "" {
-		return out[:1], nil
+		return slices.DeleteFunc(out, func(s api.Scrub) bool { return s.Peer != req.Peer }), nil
 	}
 	return out, nil
 }
