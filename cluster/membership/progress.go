@@ -1,10 +1,15 @@
 package membership
 
 import (
+	"context"
+	"errors"
 	"math"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
 )
 
 // caughtUp is how far behind a learner may be and still get a vote: reports
@@ -48,6 +53,20 @@ func (p *progress) young() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Since(p.began) < caughtUp
+}
+
+// lookAgain is how often a new leader looks whether the reports that it waits for have come.
+const lookAgain = 100 * time.Millisecond
+
+// patiently tries again what is refused for the state of other peers, while this leader is too
+// new to know it.
+func (p *progress) patiently(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if !errors.Is(err, api.ErrConflict) || !p.young() || !pause.For(ctx, lookAgain) {
+			return err
+		}
+	}
 }
 
 // note takes a sample.

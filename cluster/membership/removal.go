@@ -84,7 +84,7 @@ func (c *Seats) quorumWithout(members []api.RaftMember, id peer.ID) error {
 
 // handOver gives leadership to the first other voter that takes it.
 func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
-	return c.patiently(ctx, func() error {
+	return c.progress.patiently(ctx, func() error {
 		if !c.log.IsLeader() {
 			return agreement.NotLeader()
 		}

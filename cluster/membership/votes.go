@@ -2,14 +2,12 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -155,21 +153,7 @@ func (c *Seats) fitToVote(ctx context.Context, member api.RaftMember) error {
 	if member.Voter {
 		return nil
 	}
-	return c.patiently(ctx, func() error { return c.upToDate(member.ID, "a vote that is not cast counts against the others") })
-}
-
-// lookAgain is how often a new leader looks whether the reports that it waits for have come.
-const lookAgain = 100 * time.Millisecond
-
-// patiently tries again what is refused for the state of other peers, while this leader is too
-// new to know it.
-func (c *Seats) patiently(ctx context.Context, try func() error) error {
-	for {
-		err := try()
-		if !errors.Is(err, api.ErrConflict) || !c.progress.young() || !pause.For(ctx, lookAgain) {
-			return err
-		}
-	}
+	return c.progress.patiently(ctx, func() error { return c.upToDate(member.ID, "a vote that is not cast counts against the others") })
 }
 
 // upToDate refuses a peer that is not up, and says why that matters, or is
@@ -198,7 +182,7 @@ func (c *Seats) stepDown(ctx context.Context, members []api.RaftMember) error {
 
 // TransferLeadership makes another voter the leader.
 func (c *Seats) TransferLeadership(ctx context.Context, to peer.ID) error {
-	if err := c.patiently(ctx, func() error { return c.fitToLead(to) }); err != nil {
+	if err := c.progress.patiently(ctx, func() error { return c.fitToLead(to) }); err != nil {
 		return err
 	}
 	return c.membership.TransferLeadership(ctx, to)
