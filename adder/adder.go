@@ -194,7 +194,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: allocations, Failed: s.failed(), Keep: true}
+			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: allocations, Failed: s.failed(), Written: s.written, Keep: true}
 			if plan.params.RequestID != "" {
 				// One add can have many roots, and each is a request of its own.
 				request.RequestID = plan.params.RequestID + "/" + root.Cid.String()

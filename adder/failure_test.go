@@ -76,6 +76,13 @@ func TestADestinationFails(t *testing.T) {
 					if failed := slices.Sorted(slices.Values(w.pins[0].Failed)); !slices.Equal(failed, slices.Sorted(maps.Keys(c.broken))) {
 						t.Errorf("the leader hears that %v failed", failed)
 					}
+					written := 0
+					for _, data := range w.stores[w.pins[0].Allocations[0]] {
+						written += len(data)
+					}
+					if w.pins[0].Written != uint64(written) {
+						t.Errorf("the leader hears of %d bytes, and %d were written", w.pins[0].Written, written)
+					}
 				}
 				for id, open := range w.open {
 					if open != 0 {

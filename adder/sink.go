@@ -34,7 +34,8 @@ type sink struct {
 	targets   []*target
 	failures  []failure
 	batch     []api.Block
-	bytes     int
+	bytes     int    // of the batch
+	written   uint64 // bytes of all batches
 	memory    *share
 	recent    map[string]struct{}
 	older     map[string]struct{}
@@ -72,6 +73,7 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	}
 	s.batch = append(s.batch, api.Block{Cid: api.NewCid(c), Data: data})
 	s.bytes += len(data)
+	s.written += uint64(len(data))
 	if s.bytes < s.adder.config.BatchBytes && len(s.batch) < blocksPerBatch {
 		return nil
 	}

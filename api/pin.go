@@ -223,7 +223,10 @@ type PinRequest struct {
 	Allocations []peer.ID
 	// Failed are those that this add could not write to. Others take their places, where
 	// there are any, and fetch the pin.
-	Failed    []peer.ID `json:",omitempty"`
+	Failed []peer.ID `json:",omitempty"`
+	// Written is how many bytes this add has written, for all its roots: who takes the place of one
+	// that failed must have room for them.
+	Written   uint64 `json:",omitempty"`
 	RequestID string
 	// Revision, unless 0, is the only one at which the pin is replaced; at any
 	// other it is a conflict. A recursive pin may then become a direct one.

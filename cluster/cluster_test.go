@@ -520,7 +520,9 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 		added, failed, want []peer.ID
 		down                []int
 		least, most         int
+		written             uint64
 	}{
+		"by nobody without room":  {added: p(1), failed: p(2), least: 1, most: 2, written: 2 << 30, want: p(1)},
 		"by the only other one":   {added: p(1), failed: p(2), down: []int{3}, least: 1, most: 2, want: p(1, 0)},
 		"as far as there are any": {added: p(1), failed: p(2, 3), least: 1, most: 3, want: p(1, 0)},
 		"by nobody":               {added: p(0, 1), failed: p(2), down: []int{3}, least: 1, most: 3, want: p(0, 1)},
@@ -532,7 +534,7 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 		}
 		for i := range 20 { // the order of the peers is another for each
 			request := pinRequest(testCid(i), api.PinOptions{ReplicationFactorMin: test.least, ReplicationFactorMax: test.most})
-			request.Allocations, request.Failed = test.added, test.failed
+			request.Allocations, request.Failed, request.Written = test.added, test.failed, test.written
 			if result, err := w.cluster.Pin(t.Context(), request); err != nil || !slices.Equal(result.Pin.Allocations, test.want) {
 				t.Fatalf("%s: held by %v, want %v; %v", name, result.Pin.Allocations, test.want, err)
 			}

@@ -44,7 +44,7 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 // standIns returns the holders of what was added, and other peers in place of destinations
 // that failed. The leader may take those for up for some seconds yet, so they are left out
 // by name. Where nobody else can take the pin it has fewer holders, until repair finds some.
-func standIns(ctx context.Context, c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
+func standIns(c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
 	missing := options.ReplicationFactorMax - len(holders)
 	if len(req.Failed) == 0 || missing <= 0 {
 		return holders
@@ -53,7 +53,9 @@ func standIns(ctx context.Context, c *Decider, req api.PinRequest, options api.P
 	for _, id := range req.Failed {
 		failed[id] = !slices.Contains(holders, id) // it has the pin from before
 	}
-	decision, err := placeOn(ctx, c, c.Peers(failed), placing(c, req.Cid, options, holders))
+	request := placing(c, req.Cid, options, holders)
+	request.Bytes = max(request.Bytes, req.Written) // where one disk has filled, others may be near it
+	decision, err := c.Peers(failed).Place(request)
 	if err != nil {
 		return holders
 	}
