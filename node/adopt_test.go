@@ -1,7 +1,10 @@
 package node
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/filestore"
+	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	lockfile "github.com/ipfs/go-fs-lock"
 	kubo "github.com/ipfs/kubo/config"
@@ -18,6 +22,9 @@ import (
 	"github.com/ipfs/kubo/core/coreapi"
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/repo/fsrepo"
+	"github.com/syndtr/goleveldb/leveldb"
+	"github.com/syndtr/goleveldb/leveldb/opt"
+	"github.com/syndtr/goleveldb/leveldb/util"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -216,5 +223,50 @@ func TestCannotAdopt(t *testing.T) {
 				t.Errorf("%s: %v; want %s with %q", api.CodeOf(err), err, test.code, test.says)
 			}
 		})
+	}
+}
+
+// Where a table of LevelDB cannot be read the list of pins does not just end: those behind the
+// damage would be garbage. (INV-PINNED)
+func TestCollectionOfDamagedLevelDB(t *testing.T) {
+	dir := kuboRepo(t, "")
+	var pinned []cid.Cid
+	withKubo(t, dir, func(ctx context.Context, node *core.IpfsNode) {
+		for i := range 150 {
+			b := rawBlock(t, fmt.Append(nil, "the user's ", i))
+			if err := errors.Join(node.Blockstore.Put(ctx, b), node.Pinning.PinWithMode(ctx, b.Cid(), pinner.Recursive, "")); err != nil {
+				t.Fatal(err)
+			}
+			pinned = append(pinned, b.Cid())
+		}
+	})
+	db, err := leveldb.OpenFile(filepath.Join(dir, "datastore"), &opt.Options{Compression: opt.NoCompression})
+	if err == nil {
+		err = errors.Join(db.CompactRange(util.Range{}), db.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	tables, _ := filepath.Glob(filepath.Join(dir, "datastore", "*.ldb")) // the pattern is good
+	for _, table := range tables {
+		data, err := os.ReadFile(table)
+		if at := bytes.Index(data, []byte("cidRindex")); at >= 0 {
+			data[at+7000] ^= 1 // the index has twice as many bytes
+			err = os.WriteFile(table, data, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := testConfig(t)
+	c.Dir = dir
+	n := start(t, c)
+	if err := n.GC(t.Context(), nil); err == nil {
+		t.Error("a collection did not notice")
+	}
+	for _, c := range pinned {
+		if _, err := n.open.read(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

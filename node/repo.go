@@ -39,7 +39,11 @@ var registerDatastores = sync.OnceValue(func() error {
 		if !ok {
 			return fmt.Errorf("%s is no datastore", p.Name())
 		}
-		if err := fsrepo.AddDatastoreConfigHandler(store.DatastoreTypeName(), store.DatastoreConfigParser()); err != nil {
+		parse := store.DatastoreConfigParser()
+		if store.DatastoreTypeName() == "levelds" {
+			parse = disk.ParseLevelDB(parse)
+		}
+		if err := fsrepo.AddDatastoreConfigHandler(store.DatastoreTypeName(), parse); err != nil {
 			return err
 		}
 	}
