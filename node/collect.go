@@ -30,7 +30,6 @@ const garbageAtOnce = 1 << 16
 type findings struct {
 	pinned *mark.Mark
 	others *mark.Mark // what may be here in part: files, fetches, and what is wanted
-	lately wantedList // what may not have been wanted yet when that was marked
 }
 
 // feed lists the roots of one kind.
@@ -43,8 +42,8 @@ func (g *collection) pinned() []feed {
 	return []feed{{"list pins", g.pinnedRoots}, {"list pins", lentRoots}}
 }
 
-func (g *collection) others(wanted wantedList) []feed {
-	return []feed{{"read MFS root", fileRoots}, {"list what is fetched", g.fetchedRoots}, {"list what is wanted", wanted.roots}}
+func (g *collection) others() []feed {
+	return []feed{{"read MFS root", fileRoots}, {"list what is wanted", g.wantedRoots}}
 }
 
 // markedStore is what a marking reads.
@@ -77,9 +76,8 @@ func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error 
 // find marks what must be kept, while everybody works on. A pin that goes meanwhile may
 // leave a hole, so that one is believed when it is found twice.
 func (g *collection) find(ctx context.Context) (f findings, err error) {
-	c := g.node.config
-	if f.lately = c.Wanted; c.WatchWanted != nil {
-		f.lately = c.WatchWanted()
+	if g.wanted = g.node.config.Wanted; g.node.config.WatchWanted != nil {
+		g.wanted = g.node.config.WatchWanted()
 	}
 	for range 2 {
 		g.pins = g.opened.store.ListPins()
@@ -87,7 +85,7 @@ func (g *collection) find(ctx context.Context) (f findings, err error) {
 		f.others = mark.New(markedStore{g.opened}, f.pinned)
 		var hole *mark.HoleError
 		if err = g.run(ctx, f.pinned, g.pinned()); err == nil {
-			return f, g.told(ctx, g.run(ctx, f.others, g.others(c.Wanted)))
+			return f, g.told(ctx, g.run(ctx, f.others, g.others()))
 		} else if !errors.As(err, &hole) {
 			break
 		}
@@ -179,7 +177,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 		return 0, g.told(ctx, err)
 	}
 	kept := mark.New(markedStore{o}, found.others)
-	if err := g.run(ctx, kept, g.others(found.lately)); err != nil {
+	if err := g.run(ctx, kept, g.others()); err != nil {
 		return 0, g.told(ctx, err)
 	}
 	for _, c := range garbage {

@@ -226,25 +226,27 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 	}
 	root := func(name string) cid.Cid { return protobufBlock(t, leaves[name].Cid()).Cid() }
 	var n *Node
-	asked, watched := 0, false
+	watches := 0
 	c := testConfig(t)
-	c.Wanted = func(func(api.Pin) bool) error { // the pins were marked by now
-		if asked++; !watched {
-			t.Error("what changes while this is listed is not watched")
-		}
-		return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
-	}
 	c.WatchWanted = func() func(func(api.Pin) bool) error {
-		watched = true
-		return func(keep func(api.Pin) bool) error { keep(dataPin(root("wanted"))); return nil }
+		watches++
+		first := true
+		return func(keep func(api.Pin) bool) error {
+			if !first {
+				keep(dataPin(root("wanted")))
+				return nil
+			}
+			first = false // the pins were marked by now
+			return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
+		}
 	}
 	n = start(t, c)
 	n.collector.atOnce = 2
 	if err := n.PutBlocks(ctx, all); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.GC(ctx, nil); err != nil || asked != 1 {
-		t.Fatalf("all that is wanted was listed %d times, %v", asked, err)
+	if err := n.GC(ctx, nil); err != nil || watches != 1 {
+		t.Fatalf("all that is wanted was listed %d times, %v", watches, err)
 	}
 	for name, leaf := range leaves {
 		// A block in some hundreds is kept by chance, so only one of the others has to be gone.

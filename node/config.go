@@ -139,9 +139,9 @@ type Config struct {
 	// to keep, pinned yet or not, until the argument returns false. Garbage
 	// collection keeps what is local of it.
 	Wanted func(keep func(api.Pin) bool) error
-	// WatchWanted, when set, returns what lists as Wanted does, and may leave out the pins that have
-	// not changed since it was returned. A collection lists by that while all writers wait for it.
-	WatchWanted func() (lately func(keep func(api.Pin) bool) error)
+	// WatchWanted, when set, returns what one collection calls instead of Wanted. After its first
+	// call, for which nobody waits, that may leave out the pins which it had then, unless they changed.
+	WatchWanted func() (list func(keep func(api.Pin) bool) error)
 }
 
 // Validate reports every problem of the config at once.

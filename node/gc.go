@@ -67,6 +67,7 @@ type collection struct {
 	opened *opened
 	report func(api.RepoGCKey)
 	pins   *disk.PinList
+	wanted func(keep func(api.Pin) bool) error // see Config.WatchWanted; nil: nothing is
 }
 
 // compact frees the space of removed blocks, where the store does not at once. Our own
@@ -135,22 +136,15 @@ func fileRoots(_ context.Context, o *opened, add func(mark.Root) bool) error {
 	return nil
 }
 
-// fetchedRoots are what is being fetched, or was and is not pinned yet.
-func (g *collection) fetchedRoots(_ context.Context, _ *opened, add func(mark.Root) bool) error {
+// wantedRoots are what is being fetched, and what the peer is asked to keep.
+func (g *collection) wantedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
 	for _, c := range g.node.protected(time.Now()) {
 		add(mark.Root{Cid: c, Wanted: true})
 	}
-	return nil
-}
-
-// wantedList lists pins that the peer is asked to keep, as Config.Wanted does; nil: there are none.
-type wantedList func(keep func(api.Pin) bool) error
-
-func (list wantedList) roots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
-	if list == nil {
+	if g.wanted == nil {
 		return nil
 	}
-	err := list(func(p api.Pin) bool {
+	err := g.wanted(func(p api.Pin) bool {
 		root := rootOf(p.Cid.Cid, p.Mode)
 		root.Wanted = true
 		return add(root) && ctx.Err() == nil

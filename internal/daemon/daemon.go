@@ -180,9 +180,11 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		d.host = h
 		s.atStop("cluster swarm", h.Close)
 	}
+	watching := func() func(keep func(api.Pin) bool) error {
+		return (&wantedPins{pinset: d.state, self: d.ID(), here: d.tracker}).each
+	}
 	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) },
-		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) },
-		func() func(keep func(api.Pin) bool) error { return wantedFromNow(d.state, d.ID(), d.tracker) })
+		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) }, watching)
 	var err error
 	d.enter("the pinset opens")
 	if d.state, err = d.openPinset(); err != nil {
@@ -191,9 +193,7 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 	s.atStop("pinset", d.state.Close)
 	s.start("pinset survey", d.state.Survey)
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
-	if d.node, err = d.seams.Node(func(keep func(api.Pin) bool) error {
-		return eachWanted(d.state.Pins(api.PinFilter{Peer: d.ID()}), d.tracker, keep)
-	}); err != nil {
+	if d.node, err = d.seams.Node(func(keep func(api.Pin) bool) error { return watching()(keep) }); err != nil {
 		return err
 	}
 	d.tell = append(d.tell, d.node.Conditions)

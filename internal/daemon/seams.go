@@ -77,7 +77,7 @@ func (s Seams) simulated() bool { return s.FS != nil }
 type turn func(ctx context.Context, urgent bool) (end func())
 
 // watch is node.Config.WatchWanted.
-type watch func() (lately func(keep func(api.Pin) bool) error)
+type watch func() (list func(keep func(api.Pin) bool) error)
 
 // realSeams fills in what is not replaced.
 func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects turn, changes watch) Seams {

@@ -244,41 +244,67 @@ type statuses interface {
 	StatusAll(api.StatusQuery) iter.Seq2[api.PinInfo, error]
 }
 
-// eachWanted goes through those of a peer's pins whose blocks no collection shall take. Of one
-// that the peer has given up there is a part, which would be of no use to anybody.
-func eachWanted(pins iter.Seq2[api.Pin, error], here statuses, keep func(api.Pin) bool) error {
+// eachWanted goes through those of a peer's pins whose blocks no collection shall take, and
+// returns the others. Of one that the peer has given up there is a part, which would be of no use
+// to anybody.
+func eachWanted(pins iter.Seq2[api.Pin, error], here statuses, keep func(api.Pin) bool) (left []cid.Cid, err error) {
 	hopeless, err := givenUp(here)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for pin, err := range pins {
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if !hopeless[pin.Cid.Cid] && !keep(pin) {
-			return nil
+		if hopeless[pin.Cid.Cid] {
+			left = append(left, pin.Cid.Cid)
+		} else if !keep(pin) {
+			break
 		}
 	}
-	return nil
+	return left, nil
 }
 
-// wantedFromNow returns what goes through the wanted pins of a peer that were made or changed from
-// now on, or through all once the pinset does not know any more which these are.
-func wantedFromNow(pinset *state.Pinset, self peer.ID, here statuses) func(keep func(api.Pin) bool) error {
-	since := pinset.Applied()
-	return func(keep func(api.Pin) bool) error {
-		changes, known := pinset.Changes(since)
-		if !known {
-			return eachWanted(pinset.Pins(api.PinFilter{Peer: self}), here, keep)
+// wantedPins lists for one collection what a peer wants: see node.Config.WatchWanted.
+type wantedPins struct {
+	pinset *state.Pinset
+	self   peer.ID
+	here   statuses
+
+	listed bool      // all were
+	since  uint64    // the index of the pinset before that
+	left   []cid.Cid // were given up then; 'recover' takes them up again without a change of the pinset
+}
+
+// each goes through all wanted pins the first time. Later it leaves out those that it had then and
+// that are as they were, as long as the pinset knows which have changed.
+func (w *wantedPins) each(keep func(api.Pin) bool) (err error) {
+	pins := w.pinset.Pins(api.PinFilter{Peer: w.self})
+	if !w.listed {
+		w.listed, w.since = true, w.pinset.Applied()
+		w.left, err = eachWanted(pins, w.here, keep)
+		return err
+	}
+	if changes, known := w.pinset.Changes(w.since); known {
+		cids := slices.Clone(w.left)
+		for _, change := range changes {
+			cids = append(cids, change.Cid.Cid)
 		}
-		return eachWanted(func(yield func(api.Pin, error) bool) {
-			for _, change := range changes {
-				pin, exists, err := pinset.Get(change.Cid.Cid)
-				if (err != nil || exists && pin.AllocatedTo(self)) && !yield(pin, err) {
-					return
-				}
+		pins = w.among(cids)
+	}
+	_, err = eachWanted(pins, w.here, keep)
+	return err
+}
+
+// among are this peer's pins of some CIDs.
+func (w *wantedPins) among(cids []cid.Cid) iter.Seq2[api.Pin, error] {
+	return func(yield func(api.Pin, error) bool) {
+		for _, c := range cids {
+			pin, exists, err := w.pinset.Get(c)
+			if (err != nil || exists && pin.AllocatedTo(w.self)) && !yield(pin, err) {
+				return
 			}
-		}, here, keep)
+		}
 	}
 }
 

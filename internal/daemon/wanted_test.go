@@ -68,7 +68,7 @@ func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 		}
 	}
 	var kept []int
-	err := eachWanted(all, here, func(pin api.Pin) bool {
+	_, err := eachWanted(all, here, func(pin api.Pin) bool {
 		kept = append(kept, slices.IndexFunc(pins, func(p api.Pin) bool { return p.Cid == pin.Cid }))
 		return true
 	})
@@ -77,9 +77,9 @@ func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 	}
 }
 
-// A collection hears of this peer's pins that have changed since it began, and of all where the
-// pinset does not know which these are.
-func TestWantedFromNow(t *testing.T) {
+// A collection hears of all of this peer's pins, and then of those that have changed or were taken
+// up again; of all again where the pinset does not know which these are.
+func TestWantedPins(t *testing.T) {
 	pinset, err := state.Open(vfs.NewMem(), "state")
 	if err != nil {
 		t.Fatal(err)
@@ -109,12 +109,14 @@ func TestWantedFromNow(t *testing.T) {
 	if err := pinset.Checkpoint(before); err != nil {
 		t.Fatal(err)
 	}
-	pin("just before", 1, self)
-	lately := wantedFromNow(pinset, self, told{})
+	pin("given up", 1, self)
+	large := api.PinInfo{Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash("given up"))), PinInfoShort: api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge}}
+	here := told{all: []api.PinInfo{large}, now: map[cid.Cid]api.PinInfoShort{}}
+	wanted := &wantedPins{pinset: pinset, self: self, here: here}
 	expect := func(want ...string) {
 		t.Helper()
 		var names []string
-		err := lately(func(pin api.Pin) bool {
+		err := wanted.each(func(pin api.Pin) bool {
 			names = append(names, pin.Name)
 			return true
 		})
@@ -122,13 +124,16 @@ func TestWantedFromNow(t *testing.T) {
 			t.Errorf("%q are wanted, want %q; %v", names, want, err)
 		}
 	}
+	expect("before")
 	expect()
+	here.now[large.Cid.Cid] = api.PinInfoShort{Status: api.StatusPinQueued}
+	expect("given up")
 	pin("here", 1, self)
 	pin("elsewhere", 1, other)
 	pin("everywhere", api.Everywhere)
 	pin("gone", 1, self)
 	apply(state.UnpinCommand{Cid: cid.NewCidV1(cid.Raw, hash("gone")), Expect: pinset.Applied()}.Encode())
-	expect("here", "everywhere")
+	expect("given up", "here", "everywhere")
 	if err := pinset.Restore(before); err != nil {
 		t.Fatal(err)
 	}
