@@ -73,9 +73,11 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 		if ended {
 			return query.Result{}, false
 		}
-		if ended, move = !move(), further; ended {
-			return query.Result{Error: it.Error()}, it.Error() != nil
+		if ended = !move(); ended {
+			err := it.Error()
+			return query.Result{Error: err}, err != nil
 		}
+		move = further
 		entry := query.Entry{Key: string(it.Key()), Size: len(it.Value())}
 		if !q.KeysOnly {
 			entry.Value = append([]byte{}, it.Value()...)
