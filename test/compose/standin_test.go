@@ -36,7 +36,12 @@ func standIn() error {
 	if err != nil {
 		return err
 	}
-	image, comment := "golang:"+string(version[1]), fmt.Sprintf("%s, %x", standInComment, sha256.Sum256(sums))
+	// A module whose sum was known already may be required anew.
+	required, err := os.ReadFile(filepath.Join(root, "go.mod"))
+	if err != nil {
+		return err
+	}
+	image, comment := "golang:"+string(version[1]), fmt.Sprintf("%s, %x", standInComment, sha256.Sum256(append(sums, required...)))
 	there, err := command(ctx, "", nil, "docker", "image", "inspect", "--format", "{{.Comment}}", image)
 	if there = strings.TrimSpace(there); err == nil && (there == comment || !strings.HasPrefix(there, standInComment)) {
 		fmt.Printf("building from the image %s that is here (%s)\n", image, there)
