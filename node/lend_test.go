@@ -28,11 +28,12 @@ func lending(from *Node, most int64) (func(context.Context, peer.ID, []cid.Cid) 
 				yield(nil, errors.New("not to be asked"))
 				return
 			}
+			var list []api.Cid
 			for _, c := range wanted {
-				data, err := from.LentBlock(ctx, c)
-				if api.CodeOf(err) == api.CodeNotFound {
-					continue
-				}
+				list = append(list, api.NewCid(c))
+			}
+			for lent, err := range from.LentBlocks(ctx, list) {
+				c, data := lent.Cid.Cid, lent.Data
 				if sum, failed := c.Prefix().Sum(data); err == nil && (failed != nil || !sum.Equals(c)) {
 					err = errors.New("other bytes")
 				}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
 )
 
@@ -62,11 +64,17 @@ func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return r.local(ctx, c, (*disk.Store).Get)
 }
 
-// LentBlock is LocalBlock for another peer, which compares what it gets with the CID: to do that
-// here as well takes a sixth of the processor time of a fetch. Who gets other bytes asks for
-// LocalBlock.
-func (r reads) LentBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
-	return r.local(ctx, c, (*disk.Store).Uncompared)
+// LentBlocks yields those of some blocks that this node has, in their order, for another peer.
+// That compares what it gets with the CIDs: to do it here as well takes a sixth of the processor
+// time of a fetch. Who gets other bytes asks for LocalBlock. The bytes are the caller's.
+func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+	return func(yield func(api.Block, error) bool) {
+		ctx, end := disk.InSeries(ctx, wanted)
+		defer end()
+		contract.EachBlock(ctx, wanted, func(ctx context.Context, c cid.Cid) ([]byte, error) {
+			return r.local(ctx, c, (*disk.Store).Uncompared)
+		})(yield)
+	}
 }
 
 func (r reads) local(ctx context.Context, c cid.Cid, read func(*disk.Store, context.Context, ds.Key) ([]byte, error)) ([]byte, error) {
@@ -81,6 +89,9 @@ func (r reads) local(ctx context.Context, c cid.Cid, read func(*disk.Store, cont
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read block %s: %w", c, ended(ctx, err))
+	}
+	if !o.store.OneLog() { // a datastore of Kubo's may hand out what it keeps
+		data = slices.Clone(data)
 	}
 	return data, nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -62,6 +63,7 @@ func (c *carrier) lend(s network.Stream) (failed bool) {
 			cancel()
 		}
 		ended = answer.End
+		recycle(answer.Items)
 	}
 	if err != nil || !ended {
 		_ = s.Reset()
@@ -69,6 +71,16 @@ func (c *carrier) lend(s network.Stream) (failed bool) {
 	}
 	_ = s.Close()
 	return false
+}
+
+// recycle has the memory of large blocks that were sent take the next ones that are read: it is
+// still in the processor's cache, and need be neither cleared nor collected.
+func recycle(sent []api.Block) {
+	for _, b := range sent {
+		if len(b.Data) >= lentBytes {
+			pool.Put(b.Data)
+		}
+	}
 }
 
 // readWanted reads a request.

@@ -27,7 +27,7 @@ type lending struct {
 func (l lending) Blocks(_ context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		for _, b := range l.has {
-			if slices.Contains(wanted, b.Cid) && !yield(b, nil) {
+			if slices.Contains(wanted, b.Cid) && !yield(api.Block{Cid: b.Cid, Data: slices.Clone(b.Data)}, nil) {
 				return
 			}
 		}

@@ -89,7 +89,8 @@ type Node interface {
 	Connected(context.Context) ([]peer.ID, error)
 	// CollectGarbage calls emit for what it removed, one call after the other.
 	CollectGarbage(ctx context.Context, emit func(api.RepoGCKey)) error
-	// Blocks yields those that its node has, in the order of the request.
+	// Blocks yields those that its node has, in the order of the request. Their bytes are
+	// written over when they have been sent.
 	Blocks(context.Context, []api.Cid) iter.Seq2[api.Block, error]
 	// PutBlocks verifies blocks and writes them; Sync makes them durable.
 	PutBlocks(context.Context, []api.Block) error

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/borrow"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -83,21 +84,10 @@ func (b ownNode) Sync(ctx context.Context) error            { return b.node.Sync
 // get with the CIDs, and ask again for the one block that was wrong; so of one alone it is
 // compared here, and damage noticed.
 func (b ownNode) Blocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
-	read := b.node.LentBlock
 	if len(wanted) == 1 {
-		read = b.node.LocalBlock
+		return contract.EachBlock(ctx, wanted, b.node.LocalBlock)
 	}
-	return func(yield func(api.Block, error) bool) {
-		for _, c := range wanted {
-			data, err := read(ctx, c.Cid)
-			if api.CodeOf(err) == api.CodeNotFound {
-				continue
-			}
-			if !yield(api.Block{Cid: c, Data: data}, err) || err != nil {
-				return
-			}
-		}
-	}
+	return b.node.LentBlocks(ctx, wanted)
 }
 
 // watched are the peers whose end this one has to notice at once: all others if it

@@ -36,15 +36,18 @@ func check(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all))
 	missing(cid.Undef)
 	for _, b := range all {
-		for _, read := range []func(context.Context, cid.Cid) ([]byte, error){a.Block, a.LocalBlock, a.LentBlock} {
+		for _, read := range []func(context.Context, cid.Cid) ([]byte, error){a.Block, a.LocalBlock} {
 			if data, err := read(e.Context(), b.Cid()); err != nil || !bytes.Equal(data, b.RawData()) {
 				e.Fatalf("block %s is read as %d bytes, %v", b.Cid(), len(data), err)
 			}
 		}
+		data, _ := a.LocalBlock(e.Context(), b.Cid())
+		clear(data) // which checkLent would see
 	}
 	if data, err := a.LocalBlock(e.Context(), absent.Cid()); api.CodeOf(err) != api.CodeNotFound {
 		e.Fatalf("a block that is not here is read as %d bytes, %v", len(data), err)
 	}
+	checkLent(e, a, absent, all)
 	e.ok(a.Pin(e.Context(), []api.Pin{pin}))
 	kept(false, true)
 	checkPaced(e, a, pin, all)
@@ -95,5 +98,26 @@ func checkPaced(e *env, a *instance, pin api.Pin, all []blocks.Block) {
 	enough := errors.New("enough")
 	if _, err := a.Check(e.Context(), pin, 0, func(context.Context, int, uint64) error { return enough }); !errors.Is(err, enough) {
 		e.Errorf("a walk that was ended returns %v", err)
+	}
+}
+
+// checkLent has a node lend what it has, twice: the first bytes are written over.
+func checkLent(e *env, a *instance, absent blocks.Block, all []blocks.Block) {
+	wanted := []api.Cid{api.NewCid(absent.Cid())}
+	for _, b := range all {
+		wanted = append(wanted, api.NewCid(b.Cid()))
+	}
+	for range 2 {
+		left := all
+		for b, err := range a.LentBlocks(e.Context(), wanted) {
+			if err != nil || len(left) == 0 || b.Cid.Cid != left[0].Cid() || !bytes.Equal(b.Data, left[0].RawData()) {
+				e.Fatalf("with %d blocks to come, %s is lent as %d bytes, %v", len(left), b.Cid, len(b.Data), err)
+			}
+			clear(b.Data)
+			left = left[1:]
+		}
+		if len(left) > 0 {
+			e.Fatalf("%d blocks are not lent", len(left))
+		}
 	}
 }

@@ -122,10 +122,27 @@ type Resolver interface {
 	Resolve(ctx context.Context, path api.Path) (cid.Cid, error)
 	// Block reads one block: of this node, or else of a connected one.
 	Block(ctx context.Context, c cid.Cid) ([]byte, error)
-	// LocalBlock reads one of this node alone; not_found: it is not here.
+	// LocalBlock reads one of this node alone; not_found: it is not here. The bytes are the
+	// caller's, to write over.
 	LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error)
-	// LentBlock is LocalBlock for who compares what it gets with the CID.
-	LentBlock(ctx context.Context, c cid.Cid) ([]byte, error)
+	// LentBlocks yields those of some blocks that are here, in their order, for who compares
+	// them with their CIDs. An error is the last. The bytes are as those of LocalBlock.
+	LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error]
+}
+
+// EachBlock is LentBlocks of a node that reads one block at a time, as LocalBlock does.
+func EachBlock(ctx context.Context, wanted []api.Cid, read func(context.Context, cid.Cid) ([]byte, error)) iter.Seq2[api.Block, error] {
+	return func(yield func(api.Block, error) bool) {
+		for _, c := range wanted {
+			data, err := read(ctx, c.Cid)
+			if api.CodeOf(err) == api.CodeNotFound {
+				continue
+			}
+			if !yield(api.Block{Cid: c, Data: data}, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 // Meter tells how the node is.

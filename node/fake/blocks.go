@@ -3,6 +3,7 @@ package fake
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
 )
 
@@ -229,8 +231,10 @@ func (n *Node) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return data, err
 }
 
-// LentBlock is LocalBlock.
-func (n *Node) LentBlock(ctx context.Context, c cid.Cid) ([]byte, error) { return n.LocalBlock(ctx, c) }
+// LentBlocks is LocalBlock of each.
+func (n *Node) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+	return contract.EachBlock(ctx, wanted, n.LocalBlock)
+}
 
 // LocalBlock reads a block of this node's disk.
 func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
@@ -243,7 +247,7 @@ func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	if err != nil || !here {
 		return nil, api.Errorf(api.CodeNotFound, "block %s is not here: %w", c, err)
 	}
-	return block.RawData(), nil
+	return slices.Clone(block.RawData()), nil
 }
 
 // Sync makes the blocks that were written durable.

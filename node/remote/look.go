@@ -40,9 +40,9 @@ type looking struct {
 	missed *atomic.Int64 // when a cluster did not have a block, in Unix nanoseconds
 }
 
-// LentBlock is LocalBlock.
-func (l *looking) LentBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
-	return l.LocalBlock(ctx, c)
+// LentBlocks is LocalBlock of each.
+func (l *looking) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+	return contract.EachBlock(ctx, wanted, l.LocalBlock)
 }
 
 // LocalBlock reads one block of the node alone. The error is not_found when it is not

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/durable"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
@@ -204,7 +205,12 @@ func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err erro
 		return s.repoID()
 	}
 	if packs != nil && isBlock(key) {
-		if value, err = packs.Get(key); err == nil {
+		if series, ok := ctx.Value(inSeries{}).(*pack.Series); ok {
+			value, err = series.Get(packs, key)
+		} else {
+			value, err = packs.Get(key)
+		}
+		if err == nil {
 			return value, nil
 		}
 	}
@@ -214,6 +220,16 @@ func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err erro
 // headWanted is the key of a context by which GetSize is asked for the first bytes of a block
 // as well. Kubo wraps the store, and lets nothing through but contexts.
 type headWanted struct{}
+
+// inSeries is the key by which Get is told, likewise, what is read next.
+type inSeries struct{}
+
+// InSeries returns a context for one goroutine that reads these blocks one after the other, with
+// which the disk is ahead of it. end is called after the last one.
+func InSeries(ctx context.Context, blocks []api.Cid) (_ context.Context, end func()) {
+	series := pack.NewSeries(len(blocks), func(i int) ds.Key { return Key(blocks[i].Cid) })
+	return context.WithValue(ctx, inSeries{}, series), series.Close
+}
 
 // headAndSize reads dag.HeadBytes of a large block. Others are not found: to read them whole
 // costs no more.

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"slices"
@@ -201,36 +200,34 @@ func (s *Store) Get(key ds.Key) ([]byte, error) {
 
 // Head is Get of the first bytes only, most at most; it tells the block's size as well.
 func (s *Store) Head(key ds.Key, most int) (data []byte, size int, err error) {
+	err = s.wherever(key, func(at place) error {
+		size, at.size = at.size, min(at.size, most)
+		data, err = s.read(at)
+		return err
+	})
+	return data, size, err
+}
+
+// wherever calls read with the place of a block, and again when it has moved meanwhile and
+// its file is gone.
+func (s *Store) wherever(key ds.Key, read func(place) error) error {
 	at, err := s.find(key)
 	for err == nil {
-		part := at
-		part.size = min(at.size, most)
-		if data, err = s.read(part); !errors.Is(err, os.ErrNotExist) {
-			return data, at.size, err
+		if err = read(at); !errors.Is(err, os.ErrNotExist) {
+			return err
 		}
-		// The block may have moved meanwhile, and its file be gone.
 		was := at
 		if at, err = s.find(key); err == nil && at == was {
-			return nil, 0, fmt.Errorf("%s is gone: %w", s.path(at.file), syscall.EIO)
+			return fmt.Errorf("%s is gone: %w", s.path(at.file), syscall.EIO)
 		}
 	}
-	return nil, 0, err
+	return err
 }
 
 func (s *Store) read(at place) ([]byte, error) {
-	file, err := s.fs.Open(s.path(at.file))
-	if err != nil {
-		return nil, fmt.Errorf("open pack: %w", err)
-	}
-	defer file.Close()
-	data := make([]byte, at.size)
-	if n, err := file.ReadAt(data, at.offset); n < len(data) {
-		if err == nil || errors.Is(err, io.EOF) {
-			err = io.ErrUnexpectedEOF
-		}
-		return nil, fmt.Errorf("read %d bytes at %d of %s: %w", at.size, at.offset, s.path(at.file), err)
-	}
-	return data, nil
+	var h handle
+	defer h.close()
+	return h.read(s, at, make([]byte, at.size))
 }
 
 // Apply makes changes, in their order. What it wrote survives a crash after the next

@@ -1,0 +1,101 @@
+package pack
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	ds "github.com/ipfs/go-datastore"
+)
+
+// watchedFS counts the packs that are open for reading, and what is read and told of them.
+type watchedFS struct {
+	vfs.FS
+	open       int
+	read, told int64 // bytes
+}
+
+type watchedFile struct {
+	vfs.File
+	fs *watchedFS
+}
+
+func (w *watchedFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	f, err := w.FS.Open(name, options...)
+	if _, isPack := numberOf(w.PathBase(name)); err != nil || !isPack {
+		return f, err
+	}
+	w.open++
+	return watchedFile{f, w}, nil
+}
+
+func (f watchedFile) Prefetch(_, length int64) error { f.fs.told += length; return nil }
+func (f watchedFile) Close() error                   { f.fs.open--; return f.File.Close() }
+func (f watchedFile) ReadAt(p []byte, at int64) (int, error) {
+	f.fs.read += int64(len(p))
+	return f.File.ReadAt(p, at)
+}
+
+// The disk is told of each block but the first before it is read, once, and not of all at once.
+func TestSeriesReadsAhead(t *testing.T) {
+	const blocks, size = 64, 1 << 20
+	fs := &watchedFS{FS: vfs.NewMem()}
+	s := open(t, fs)
+	defer shut(t, s)
+	for i := range blocks {
+		if err := s.Apply(t.Context(), []Change{{blockOf(t, i).Key, bytes.Repeat([]byte{byte(i)}, size)}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.Sync(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	before, farthest := fs.open, int64(0)
+	series := NewSeries(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
+	for i := range blocks {
+		data, err := series.Get(s, blockOf(t, i).Key)
+		if err != nil || len(data) != size || data[size-1] != byte(i) {
+			t.Fatalf("block %d reads %d bytes, %v", i, len(data), err)
+		}
+		ahead := size + fs.told - fs.read
+		if ahead > int64(i+1)*aheadStep || ahead < min(aheadStep, int64(blocks-1-i)*size) || fs.open > before+2 {
+			t.Fatalf("at block %d the disk is %d bytes ahead, in %d files", i, ahead, fs.open-before)
+		}
+		farthest = max(farthest, ahead)
+	}
+	series.Close()
+	if farthest <= aheadBytes-aheadStep || farthest > aheadBytes || fs.told != fs.read-size || fs.open != before {
+		t.Errorf("it was %d bytes ahead at most, %d were told and %d read, %d files stay open", farthest, fs.told, fs.read, fs.open-before)
+	}
+}
+
+// Blocks that are not there, that go or move meanwhile, and those out of turn are as for Get.
+func TestSeriesDuringCollection(t *testing.T) {
+	const blocks = 60
+	s := open(t, vfs.NewMem())
+	defer shut(t, s)
+	put(t, s, 0, blocks-5)
+	series := NewSeries(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
+	defer series.Close()
+	get := func(i int, there bool) {
+		t.Helper()
+		want := blockOf(t, i)
+		data, err := series.Get(s, want.Key)
+		if there && (err != nil || !bytes.Equal(data, want.Data)) || !there && !errors.Is(err, ds.ErrNotFound) {
+			t.Fatalf("block %d is there: %v, and reads %d bytes, %v", i, there, len(data), err)
+		}
+	}
+	get(0, true)
+	for i := 1; i < blocks; i += 2 {
+		remove(t, s, i)
+	}
+	if err := s.CollectGarbage(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for i := range blocks {
+		get(i, i%2 == 0 && i < blocks-5)
+	}
+	get(2, true)
+	get(4, true)
+}
