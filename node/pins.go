@@ -84,6 +84,7 @@ type pinBatch struct {
 	store   ds.Batching
 	pinner  pinner.Pinner
 	records ds.Batch
+	fresh   *disk.NewPins // into records
 }
 
 // withPins runs change as one batch and makes it durable.
@@ -108,7 +109,7 @@ func withPins(ctx context.Context, n *Node, what string, change func(context.Con
 	if auto, ok := o.core.Pinning.(interface{ SetAutosync(bool) bool }); ok {
 		defer auto.SetAutosync(auto.SetAutosync(false))
 	}
-	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records}
+	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, fresh: disk.PinsInto(records, ownName)}
 	if err := change(ctx, b); err != nil {
 		// Pins that were made without a record are found again by their name.
 		return fmt.Errorf("%s: %w", what, errors.Join(ended(ctx, err), b.pinner.Flush(ctx)))
@@ -147,8 +148,12 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		if err != nil {
 			return err
 		}
+		times := make(map[api.Cid]int, len(pins))
 		for _, p := range pins {
-			if err := b.pin(ctx, p, present); err != nil {
+			times[p.Cid]++
+		}
+		for _, p := range pins {
+			if err := b.pin(ctx, p, present, times[p.Cid] == 1); err != nil {
 				return fmt.Errorf("%s: %w", p.Cid, err)
 			}
 		}
@@ -201,7 +206,8 @@ func lookup(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, er
 	return out, nil
 }
 
-func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins) error {
+// pin makes one pin. once says that the batch has no other of its CID, which would ask the pinner for it.
+func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bool) error {
 	c, record := p.Cid.Cid, recordOf(p.Mode)
 	if p.Mode.MaxDepth() > 0 {
 		return b.pinLevels(ctx, c, record, present)
@@ -241,7 +247,13 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins) error {
 	if record[0] == recordDirect {
 		mode = pinner.Direct
 	}
-	if err := b.pinner.PinWithMode(ctx, c, mode, ownName); err != nil {
+	var err error
+	if once && len(present[c]) == 0 {
+		err = b.fresh.Add(ctx, c, mode)
+	} else {
+		err = b.pinner.PinWithMode(ctx, c, mode, ownName)
+	}
+	if err != nil {
 		return err
 	}
 	if err := b.records.Delete(ctx, lentKey(c)); err != nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"testing"
 
 	pinner "github.com/ipfs/boxo/pinning/pinner"
@@ -43,5 +44,26 @@ func TestFewerLevelsAfterACrash(t *testing.T) {
 	}
 	if _, err := n.open.read(ctx, leaf.Cid()); err == nil {
 		t.Error("what is below the root is kept")
+	}
+}
+
+// A CID that is twice in one call has one pin, of the mode that was asked for last.
+func TestPinnedTwiceAtOnce(t *testing.T) {
+	ctx := testContext(t)
+	n := start(t, testConfig(t))
+	modes := map[api.PinMode]pinner.Mode{api.ModeRecursive: pinner.Recursive, api.ModeDirect: pinner.Direct}
+	for first := range modes {
+		for last, want := range modes {
+			b := rawBlock(t, []byte(first+last))
+			pins := []api.Pin{dataPin(b.Cid()), dataPin(b.Cid())}
+			pins[0].Mode, pins[1].Mode = first, last
+			if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{b}), n.Pin(ctx, pins)); err != nil {
+				t.Fatal(err)
+			}
+			present, err := lookup(ctx, n.open.core.Pinning, b.Cid())
+			if err != nil || present[b.Cid()][want] != ownName {
+				t.Errorf("%s, then %s: Kubo has %v, %v", first, last, present, err)
+			}
+		}
 	}
 }

@@ -95,12 +95,12 @@ func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 }
 
 // announce tells the public network of new roots that Kubo says nothing of: it knows of no pins
-// of some levels, and where every block of pins is announced, it does so at once only with what
-// its own 'pin add' fetches.
+// of some levels, and its pinner does not see new ones come. Where all blocks are announced, those
+// that are new were when they were written.
 func (o *opened) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
-		if p.Mode.MaxDepth() > 0 || what == ProvidePinned {
+		if p.Mode.MaxDepth() > 0 || what != ProvideAll {
 			roots = append(roots, p.Cid.Hash())
 		}
 	}

@@ -129,7 +129,7 @@ func bounds(key ds.Key) *pebble.IterOptions {
 // have been written anew since, and Get finds that, because it begins with the newest.
 func (s *pebbleStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
 	size, err = s.sizeOf(key)
-	if !pebble.IsCorruptionError(err) {
+	if err == nil || errors.Is(err, ds.ErrNotFound) || !pebble.IsCorruptionError(err) { // the last takes its time
 		return size, err
 	}
 	value, err := s.Get(ctx, key)

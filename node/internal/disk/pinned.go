@@ -16,9 +16,9 @@ import (
 
 // The indexes by CID of Kubo's pinner: below each is a folder for every CID that is pinned, with an
 // entry for each of its pins.
-var pinIndexes = []string{recursiveIndex, "/pins/index/cidDindex"}
+var pinIndexes = []string{recursiveIndex, directIndex}
 
-const recursiveIndex = "/pins/index/cidRindex"
+const recursiveIndex, directIndex = "/pins/index/cidRindex", "/pins/index/cidDindex"
 
 // pinned is which CIDs may have a folder in the indexes of Kubo's pinner. For each new pin it looks into
 // four, which are empty as a rule, and for that each table of the database is opened. The zero value
@@ -52,11 +52,19 @@ func (p *pinned) lacks(prefix string) bool {
 	return !p.folders.May(folder)
 }
 
-// put remembers the folder of an entry, which may be written until written is called.
-func (p *pinned) put(folder string) (written func()) {
+// put remembers the folders of entries, which may be written until done is called.
+func (p *pinned) put(entries ...string) (done func()) {
 	p.writing.RLock()
-	p.add(folder)
-	return p.writing.RUnlock
+	for _, entry := range entries {
+		folder, _ := pinFolder(entry)
+		p.add(folder)
+	}
+	return func() {
+		defer p.writing.RUnlock()
+		for _, entry := range entries {
+			p.written(entry)
+		}
+	}
 }
 
 func (p *pinned) add(folder string) {

@@ -100,7 +100,11 @@ func TestEachPinIsKnown(t *testing.T) {
 			delete(mode, c)
 		} else {
 			mode[c] = [...]pinner.Mode{pinner.Recursive, pinner.Direct}[dice.IntN(2)]
-			err = pins.PinWithMode(ctx, c, mode[c], "")
+			if dice.IntN(2) == 0 {
+				err = pins.PinWithMode(ctx, c, mode[c], "")
+			} else {
+				err = pinInBatch(t, s, c, mode[c])
+			}
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -72,9 +72,8 @@ func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 			return err
 		}
 		defer written()
-	} else if folder, ok := pinFolder(key.String()); ok {
-		defer g.pinned.put(folder)()
-		defer g.pinned.written(key.String())
+	} else if _, ok := pinFolder(key.String()); ok {
+		defer g.pinned.put(key.String())()
 	}
 	if err := g.Datastore.Put(ctx, key, value); err != nil || !isBlock(key) {
 		return Full(err)
@@ -261,8 +260,7 @@ type mending struct {
 
 func (b *guardedBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if !isBlock(key) {
-		if _, ok := pinFolder(key.String()); ok { // Kubo does not do it
-			b.store.pinned.forget()
+		if _, ok := pinFolder(key.String()); ok {
 			b.pins = append(b.pins, key.String())
 		}
 		return b.Batch.Put(ctx, key, value)
@@ -297,8 +295,8 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 
 // Commit writes what mends first: it may succeed where there is no space for the rest.
 func (b *guardedBatch) Commit(ctx context.Context) error {
-	for _, entry := range b.pins {
-		defer b.store.pinned.written(entry)
+	if len(b.pins) > 0 {
+		defer b.store.pinned.put(b.pins...)()
 	}
 	if m := b.mends; m != nil {
 		if err := b.commit(ctx, m.Batch, m.needs, true, m.blocks); err != nil {
