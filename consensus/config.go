@@ -33,7 +33,8 @@ type Config struct {
 	// (as HeartbeatTimeout); at most HeartbeatTimeout.
 	LeaderLease time.Duration
 	// CommitTimeout bounds how long followers of an otherwise idle leader wait
-	// to learn of a commit (50 ms). It costs one message per peer each time.
+	// to learn of a commit (50 ms, spread up to twice that), where no entry tells
+	// them before. It costs one message per peer each time.
 	CommitTimeout time.Duration
 
 	SnapshotThreshold uint64        // entries after which a snapshot is due (8,192)
@@ -58,7 +59,8 @@ const (
 	// entry waits for the commit of the last one, but for no more than companyTime.
 	busyFrom        = 8
 	companyTime     = 10 * time.Millisecond
-	entriesCached   = 16 // entries kept in memory, up to 8 MiB: each is read for every follower and once to be applied
+	quietTime       = 5 * time.Millisecond // without a proposal: then followers are told of the last commit
+	entriesCached   = 16                   // entries kept in memory, up to 8 MiB: each is read for every follower and once to be applied
 	transferTimeout = time.Second
 	failureGrace    = 2 * time.Second // after a failure, for raft's main goroutine to show that it lives
 )

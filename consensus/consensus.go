@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -120,6 +121,17 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 			return api.Errorf(api.CodeUnavailable, "wait for index %d, this peer is at %d: %w", index, have, context.Cause(ctx))
 		}
 	}
+}
+
+// Reach is how far the log goes, committed or not, but for a last entry without commands. One
+// follows each burst of writes (docs/design/0037), and a machine that lacks it lacks nothing.
+func (l *Log) Reach() uint64 {
+	last := l.Stats().LastIndex
+	var entry raft.Log
+	if last > 0 && l.disk.logs.GetLog(last, &entry) == nil && entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil)) {
+		return last - 1
+	}
+	return last
 }
 
 // Stats tell how the log stands on this peer. All are zero before Ready.

@@ -167,6 +167,53 @@ func TestCompany(t *testing.T) {
 	})
 }
 
+// Followers apply the last write soon after it, at the price of one entry, which is not followed
+// by further ones. Who writes again at once does not pay it, nor does a peer that is alone.
+func TestFollowersHearOfTheLastCommit(t *testing.T) {
+	for _, peers := range []int{1, 3} {
+		simulate(t, peers, peers, nil, func(t *testing.T, c *testCluster) {
+			leader := c.leader()
+			<-time.After(time.Second)
+			for _, writes := range []uint64{1, 1, 10} {
+				before, index := leader.log.Stats().LastIndex, uint64(0)
+				for range writes {
+					index = c.propose(leader, "x")
+				}
+				begun := time.Now()
+				for _, p := range c.others(leader) {
+					c.wait(p, index)
+				}
+				if took := time.Since(begun); took > quietTime {
+					t.Errorf("followers had the last of %d writes after %s", writes, took)
+				}
+				<-time.After(time.Second)
+				if entries := leader.log.Stats().LastIndex - before; entries != writes+uint64(min(peers-1, 1)) {
+					t.Errorf("%d writes on %d peers took %d entries", writes, peers, entries)
+				}
+			}
+		})
+	}
+}
+
+// The entry behind the last write is nothing that a peer has to wait for which starts alone.
+func TestReach(t *testing.T) {
+	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
+		follower := c.follower() // it asks the log who leads
+		index := c.propose(c.leader(), "x")
+		<-time.After(time.Second)
+		if err := c.stop(follower); err != nil {
+			t.Fatal(err)
+		}
+		c.stopAll()
+		c.start(follower)
+		<-follower.log.Ready()
+		if reach, last := follower.log.Reach(), follower.log.Stats().LastIndex; reach != index || last != index+1 {
+			t.Fatalf("after a write at %d the log reaches to %d, and ends at %d", index, reach, last)
+		}
+		c.wait(follower, index)
+	})
+}
+
 func TestBatchLimits(t *testing.T) {
 	slow := &slowLogs{delay: 5 * time.Millisecond}
 	simulate(t, 1, 1, func(p *testPeer) {

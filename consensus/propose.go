@@ -186,9 +186,7 @@ func (q *proposals) run(r *raft.Raft) {
 	together := 0      // proposals in the last entry
 	for {
 		if next == nil {
-			select {
-			case next = <-q.queue:
-			case <-q.stopping:
+			if next = q.next(r, together > 0); next == nil {
 				return
 			}
 			if together >= busyFrom {
@@ -209,6 +207,34 @@ func (q *proposals) run(r *raft.Raft) {
 		}
 		together = len(batch)
 		q.dispatch(r, batch)
+	}
+}
+
+// next waits for a proposal; nil: Run ends. untold says that an entry was made since it was
+// called last.
+//
+// Followers hear that an entry is committed with the next one, or else after CommitTimeout; a
+// read through one of them, and its fetch of a new pin, wait for that. So where the last entry has
+// ended and nothing comes for a moment, one without commands follows it (docs/design/0037).
+func (q *proposals) next(r *raft.Raft, untold bool) *proposal {
+	var quiet <-chan time.Time
+	for {
+		select {
+		case p := <-q.queue:
+			return p
+		case <-q.stopping:
+			return nil
+		case <-q.settled:
+			if untold && len(q.slots) == 0 { // else it is of an earlier time
+				quiet = time.After(quietTime)
+			}
+		case <-quiet:
+			untold = false
+			if q.door.elected() && len(r.GetConfiguration().Configuration().Servers) > 1 {
+				q.slots <- struct{}{} // all are free
+				q.dispatch(r, nil)
+			}
+		}
 	}
 }
 

@@ -56,6 +56,7 @@ func (c *testCluster) snapshotted(leader *testPeer, from, to int) *raft.Snapshot
 		c.propose(leader, fmt.Sprint(i))
 	}
 	c.agree()
+	<-time.After(time.Second) // all have the entry that told them of the last commit as well
 	for _, p := range c.peers {
 		if p.done != nil {
 			c.compact(p)

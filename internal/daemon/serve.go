@@ -63,9 +63,9 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 // for a peer that turns out to be no member. One that has just joined has an empty
 // log, and waits for the first entry: before it knows no other member.
 func (d *Daemon) catchUp(ctx context.Context) {
-	last := max(1, d.log.Stats().LastIndex)
+	last := max(1, d.log.Reach())
 	for alone := 0; d.membership.Outside() == nil; alone++ {
-		last = min(last, max(1, d.log.Stats().LastIndex)) // a leader may cut off what was never agreed on
+		last = min(last, max(1, d.log.Reach())) // a leader may cut off what was never agreed on
 		bounded, cancel := context.WithTimeout(ctx, catchUpLook)
 		err := d.log.WaitApplied(bounded, last)
 		looking := bounded.Err() != nil // the wait ended with its time, and not with the log
