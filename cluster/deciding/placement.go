@@ -64,20 +64,27 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 // MeanSize is how many bytes a replica takes on average, as the peers report.
 func (c *Decider) MeanSize() float64 { return meanSize(c.monitor.View(), c.state.Stats()) }
 
+// firstSize is how many bytes a replica is taken to have at most while nobody holds any.
+const firstSize = 1 << 20
+
 // meanSize is what a replica takes on average. What a peer was given and has not
 // fetched yet counts with it: otherwise all of a bulk write would go by how full
 // the peers were before it.
 func meanSize(views []api.PeerView, stats state.Stats) float64 {
-	var bytes, pins float64
+	var bytes, pins, all float64
 	for _, v := range views {
-		if held := v.Report.Held; held != nil && held.All().Pins > 0 { // a repository has other things as well
+		all += float64(v.Report.RepoBytes)
+		if held := v.Report.Held; held != nil { // a repository has other things as well
 			bytes, pins = bytes+float64(held.All().Bytes), pins+float64(held.All().Pins)
 			continue
 		}
 		bytes += float64(v.Report.RepoBytes)
 		pins += float64(assigned(v.Report.Peer, stats) - min(assigned(v.Report.Peer, stats), toFetch(v.Report, stats)))
 	}
-	return bytes / max(pins, 1)
+	if pins == 0 {
+		return min(all, firstSize)
+	}
+	return bytes / pins
 }
 
 // assigned is how many pins a peer shall have.

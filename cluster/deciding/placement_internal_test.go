@@ -29,3 +29,28 @@ func TestToFetch(t *testing.T) {
 		}
 	}
 }
+
+// What a peer has besides its pins, such as garbage or a repository that it took over, says
+// nothing of the size of those that it will fetch.
+func TestMeanSize(t *testing.T) {
+	const gib = 1 << 30
+	holds := func(pins, bytes, repo uint64) api.PeerView {
+		return api.PeerView{Report: api.PeerReport{Peer: "a", RepoBytes: repo, Held: &api.Held{Other: api.Amount{Pins: pins, Bytes: bytes}}}}
+	}
+	older := api.PeerView{Report: api.PeerReport{Peer: "older", RepoBytes: 4 * gib}}
+	stats := state.Stats{Peers: map[peer.ID]uint64{"older": 2}}
+	for name, test := range map[string]struct {
+		views []api.PeerView
+		want  float64
+	}{
+		"all hold some":       {[]api.PeerView{holds(1, gib, 500*gib), holds(1, 3*gib, 3*gib)}, 2 * gib},
+		"one holds none":      {[]api.PeerView{holds(2, 2*gib, 2*gib), holds(0, 0, 500*gib)}, gib},
+		"one does not tell":   {[]api.PeerView{older, holds(0, 0, 500*gib)}, 2 * gib},
+		"nobody holds any":    {[]api.PeerView{holds(0, 0, 500*gib), holds(0, 0, 500*gib)}, firstSize},
+		"nobody has anything": {[]api.PeerView{holds(0, 0, 1000), holds(0, 0, 1000)}, 2000},
+	} {
+		if got := meanSize(test.views, stats); got != test.want {
+			t.Errorf("%s: %.0f bytes, want %.0f", name, got, test.want)
+		}
+	}
+}
