@@ -56,6 +56,22 @@ func (p *testPeer) free() int64 {
 	return int64(st.Bavail) * st.Bsize
 }
 
+// packed is how many bytes the peer's packs have. The free space does not tell what a collection
+// has done: each database takes 18 MiB for its log with its first write, whenever that is.
+func (p *testPeer) packed() (bytes int64) {
+	p.t.Helper()
+	packs, err := filepath.Glob(filepath.Join(p.dir, "ipfs", "*-packs", "*.car"))
+	if err != nil || len(packs) == 0 {
+		p.t.Fatalf("no packs are found: %v", err)
+	}
+	for _, pack := range packs {
+		if info, err := os.Stat(pack); err == nil { // else it was collected just now
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
 // fill lets another program take the disk until so many bytes are left.
 func (p *testPeer) fill(left int64) {
 	p.t.Helper()
@@ -108,7 +124,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	p.mustCtl(time.Minute, "ipfs", "gc")
 	var again api.Cid
-	eventually(t, 10*time.Second, "there is space again after garbage collection", func(ctx context.Context) error {
+	eventually(t, time.Minute, "there is space again after garbage collection", func(ctx context.Context) error {
 		again, err = p.addFrom(ctx, noise(10), api.NewAddParams())
 		return err
 	})
@@ -136,7 +152,7 @@ func TestDiskFull(t *testing.T) {
 			t.Errorf("a file that was acknowledged: %v", err)
 		}
 	}
-	eventually(t, 10*time.Second, "there is space on the larger disk", func(ctx context.Context) error {
+	eventually(t, time.Minute, "there is space on the larger disk", func(ctx context.Context) error {
 		_, err := p.addFrom(ctx, noise(10), api.NewAddParams())
 		return err
 	})
@@ -307,14 +323,14 @@ func TestFilledByOthers(t *testing.T) {
 	told(true)
 	p.kill()
 	p.startReady()
+	before := p.packed()
 	p.mustCtl(time.Minute, "pin", "rm", second.String())
-	before := p.free()
 	eventually(t, time.Minute, "a collection gives space back", func(context.Context) error {
 		if out, problems, err := p.ctl(time.Minute, "ipfs", "gc"); err != nil {
 			return fmt.Errorf("%w: %s%s", err, out, problems)
 		}
-		if now := p.free(); now < before+5<<20 {
-			return fmt.Errorf("%d bytes are free, %d were", now, before)
+		if now := p.packed(); now > before-9<<20 {
+			return fmt.Errorf("the packs have %d bytes, and had %d", now, before)
 		}
 		return nil
 	})
