@@ -153,14 +153,16 @@ func (d *deployment) whole(limit time.Duration, names ...string) string {
 	return leader
 }
 
-// pinsets waits until the peers have one pinset, and returns it as text.
+// pinsets waits until the peers have one pinset, and returns it as text, without where the pins
+// are: repair moves them when a holder comes back later than the others.
 func (d *deployment) pinsets(limit time.Duration, names ...string) string {
 	d.t.Helper()
-	common := ""
+	var asked strings.Builder
 	d.eventually(limit, "the same pinset on "+strings.Join(names, ", "), func(ctx context.Context) error {
-		common = ""
+		common := ""
 		for _, name := range names {
 			var all strings.Builder
+			asked.Reset()
 			for pin, err := range d.rest(name).Allocations(ctx, api.PinFilter{}) {
 				if err != nil {
 					return fmt.Errorf("ask %s: %w", name, err)
@@ -170,6 +172,11 @@ func (d *deployment) pinsets(limit time.Duration, names ...string) string {
 					return err
 				}
 				all.Write(append(text, '\n'))
+				pin.Allocations, pin.Revision = nil, 0
+				if text, err = json.Marshal(pin); err != nil {
+					return err
+				}
+				asked.Write(append(text, '\n'))
 			}
 			if common == "" {
 				common = all.String()
@@ -179,7 +186,7 @@ func (d *deployment) pinsets(limit time.Duration, names ...string) string {
 		}
 		return nil
 	})
-	return common
+	return asked.String()
 }
 
 // holders are the names of the peers that say they hold all of a CID.

@@ -239,9 +239,11 @@ func TestDevResumes(t *testing.T) {
 			}
 		}
 		for _, c := range pinned {
-			if _, err := d.client(round).Allocation(t.Context(), c); err != nil {
-				t.Errorf("round %d: %v", round, err)
-			}
+			// It may be the one of three that had not logged it when all were killed.
+			eventually(t, time.Minute, fmt.Sprintf("round %d: %s is in the pinset", round, c), func(ctx context.Context) error {
+				_, err := d.client(round).Allocation(ctx, c)
+				return err
+			})
 		}
 		c := rawCid(t, 1, uint64(round))
 		if _, err := d.client(round).Pin(t.Context(), c, api.PinOptions{}); err != nil {

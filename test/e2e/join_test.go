@@ -45,8 +45,8 @@ func TestTokens(t *testing.T) {
 
 	good := c.token()
 	foreign := other.token()
-	soon := time.Now().Add(2 * time.Second)
 	short := first.token("--ttl", "1s")
+	soon := time.Now().Add(2 * time.Second)
 	used := c.token()
 	user := newPeer(t, c.base, "user", nil)
 	user.mustService("join", "--private", used)

@@ -70,16 +70,23 @@ func TestUpgradeOneByOne(t *testing.T) {
 	}
 	c.pinnedByAll(roots...)
 	t.Logf("%d files are pinned by all", len(roots))
-	hashes := map[string]bool{}
+	// While they run: the leader may raise the version of commands at any moment, also when one
+	// has stopped, and the hash covers it.
+	eventually(t, time.Minute, "one pinset", func(context.Context) error {
+		hashes := map[string]bool{}
+		for _, p := range c.peers {
+			hashes[p.stateHash()] = true
+		}
+		if len(hashes) != 1 {
+			return fmt.Errorf("the peers' pinsets have the hashes %v", hashes)
+		}
+		return nil
+	})
 	for _, p := range c.peers {
 		if _, err := p.stop(time.Minute); err != nil {
 			t.Errorf("%s: %v", p.name, err)
 		}
-		hashes[p.stateHash()] = true
 		p.whole()
-	}
-	if len(hashes) != 1 {
-		t.Errorf("the peers' pinsets have the hashes %v", hashes)
 	}
 	c.noPanic()
 }

@@ -15,6 +15,9 @@ func TestNames(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	publisher, other, third := c.peers[0], c.peers[1], c.peers[2]
+	for _, p := range c.peers { // names go to the nodes that are connected
+		p.until("holdfast_node_connected_nodes", 2)
+	}
 	field := func(answer, name string) string {
 		_, rest, _ := strings.Cut(answer, `"`+name+`":"`)
 		value, _, _ := strings.Cut(rest, `"`)

@@ -259,7 +259,7 @@ type iotestErr struct{ err error }
 func (e iotestErr) Read([]byte) (int, error) { return 0, e.err }
 
 // volatile is what changes from one answer to the next of the same node.
-var volatile = regexp.MustCompile(`"(RepoSize|DiskFree|free|used|Time|diskinfo|memory|runtime)":[^,}]*`)
+var volatile = regexp.MustCompile(`"(RepoSize|DiskFree|free|used|Time|diskinfo|memory|runtime|numgoroutines|virt|free_space)":[^,}]*`)
 
 // settle takes out what the time of the question changes, and the order where
 // there is none.

@@ -114,6 +114,9 @@ func (c *testCluster) pinParts() map[string][]byte {
 	if _, err := c.peers[0].rest.Unpin(c.t.Context(), file); err != nil {
 		c.t.Fatal(err)
 	}
+	for _, p := range c.peers { // no longer pinned is not yet let go of
+		waitStatus(c.t, p, file, api.StatusUnpinned)
+	}
 	c.peers[0].mustCtl(time.Minute, "ipfs", "gc")
 	return parts
 }
