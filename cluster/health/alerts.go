@@ -13,17 +13,18 @@ import (
 func (c *Health) Alerts() []api.Alert {
 	out := []api.Alert{}
 	selfSeen := false
-	for _, view := range c.monitor.View() {
+	views, seen := c.monitor.View(), c.wall()
+	for _, view := range views {
 		if view.Report.Peer == c.cfg.Self {
 			selfSeen = true
 			c.knowBetter(&view)
 		}
-		out = append(out, c.alertsOf(view)...)
+		out = append(out, c.alertsOf(view, seen)...)
 	}
 	if !selfSeen { // no leader has spoken yet
 		view := api.PeerView{Report: api.PeerReport{Peer: c.cfg.Self, Name: c.cfg.Name}}
 		c.knowBetter(&view)
-		out = append(out, c.alertsOf(view)...)
+		out = append(out, c.alertsOf(view, seen)...)
 	}
 	slices.SortStableFunc(out, func(a, b api.Alert) int { return b.TriggeredAt.Compare(a.TriggeredAt) })
 	return out
@@ -48,14 +49,15 @@ func (c *Health) localBackup() *api.BackupReport {
 	return &report
 }
 
-func (c *Health) alertsOf(view api.PeerView) []api.Alert {
+// alertsOf are those of a view that was taken at a time.
+func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 	var out []api.Alert
 	report := view.Report
 	add := func(name string, since time.Time, message string, lastGood *time.Time) {
 		alert := api.Alert{Name: name, Peer: report.Peer, PeerName: report.Name, TriggeredAt: since.UTC(), Expire: since.UnixNano(),
 			Message: message, LastGood: lastGood}
 		if report.Version != "" { // it has reported
-			alert.ReceivedAt = c.wall().Add(-view.Silent).UnixNano()
+			alert.ReceivedAt = seen.Add(-view.Silent).UnixNano()
 		}
 		out = append(out, alert)
 	}
