@@ -156,6 +156,26 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 	})
 }
 
+// A leader that is to go asks again whom a stalled disk has kept from taking over, but not for ever.
+func TestLeaderThatGoesAsksAgain(t *testing.T) {
+	for stalls, want := range map[int]api.Code{3: api.CodeNoLeader, 1000: api.CodeConflict} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 3, nil)
+			asked := 0
+			w.transfer = func(peer.ID) error {
+				if asked++; asked <= stalls {
+					return api.Errorf(api.CodeConflict, "did not take over")
+				}
+				return nil
+			}
+			time.Sleep(time.Minute) // it is no new leader
+			if err := w.cluster.leader.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(0)}); api.CodeOf(err) != want || asked > 6 {
+				t.Errorf("with %d stalls: %v, after %d were asked", stalls, err, asked)
+			}
+		})
+	}
+}
+
 // The first reports that a new leader gets lack the entry with which it began. It waits for the
 // next ones before it calls anybody behind, and no longer.
 func TestNewLeaderWaitsForReports(t *testing.T) {

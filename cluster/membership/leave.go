@@ -23,6 +23,7 @@ func (c *Members) Leave(ctx context.Context) error {
 
 // spareable refuses when a pin would miss this peer.
 func (c *Members) spareable(ctx context.Context) error {
+	c.agreement.CatchUp(ctx) // a pin may just have been written through this peer
 	var first api.Cid
 	missing := 0
 	for pin, err := range c.state.Select(ctx, api.PinFilter{Peer: c.cfg.Self}) {

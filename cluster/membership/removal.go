@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -82,6 +83,10 @@ func (c *Seats) quorumWithout(members []api.RaftMember, id peer.ID) error {
 	return nil
 }
 
+// handOverRounds is how often each voter is asked to take over. Raft waits for one no longer than
+// for an election, which a disk that stalls may take.
+const handOverRounds = 3
+
 // handOver gives leadership to the first other voter that takes it.
 func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
 	return c.progress.patiently(ctx, func() error {
@@ -89,7 +94,7 @@ func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
 			return agreement.NotLeader()
 		}
 		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
-		for _, m := range members {
+		for _, m := range slices.Repeat(members, handOverRounds) {
 			if m.ID == c.cfg.Self || c.fitToLead(m.ID) != nil {
 				continue
 			}
