@@ -123,15 +123,21 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// Reach is how far the log goes, committed or not, but for a last entry without commands. One
-// follows each burst of writes (docs/design/0037), and a machine that lacks it lacks nothing.
+// Reach is how far the log goes, committed or not, but for the entries at its end that change
+// nothing: those of elections, of consistent reads, and behind a burst of writes
+// (docs/design/0037). A machine that lacks them lacks nothing.
 func (l *Log) Reach() uint64 {
-	last := l.Stats().LastIndex
-	var entry raft.Log
-	if last > 0 && l.disk.logs.GetLog(last, &entry) == nil && entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil)) {
-		return last - 1
+	stats := l.Stats()
+	for last := stats.LastIndex; ; last-- {
+		var entry raft.Log
+		if last <= stats.AppliedIndex || l.disk.logs.GetLog(last, &entry) != nil || !changesNothing(&entry) {
+			return last
+		}
 	}
-	return last
+}
+
+func changesNothing(entry *raft.Log) bool {
+	return entry.Type == raft.LogNoop || entry.Type == raft.LogBarrier || entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil))
 }
 
 // Stats tell how the log stands on this peer. All are zero before Ready.

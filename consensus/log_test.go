@@ -195,11 +195,18 @@ func TestFollowersHearOfTheLastCommit(t *testing.T) {
 	}
 }
 
-// The entry behind the last write is nothing that a peer has to wait for which starts alone.
+// The entries behind the last write are nothing that a peer has to wait for which starts alone.
 func TestReach(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
 		follower := c.follower() // it asks the log who leads
 		index := c.propose(c.leader(), "x")
+		<-time.After(time.Second)
+		if _, err := c.leader().log.ReadIndex(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.leader().log.TransferLeadership(t.Context(), follower.id); err != nil {
+			t.Fatal(err)
+		}
 		<-time.After(time.Second)
 		if err := c.stop(follower); err != nil {
 			t.Fatal(err)
@@ -207,7 +214,7 @@ func TestReach(t *testing.T) {
 		c.stopAll()
 		c.start(follower)
 		<-follower.log.Ready()
-		if reach, last := follower.log.Reach(), follower.log.Stats().LastIndex; reach != index || last != index+1 {
+		if reach, last := follower.log.Reach(), follower.log.Stats().LastIndex; reach != index || last < index+3 {
 			t.Fatalf("after a write at %d the log reaches to %d, and ends at %d", index, reach, last)
 		}
 		c.wait(follower, index)
