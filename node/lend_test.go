@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -218,4 +221,44 @@ func TestFetchGoesOnAfterRestart(t *testing.T) {
 	if missing := lacks(t, again, all); len(missing) > 0 {
 		t.Errorf("%d blocks are missing", len(missing))
 	}
+}
+
+// That blocks are read in a series gets to the packs, through all that Kubo puts between: one is
+// open from block to block, and none when the borrower has had enough.
+func TestLendingKeepsThePackOpen(t *testing.T) {
+	c := testConfig(t)
+	source := start(t, c)
+	var wanted []api.Cid
+	root := add(t, source, random(t, 2<<20), "pin=false")
+	err := source.Below(t.Context(), func(yield func(api.Pin, error) bool) { yield(dataPin(root), nil) }, func(_, below cid.Cid) bool {
+		wanted = append(wanted, api.NewCid(below))
+		return true
+	})
+	if err != nil || len(wanted) < 2 {
+		t.Fatalf("%d blocks, %v", len(wanted), err)
+	}
+	during := 0
+	for _, err := range source.LentBlocks(t.Context(), wanted) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		during = openPacks(t, c.Dir)
+		break
+	}
+	if after := openPacks(t, c.Dir); during <= after || after > 2 { // the one that is written has two
+		t.Errorf("packs are open %d times while it lends, and %d times afterwards", during, after)
+	}
+}
+
+func openPacks(t *testing.T, dir string) (open int) {
+	files, err := filepath.Glob("/proc/self/fd/*")
+	if err != nil || len(files) == 0 {
+		t.Skipf("this system does not list open files: %v", err)
+	}
+	for _, file := range files {
+		if to, _ := os.Readlink(file); strings.HasPrefix(to, dir) && strings.HasSuffix(to, ".car") {
+			open++
+		}
+	}
+	return open
 }
