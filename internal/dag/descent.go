@@ -120,7 +120,7 @@ func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.known()) || d.paths.tooMany(at.known(), d.limit) {
+	if at.cid.Type() == cid.Raw || CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.known()) || d.paths.tooMany(at.known(), d.limit) {
 		return nil, nil
 	}
 	b, ok := Identity(at.cid)
