@@ -352,6 +352,32 @@ func TestDamagedBlock(t *testing.T) {
 	})
 }
 
+// A block may be found damaged when a fetch has passed it, and the search for its pins may be over
+// before that one is called pinned.
+func TestDamageBehindAFetch(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.cfg.ScrubEvery = 1000 * time.Hour
+		a, lost := nthCid(1), map[string]bool{}
+		nobody := r.lostBlocks(lost)
+		r.node.pinTakes = 20 * time.Second
+		r.start()
+		defer r.stop()
+		time.Sleep(time.Minute)
+		r.source.pin(a, api.ModeRecursive, "", self)
+		time.Sleep(time.Second)
+		nobody(true)
+		r.node.mu.Lock()
+		lost[a.KeyString()], r.node.damaged = true, []cid.Cid{nthCid(9999)}
+		r.node.mu.Unlock()
+		signal(r.node.damage).wake()
+		time.Sleep(25 * time.Second)
+		synctest.Wait()
+		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "damaged block") {
+			t.Errorf("it is told as %+v", info)
+		}
+	})
+}
+
 // Damage rarely comes alone. Who has found some of it, be it by a look that a user asked for, has
 // not seen the rest of the pin: it is looked at again when it is mended, until it is whole.
 func TestDamageRarelyComesAlone(t *testing.T) {

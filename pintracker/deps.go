@@ -61,6 +61,9 @@ type Repository interface {
 	// read before. pace is told how many blocks and bytes were read since the last
 	// time, and may wait.
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
+	// Below calls visit with what pins link to, as far as their blocks are here, until that
+	// returns false. It reads no leaves.
+	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 	// Damaged are the blocks whose bytes were found to be wrong; Check calls
 	// them missing. DamageFound receives when there are more of them.
 	Damaged() []cid.Cid

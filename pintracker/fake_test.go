@@ -209,6 +209,25 @@ func (n *fakeNode) look(pin api.Pin) (missing cid.Cid, err error) {
 	return n.missing(pin), nil
 }
 
+// Below tells of the block that a pin lacks, and of no other.
+func (n *fakeNode) Below(_ context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+	for pin, err := range roots {
+		if err != nil {
+			return err
+		}
+		var missing cid.Cid
+		n.mu.Lock()
+		if n.missing != nil {
+			missing = n.missing(pin)
+		}
+		n.mu.Unlock()
+		if missing.Defined() && !visit(pin.Cid.Cid, missing) {
+			break
+		}
+	}
+	return nil
+}
+
 func (n *fakeNode) Damaged() []cid.Cid {
 	n.mu.Lock()
 	defer n.mu.Unlock()

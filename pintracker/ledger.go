@@ -28,9 +28,10 @@ type ledger struct {
 
 	// Who has something to do when records change.
 	toFetch, toUnpin, toDiff signal
-	toKeep                   signal           // on disk
-	repeated                 func(key string) // pinned again, and wants to be looked at
-	mended                   func(key string) // pinned, after something of it was lost
+	toKeep                   signal            // on disk
+	repeated                 func(key string)  // pinned again, and wants to be looked at
+	mended                   func(key string)  // pinned, after something of it was lost
+	fetched                  func(began int64) // pinned; the first of their fetches began at that tick
 
 	mu     sync.Mutex // held while a record is read and written
 	policy record.Policy

@@ -88,9 +88,9 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	if err := p.ledger.sync(ops); err != nil {
 		return err
 	}
-	pins := make([]api.Pin, len(ops))
+	pins, began := make([]api.Pin, len(ops)), ops[0].rec.Since
 	for i, o := range ops {
-		pins[i] = o.pin
+		pins[i], began = o.pin, min(began, o.rec.Since)
 	}
 	failed := inParts(ctx, ops, func(ctx context.Context, from, to int) error {
 		return p.node.Pin(ctx, pins[from:to])
@@ -114,6 +114,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	if err != nil {
 		return err
 	}
+	p.ledger.fetched(began)
 	for _, key := range mended {
 		p.ledger.mended(key)
 	}

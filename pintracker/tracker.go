@@ -89,7 +89,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		ops: map[string]*op{}}
 	pinned := claims{ledger: l, logger: deps.Logger}
 	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
-	l.repeated, l.mended = scrubber.Repeated, scrubber.Mended
+	l.repeated, l.mended, l.fetched = scrubber.Repeated, scrubber.Mended, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	away := &absence{node: deps.Node}
 	pinner := &pinner{ledger: l, node: deps.Node, absence: away, wake: newSignal()}

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
 )
 
-// quick looks for the pins that have damaged blocks, which the node does not know.
+// quick reads all pins while blocks are damaged that a search has not got mended. That goes by what
+// blocks say of the sizes of others, and sees no damage that nobody has met yet.
 func (s *Scrubber) quick(ctx context.Context) error {
 	timer := time.NewTimer(damageWait)
 	defer timer.Stop()
@@ -23,13 +24,13 @@ func (s *Scrubber) quick(ctx context.Context) error {
 				return err
 			}
 			continue
-		case <-s.node.DamageFound():
+		case <-s.searched:
 		case <-timer.C:
+			if err := s.checkDamaged(ctx); err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return nil
-		}
-		if err := s.checkDamaged(ctx); err != nil {
-			return err
 		}
 		timer.Reset(damageWait)
 		damaged := s.node.Damaged()
@@ -38,7 +39,12 @@ func (s *Scrubber) quick(ctx context.Context) error {
 		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !pause.For(ctx, damageGrace) {
 			continue
 		}
-		if err := s.checkAll(ctx, &pace{blocks: damagePace, bytes: damageBytes}); err != nil {
+		speed := &pace{blocks: damagePace, bytes: damageBytes}
+		err := s.whileDamaged(ctx, func(pin Pinned) error {
+			_, err := s.checkNext(ctx, pin.Key, 0, speed.wait)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		searched, at = damaged, time.Now()
@@ -78,15 +84,15 @@ func (s *Scrubber) checkDamaged(ctx context.Context) error {
 	return nil
 }
 
-// checkAll looks at all pins, or until no block is damaged any more.
-func (s *Scrubber) checkAll(ctx context.Context, speed *pace) error {
+// whileDamaged has all pins looked at, or until no block is damaged any more.
+func (s *Scrubber) whileDamaged(ctx context.Context, look func(Pinned) error) error {
 	for after := ""; ctx.Err() == nil && !s.mended(); {
 		page, err := s.ledger.Pinned(after)
 		if err != nil || len(page) == 0 {
 			return err
 		}
 		for _, e := range page {
-			if _, err := s.checkNext(ctx, e.Key, 0, speed.wait); err != nil || ctx.Err() != nil || s.mended() {
+			if err := look(e); err != nil || ctx.Err() != nil || s.mended() {
 				return err
 			}
 			after = e.Key

@@ -3,6 +3,7 @@ package scrub
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type Node interface {
 	RepoID(ctx context.Context) (string, error) // an error while the node is away
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
+	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}
 }
@@ -86,11 +88,15 @@ type Scrubber struct {
 	holes   holes
 	failing atomic.Int32  // pins in a row that could not be looked at, though the node is there
 	all     chan struct{} // all pins are to be looked at soon
+
+	stragglers stragglers
+	searched   chan struct{} // a search for new damage has ended
 }
 
 // New makes a Scrubber.
 func New(cfg Config, ledger Ledger, node Node, logger *slog.Logger) *Scrubber {
-	s := &Scrubber{cfg: cfg, ledger: ledger, node: node, logger: logger, waiting: newQuestions(), all: make(chan struct{}, 1)}
+	s := &Scrubber{cfg: cfg, ledger: ledger, node: node, logger: logger, waiting: newQuestions(), all: make(chan struct{}, 1),
+		stragglers: stragglers{came: make(chan struct{}, 1), since: lastTick}, searched: make(chan struct{}, 1)}
 	s.course = course{ledger: ledger, every: cfg.Every, beside: &s.waiting}
 	return s
 }
@@ -101,6 +107,7 @@ func (s *Scrubber) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.answer(ctx) })
 	g.Go(func() error { return s.beside(ctx) })
+	g.Go(func() error { return s.search(ctx) })
 	g.Go(func() error { return s.quick(ctx) })
 	g.Go(func() error { return s.slow(ctx) })
 	return g.Wait()

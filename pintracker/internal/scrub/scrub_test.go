@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"slices"
 	"sync"
@@ -39,7 +40,9 @@ type peer struct {
 	checked    map[string]int // pins
 	reads      map[string]int // blocks, by their pin and place in it
 	missing    map[string]bool
-	lost       map[string]string // with their reasons
+	needs      map[string]cid.Cid // the last link of pins
+	searched   int                // pins whose links were followed
+	lost       map[string]string  // with their reasons
 	damaged    []cid.Cid
 	damage     chan struct{}
 	progress   string
@@ -128,7 +131,7 @@ func (p *peer) Check(ctx context.Context, pin api.Pin, from uint64, pace func(co
 	if pin.Cid.KeyString() == p.long {
 		blocks = longBlocks
 	}
-	for i := int(from); i < blocks; i++ {
+	for i := int(min(from, uint64(blocks))); i < blocks; i++ {
 		if time.Sleep(p.busy); p.gone.Load() || pin.Cid.KeyString() == p.breaksOff || p.breaksOff == allOf {
 			return cid.Undef, errGone
 		}
@@ -149,6 +152,27 @@ func (p *peer) Check(ctx context.Context, pin api.Pin, from uint64, pace func(co
 		return pin.Cid.Cid, nil
 	}
 	return cid.Undef, nil
+}
+
+func (p *peer) Below(_ context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+	for pin, err := range roots {
+		if err != nil {
+			return err
+		}
+		p.mu.Lock()
+		p.searched++
+		needs := p.needs[pin.Cid.KeyString()]
+		p.mu.Unlock()
+		for range p.blocks {
+			if !visit(pin.Cid.Cid, pin.Cid.Cid) {
+				return nil
+			}
+		}
+		if needs.Defined() && !visit(pin.Cid.Cid, needs) {
+			return nil
+		}
+	}
+	return nil
 }
 
 func (p *peer) Damaged() []cid.Cid {
@@ -204,7 +228,7 @@ func TestPacedByBytes(t *testing.T) {
 			p.damaged = []cid.Cid{nthCid(9999)}
 			p.mu.Unlock()
 			wake(p.damage)
-			time.Sleep(damageGrace)
+			time.Sleep(2 * damageGrace) // and that of the search before it
 		}, damageBytes},
 	} {
 		t.Run(speed.what, func(t *testing.T) {

@@ -1,0 +1,137 @@
+package scrub
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
+)
+
+const (
+	// linksOfBlock is how many links cost a search as much as a block that is read, or a pin.
+	linksOfBlock = 64
+	// neighbourTime is how long a pin with a damaged block is looked at for more of them, before it
+	// is taken back.
+	neighbourTime = 2 * time.Second
+	// lastTick is the tick after all others.
+	lastTick = math.MaxInt64
+)
+
+// stragglers are pins that were under way while damage was searched for. Their fetch may have passed
+// a block before it was found damaged, and the search has not seen them.
+type stragglers struct {
+	came chan struct{} // has room for one
+
+	mu    sync.Mutex
+	until int64 // a fetch that began after this tick has met all known damage by itself
+	since int64 // they were pinned after this tick; lastTick: there are none
+}
+
+// add notes a fetch that began at a tick, if that makes it one of them.
+func (s *stragglers) add(began int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if began <= s.until {
+		s.since = min(s.since, began)
+		wake(s.came)
+	}
+}
+
+// take tells after which tick they were pinned, and forgets them.
+func (s *stragglers) take() (since int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	since, s.since = s.since, lastTick
+	return since
+}
+
+// count makes stragglers of fetches that began up to a tick.
+func (s *stragglers) count(until int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.until = until
+}
+
+// Fetched tells that pins are called pinned from now on, of whose fetches the first began at a tick
+// of the Ledger. It returns at once.
+func (s *Scrubber) Fetched(began int64) { s.stragglers.add(began) }
+
+// search takes back the pins that need blocks which the node has found damaged, and does not know
+// the pins of (INV-PINNED). It follows their links and reads no leaves, so it takes a hundredth of
+// the time of a scrub.
+func (s *Scrubber) search(ctx context.Context) error {
+	for {
+		select {
+		case <-s.node.DamageFound():
+			s.stragglers.count(lastTick)
+			if err := s.searchSince(ctx, 0); err != nil {
+				return err
+			}
+			s.stragglers.count(s.ledger.Tick())
+			wake(s.searched)
+		case <-s.stragglers.came:
+			if err := s.searchSince(ctx, s.stragglers.take()); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// searchSince searches the pins that were pinned from a tick on, or until no block is damaged.
+func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
+	if err := s.checkDamaged(ctx); err != nil {
+		return err
+	}
+	if !s.mended() {
+		pause.For(ctx, damageGrace)
+	}
+	damaged := map[string]bool{}
+	for _, c := range s.node.Damaged() {
+		damaged[string(c.Hash())] = true
+	}
+	speed := &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}
+	return s.whileDamaged(ctx, func(pin Pinned) error {
+		if pin.Since < since {
+			return nil
+		}
+		return s.searchPin(ctx, pin.Key, damaged, speed)
+	})
+}
+
+// searchPin takes a pin back if it links to a block whose multihash is among the damaged. What
+// cannot be looked at now is left to the quick scrub, which tries again.
+func (s *Scrubber) searchPin(ctx context.Context, key string, damaged map[string]bool, speed *pace) error {
+	pin, since, is, err := s.ledger.Claim(key)
+	if err != nil || !is || speed.wait(ctx, 1, 0) != nil {
+		return err
+	}
+	var hit cid.Cid
+	links := 0
+	_ = s.node.Below(ctx, func(yield func(api.Pin, error) bool) { yield(pin, nil) }, func(_, below cid.Cid) bool {
+		if damaged[string(below.Hash())] {
+			hit = below
+			return false
+		}
+		links++
+		return links%linksOfBlock != 0 || speed.wait(ctx, 1, 0) == nil
+	})
+	if !hit.Defined() {
+		return nil
+	}
+	// The node reads what lies behind a missing block, so that one fetch mends its neighbours too.
+	short, cancel := context.WithTimeout(ctx, neighbourTime)
+	defer cancel()
+	if missing, err := s.node.Check(short, pin, math.MaxUint64, nil); err == nil && !missing.Defined() {
+		s.later(key, 0) // a reader has fetched it meanwhile, and not its neighbours
+		return nil
+	}
+	_, err = s.ledger.Lose(key, since, s.whyMissing(hit))
+	return err
+}

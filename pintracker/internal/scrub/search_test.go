@@ -1,0 +1,91 @@
+package scrub
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/go-cid"
+)
+
+// spoil has the node find a block damaged, which some pins need.
+func (p *peer) spoil(block cid.Cid, keys ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.damaged = append(p.damaged, block)
+	for _, key := range keys {
+		p.needs[key], p.missing[key] = block, true
+	}
+	wake(p.damage)
+}
+
+// lostAfter tells why a pin was taken back within a time; "": it was not.
+func (p *peer) lostAfter(d time.Duration, key string) string {
+	time.Sleep(d)
+	synctest.Wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.lost[key]
+}
+
+// A hundred pins of a GiB each take half an hour to read. The last of them is not called pinned for
+// so long with a block that is known to be damaged: not while they are read for other damage, and
+// not when the same block goes bad again.
+func TestSearchReadsNoLeaves(t *testing.T) {
+	p := newPeer(100)
+	p.blocks, p.blockBytes, p.needs = 4096, 256<<10, map[string]cid.Cid{}
+	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, _ *Scrubber) {
+		p.spoil(nthCid(9000), p.pins[98], p.pins[99])
+		for _, key := range p.pins[98:] {
+			if why := p.lostAfter(5*time.Second, key); !strings.Contains(why, "damaged block "+nthCid(9000).String()) {
+				t.Errorf("one of two pins that share the block: %q", why)
+			}
+		}
+		p.spoil(nthCid(9001), p.pins[97])
+		if p.lostAfter(5*time.Second, p.pins[97]) == "" {
+			t.Error("damage that is found while all pins are read waits for that")
+		}
+		time.Sleep(time.Hour)
+		p.mu.Lock()
+		p.damaged = nil
+		clear(p.lost)
+		clear(p.needs)
+		clear(p.missing)
+		p.mu.Unlock()
+		p.spoil(nthCid(9001), p.pins[97])
+		if p.lostAfter(5*time.Second, p.pins[97]) == "" || len(p.lost) != 1 {
+			t.Errorf("after the same block went bad again, %d pins are taken back", len(p.lost))
+		}
+	})
+}
+
+// Damage that stays costs nothing for the pins that are fetched when it is known.
+func TestOnlyStragglersAreSearched(t *testing.T) {
+	p := newPeer(100)
+	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+		searchedAfter := func(began int64) int {
+			s.Fetched(began)
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			defer func() { p.searched = 0 }()
+			return p.searched
+		}
+		if n := searchedAfter(1); n != 0 {
+			t.Errorf("%d pins are searched without damage", n)
+		}
+		p.spoil(nthCid(9000))
+		time.Sleep(time.Minute)
+		if n := searchedAfter(p.Tick()); n != 100 {
+			t.Errorf("%d searches of 100 pins, after a fetch that began when the damage was known", n)
+		}
+		if n := searchedAfter(2); n != 0 { // all were pinned at tick 1
+			t.Errorf("%d pins are searched again that were pinned before a straggler began", n)
+		}
+		if n := searchedAfter(1); n != 100 {
+			t.Errorf("%d of 100 pins are searched that may be stragglers", n)
+		}
+	})
+}
