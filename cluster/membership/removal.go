@@ -90,11 +90,11 @@ const handOverRounds = 3
 // handOver gives leadership to the first other voter that takes it.
 func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
 	return c.progress.patiently(ctx, func() error {
-		if !c.log.IsLeader() {
-			return agreement.NotLeader()
-		}
 		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
 		for _, m := range slices.Repeat(members, handOverRounds) {
+			if !c.log.IsLeader() { // one may have taken over late
+				return agreement.NotLeader()
+			}
 			if m.ID == c.cfg.Self || c.fitToLead(m.ID) != nil {
 				continue
 			}
