@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -57,12 +58,16 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func
 	return lost, nil, err
 }
 
+// isDamaged says whether the node knows a block to be damaged now.
+func (s *Scrubber) isDamaged(block cid.Cid) bool {
+	hash := block.Hash()
+	return slices.ContainsFunc(s.node.Damaged(), func(c cid.Cid) bool { return bytes.Equal(c.Hash(), hash) })
+}
+
 // whyMissing says why a block counts as missing.
 func (s *Scrubber) whyMissing(missing cid.Cid) error {
-	for _, c := range s.node.Damaged() {
-		if bytes.Equal(c.Hash(), missing.Hash()) {
-			return api.Errorf(api.CodeNotFound, "damaged block %s: it is fetched again", missing).Because(api.ReasonBadBlock)
-		}
+	if s.isDamaged(missing) {
+		return api.Errorf(api.CodeNotFound, "damaged block %s: it is fetched again", missing).Because(api.ReasonBadBlock)
 	}
 	return api.Errorf(api.CodeNotFound, "missing block %s: it is fetched again", missing).Because(api.ReasonIncomplete)
 }

@@ -31,6 +31,18 @@ type hole struct {
 func (h *holes) found(key string, from uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.note(key, from)
+}
+
+// again is found for a search, which does not know the place: it counts as the last one.
+func (h *holes) again(key string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.note(key, h.at[key].from)
+}
+
+// note is found under mu.
+func (h *holes) note(key string, from uint64) {
 	last, known := h.at[key]
 	if !known && h.full() {
 		maps.DeleteFunc(h.at, func(_ string, old hole) bool { return time.Since(old.met) > oldHole })
@@ -38,7 +50,7 @@ func (h *holes) found(key string, from uint64) {
 			return
 		}
 	}
-	if last.from != from {
+	if last.from != from || time.Since(last.met) > oldHole {
 		last = hole{from: from}
 	}
 	last.times++
@@ -71,6 +83,13 @@ func (h *holes) behind(key string) (from uint64, useful bool) {
 	case last.times < sameHole:
 		return last.from, true
 	}
-	delete(h.at, key)
 	return 0, false
+}
+
+// givenUp says whether a pin was lost at one place so often lately that it is of no use to fetch it.
+func (h *holes) givenUp(key string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	last := h.at[key]
+	return last.times >= sameHole && time.Since(last.met) <= oldHole
 }

@@ -92,46 +92,69 @@ func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
 	if !s.mended() {
 		pause.For(ctx, damageGrace)
 	}
-	damaged := map[string]bool{}
+	one := searching{Scrubber: s, damaged: map[string]bool{}, speed: &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}}
 	for _, c := range s.node.Damaged() {
-		damaged[string(c.Hash())] = true
+		one.damaged[string(c.Hash())] = true
 	}
-	speed := &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}
 	return s.whileDamaged(ctx, func(pin Pinned) error {
 		if pin.Since < since {
 			return nil
 		}
-		return s.searchPin(ctx, pin.Key, damaged, speed)
+		return one.look(ctx, pin.Key)
 	})
 }
 
-// searchPin takes a pin back if it links to a block whose multihash is among the damaged. What
-// cannot be looked at now is left to the quick scrub, which tries again.
-func (s *Scrubber) searchPin(ctx context.Context, key string, damaged map[string]bool, speed *pace) error {
+// searching is one search at work.
+type searching struct {
+	*Scrubber
+	damaged map[string]bool // the multihashes that it looks for
+	speed   *pace
+}
+
+// look takes a pin back if it needs a damaged block. It leaves alone what the disk has spoilt again
+// and again: it would find that by its own reading, for ever.
+func (s searching) look(ctx context.Context, key string) error {
 	pin, since, is, err := s.ledger.Claim(key)
-	if err != nil || !is || speed.wait(ctx, 1, 0) != nil {
+	if err != nil || !is || s.holes.givenUp(key) || s.speed.wait(ctx, 1, 0) != nil {
 		return err
 	}
-	var hit cid.Cid
-	links := 0
-	_ = s.node.Below(ctx, func(yield func(api.Pin, error) bool) { yield(pin, nil) }, func(_, below cid.Cid) bool {
-		if damaged[string(below.Hash())] {
-			hit = below
-			return false
-		}
-		links++
-		return links%linksOfBlock != 0 || speed.wait(ctx, 1, 0) == nil
-	})
+	hit, err := s.needed(ctx, pin)
+	if err != nil && ctx.Err() == nil {
+		s.later(key, 0) // that tries again
+	}
 	if !hit.Defined() {
 		return nil
 	}
 	// The node reads what lies behind a missing block, so that one fetch mends its neighbours too.
 	short, cancel := context.WithTimeout(ctx, neighbourTime)
 	defer cancel()
-	if missing, err := s.node.Check(short, pin, math.MaxUint64, nil); err == nil && !missing.Defined() {
+	_, _ = s.node.Check(short, pin, math.MaxUint64, nil)
+	if !s.isDamaged(hit) {
 		s.later(key, 0) // a reader has fetched it meanwhile, and not its neighbours
 		return nil
 	}
+	s.holes.again(key)
 	_, err = s.ledger.Lose(key, since, s.whyMissing(hit))
 	return err
+}
+
+// needed is the first block of a pin that is among the damaged, or the undefined CID. Those that
+// turn out to be mended are taken out of them.
+func (s searching) needed(ctx context.Context, pin api.Pin) (hit cid.Cid, err error) {
+	links := 0
+	visit := func(_, c cid.Cid) bool {
+		if s.damaged[string(c.Hash())] {
+			if s.isDamaged(c) {
+				hit = c
+				return false
+			}
+			delete(s.damaged, string(c.Hash()))
+		}
+		links++
+		return links%linksOfBlock != 0 || s.speed.wait(ctx, 1, 0) == nil
+	}
+	if visit(pin.Cid.Cid, pin.Cid.Cid) {
+		err = s.node.Below(ctx, func(yield func(api.Pin, error) bool) { yield(pin, nil) }, visit)
+	}
+	return hit, err
 }

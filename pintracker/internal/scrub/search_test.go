@@ -1,7 +1,10 @@
 package scrub
 
 import (
+	"context"
+	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,6 +89,67 @@ func TestOnlyStragglersAreSearched(t *testing.T) {
 		}
 		if n := searchedAfter(1); n != 100 {
 			t.Errorf("%d of 100 pins are searched that may be stragglers", n)
+		}
+	})
+}
+
+// A block that was mended for one pin is none that the next one lacks, be other damage left or not.
+func TestSearchForgetsWhatIsMended(t *testing.T) {
+	p := newPeer(100)
+	p.blocks, p.needs = 4096, map[string]cid.Cid{}
+	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, _ *Scrubber) {
+		p.spoil(nthCid(9000))
+		p.spoil(nthCid(9001), p.pins[0], p.pins[99])
+		if p.lostAfter(damageGrace+100*time.Millisecond, p.pins[0]) == "" {
+			t.Fatal("the first pin is not taken back")
+		}
+		p.mu.Lock()
+		p.damaged = p.damaged[:1]
+		clear(p.missing)
+		p.mu.Unlock()
+		if why := p.lostAfter(time.Hour, p.pins[99]); why != "" {
+			t.Errorf("a whole pin is taken back: %s", why)
+		}
+	})
+}
+
+// spoiling is a peer whose disk spoils a block of its pin whenever that was fetched.
+type spoiling struct {
+	*peer
+	scrubber *Scrubber
+	fetches  atomic.Int32
+}
+
+func (d *spoiling) Lose(key string, _ int64, _ error) (bool, error) {
+	d.fetches.Add(1)
+	d.scrubber.Fetched(1)
+	wake(d.damage)
+	return true, nil
+}
+
+// Such a pin is not fetched for ever, and not given up for ever.
+func TestSearchOnASpoilingDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &spoiling{peer: newPeer(1)}
+		d.needs = map[string]cid.Cid{}
+		d.scrubber = New(Config{Bytes: askedBytes}, d, d, slog.New(slog.DiscardHandler))
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- d.scrubber.Run(ctx) }()
+		for round := range 2 {
+			d.spoil(nthCid(9000), d.pins[0])
+			time.Sleep(time.Hour)
+			if n := d.fetches.Swap(0); n < sameHole || n > 2*sameHole { // a quick scrub finds the place, and the count begins anew
+				t.Errorf("round %d: it was fetched %d times in an hour", round, n)
+			}
+			d.mu.Lock()
+			d.damaged = nil
+			d.mu.Unlock()
+			time.Sleep(oldHole)
+		}
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
 		}
 	})
 }
