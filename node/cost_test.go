@@ -36,17 +36,19 @@ func leafBlock(b testing.TB, r *rand.Rand, size int) blocks.Block {
 	return block
 }
 
+// sizeFrom reads the size of a test from the environment.
+func sizeFrom(name string, otherwise int) int {
+	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
+		return n
+	}
+	return otherwise
+}
+
 // BenchmarkCollect collects a quarter of many small files (GC_PINS, 100,000 of them) that
 // lie beside a large one (GC_BYTES, 1 GiB), while somebody writes a block now and then. It tells
 // for how long that waited at most, and how much memory the collection held. Run with -benchtime=1x.
 func BenchmarkCollect(b *testing.B) {
-	number := func(name string, otherwise int) int {
-		if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-			return n
-		}
-		return otherwise
-	}
-	pins, bytes := number("GC_PINS", 100_000), number("GC_BYTES", 1<<30)
+	pins, bytes := sizeFrom("GC_PINS", 100_000), sizeFrom("GC_BYTES", 1<<30)
 	r := rand.New(rand.NewPCG(1, 2))
 	ctx := context.Background()
 	n := start(b, testConfig(b))

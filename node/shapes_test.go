@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"os"
-	"strconv"
 	"testing"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -93,11 +91,7 @@ func sharded(t *testing.T, levels, files int) []blocks.Block {
 // fetched, pinned, checked, kept by a collection, and removed by the next. DAG_BLOCKS is how
 // many blocks the wide one has; the deep one has a tenth.
 func TestShapes(t *testing.T) {
-	size := 20_000
-	if n, err := strconv.Atoi(os.Getenv("DAG_BLOCKS")); err == nil {
-		size = n
-	}
-	for name, all := range shapes(t, size) {
+	for name, all := range shapes(t, sizeFrom("DAG_BLOCKS", 20_000)) {
 		t.Run(name, func(t *testing.T) {
 			a, c := start(t, testConfig(t)), testConfig(t)
 			c.Lend, _ = lending(a, -1) // bitswap takes 20 ms for each level

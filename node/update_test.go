@@ -17,10 +17,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
 )
 
-// BenchmarkUpdate pins a DAG of a million small blocks, and then one of which a single leaf
-// is another: as any new pin, and as an update of the first. Run with -benchtime=1x.
+// BenchmarkUpdate pins a DAG of a million small blocks (DAG_BLOCKS), and then one of which a
+// single leaf is another: as any new pin, and as an update of the first. Run with -benchtime=1x.
 func BenchmarkUpdate(b *testing.B) {
-	const leaves = 1_000_000
+	leaves := sizeFrom("DAG_BLOCKS", 1_000_000)
 	n := start(b, testConfig(b))
 	before, after := wideDAG(b, n, leaves, -1), wideDAG(b, n, leaves, leaves/2)
 	fetch := func(pin api.Pin, unit string) {

@@ -162,6 +162,9 @@ func TestBenchmarksOfPage(t *testing.T) {
 	if len(commands) < 6 {
 		t.Errorf("the page has %d benchmarks", len(commands))
 	}
+	// With -o the program of a package is linked once, which takes longer than most benchmarks.
+	env := append(os.Environ(), "BENCH_BYTES=1048576", "DAG_BLOCKS=20000", "GC_PINS=2000", "GC_BYTES=8388608",
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -o="+t.TempDir()+"/")
 	for _, match := range commands {
 		command := match[1]
 		if !strings.Contains(command, " -benchtime ") {
@@ -170,7 +173,7 @@ func TestBenchmarksOfPage(t *testing.T) {
 		command = regexp.MustCompile(`-benchtime \d+x`).ReplaceAllString(small.Replace(command), "-benchtime 1x")
 		t.Run(command, func(t *testing.T) {
 			run := exec.CommandContext(t.Context(), "bash", "-c", command)
-			run.Dir, run.Env = root, append(os.Environ(), "BENCH_BYTES=1048576")
+			run.Dir, run.Env = root, env
 			out, err := run.CombinedOutput()
 			if err != nil || !bytes.Contains(out, []byte("\nBenchmark")) {
 				t.Errorf("%v; it says\n%s", err, out)
