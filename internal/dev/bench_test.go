@@ -81,7 +81,8 @@ func upload(key uint64, size int64) (io.Reader, string) {
 }
 
 // BenchmarkAdd compares an add with two replicas on three peers to that of one
-// peer alone, in one run. It uses the ports of 'dev'.
+// peer alone, in one run, and the rate of the last add to that of the first. It uses the ports
+// of 'dev'.
 func BenchmarkAdd(b *testing.B) {
 	size := benchBytes(b)
 	for _, run := range []struct {
@@ -92,9 +93,13 @@ func BenchmarkAdd(b *testing.B) {
 			c := startCluster(b, run.peers)
 			b.SetBytes(size)
 			used := processor(b)
+			var took []float64 // seconds
 			for i := 0; b.Loop(); i++ {
+				begun := time.Now()
 				add(b, c, uint64(i), size, run.replicas)
+				took = append(took, time.Since(begun).Seconds())
 			}
+			b.ReportMetric(took[0]/took[len(took)-1], "last-of-first")
 			b.ReportMetric(float64(used().Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
