@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -232,6 +233,29 @@ func TestDamageIsMended(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// A node that has just started is not connected with the others yet: who reads waits for them.
+func TestDamageBeforeTheFirstConnection(t *testing.T) {
+	c := testConfig(t)
+	data, pin, _ := stored(t, c)
+	other := start(t, testConfig(t))
+	add(t, other, data, "pin=false&chunker=size-8192")
+	damages[0].spoil(t, c.Dir, data)
+	n := start(t, c)
+	n.Peer([]peer.AddrInfo{{ID: other.ID()}}) // at no address
+	var meeting sync.WaitGroup
+	defer meeting.Wait()
+	meeting.Go(func() {
+		select {
+		case <-n.DamageFound():
+			acquaint(n, other)
+		case <-t.Context().Done():
+		}
+	})
+	if code, body := rpc(t, n, "cat?arg="+pin.Cid.String()); code != http.StatusOK || body != string(data) {
+		t.Errorf("cat: %d with %d bytes of %d", code, len(body), len(data))
 	}
 }
 

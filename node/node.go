@@ -195,8 +195,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	context.AfterFunc(closing, introduce(kubo.PeerHost.Network(), kubo.Bitswap))
 	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker}
 	o.owes.Store(!o.store.OneLog()) // our own knows what it has to give back
-	online := func() bool { return len(kubo.PeerHost.Network().Peers()) > 0 }
-	o.damage.AskOthers(online)
+	o.damage.AskOthers(n.online(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {
 		err = o.makeHandlers(n.config)
 	}

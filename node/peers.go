@@ -25,6 +25,8 @@ const (
 	// meanwhile waits as long. Kubo's peering service backs off to ten minutes; a new node of a
 	// private cluster is refused at first by those who have not heard of it yet.
 	dialEvery = time.Second
+	// meetingTime is how long the others may take to be connected with a node that has started.
+	meetingTime = 2 * dialTimeout
 )
 
 // neighbours are the nodes to stay connected with.
@@ -111,6 +113,15 @@ func (n *neighbours) peerSet() map[peer.ID]peer.AddrInfo {
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
 	return n.peers
+}
+
+// online returns what says whether another node can be asked for a block: one is connected, or is
+// about to be, as the network has only just opened.
+func (n *neighbours) online(peers network.Network) func() bool {
+	opened := time.Now()
+	return func() bool {
+		return len(peers.Peers()) > 0 || time.Since(opened) < meetingTime && len(n.peerSet()) > 0
+	}
 }
 
 // known are the nodes to stay connected with.

@@ -47,7 +47,7 @@ type Damage struct {
 	store   ds.Datastore  // of the records
 	changed chan struct{} // has room for one
 	logger  *slog.Logger
-	// online says whether another node is connected, who could have the block.
+	// online says whether another node can be asked, who could have the block.
 	online atomic.Pointer[func() bool]
 
 	count atomic.Int64 // of reasons: nearly always none, and every read asks
@@ -68,11 +68,11 @@ type Damage struct {
 }
 
 // DamagedError is what a read of a damaged block returns. Where another node
-// is connected it is one of "not found", which makes those who read ask there.
+// can be asked it is one of "not found", which makes those who read ask there.
 type DamagedError struct {
 	Cid    cid.Cid
 	Why    string
-	Online bool // another node is connected
+	Online bool // another node can be asked
 }
 
 func (e *DamagedError) Error() string {
@@ -272,8 +272,8 @@ func (d *Damage) isGone(block ds.Key) bool {
 	return strings.HasPrefix(d.reasons[block], goneWhy)
 }
 
-// AskOthers tells it how to know whether another node is connected; until then
-// none is.
+// AskOthers tells it how to know whether another node can be asked; until then
+// none can.
 func (d *Damage) AskOthers(online func() bool) { d.online.Store(&online) }
 
 // Counts tells how many blocks were read and are whole, how many turned out to be
