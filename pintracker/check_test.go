@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -349,6 +350,32 @@ func TestDamagedBlock(t *testing.T) {
 		if r.node.fetches(alone) != 2 || r.node.checks(nthCid(1)) != before {
 			t.Fatalf("fetched %d times; another pin was looked at %d times", r.node.fetches(alone), r.node.checks(nthCid(1))-before)
 		}
+	})
+}
+
+// What was taken back for a missing block is not called pinned again after a crash.
+func TestCrashKeepsLosses(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.cfg.ScrubEvery = 1000 * time.Hour
+		a, lost := nthCid(1), map[string]bool{}
+		nobody := r.lostBlocks(lost)
+		r.source.pin(a, api.ModeRecursive, "", self)
+		r.start()
+		time.Sleep(time.Minute)
+		nobody(true)
+		r.node.mu.Lock()
+		lost[a.KeyString()] = true
+		r.node.mu.Unlock()
+		if again, err := r.tracker.Recover(a); !again || err != nil {
+			t.Fatalf("recovering what has a hole: %v, %v", again, err)
+		}
+		fs := r.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
+		r.stop()
+		r.fs = fs
+		r.start()
+		defer r.stop()
+		settle()
+		r.want(a, api.StatusPinError)
 	})
 }
 

@@ -62,6 +62,9 @@ func (c claims) Lose(key string, since int64, why error) (lost bool, err error) 
 	return true, nil
 }
 
+// Keep makes all records durable.
+func (c claims) Keep() error { return c.store.Sync(c.latest(), c.latest) }
+
 // loseAll queues all of them, unless ctx ends, and what had failed: that may be here.
 func (c claims) loseAll(ctx context.Context, why error) error {
 	err := c.each(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {

@@ -54,8 +54,18 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func
 			return false, fmt.Errorf("look for the blocks: %w", err), nil
 		}
 	}
-	lost, err = s.ledger.Lose(key, since, why)
+	lost, err = loseDurably(s.ledger, key, since, why)
 	return lost, nil, err
+}
+
+// loseDurably takes back a claim, also for after a crash: a start looks at no blocks, and would
+// call the pin pinned again.
+func loseDurably(ledger Ledger, key string, since int64, why error) (bool, error) {
+	lost, err := ledger.Lose(key, since, why)
+	if err != nil || !lost {
+		return false, err
+	}
+	return true, ledger.Keep()
 }
 
 // isDamaged says whether the node knows a block to be damaged now.

@@ -31,6 +31,8 @@ type Ledger interface {
 	// Lose takes back a claim, unless there has been another since, and has the
 	// pin fetched again. It says whether it did. why is shown to users.
 	Lose(key string, since int64, why error) (bool, error)
+	// Keep makes durable what was taken back so far.
+	Keep() error
 	// Held is how much all of them are, with those that are fetched again.
 	Held() api.Amount
 	// Progress is the text that SetProgress was last given, also before a restart. A

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -37,8 +38,9 @@ type peer struct {
 	blockBytes uint64
 	busy       time.Duration // how long the disk takes for a block
 	held       api.Amount
-	checked    map[string]int // pins
-	reads      map[string]int // blocks, by their pin and place in it
+	checked    map[string]int       // pins
+	checkedAt  map[string]time.Time // the last time
+	reads      map[string]int       // blocks, by their pin and place in it
 	missing    map[string]bool
 	needs      map[string]cid.Cid // the last link of pins
 	searched   int                // pins whose links were followed
@@ -59,7 +61,7 @@ const (
 var errGone = api.Errorf(api.CodeUnavailable, "the node %w", api.ErrNodeAway)
 
 func newPeer(pins int) *peer {
-	p := &peer{checked: map[string]int{}, reads: map[string]int{}, missing: map[string]bool{}, lost: map[string]string{}, damage: make(chan struct{}, 1)}
+	p := &peer{checked: map[string]int{}, checkedAt: map[string]time.Time{}, reads: map[string]int{}, missing: map[string]bool{}, lost: map[string]string{}, damage: make(chan struct{}, 1)}
 	for n := range pins {
 		p.pins = append(p.pins, nthCid(n).KeyString())
 	}
@@ -90,6 +92,8 @@ func (p *peer) Lose(key string, _ int64, why error) (bool, error) {
 	p.lost[key] = why.Error()
 	return true, nil
 }
+
+func (p *peer) Keep() error { return nil }
 
 func (p *peer) Progress() (string, error) {
 	p.mu.Lock()
@@ -148,6 +152,7 @@ func (p *peer) Check(ctx context.Context, pin api.Pin, from uint64, pace func(co
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.checked[pin.Cid.KeyString()]++
+	p.checkedAt[pin.Cid.KeyString()] = time.Now()
 	if p.missing[pin.Cid.KeyString()] {
 		return pin.Cid.Cid, nil
 	}
@@ -183,16 +188,16 @@ func (p *peer) Damaged() []cid.Cid {
 
 func (p *peer) DamageFound() <-chan struct{} { return p.damage }
 
-// looksIn is how many pins are looked at in a time.
+// looksIn is how many pins are looked at in a time. Looks of this very instant count: what was
+// just begun goes on beside the test.
 func (p *peer) looksIn(d time.Duration) int {
-	p.mu.Lock()
-	clear(p.checked)
-	p.mu.Unlock()
+	from := time.Now()
 	time.Sleep(d)
 	synctest.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.checked)
+	maps.DeleteFunc(p.checkedAt, func(_ string, at time.Time) bool { return at.Before(from) })
+	return len(p.checkedAt)
 }
 
 // running runs a test with a Scrubber in simulated time.
@@ -275,9 +280,12 @@ func TestManyRepeated(t *testing.T) {
 	p := newPeer(n)
 	running(t, Config{Every: 1000 * time.Hour, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
 		time.Sleep(2 * time.Hour) // the first slow one is through
-		for _, key := range p.pins {
+		for i, key := range p.pins {
 			s.Repeated(key)
 			s.Repeated(key)
+			if i == askedPace {
+				synctest.Wait() // who looks at them rests from here on
+			}
 		}
 		if waits := len(s.waiting.repeated); waits != maxRepeated {
 			t.Errorf("%d wait", waits)
@@ -287,7 +295,7 @@ func TestManyRepeated(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		if looks := len(p.checked); looks != n {
+		if looks := len(p.checkedAt); looks != n {
 			t.Errorf("%d of %d were looked at in the end", looks, n)
 		}
 	})

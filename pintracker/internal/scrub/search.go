@@ -134,7 +134,7 @@ func (s searching) look(ctx context.Context, key string) error {
 		return nil
 	}
 	s.holes.again(key)
-	_, err = s.ledger.Lose(key, since, s.whyMissing(hit))
+	_, err = loseDurably(s.ledger, key, since, s.whyMissing(hit))
 	return err
 }
 
