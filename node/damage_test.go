@@ -246,7 +246,7 @@ func TestDamageBeforeTheFirstConnection(t *testing.T) {
 	n := start(t, c)
 	n.Peer([]peer.AddrInfo{{ID: other.ID()}}) // at no address
 	var meeting sync.WaitGroup
-	defer meeting.Wait()
+	t.Cleanup(meeting.Wait)
 	meeting.Go(func() {
 		select {
 		case <-n.DamageFound():

@@ -287,7 +287,7 @@ func TestManyRepeated(t *testing.T) {
 				synctest.Wait() // who looks at them rests from here on
 			}
 		}
-		if waits := len(s.waiting.repeated); waits != maxRepeated {
+		if waits := len(s.waiting.unread()) - 1; waits != maxRepeated { // one is being read
 			t.Errorf("%d wait", waits)
 		}
 		if looks := p.looksIn(time.Second); looks == 0 || looks > 3*askedPace {
