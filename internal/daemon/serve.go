@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
@@ -31,13 +32,11 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 			return nil
 		}
 	}
-	// The leader shall know that this node works before the first client asks for
-	// a place here. It is told again by the clock if it cannot be told now.
-	if err := d.monitor.Report(ctx); err != nil {
-		d.logger.Debug("the leader is told later that this node works", "err", err)
-	}
+	heard := time.Now().Add(max(leaderCalls, d.opts.Config.HeartbeatTimeout))
 	d.enter("the pinset takes in what the log holds")
 	d.catchUp(ctx)
+	d.enter("the leader is told that this peer is there")
+	d.introduce(ctx, heard)
 	d.openGates()
 	close(d.ready)
 	if d.membership.Outside() == nil {
@@ -56,6 +55,31 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 		return d.membership.Leave(d.cluster.Leave, d.state)
 	}
 }
+
+// introduce tells the leader that this node works, before the first client asks for a place here:
+// a peer that was down is refused one until then (docs/design/0010). It waits until some time for
+// a leader to make itself known. One that comes later is told by the clock.
+func (d *Daemon) introduce(ctx context.Context, until time.Time) {
+	for {
+		err := d.monitor.Report(ctx)
+		if err == nil {
+			return
+		}
+		expected := len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(until)
+		if !expected || !pause.For(ctx, introduceLook) {
+			d.logger.Debug("the leader is told later that this node works", "err", err)
+			return
+		}
+	}
+}
+
+const (
+	// leaderCalls is the time in which a leader reaches a peer that has started: for a connection,
+	// and for the next heartbeat, which raft sends to an absent peer twice in a heartbeat timeout.
+	leaderCalls = 2 * time.Second
+	// introduceLook is how often that peer looks for a leader to report to.
+	introduceLook = 50 * time.Millisecond
+)
 
 // catchUp waits until the pinset holds what this peer's own log holds, so that
 // the first reads after a crash do not show the past. Without a leader it gives that

@@ -80,3 +80,19 @@ func TestWriteAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// TestReturnIsKnown: when a peer that was down says it is ready, the leader counts on it, through
+// whichever peer a client comes. With nothing to catch up on it is ready very soon.
+func TestReturnIsKnown(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		for number := range 4 {
+			away := c.Follower()
+			away.Stop()
+			time.Sleep(30*time.Second + time.Duration(number)*170*time.Millisecond) // anywhere between two heartbeats
+			leader := c.Leader()
+			c.Start(away)
+			c.atOnce(leader, number, 3)
+			c.AwaitSettled()
+		}
+	})
+}
