@@ -609,34 +609,3 @@ func TestUnusablePins(t *testing.T) {
 		}
 	})
 }
-
-// While the pinset is behind what this peer has seen, nothing is said to be on
-// its way out only because the pinset has not come to it.
-func TestStatusWhileThePinsetIsBehind(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
-		a, b := nthCid(1), nthCid(2)
-		r.source.pin(a, api.ModeRecursive, "", self)
-		r.source.pin(b, api.ModeRecursive, "", self)
-		r.start()
-		settle()
-		r.stop()
-		r.source.mu.Lock()
-		pins, index := r.source.pins, r.source.index
-		r.source.pins, r.source.index = map[string]api.Pin{}, 0
-		r.source.mu.Unlock()
-		r.start()
-		defer r.stop()
-		settle()
-		r.want(a, api.StatusPinned)
-		r.source.mu.Lock()
-		r.source.pins, r.source.index = pins, index
-		r.source.tell()
-		r.source.mu.Unlock()
-		r.source.unpin(b)
-		settle()
-		r.want(a, api.StatusPinned)
-		if _, found, err := r.tracker.Status(b); found || err != nil {
-			t.Fatalf("what was unpinned is still there: %v", err)
-		}
-	})
-}

@@ -29,11 +29,16 @@ func (c claims) Pinned(after string) ([]scrub.Pinned, error) {
 }
 
 // Claim returns one of them, unless its record is about to change: what it shall
-// be is looked at elsewhere.
+// be is looked at elsewhere. While the pinset is behind no record changes, and each
+// stands for itself.
 func (c claims) Claim(key string) (pin api.Pin, since int64, is bool, err error) {
 	rec, known, err := c.store.Get(key)
 	if err != nil || !known || rec.Status != api.StatusPinned {
 		return api.Pin{}, 0, false, err
+	}
+	if c.behind() {
+		root, err := castKey(key)
+		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: rec.Mode}}, rec.Since, err == nil, err
 	}
 	pin, wanted, err := c.wanted(key)
 	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err

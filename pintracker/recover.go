@@ -16,8 +16,10 @@ import (
 // is false when there was nothing to recover.
 func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	key := c.KeyString()
-	if err := t.ledger.look([]cid.Cid{c}, 0); err != nil {
-		return false, err
+	if !t.ledger.behind() { // T3
+		if err := t.ledger.look([]cid.Cid{c}, 0); err != nil {
+			return false, err
+		}
 	}
 	rec, _, err := t.ledger.store.Get(key)
 	if err != nil {

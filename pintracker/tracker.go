@@ -147,22 +147,21 @@ func (t *Tracker) Run(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	index := t.follower.catchUp(ctx)
-	if ctx.Err() != nil {
-		return nil
-	}
 	g, gctx := errgroup.WithContext(ctx)
-	t.follower.compareAll()
-	g.Go(func() error { return t.follower.follow(gctx, index) })
-	g.Go(func() error { return t.follower.diffs(gctx) })
-	g.Go(func() error { return t.fetcher.run(gctx) })
-	g.Go(func() error { return t.pinner.run(gctx) })
+	// What keeps the records true needs no pinset, which may be behind until there is a leader.
 	g.Go(func() error { return t.ledger.keep(gctx) })
-	g.Go(func() error { return t.unpinner.run(gctx) })
 	g.Go(func() error { return t.scrubber.SurveyRest(gctx, rest) })
 	g.Go(func() error { return t.scrubber.Run(gctx) })
 	g.Go(func() error { return t.recognition.watch(gctx) })
-	g.Go(func() error { return t.strays.run(gctx) })
+	if index := t.follower.catchUp(gctx); gctx.Err() == nil {
+		t.follower.compareAll()
+		g.Go(func() error { return t.follower.follow(gctx, index) })
+		g.Go(func() error { return t.follower.diffs(gctx) })
+		g.Go(func() error { return t.fetcher.run(gctx) })
+		g.Go(func() error { return t.pinner.run(gctx) })
+		g.Go(func() error { return t.unpinner.run(gctx) })
+		g.Go(func() error { return t.strays.run(gctx) })
+	}
 	err = g.Wait()
 	t.pinner.drop()
 	if stopped := errors.Join(t.ledger.reset(), t.scrubber.Leave()); err == nil {

@@ -62,8 +62,8 @@ func (s *stragglers) count(until int64) {
 func (s *Scrubber) Fetched(began int64) { s.stragglers.add(began) }
 
 // search takes back the pins that need blocks which the node has found damaged, and does not know
-// the pins of (INV-PINNED). It follows their links and reads no leaves, so it takes a hundredth of
-// the time of a scrub.
+// the pins of (INV-PINNED). It follows their links and reads no leaves, which are nearly all that a
+// scrub reads.
 func (s *Scrubber) search(ctx context.Context) error {
 	for {
 		select {
