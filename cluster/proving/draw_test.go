@@ -1,0 +1,94 @@
+package proving
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/test"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// TestEachPinIsDrawn: whatever CIDs a pinset has, none is asked about much more often than others.
+// The bounds are so wide that fair dice leave them less than once in a billion runs.
+func TestEachPinIsDrawn(t *testing.T) {
+	old, raw := cid.Prefix{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256, MhLength: -1}, v1(cid.Raw, multihash.SHA2_256)
+	rare, inline := v1(cid.DagJSON, multihash.SHA2_512), v1(cid.Raw, multihash.IDENTITY)
+	for name, pinset := range map[string]map[cid.Prefix]int{
+		"none":               {},
+		"a few of one form":  {raw: 10},
+		"a few of each form": {old: 2, raw: 5, rare: 4, inline: 12},
+		"many":               {old: 2 * window},
+		"many, and a few":    {old: 1, raw: 2 * window, rare: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var cids []cid.Cid
+			for form, pins := range pinset {
+				cids = append(cids, cidsOf(t, form, pins, "")...)
+			}
+			const each = 60
+			for c, times := range draws(t, cids, each) {
+				if times < each/8 || times > each*3 {
+					t.Errorf("%s was drawn %d times, and not about %d", c, times, each)
+				}
+			}
+		})
+	}
+}
+
+// TestMadeUpCidsDrawNoMore: CIDs that lie close together do not look like a huge number of them.
+func TestMadeUpCidsDrawNoMore(t *testing.T) {
+	madeUp := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), window, "\x00\x00\x00\x00\x00\x00")
+	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 10, "")
+	drawn := draws(t, append(madeUp, honest...), 100)
+	for _, c := range honest {
+		if drawn[c] < 10 {
+			t.Errorf("%s was drawn %d times", c, drawn[c])
+		}
+	}
+}
+
+func v1(codec, hash uint64) cid.Prefix {
+	return cid.Prefix{Version: 1, Codec: codec, MhType: hash, MhLength: -1}
+}
+
+// cidsOf returns CIDs of a form, of contents that begin alike.
+func cidsOf(t *testing.T, form cid.Prefix, n int, lead string) (cids []cid.Cid) {
+	for i := range n {
+		c, err := form.Sum(fmt.Appendf(nil, "%s%03d", lead, i))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cids = append(cids, c)
+	}
+	return cids
+}
+
+// draws gives a peer some pins, draws so many times for each, and counts.
+func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
+	w, holder, drawn := newWorld(t), test.RandPeerIDFatal(t), map[cid.Cid]int{}
+	var commands [][]byte
+	for _, c := range cids {
+		pin := w.pin
+		pin.Cid, pin.Allocations = api.NewCid(c), []peer.ID{holder}
+		commands, drawn[c] = append(commands, state.PinCommand{Pin: pin, At: time.Now()}.Encode()), 0
+	}
+	if _, err := w.state.Apply(2, commands); err != nil {
+		t.Fatal(err)
+	}
+	for range max(1, each*len(cids)) {
+		pin, found, err := w.members[0].anyPin(holder)
+		if _, held := drawn[pin.Cid.Cid]; err != nil || found != held || found != (len(cids) > 0) {
+			t.Fatalf("%s was drawn: %v, %v", pin.Cid, found, err)
+		}
+		if found {
+			drawn[pin.Cid.Cid]++
+		}
+	}
+	return drawn
+}
