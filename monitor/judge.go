@@ -55,6 +55,7 @@ func (m *Monitor) View() []api.PeerView {
 
 // ViewOf is View of some peers, without the cost of copying what is known of the others.
 func (m *Monitor) ViewOf(these func(peer.ID) bool) []api.PeerView {
+	leader, _ := m.leader()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.leading {
@@ -68,7 +69,9 @@ func (m *Monitor) ViewOf(these func(peer.ID) bool) []api.PeerView {
 	}
 	age := time.Since(m.digestAt)
 	for i := range out {
-		out[i].Silent += age
+		if out[i].Silent += age; leader == m.cfg.Self {
+			out[i].Silent = 0 // it has just been elected, and has not listened yet: see lead
+		}
 		if age >= m.cfg.SuspectAfter {
 			out[i].State, out[i].Since = api.PeerUnknown, m.digestAt.Add(m.cfg.SuspectAfter)
 		}

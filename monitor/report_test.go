@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -31,6 +32,24 @@ func TestReportAtOnce(t *testing.T) {
 					t.Errorf("the leader knows an old report of %s: %+v", from, view.Report)
 				}
 			}
+		}
+	})
+}
+
+// A peer decides from the moment of its election, before its next look at the clock. Who was
+// silent to the last leader may be about to speak to this one.
+func TestElectedBetweenTwoLooks(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		n := newNet(t, "a", "b", "c")
+		n.leader, n.cut["c"] = "a", true
+		defer n.run()()
+		n.after(30*time.Second + poll/2)
+		if c := n.monitors["b"].View()[2]; c.State != api.PeerDown || c.Silent < 29*time.Second {
+			t.Fatalf("before the election it is %s, and silent for %s", c.State, c.Silent)
+		}
+		n.do(func() { n.leader = "b" })
+		if c := n.monitors["b"].View()[2]; c.State != api.PeerDown || c.Silent != 0 {
+			t.Errorf("after the election it is %s, and silent for %s", c.State, c.Silent)
 		}
 	})
 }
