@@ -156,7 +156,7 @@ func TestDrainOfDyingPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		c.slowFetches(2 * time.Second)
 		p, stop := c.beginDrain(1, 2)
-		time.Sleep(3 * time.Second)
+		time.Sleep(2500 * time.Millisecond)
 		stop()
 		p.Crash(0)
 		c.Heal()

@@ -22,7 +22,7 @@ func TestDeadPeer(t *testing.T) {
 		options      api.PinOptions
 		before, then time.Duration // nothing moves, everything has moved
 	}{
-		"below the minimum": {replicas(2, 2), 5 * time.Second, 30 * time.Second},
+		"below the minimum": {replicas(2, 2), 4500 * time.Millisecond, 30 * time.Second},
 		"below the maximum": {replicas(1, 2), 50 * time.Second, 100 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

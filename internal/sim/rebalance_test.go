@@ -145,7 +145,7 @@ func TestMaintenanceThroughElections(t *testing.T) {
 		for range 3 {
 			leader := c.Leader()
 			leader.Crash(50)
-			time.Sleep(5 * time.Second)
+			time.Sleep(4 * time.Second) // it is down, and back before its own pins move
 			c.Start(leader)
 			time.Sleep(4 * time.Minute) // four times as long as the others wait for a peer
 		}
