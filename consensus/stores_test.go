@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -50,84 +51,88 @@ func onDisk(t *testing.T) (adjust func(*testPeer), reopen func(*testPeer)) {
 }
 
 func TestOneDiskPeerComesBack(t *testing.T) {
-	adjust, reopen := onDisk(t)
-	c := newCluster(t, 1, 1, adjust)
-	defer c.stopAll()
-	p := c.peers[0]
-	c.start(p)
-	for i := range 20 {
-		c.propose(c.leader(), fmt.Sprint(i))
-	}
-	c.compact(p)
-	c.propose(p, "20")
-	for _, forget := range []uint64{1000, 10, 0} { // what the machine still has
-		if err := c.stop(p); err != nil {
-			t.Fatal(err)
-		}
-		reopen(p)
-		c.build(p)
-		if has, err := p.log.HasState(); err != nil || !has {
-			t.Fatalf("has state: %v, %v", has, err)
-		}
-		if err := p.log.Bootstrap(testIDs()[:1]); err == nil {
-			t.Fatal("bootstrapped twice")
-		}
-		p.machine.forget(forget)
+	synctest.Test(t, func(t *testing.T) {
+		adjust, reopen := onDisk(t)
+		c := newCluster(t, 1, 1, adjust)
+		defer c.stopAll()
+		p := c.peers[0]
 		c.start(p)
-		c.leader()
-		if got := c.agree(); len(got) != 21 {
-			t.Fatalf("%d commands", len(got))
+		for i := range 20 {
+			c.propose(c.leader(), fmt.Sprint(i))
 		}
-	}
+		c.compact(p)
+		c.propose(p, "20")
+		for _, forget := range []uint64{1000, 10, 0} { // what the machine still has
+			if err := c.stop(p); err != nil {
+				t.Fatal(err)
+			}
+			reopen(p)
+			c.build(p)
+			if has, err := p.log.HasState(); err != nil || !has {
+				t.Fatalf("has state: %v, %v", has, err)
+			}
+			if err := p.log.Bootstrap(testIDs()[:1]); err == nil {
+				t.Fatal("bootstrapped twice")
+			}
+			p.machine.forget(forget)
+			c.start(p)
+			c.leader()
+			if got := c.agree(); len(got) != 21 {
+				t.Fatalf("%d commands", len(got))
+			}
+		}
+	})
 }
 
 // The whole of a peer's worst day on the stores of production: it led, was cut
 // off with entries of its own, and the others went on and compacted their logs.
 func TestDiskPeersAfterConflict(t *testing.T) {
-	adjust, reopen := onDisk(t)
-	var sent atomic.Int32
-	c := newCluster(t, 3, 3, func(p *testPeer) {
-		adjust(p)
-		p.wrap = func(inner raft.Transport) raft.Transport {
-			return countingTransport{Transport: inner, WithPreVote: inner.(raft.WithPreVote), snapshots: &sent}
+	synctest.Test(t, func(t *testing.T) {
+		adjust, reopen := onDisk(t)
+		var sent atomic.Int32
+		c := newCluster(t, 3, 3, func(p *testPeer) {
+			adjust(p)
+			p.wrap = func(inner raft.Transport) raft.Transport {
+				return countingTransport{Transport: inner, WithPreVote: inner.(raft.WithPreVote), snapshots: &sent}
+			}
+		})
+		c.start(c.peers...)
+		defer c.stopAll()
+		old := c.leader()
+		c.propose(old, "before")
+		c.agree()
+		c.isolate(old, true)
+		for i := range 30 {
+			old.log.door.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
+		}
+		next := c.leader(c.others(old)...)
+		for i := range 10 {
+			c.propose(next, fmt.Sprint(i))
+		}
+		index := next.log.Stats().AppliedIndex
+		for _, p := range c.others(old) {
+			c.wait(p, index)
+			c.compact(p)
+		}
+		c.isolate(old, false)
+		c.propose(c.leader(), "after")
+		c.agree()
+		if n := sent.Load(); n > 2 {
+			t.Errorf("%d snapshots were sent", n)
+		}
+		for _, p := range c.peers {
+			if err := c.stop(p); err != nil {
+				t.Fatal(err)
+			}
+			reopen(p)
+			p.machine.forget(0)
+			c.start(p)
+			c.propose(c.leader(), "again")
+			if got := c.agree(); len(got) < 12 {
+				t.Fatalf("commands %v", got)
+			}
 		}
 	})
-	c.start(c.peers...)
-	defer c.stopAll()
-	old := c.leader()
-	c.propose(old, "before")
-	c.agree()
-	c.isolate(old, true)
-	for i := range 30 {
-		old.log.door.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
-	}
-	next := c.leader(c.others(old)...)
-	for i := range 10 {
-		c.propose(next, fmt.Sprint(i))
-	}
-	index := next.log.Stats().AppliedIndex
-	for _, p := range c.others(old) {
-		c.wait(p, index)
-		c.compact(p)
-	}
-	c.isolate(old, false)
-	c.propose(c.leader(), "after")
-	c.agree()
-	if n := sent.Load(); n > 2 {
-		t.Errorf("%d snapshots were sent", n)
-	}
-	for _, p := range c.peers {
-		if err := c.stop(p); err != nil {
-			t.Fatal(err)
-		}
-		reopen(p)
-		p.machine.forget(0)
-		c.start(p)
-		c.propose(c.leader(), "again")
-		if got := c.agree(); len(got) < 12 {
-			t.Fatalf("commands %v", got)
-		}
-	}
 }
 
 func TestInterruptedBootstrap(t *testing.T) {

@@ -65,6 +65,8 @@ func TestForeignNodeIsRefused(t *testing.T) {
 			}
 
 			acquaint(n, other)
+			waitConnected(t, ctx, n, other.ID())
+			waitConnected(t, ctx, other, n.ID())
 			if err := other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil); err != nil {
 				t.Errorf("a member fetches: %v", err)
 			}

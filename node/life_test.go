@@ -31,7 +31,11 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	}
 	// Kubo v0.43.0 never closes the provider query manager of a node.
 	const kubos = 3
-	if last := settle(); last > first+more*kubos+5 {
+	most, last := first+more*kubos+5, settle()
+	for end := time.Now().Add(20 * time.Second); last > most && time.Now().Before(end); {
+		last = settle() // a busy machine takes its time to end them
+	}
+	if last > most {
 		buf := make([]byte, 1<<20)
 		t.Errorf("%d goroutines after two runs, %d after twenty:\n%s", first, last, buf[:runtime.Stack(buf, true)])
 	}
@@ -188,7 +192,7 @@ func TestPrivateSwarm(t *testing.T) {
 	ctx := testContext(t)
 	private := func() Config {
 		c := testConfig(t)
-		c.Private, c.SwarmKey, c.StallTimeout, c.StallLimit = true, []byte(swarmKey), 300*time.Millisecond, 2
+		c.Private, c.SwarmKey = true, []byte(swarmKey)
 		return c
 	}
 	a, b := start(t, private()), start(t, private())

@@ -60,8 +60,8 @@ func meet(t *testing.T, nodes ...*Node) {
 	acquaint(nodes...)
 	for _, n := range nodes {
 		for _, other := range nodes {
-			if n != other && !n.awaitConnection(testContext(t), n.current(), other.ID()) && !n.awaitConnection(testContext(t), n.current(), other.ID()) {
-				t.Fatalf("%s does not reach %s", n.ID(), other.ID())
+			if n != other {
+				waitConnected(t, testContext(t), n, other.ID())
 			}
 		}
 	}

@@ -95,6 +95,7 @@ func TestEnterWaits(t *testing.T) {
 	waited := make(chan error, 1)
 	go func() {
 		_, err := Enter(ctx, t.TempDir(), d, entering("b", at), api.Version{}, slog.New(slog.NewTextHandler(tell, nil)))
+		tell.CloseWithError(err)
 		waited <- err
 	}()
 	if _, err := told.Read(make([]byte, 4096)); err != nil { // it listens and has begun to wait

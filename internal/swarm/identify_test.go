@@ -2,8 +2,6 @@ package swarm
 
 import (
 	"errors"
-	"net"
-	"strings"
 	"testing"
 
 	"github.com/multiformats/go-multiaddr"
@@ -15,15 +13,6 @@ func TestIdentify(t *testing.T) {
 	h := openHost(t, secret)
 	other := openHost(t, secret)
 	stranger := openHost(t, newSecret())
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone, err := multiaddr.NewMultiaddr("/ip4/127.0.0.1/tcp/" + strings.TrimPrefix(closed.Addr().String(), "127.0.0.1:"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
 	if id, err := Identify(t.Context(), h, secret, other.Addrs()[0]); err != nil || id != other.ID() {
 		t.Errorf("a peer of the deployment: %s, %v; want %s", id, err, other.ID())
 	}
@@ -33,7 +22,7 @@ func TestIdentify(t *testing.T) {
 	}{
 		"itself":         {h.Addrs()[0], ErrSelf},
 		"another secret": {stranger.Addrs()[0], ErrSecret},
-		"nobody":         {gone, ErrNobody},
+		"nobody":         {multiaddr.StringCast("/ip4/127.0.0.1/tcp/1"), ErrNobody},
 		"unknown name":   {multiaddr.StringCast("/dns4/nobody.invalid/tcp/9096"), ErrNobody},
 	} {
 		if id, err := Identify(t.Context(), h, secret, test.addr); !errors.Is(err, test.want) {

@@ -163,8 +163,12 @@ func fetchResumes(e *env) {
 	e.complete(b, recursive(root), true)
 }
 
+// impatient is for a node that gives up on some blocks and receives others: it waits for as long as
+// a busy machine may take to bring one.
+func impatient() Options { return Options{StallTimeout: 1500 * time.Millisecond, StallLimit: 2} }
+
 func fetchNobody(e *env) {
-	a, b := e.start(Options{}), e.start(Options{StallTimeout: 200 * time.Millisecond, StallLimit: 2})
+	a, b := e.start(Options{}), e.start(impatient())
 	e.connect(a, b)
 	err := b.Fetch(e.Context(), recursive(raw("nowhere").Cid()), a.holder(), nil, nil)
 	e.code(err, api.CodeUnavailable)

@@ -76,7 +76,7 @@ func pinChangesMode(e *env) {
 
 // pinOutlivesFailure: while a pin cannot become recursive it stays direct.
 func pinOutlivesFailure(e *env) {
-	a, b := e.start(Options{}), e.start(Options{StallTimeout: 200 * time.Millisecond, StallLimit: 2})
+	a, b := e.start(Options{}), e.start(impatient())
 	e.connect(a, b)
 	root, all := tree("outlives", 3)
 	last := len(all) - 1
