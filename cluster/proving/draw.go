@@ -18,7 +18,8 @@ const (
 	// window is how many pins of a form are read at a time. Of so many, the gaps between their
 	// hashes are about even.
 	window = 32
-	// mostForms bounds the work of a draw: who may pin can make up forms.
+	// mostForms bounds the work of a draw: who may pin can make up forms. The next draw goes on
+	// behind them.
 	mostForms = 1024
 )
 
@@ -26,6 +27,9 @@ const (
 // that saves disks would keep those that are asked about.
 func (p *Prover) anyPin(of peer.ID) (pin api.Pin, found bool, err error) {
 	var after api.Cid
+	if behind, was := p.drawn.LoadAndDelete(of); was {
+		after = behind.(api.Cid)
+	}
 	var all float64
 	for range mostForms {
 		next, err := read(p.deps.State, api.PinFilter{Peer: of, After: after, Limit: window})
@@ -42,6 +46,7 @@ func (p *Prover) anyPin(of peer.ID) (pin api.Pin, found bool, err error) {
 		}
 		after = f.with(bytes.Repeat([]byte{0xff}, f.length))
 	}
+	p.drawn.Store(of, after)
 	return pin, found, nil
 }
 
@@ -92,8 +97,8 @@ func (f form) sample(pinset *state.Pinset, of peer.ID, first []api.Pin) (some []
 	if some, err = read(pinset, api.PinFilter{Peer: of, After: from, Limit: window}); err != nil {
 		return nil, 0, err
 	}
-	some = append(f.among(some), first...)[:window] // behind the last comes the first
-	span := f.place(some[window-1].Cid) - f.place(from)
+	some = append(f.among(some), first...)[:window]         // behind the last comes the first
+	span := f.place(some[window-1].Cid) - f.place(from) - 1 // none would be once round
 	return some, window * math.MaxUint64 / (float64(span) + 1), nil
 }
 

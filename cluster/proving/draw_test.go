@@ -2,6 +2,7 @@ package proving
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -43,9 +44,9 @@ func TestEachPinIsDrawn(t *testing.T) {
 
 // TestMadeUpCidsDrawNoMore: CIDs that lie close together do not look like a huge number of them.
 func TestMadeUpCidsDrawNoMore(t *testing.T) {
-	madeUp := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), window, "\x00\x00\x00\x00\x00\x00")
+	near := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), window, "\x00\x00\x00\x00\x00\x00")
 	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 10, "")
-	drawn := draws(t, append(madeUp, honest...), 100)
+	drawn := draws(t, append(near, honest...), 100)
 	for _, c := range honest {
 		if drawn[c] < 10 {
 			t.Errorf("%s was drawn %d times", c, drawn[c])
@@ -69,17 +70,27 @@ func cidsOf(t *testing.T, form cid.Prefix, n int, lead string) (cids []cid.Cid) 
 	return cids
 }
 
-// draws gives a peer some pins, draws so many times for each, and counts.
-func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
-	w, holder, drawn := newWorld(t), test.RandPeerIDFatal(t), map[cid.Cid]int{}
+// holding is a world in which a peer has some pins.
+func holding(t *testing.T, cids []cid.Cid) (*world, peer.ID) {
+	w, holder := newWorld(t), test.RandPeerIDFatal(t)
 	var commands [][]byte
 	for _, c := range cids {
 		pin := w.pin
 		pin.Cid, pin.Allocations = api.NewCid(c), []peer.ID{holder}
-		commands, drawn[c] = append(commands, state.PinCommand{Pin: pin, At: time.Now()}.Encode()), 0
+		commands = append(commands, state.PinCommand{Pin: pin, At: time.Now()}.Encode())
 	}
 	if _, err := w.state.Apply(2, commands); err != nil {
 		t.Fatal(err)
+	}
+	return w, holder
+}
+
+// draws draws so many times for each of a peer's pins, and counts.
+func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
+	w, holder := holding(t, cids)
+	drawn := map[cid.Cid]int{}
+	for _, c := range cids {
+		drawn[c] = 0
 	}
 	for range max(1, each*len(cids)) {
 		pin, found, err := w.members[0].anyPin(holder)
@@ -91,4 +102,41 @@ func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
 		}
 	}
 	return drawn
+}
+
+// TestMadeUpFormsHideNothing: forms that come first, be they many or filled to the last digest,
+// leave questions for the pins behind them.
+func TestMadeUpFormsHideNothing(t *testing.T) {
+	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 1, "")
+	w, holder := holding(t, slices.Concat(honest, madeUp(t, mostForms, 1)))
+	met := false
+	for range 2 {
+		pin, _, err := w.members[0].anyPin(holder)
+		met = met || err == nil && pin.Cid.Cid == honest[0]
+	}
+	if !met {
+		t.Errorf("the pin behind %d forms is not drawn", mostForms)
+	}
+	w, holder = holding(t, madeUp(t, 1, window))
+	first, err := read(w.state, api.PinFilter{Peer: holder})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 200 {
+		if _, count, err := formOf(first[0].Cid.Cid).sample(w.state, holder, first); err != nil || count > 256 {
+			t.Fatalf("there are 256 digests of a byte, and %g pins of them: %v", count, err)
+		}
+	}
+}
+
+// madeUp returns CIDs with digests of a byte, so many of each of some forms that come before raw ones.
+func madeUp(t *testing.T, forms, each int) (cids []cid.Cid) {
+	for n := range forms * each {
+		hash, err := multihash.Encode([]byte{byte(n % each)}, uint64(n/each))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cids = append(cids, cid.NewCidV1(cid.Raw-1, hash))
+	}
+	return cids
 }

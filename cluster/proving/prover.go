@@ -61,6 +61,7 @@ type Prover struct {
 	deps   Deps
 	turns  chan struct{} // has room for the samples that are read for others at a time
 	failed failures
+	drawn  sync.Map // by peer, the api.Cid at which a draw has stopped: see mostForms
 }
 
 // atOnce is how many samples a peer reads at a time for those who ask it: each is some
