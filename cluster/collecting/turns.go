@@ -20,8 +20,8 @@ const longest = time.Hour
 // disk is full, which waits for nobody.
 //
 // A peer first reports that it collects, and then looks at what the leader knows: of two that
-// do so at once, the one whose report came second sees the first. Without a leader nobody
-// knows of the others, and nobody waits.
+// do so at once, the one whose report came second sees the first. One that the leader does
+// not hear waits for nobody; whether it may collect at all is not decided here.
 func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 	other := collects(c.deps.Monitor.View(), c.deps.Self)
 	if other == "" || urgent {

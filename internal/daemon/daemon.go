@@ -181,7 +181,7 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		s.atStop("cluster swarm", h.Close)
 	}
 	watching := func() func(keep func(api.Pin) bool) error {
-		return (&wantedPins{pinset: d.state, self: d.ID(), here: d.tracker}).each
+		return afterBarrier(ctx, d.cluster.Barrier, (&wantedPins{pinset: d.state, self: d.ID(), here: d.tracker}).each)
 	}
 	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) },
 		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) }, watching)

@@ -36,7 +36,12 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 	d.enter("the pinset takes in what the log holds")
 	d.catchUp(ctx)
 	d.enter("the leader is told that this peer is there")
-	d.introduce(ctx, heard)
+	expected := func() bool {
+		return len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(heard)
+	}
+	if err := introduce(ctx, d.monitor.Report, expected); err != nil {
+		d.logger.Debug("the leader is told later that this node works", "err", err)
+	}
 	d.openGates()
 	close(d.ready)
 	if d.membership.Outside() == nil {
@@ -57,18 +62,13 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 }
 
 // introduce tells the leader that this node works, before the first client asks for a place here:
-// a peer that was down is refused one until then (docs/design/0010). It waits until some time for
-// a leader to make itself known. One that comes later is told by the clock.
-func (d *Daemon) introduce(ctx context.Context, until time.Time) {
+// a peer that was down is refused one until then (docs/design/0010). It tries for as long as a
+// leader is expected to make itself known. One that comes later is told by the clock.
+func introduce(ctx context.Context, report func(context.Context) error, expected func() bool) error {
 	for {
-		err := d.monitor.Report(ctx)
-		if err == nil {
-			return
-		}
-		expected := len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(until)
-		if !expected || !pause.For(ctx, introduceLook) {
-			d.logger.Debug("the leader is told later that this node works", "err", err)
-			return
+		err := report(ctx)
+		if err == nil || !expected() || !pause.For(ctx, introduceLook) {
+			return err
 		}
 	}
 }

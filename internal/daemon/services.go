@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -253,6 +254,24 @@ func eachWanted(pins iter.Seq2[api.Pin, error], here statuses, keep func(api.Pin
 		}
 	}
 	return left, nil
+}
+
+// barrierTime is longer than raft's longest pause before it sends entries to a follower that was
+// away (10.24 s).
+const barrierTime = 15 * time.Second
+
+// afterBarrier lists what is wanted only from a pinset that has all that was acknowledged (INV-KEPT).
+// Until the node has pinned an add nothing else keeps its blocks, and a peer that is cut off, or
+// has lost its power, does not know of it.
+func afterBarrier(ctx context.Context, barrier func(context.Context) error, list func(keep func(api.Pin) bool) error) func(keep func(api.Pin) bool) error {
+	return func(keep func(api.Pin) bool) error {
+		bounded, cancel := context.WithTimeout(ctx, barrierTime)
+		defer cancel()
+		if err := barrier(bounded); err != nil {
+			return api.Errorf(api.CodeUnavailable, "this peer may not have heard of the latest pins: %w", err)
+		}
+		return list(keep)
+	}
 }
 
 // wantedPins lists for one collection what a peer wants: see node.Config.WatchWanted.

@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/node/fake"
+)
+
+// TestCollectionWithAnOldPinset: what a peer has and its node has not pinned yet, as just after an
+// add, is kept because the pinset wants it. The peer's own pinset may not say so.
+func TestCollectionWithAnOldPinset(t *testing.T) {
+	const garbage, added = 0, 1
+	for name, test := range map[string]struct{ before, after func(*Cluster, *Peer) }{
+		"cut off": {before: func(c *Cluster, p *Peer) { c.Isolate(p, true) }, after: func(*Cluster, *Peer) {}},
+		"power cut": {before: func(*Cluster, *Peer) {}, after: func(c *Cluster, p *Peer) {
+			for _, each := range c.Peers() {
+				each.Crash(0)
+			}
+			c.Start(p)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, three, func(c *Cluster) {
+				p, alone := c.Follower(), replicas(1, 1)
+				alone.UserAllocations = []peer.ID{p.ID}
+				c.litter(p, alone, garbage, added)
+				fault := func(op fake.Op) error {
+					if op.Name == "pin" {
+						return errors.New("not yet")
+					}
+					return nil
+				}
+				p.fault.Store(&fault)
+				test.before(c, p)
+				c.Pin(c.others(p)[0], added, alone)
+				test.after(c, p)
+				collect := func() error {
+					return c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
+						return via.CollectGarbage(ctx, func(api.RepoGCKey) {})
+					})
+				}
+				if err := collect(); api.CodeOf(err) != api.CodeUnavailable || !p.Disk.Has(Cid(added).Cid) {
+					t.Errorf("INV-KEPT: a collection without a leader ends with %v; the block is there: %v", err, p.Disk.Has(Cid(added).Cid))
+				}
+				c.Start()
+				p.fault.Store(nil)
+				c.Heal()
+				c.until("a collection", collect)
+				if p.Disk.Has(Cid(garbage).Cid) {
+					t.Error("with a leader, garbage stays")
+				}
+			})
+		})
+	}
+}
+
+// litter leaves the blocks of some contents on a peer's disk, without pins.
+func (c *Cluster) litter(p *Peer, options api.PinOptions, numbers ...int) {
+	c.t.Helper()
+	for _, number := range numbers {
+		c.Pin(p, number, options)
+		c.AwaitSettled()
+		c.must(c.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+			_, err := via.Unpin(ctx, api.UnpinRequest{Cid: Cid(number)})
+			return err
+		}))
+	}
+	time.Sleep(time.Minute) // and all that peers tell of themselves is in the pinset, which syncs it
+}
