@@ -35,6 +35,16 @@ func bulkAll(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
 	return results
 }
 
+// oneChunk carries out lines together. A bulk write sends the first without the second, if that is late.
+func oneChunk(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
+	t.Helper()
+	results, err := c.BulkChunk(t.Context(), lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return results
+}
+
 // Lines of one CID take effect in their order, whatever is between them.
 func TestBulkOrder(t *testing.T) {
 	const seed = 7
@@ -177,12 +187,12 @@ func TestBulkLeaderLostInBetween(t *testing.T) {
 		if lines[1].Cid.KeyString() < lines[0].Cid.KeyString() {
 			t.Fatal("the first line is not decided first")
 		}
-		results := bulkAll(t, w.cluster, lines)
+		_, err := w.cluster.BulkChunk(t.Context(), lines)
 		if w.get(testCid(2)).Name != "mine" {
 			t.Fatal("line 2 was not logged")
 		}
-		if errorCode(results[1].Err) != api.CodeUnknownOutcome {
-			t.Errorf("line 2 was logged, and its client is told: %v", results[1].Err)
+		if api.CodeOf(err) != api.CodeUnknownOutcome {
+			t.Errorf("line 2 was logged, and its client is told: %v", err)
 		}
 	})
 }
@@ -198,7 +208,7 @@ func TestBulkRefusalAfterLostAnswer(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		results := bulkAll(t, w.cluster, []api.BulkLine{bulkPin(1, 1, api.PinOptions{Mode: api.ModeDirect}),
+		results := oneChunk(t, w.cluster, []api.BulkLine{bulkPin(1, 1, api.PinOptions{Mode: api.ModeDirect}),
 			{Line: 2, Cid: testCid(2), Unpin: true, RequestID: "line 2"}})
 		if errorCode(results[0].Err) != api.CodeUnknownOutcome {
 			t.Errorf("the pin was stored for a moment, and its client was told: %v", results[0].Err)
@@ -217,7 +227,7 @@ func TestBulkConflict(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	results := bulkAll(t, w.cluster, []api.BulkLine{bulkPin(1, 1, api.PinOptions{Name: "mine"}), bulkPin(2, 2, api.PinOptions{})})
+	results := oneChunk(t, w.cluster, []api.BulkLine{bulkPin(1, 1, api.PinOptions{Name: "mine"}), bulkPin(2, 2, api.PinOptions{})})
 	if results[0].Err != nil || results[1].Err != nil || w.get(testCid(1)).Name != "mine" {
 		t.Errorf("%+v, %+v", results[0], w.get(testCid(1)))
 	}

@@ -254,7 +254,7 @@ func TestPinsExpireWhileTheyFollow(t *testing.T) {
 		})
 		f.tag("a", "a", "b", "b")
 		begun := time.Now()
-		end := func(i int) time.Time { return begun.Add(time.Duration(20+i) * time.Second) }
+		end := func(i int) time.Time { return begun.Add(time.Duration(2+i/2) * time.Second) }
 		for i := range pins {
 			options := api.PinOptions{}
 			if i%2 == 0 {
@@ -273,6 +273,7 @@ func TestPinsExpireWhileTheyFollow(t *testing.T) {
 			if time.Sleep(time.Second); time.Since(begun) > 10*time.Minute {
 				t.Fatalf("it does not end: %+v", f.policy(api.PolicyRequest{}))
 			}
+			synctest.Wait()
 			for i := range pins {
 				pin := f.get(testCid(i))
 				switch {
@@ -284,6 +285,9 @@ func TestPinsExpireWhileTheyFollow(t *testing.T) {
 					t.Fatalf("pin %d has %d whole copies", i, f.whole(i))
 				}
 			}
+		}
+		if f.get(testCid(0)).Revision != 0 {
+			t.Errorf("all had moved after %s, before any pin went", time.Since(begun))
 		}
 		for i := 1; i < pins; i += 2 {
 			if pin := f.get(testCid(i)); len(pin.Allocations) != 2 || pin.ReplicationFactorMin != 2 {

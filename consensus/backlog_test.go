@@ -71,6 +71,7 @@ func TestLogIsBoundInBytes(t *testing.T) {
 			}
 		}
 		before := leader.log.Stats().CommitIndex
+		c.wait(leader, before)
 		if err := leader.log.AddLearner(t.Context(), c.peers[3].id); err != nil {
 			t.Fatal(err)
 		}

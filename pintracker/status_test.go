@@ -175,10 +175,12 @@ func TestLooked(t *testing.T) {
 		if looked, applied := r.tracker.Looked(), r.source.Applied(); looked != applied {
 			t.Errorf("it has looked up to %d of %d", looked, applied)
 		}
+		r.source.mu.Lock() // the comparison cannot end
 		r.tracker.follower.compareAll()
 		if looked := r.tracker.Looked(); looked != 0 {
 			t.Errorf("while all is to be compared it has looked up to %d", looked)
 		}
+		r.source.mu.Unlock()
 		settle()
 		if looked, applied := r.tracker.Looked(), r.source.Applied(); looked != applied {
 			t.Errorf("after that it has looked up to %d of %d", looked, applied)

@@ -77,7 +77,7 @@ func TestClusterOverLibp2p(t *testing.T) {
 			t.Fatal(err)
 		}
 		store := raft.NewInmemStore()
-		log, err := consensus.New(consensus.Config{ID: h.ID(), Dir: "/consensus"}, consensus.Deps{
+		log, err := consensus.New(consensus.Config{ID: h.ID(), Dir: "/consensus", HeartbeatTimeout: 2 * time.Second}, consensus.Deps{
 			Machine: &counterMachine{}, Transport: consensus.NewTransport(consensus.TransportConfig{Layer: layer}),
 			Logs: store, Stable: store, FS: vfs.NewMem(),
 			Lead: func(ctx context.Context) { leads <- h.ID(); <-ctx.Done() },
