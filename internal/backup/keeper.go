@@ -185,15 +185,25 @@ func (k *Keeper) verify(f file) error {
 }
 
 // prune removes the oldest backups of this cluster; never the one that has just
-// been read back.
+// been read back, nor one that has more of the log than all others: this peer's pinset
+// may be behind, after a power cut or without a leader.
 func (k *Keeper) prune(good file) error {
 	files, err := k.list()
 	if err != nil {
 		return err
 	}
+	furthest := good
+	for _, f := range files {
+		if f.index > furthest.index {
+			furthest = f
+		}
+	}
 	files = slices.DeleteFunc(files, func(f file) bool { return f.name == good.name })
 	var problems []error
 	for _, f := range files[min(len(files), k.config.Keep-1):] {
+		if f.name == furthest.name {
+			continue
+		}
 		if err := k.fs.Remove(k.fs.PathJoin(k.config.Folder, f.name)); err != nil && !oserror.IsNotExist(err) {
 			problems = append(problems, fmt.Errorf("remove an old backup: %w", err))
 		}

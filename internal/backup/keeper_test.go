@@ -406,3 +406,30 @@ func TestBackupFromTheFuture(t *testing.T) {
 		}
 	})
 }
+
+// A peer whose pinset has fallen behind goes on with backups, and keeps the one that it cannot
+// make again until it has caught up.
+func TestBackupOfAnOldPinset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs, source := vfs.NewMem(), &fakeSource{cluster: "c", index: 10}
+		source.set(9)
+		stop := keeping(t, fs, source, io.Discard)
+		advance(time.Minute)
+		stop()
+		source = &fakeSource{cluster: "c"}
+		source.set(1)
+		defer keeping(t, fs, source, io.Discard)()
+		advance(5 * time.Hour)
+		if _, pins := kept(t, fs); pins[0] != 9 || len(pins) > 4 {
+			t.Errorf("kept backups of %v pins", pins)
+		}
+		for range 11 {
+			source.set(10)
+		}
+		for pins := 10; pins < 13; pins++ {
+			source.set(pins)
+			advance(time.Hour)
+		}
+		wantPins(t, fs, 10, 11, 12)
+	})
+}
