@@ -23,9 +23,12 @@ type Destination interface {
 	// that the add is alive. Its error may be that of an earlier batch; after
 	// one, only Close may be called.
 	Put(ctx context.Context, batch []api.Block) error
-	// Close flushes and lets go of the destination. It returns nil only when
-	// every block that was put is verified and on the peer's disk.
-	Close() error
+	// Flush ends the puts. It returns nil only when every block that was put is
+	// verified and on the peer's disk.
+	Flush() error
+	// Close lets go of the destination, which has kept the blocks from its
+	// collections of garbage until then, unless that broke off.
+	Close() (broke bool)
 }
 
 // Cluster is what an add asks of the cluster.
@@ -131,7 +134,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	s := a.newSink(plan, memory)
 	defer func() {
 		cancel()
-		s.abandon()
+		s.letGo()
 	}()
 	roots, err := a.read(ctx, upload, plan, s, memory, emit)
 	if err != nil {
@@ -141,8 +144,13 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	if err != nil {
 		return err
 	}
-	if err := a.pin(ctx, s, holders, roots); err != nil {
+	err = a.pin(ctx, s, holders, roots)
+	kept := s.letGo()
+	if err != nil {
 		return err
+	}
+	if !kept && len(holders) > 0 && len(roots) > 0 && !params.NoPin { // INV-KEPT
+		return api.Errorf(api.CodeUnknownOutcome, "the add is pinned (%s), but each peer that took its blocks was restarted or cut off before that, and may have lost them; add it again", roots[len(roots)-1].Cid)
 	}
 	for _, root := range roots {
 		if err := emit(root); err != nil {

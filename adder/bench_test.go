@@ -16,7 +16,8 @@ import (
 type null struct{}
 
 func (null) Put(context.Context, []api.Block) error { return nil }
-func (null) Close() error                           { return nil }
+func (null) Flush() error                           { return nil }
+func (null) Close() bool                            { return false }
 
 func nullAdder() *Adder {
 	w := newWorld(2, first, second)

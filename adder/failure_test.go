@@ -364,3 +364,37 @@ func TestASlowAddShowsThatItLives(t *testing.T) {
 		}
 	})
 }
+
+// TestDestinationsWaitForThePin: one that has all blocks is let go when their pin is made, however
+// long another hangs (INV-KEPT).
+func TestDestinationsWaitForThePin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1, first, second)
+		w.hold = func(ctx context.Context, id peer.ID) error {
+			if id == second {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		_, err := w.added(t.Context(), Config{}, upload(t, tree()), api.NewAddParams())
+		if err != nil || w.openAtPin[first] != 1 || w.open[first]+w.open[second] != 0 {
+			t.Errorf("%v; open when the pin was made: %d; in the end: %v", err, w.openAtPin[first], w.open)
+		}
+	})
+}
+
+// TestHoldersRestartBeforeThePin: a peer that starts again has forgotten the add, and may collect
+// its blocks before there is a pin. One that has kept them is enough (INV-KEPT).
+func TestHoldersRestartBeforeThePin(t *testing.T) {
+	for _, all := range []bool{false, true} {
+		w := newWorld(2, first, second)
+		w.broken = map[peer.ID]bool{first: true, second: all}
+		out, err := w.added(t.Context(), Config{}, parts(t, part{"file", strings.NewReader("content")}), api.NewAddParams())
+		if all && (!errors.Is(err, api.ErrUnknownOutcome) || len(out) > 0 || !strings.Contains(err.Error(), w.pins[0].Cid.String())) {
+			t.Errorf("no peer is known to have the blocks: %v, %v", out, err)
+		}
+		if !all && (err != nil || len(out) != 1) {
+			t.Errorf("one peer has the blocks: %v, %v", out, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"mime/multipart"
 	"sync"
 	"testing"
@@ -28,9 +29,10 @@ const (
 type world struct {
 	placement api.Placement
 	pinError  error
-	fault     func(id peer.ID, put int) error // before the put-th batch, from 0; -1: Close
+	fault     func(id peer.ID, put int) error // before the put-th batch, from 0; -1: Flush
 	hold      func(ctx context.Context, id peer.ID) error
 	allocate  error
+	broken    map[peer.ID]bool // after their flush
 
 	mu     sync.Mutex
 	asked  []api.PinOptions
@@ -39,6 +41,8 @@ type world struct {
 	open   map[peer.ID]int
 	pins   []api.PinRequest
 	leases int
+
+	openAtPin map[peer.ID]int // open, when the last pin was made
 }
 
 func newWorld(minimum int, peers ...peer.ID) *world {
@@ -68,7 +72,7 @@ func (w *world) Pin(_ context.Context, request api.PinRequest) (api.PinResult, e
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.pins = append(w.pins, request)
+	w.pins, w.openAtPin = append(w.pins, request), maps.Clone(w.open)
 	return api.PinResult{Pin: api.Pin{Cid: request.Cid, Allocations: request.Allocations}}, nil
 }
 
@@ -109,10 +113,16 @@ func (s *store) Put(ctx context.Context, batch []api.Block) error {
 	return nil
 }
 
-func (s *store) Close() error {
+func (s *store) Close() bool {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	s.world.open[s.id]--
+	return s.world.broken[s.id]
+}
+
+func (s *store) Flush() error {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
 	if s.world.fault != nil {
 		return s.world.fault(s.id, -1)
 	}

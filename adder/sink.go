@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/verifcid"
 	"github.com/ipfs/go-cid"
@@ -225,7 +227,6 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	for _, t := range s.targets {
 		holders = append(holders, t.peer)
 	}
-	s.targets = nil
 	return holders, nil
 }
 
@@ -237,10 +238,20 @@ func (s *sink) failed() (ids []peer.ID) {
 	return ids
 }
 
-// abandon waits until no destination is at work. The context that was given to
-// put must have ended.
-func (s *sink) abandon() {
+// letGo waits until no destination is at work, closes all, and says whether one of
+// them had every block until then. finish must have succeeded, or the context that
+// was given to put have ended.
+func (s *sink) letGo() bool {
+	var closing sync.WaitGroup
+	var kept atomic.Bool
 	for _, t := range s.targets {
-		<-t.done
+		closing.Go(func() {
+			if t.letGo() {
+				kept.Store(true)
+			}
+		})
 	}
+	closing.Wait()
+	s.targets = nil
+	return kept.Load()
 }

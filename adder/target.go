@@ -17,9 +17,10 @@ var errStalled = errors.New("the peer takes no blocks")
 // making blocks and sending them go on side by side.
 type target struct {
 	peer    peer.ID
-	batches chan []api.Block // closed after the last one
-	done    chan struct{}    // closed when the destination is closed
-	err     error            // once done is closed: nil when it has every block
+	batches chan []api.Block    // closed after the last one
+	done    chan struct{}       // closed when the destination is flushed, or has failed and is closed
+	err     error               // once done is closed: nil when it has every block
+	close   func() (broke bool) // then lets go of the destination
 }
 
 // openTarget starts a target. It ends after its batches are closed, with the
@@ -35,25 +36,33 @@ func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
 
 func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (Destination, error), stall time.Duration) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	// Ending the context is what makes a destination that hangs return.
 	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %v", errStalled, stall)) })
 	defer watch.Stop()
 	destination, err := open(ctx, t.peer)
 	if err != nil {
+		defer cancel(nil)
 		return reason(ctx, err)
 	}
-	if err := t.forward(ctx, destination, watch, stall); err != nil {
+	if err = t.forward(ctx, destination, watch, stall); err == nil {
+		watch.Reset(stall)
+		err = destination.Flush()
+	}
+	if err != nil {
 		err = reason(ctx, err)
 		cancel(err)
-		_ = destination.Close() // the first error is the one to tell
+		destination.Close()
 		return err
 	}
-	watch.Reset(stall)
-	if err := destination.Close(); err != nil {
-		return reason(ctx, err)
-	}
+	t.close = func() bool { defer cancel(nil); return destination.Close() }
 	return nil
+}
+
+// letGo waits until the target is done, and closes its destination. One that has every block
+// keeps them until then: the pin waits for the slowest of the others (INV-KEPT).
+func (t *target) letGo() (kept bool) {
+	<-t.done
+	return t.err == nil && !t.close()
 }
 
 // keepAlive is how often a destination hears of an add whose upload is slow. One

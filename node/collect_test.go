@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
 // codedBlock is a block of some codec.
@@ -84,7 +86,7 @@ func TestCollectionOfUnknownCodec(t *testing.T) {
 		ctx := testContext(t)
 		c := testConfig(t)
 		wanted := true
-		c.Wanted = func(keep func(api.Pin) bool) error {
+		c.Wanted = func(_ context.Context, keep func(api.Pin) bool) error {
 			if wanted {
 				keep(dataPin(root.Cid()))
 			}
@@ -128,7 +130,7 @@ func TestStrictRootsFirst(t *testing.T) {
 	hole := protobufBlock(t, leaf.Cid())
 	top := protobufBlock(t, hole.Cid())
 	c := testConfig(t)
-	c.Wanted = func(keep func(api.Pin) bool) error { keep(dataPin(hole.Cid())); return nil }
+	c.Wanted = func(_ context.Context, keep func(api.Pin) bool) error { keep(dataPin(hole.Cid())); return nil }
 	n := start(t, c)
 	if err := n.PutBlocks(ctx, []blocks.Block{leaf, top}); err != nil {
 		t.Fatal(err)
@@ -185,7 +187,7 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	var end func()
 	asked := 0
 	c := testConfig(t)
-	c.Wanted = func(func(api.Pin) bool) error {
+	c.Wanted = func(context.Context, func(api.Pin) bool) error {
 		if asked++; asked == 2 { // everybody waits
 			end()
 			if err := n.written.Settle(ctx); err != nil || n.written.Has(dag.Key(added.Cid())) {
@@ -228,10 +230,10 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 	var n *Node
 	watches := 0
 	c := testConfig(t)
-	c.WatchWanted = func() func(func(api.Pin) bool) error {
+	c.WatchWanted = func() contract.Wanted {
 		watches++
 		first := true
-		return func(keep func(api.Pin) bool) error {
+		return func(_ context.Context, keep func(api.Pin) bool) error {
 			if !first {
 				keep(dataPin(root("wanted")))
 				return nil

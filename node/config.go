@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
 // Routing says how content is found beyond connected peers.
@@ -135,13 +136,11 @@ type Config struct {
 	// Lend yields what the member with an IPFS node has of some blocks, compared with their
 	// CIDs. An error ends it: the member cannot be asked, or broke off. nil: Fetch asks over bitswap alone.
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
-	// Wanted, when set, calls its argument with everything this peer is asked
-	// to keep, pinned yet or not, until the argument returns false. Garbage
-	// collection keeps what is local of it.
-	Wanted func(keep func(api.Pin) bool) error
+	// Wanted, when set, lists pins of which garbage collection keeps what is local.
+	Wanted contract.Wanted
 	// WatchWanted, when set, returns what one collection calls instead of Wanted. After its first
 	// call, for which nobody waits, that may leave out the pins which it had then, unless they changed.
-	WatchWanted func() (list func(keep func(api.Pin) bool) error)
+	WatchWanted func() contract.Wanted
 }
 
 // Validate reports every problem of the config at once.
@@ -223,19 +222,19 @@ func (c Config) released() (out Config, release func()) {
 	before := c
 	behind.Store(&before)
 	if c.Wanted != nil {
-		c.Wanted = func(keep func(api.Pin) bool) error {
+		c.Wanted = func(ctx context.Context, keep func(api.Pin) bool) error {
 			if held := behind.Load(); held != nil {
-				return held.Wanted(keep)
+				return held.Wanted(ctx, keep)
 			}
 			return errClosing
 		}
 	}
 	if c.WatchWanted != nil {
-		c.WatchWanted = func() func(keep func(api.Pin) bool) error {
+		c.WatchWanted = func() contract.Wanted {
 			if held := behind.Load(); held != nil {
 				return held.WatchWanted()
 			}
-			return func(func(api.Pin) bool) error { return errClosing }
+			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}
 	}
 	if c.Lend != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
 	"github.com/holdfast-ipfs/holdfast/node/internal/mark"
 )
@@ -67,7 +68,7 @@ type collection struct {
 	opened *opened
 	report func(api.RepoGCKey)
 	pins   *disk.PinList
-	wanted func(keep func(api.Pin) bool) error // see Config.WatchWanted; nil: nothing is
+	wanted contract.Wanted // see Config.WatchWanted; nil: nothing is
 }
 
 // compact frees the space of removed blocks, where the store does not at once. Our own
@@ -144,7 +145,7 @@ func (g *collection) wantedRoots(ctx context.Context, _ *opened, add func(mark.R
 	if g.wanted == nil {
 		return nil
 	}
-	err := g.wanted(func(p api.Pin) bool {
+	err := g.wanted(ctx, func(p api.Pin) bool {
 		root := rootOf(p.Cid.Cid, p.Mode)
 		root.Wanted = true
 		return add(root) && ctx.Err() == nil

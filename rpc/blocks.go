@@ -22,6 +22,8 @@ type BlockStream struct {
 	err     error // of the transport, once done is closed
 	waiting int   // batches sent and not yet acknowledged
 	sent    uint64
+	flushed bool
+	broke   bool
 	failed  error
 }
 
@@ -47,20 +49,11 @@ func (s *BlockStream) Put(blocks []api.Block) error {
 	return s.send(api.BlockBatch{Blocks: blocks})
 }
 
-// Close flushes: it returns nil when the peer has every block on its disk.
-func (s *BlockStream) Close() (err error) {
-	defer func() {
-		if err != nil {
-			s.cancel()
-		}
-		defer s.cancel()
-		defer time.AfterFunc(time.Second, s.cancel).Stop() // the peer has nothing more to say
-		close(s.batches)
-		for range s.replies {
-		}
-		<-s.done
-	}()
-	if s.failed != nil {
+// Flush returns nil when the peer has every block on its disk. Nothing can be put after it. Until
+// Close the peer keeps the blocks from its collections, for five minutes at most; one of an older
+// version does so for ten seconds.
+func (s *BlockStream) Flush() error {
+	if s.failed != nil || s.flushed {
 		return s.failed
 	}
 	if err := s.send(api.BlockBatch{End: true}); err != nil {
@@ -71,8 +64,32 @@ func (s *BlockStream) Close() (err error) {
 			return err
 		}
 	}
+	s.flushed = true
 	return nil
 }
+
+// Close flushes, if that is still to be done, and ends the stream.
+func (s *BlockStream) Close() error {
+	err := s.Flush()
+	if err != nil {
+		s.cancel()
+	}
+	defer s.cancel()
+	patience := time.AfterFunc(time.Second, s.cancel) // the peer has nothing more to say
+	close(s.batches)
+	for reply := range s.replies {
+		s.broke = s.broke || reply.Err != nil
+	}
+	<-s.done
+	if patience.Stop() && s.err != nil {
+		s.broke = true
+	}
+	return err
+}
+
+// Broke says, after Close, that the peer is known not to have kept the blocks until then: it was
+// restarted or cut off, or has waited too long. Of one that is only slow nothing is known.
+func (s *BlockStream) Broke() bool { return s.broke }
 
 // Abort ends the stream; what was sent may or may not be stored.
 func (s *BlockStream) Abort() {
@@ -143,4 +160,72 @@ func (s *BlockStream) fail(err error) error {
 	}
 	s.failed = err
 	return err
+}
+
+// PutBlocks takes batches until one says End, and acknowledges each when it is
+// written, the last one when all are durable. A stream that ends without End
+// was cut off. The lease lasts until the sender closes it, when it has made the
+// pin (INV-KEPT). One that is silent for blockSilence is given up, so that a sender
+// that stands still does not hold off garbage collection here for good.
+func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out chan<- Reply[uint64]) error {
+	defer close(out)
+	release, err := s.handler.Lease(ctx)
+	if err != nil {
+		select {
+		case out <- Reply[uint64]{Err: api.AsError(err)}:
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	defer release()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var stored uint64
+	batches := ahead(ctx, in)
+	for ended := false; ; {
+		batch, ok, err := nextBatch(ctx, batches)
+		if err != nil {
+			select {
+			case out <- Reply[uint64]{Value: stored, Err: api.AsError(err)}:
+			default: // the acknowledgements are not taken either
+			}
+			return nil
+		}
+		if !ok || ended {
+			return nil
+		}
+		err = s.handler.PutBlocks(ctx, batch.Blocks)
+		if err == nil && batch.End {
+			err = s.handler.Sync(ctx)
+		}
+		stored += uint64(len(batch.Blocks))
+		reply := Reply[uint64]{Value: stored, Err: api.AsError(err)}
+		select {
+		case out <- reply:
+		case <-ctx.Done():
+			return nil
+		}
+		if ended = batch.End; reply.Err != nil {
+			return nil
+		}
+	}
+}
+
+// blockSilence is how long a sender of blocks may say nothing. The adder sends
+// an empty batch every 30 s while it has none; peers of an older version send
+// none, and a batch of theirs takes long to fill when their client is slow.
+const blockSilence = 5 * time.Minute
+
+// nextBatch waits for a batch; false: there are no more.
+func nextBatch(ctx context.Context, batches <-chan api.BlockBatch) (api.BlockBatch, bool, error) {
+	silence := time.NewTimer(blockSilence)
+	defer silence.Stop()
+	select {
+	case batch, ok := <-batches:
+		return batch, ok, nil
+	case <-ctx.Done():
+		return api.BlockBatch{}, false, nil
+	case <-silence.C:
+		return api.BlockBatch{}, false, api.Errorf(api.CodeUnavailable, "no block came for %s: the add was given up here", blockSilence)
+	}
 }

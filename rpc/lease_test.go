@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
 
@@ -89,4 +90,79 @@ func TestLeaseEndsWithTheAdd(t *testing.T) {
 		}
 		_ = s.Close()
 	})
+}
+
+// TestLeaseOutlastsTheFlush: the blocks are on the disk long before their pin is made, where
+// another peer of the add hangs (INV-KEPT).
+func TestLeaseOutlastsTheFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &lessor{ended: make(chan struct{}, 1)}
+		c, to := l.open(t)
+		s := c.OpenBlocks(t.Context(), to)
+		if err := errors.Join(s.Put([]api.Block{{}}), s.Flush()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(blockSilence - time.Second)
+		if l.held.Load() != 1 {
+			t.Error("the lease ended before the sender let go")
+		}
+		begin := time.Now()
+		if err := s.Close(); err != nil || s.Broke() {
+			t.Errorf("%v; it broke off: %v", err, s.Broke())
+		}
+		<-l.ended
+		if took := time.Since(begin); took != 0 {
+			t.Errorf("the lease ended %s after the add", took)
+		}
+	})
+}
+
+// TestSenderLearnsOfALostLease: a peer that was restarted, or has waited too long, does not keep the
+// blocks any more.
+func TestSenderLearnsOfALostLease(t *testing.T) {
+	flushed := func(t *testing.T, c *Client, to peer.ID) *BlockStream {
+		s := c.OpenBlocks(t.Context(), to)
+		if err := s.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c, to := (&lessor{ended: make(chan struct{}, 1)}).open(t)
+		s := flushed(t, c, to)
+		time.Sleep(blockSilence + time.Second)
+		if err := s.Close(); err != nil || !s.Broke() {
+			t.Errorf("it has waited too long: %v, %v", err, s.Broke())
+		}
+	})
+	// older ends the stream after the flush, as peers of an earlier version do. They are believed.
+	older := func(s network.Stream) {
+		defer s.Close()
+		if _, err := readBatch(t.Context(), s, nil); err == nil {
+			_ = writeMessage(s, Reply[uint64]{}, maxReply)
+		}
+	}
+	for _, how := range []string{"stays", "is gone", "is older", "speaks rpc only"} {
+		caller, callee := newHost(t), newHost(t)
+		caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
+		if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
+			t.Fatal(err)
+		}
+		switch how {
+		case "is older":
+			callee.SetStreamHandler(api.BlocksProtocol, older)
+		case "speaks rpc only":
+			callee.RemoveStreamHandler(api.BlocksProtocol)
+		}
+		s := flushed(t, NewClient(NewTransport(caller)), callee.ID())
+		if how == "is gone" {
+			_ = callee.Close()
+		}
+		if how == "is gone" || how == "is older" {
+			<-s.done
+		}
+		if err := s.Close(); err != nil || s.Broke() != (how == "is gone") {
+			t.Errorf("the peer %s: %v; it broke off: %v", how, err, s.Broke())
+		}
+	}
 }

@@ -20,16 +20,18 @@ const longest = time.Hour
 // disk is full, which waits for nobody.
 //
 // A peer first reports that it collects, and then looks at what the leader knows: of two that
-// do so at once, the one whose report came second sees the first. One that the leader does
-// not hear waits for nobody; whether it may collect at all is not decided here.
+// do so at once, the one whose report came second sees the first. One that no leader hears
+// tries again, too: its collection would be refused, and count as one that was in vain.
 func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 	other := collects(c.deps.Monitor.View(), c.deps.Self)
 	if other == "" || urgent {
 		end = c.own.begin()
-		if unheard := c.deps.Monitor.Report(ctx); unheard != nil || urgent {
-			return end
+		if unheard := c.deps.Monitor.Report(ctx); unheard != nil {
+			end()
+			c.deps.Logger.Debug("garbage is collected later, as no leader answers", "err", unheard)
+			return nil
 		}
-		if other = collects(c.deps.Monitor.View(), c.deps.Self); other == "" {
+		if other = collects(c.deps.Monitor.View(), c.deps.Self); other == "" || urgent {
 			return end
 		}
 		end()

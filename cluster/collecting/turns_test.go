@@ -116,7 +116,7 @@ func TestOneCollectsAtATime(t *testing.T) {
 	})
 }
 
-// Who has no space left waits for nobody, nor does who has no leader to ask.
+// Who has no space left waits for no other collection, but for a leader.
 func TestWhoDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &board{view: map[peer.ID]api.PeerView{}}
@@ -134,8 +134,8 @@ func TestWhoDoesNotWait(t *testing.T) {
 		}
 		end()
 		s.lost = true
-		if second.Turn(t.Context(), false) == nil {
-			t.Error("without a leader it waits")
+		if second.Turn(t.Context(), true) != nil || second.Collecting() != 0 {
+			t.Error("it begins without a leader")
 		}
 	})
 }

@@ -18,10 +18,10 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
 // aborted is an upload to a listener. When the answer tells of the first of two files, the
@@ -71,7 +71,7 @@ func TestAbortedUploads(t *testing.T) {
 	if _, err := folder.Found(dir); err != nil {
 		t.Fatal(err)
 	}
-	embedded := func(_ folder.Folder, wanted func(keep func(api.Pin) bool) error) (Node, error) {
+	embedded := func(_ folder.Folder, wanted contract.Wanted) (Node, error) {
 		return node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Wanted: wanted, LeaseLinger: time.Millisecond}, nil)
 	}
 	if err := runWith(t, dir, embedded, func(d *Daemon) error { return abortUploads(t, d) }); err != nil {

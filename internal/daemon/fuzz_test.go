@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -58,7 +59,7 @@ func startPeer(t testing.TB, fault func(fake.Op) error) *victim {
 		t.Fatal(err)
 	}
 	d, err := New(Options{Folder: of, Config: effective.Config,
-		Seams: Seams{Node: func(wanted func(keep func(api.Pin) bool) error) (Node, error) {
+		Seams: Seams{Node: func(wanted contract.Wanted) (Node, error) {
 			return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted, Fault: fault})
 		}}})
 	if err != nil {

@@ -57,7 +57,7 @@ type Seams struct {
 	TrackerPace func(*pintracker.Config)
 	// RPC serves this peer's services to the others and returns the way to them.
 	RPC  func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error)
-	Node func(wanted func(keep func(api.Pin) bool) error) (Node, error)
+	Node func(wanted contract.Wanted) (Node, error)
 	// Wall is the machine's clock, which may be wrong and may jump. What only
 	// measures how much time has passed does not ask it.
 	Wall func() time.Time
@@ -77,7 +77,7 @@ func (s Seams) simulated() bool { return s.FS != nil }
 type turn func(ctx context.Context, urgent bool) (end func())
 
 // watch is node.Config.WatchWanted.
-type watch func() (list func(keep func(api.Pin) bool) error)
+type watch func() contract.Wanted
 
 // realSeams fills in what is not replaced.
 func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects turn, changes watch) Seams {
@@ -94,9 +94,11 @@ func (o Options) realSeams(h host.Host, connections int, others func() borrow.Le
 		}
 	}
 	if s.Node == nil {
-		s.Node = func(wanted func(keep func(api.Pin) bool) error) (Node, error) {
+		s.Node = func(wanted contract.Wanted) (Node, error) {
 			if o.Config.IPFSNode != "" {
-				return reachNode(o, func() contract.Reading { return others().Reading() })
+				// Who can list what is wanted has heard of the pins of all adds.
+				current := func(ctx context.Context) error { return wanted(ctx, func(api.Pin) bool { return false }) }
+				return reachNode(o, func() contract.Reading { return others().Reading() }, current)
 			}
 			return openNode(o, connections, wanted, changes, others, collects)
 		}
@@ -127,12 +129,12 @@ func openAgreement(o Options, h host.Host, allowed func(peer.ID) bool) (Agreemen
 }
 
 // reachNode is the way to a node that runs elsewhere.
-func reachNode(o Options, elsewhere func() contract.Reading) (Node, error) {
+func reachNode(o Options, elsewhere func() contract.Reading, current func(context.Context) error) (Node, error) {
 	c, err := nodeElsewhere(o.Config, o.Identity.ID)
 	if err != nil {
 		return nil, err
 	}
-	c.Elsewhere = elsewhere
+	c.Elsewhere, c.Current = elsewhere, current
 	return remote.New(c, o.Logger.With("part", "node"))
 }
 
@@ -154,7 +156,7 @@ func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID,
 	return remote.Probe(ctx, at)
 }
 
-func openNode(o Options, connections int, wanted func(keep func(api.Pin) bool) error, changes watch, others func() borrow.Lenders, collects turn) (Node, error) {
+func openNode(o Options, connections int, wanted contract.Wanted, changes watch, others func() borrow.Lenders, collects turn) (Node, error) {
 	c := o.Config
 	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
 	for _, text := range c.IPFSAdmit {

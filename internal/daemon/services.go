@@ -169,6 +169,8 @@ func (r remoteDestination) Put(_ context.Context, batch []api.Block) error {
 	return r.BlockStream.Put(batch)
 }
 
+func (r remoteDestination) Close() bool { return r.BlockStream.Close() != nil || r.Broke() }
+
 // localDestination writes to this peer's own node. The importer has just
 // hashed the blocks, so they are not verified again.
 type localDestination struct {
@@ -188,7 +190,10 @@ func (l *localDestination) Put(ctx context.Context, batch []api.Block) error {
 	return l.node.PutBlocks(ctx, out)
 }
 
-func (l *localDestination) Close() error { return l.sync() }
+func (l *localDestination) Flush() error { return l.sync() }
+
+// Close has nothing to do: the add itself holds the lease of this peer.
+func (l *localDestination) Close() bool { return false }
 
 // holders are the IPFS nodes that surely or likely have a pin's blocks: those
 // of the other peers it is allocated to, and its origins.
@@ -263,11 +268,11 @@ const barrierTime = 15 * time.Second
 // afterBarrier lists what is wanted only from a pinset that has all that was acknowledged (INV-KEPT).
 // Until the node has pinned an add nothing else keeps its blocks, and a peer that is cut off, or
 // has lost its power, does not know of it.
-func afterBarrier(ctx context.Context, barrier func(context.Context) error, list func(keep func(api.Pin) bool) error) func(keep func(api.Pin) bool) error {
-	return func(keep func(api.Pin) bool) error {
-		bounded, cancel := context.WithTimeout(ctx, barrierTime)
+func afterBarrier(barrier func(context.Context) error, list func(keep func(api.Pin) bool) error) contract.Wanted {
+	return func(ctx context.Context, keep func(api.Pin) bool) error {
+		ctx, cancel := context.WithTimeout(ctx, barrierTime)
 		defer cancel()
-		if err := barrier(bounded); err != nil {
+		if err := barrier(ctx); err != nil {
 			return api.Errorf(api.CodeUnavailable, "this peer may not have heard of the latest pins: %w", err)
 		}
 		return list(keep)

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -74,13 +75,13 @@ func numbered(t *testing.T, i int) api.Cid {
 // and stops it. The error is why it did not start.
 func runFolder(t *testing.T, dir string, do func(*Daemon) error) error {
 	t.Helper()
-	return runWith(t, dir, func(of folder.Folder, wanted func(keep func(api.Pin) bool) error) (Node, error) {
+	return runWith(t, dir, func(of folder.Folder, wanted contract.Wanted) (Node, error) {
 		return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted})
 	}, do)
 }
 
 // runWith is runFolder with another IPFS node; nil: the embedded one, by the settings.
-func runWith(t *testing.T, dir string, node func(of folder.Folder, wanted func(keep func(api.Pin) bool) error) (Node, error), do func(*Daemon) error) error {
+func runWith(t *testing.T, dir string, node func(of folder.Folder, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
 	t.Helper()
 	effective, err := config.Load(filepath.Join(dir, folder.ConfigFile), func(string) (string, bool) { return "", false }, map[string]string{
 		"cluster.listen": "/ip4/127.0.0.1/tcp/0", "restapi.listen": "/ip4/127.0.0.1/tcp/0", "ipfsproxy.listen": "/ip4/127.0.0.1/tcp/0",
@@ -97,7 +98,7 @@ func runWith(t *testing.T, dir string, node func(of folder.Folder, wanted func(k
 		c.HeartbeatTimeout = 50 * time.Millisecond // there is nobody else
 	}}
 	if node != nil {
-		seams.Node = func(wanted func(keep func(api.Pin) bool) error) (Node, error) { return node(loaded, wanted) }
+		seams.Node = func(wanted contract.Wanted) (Node, error) { return node(loaded, wanted) }
 	}
 	d, err := New(Options{Folder: loaded, Config: effective.Config, Seams: seams})
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/durable"
 	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -158,7 +159,7 @@ func (p *Peer) seams(inc *incarnation, fs vfs.FS) daemon.Seams {
 			}
 			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, inc}, nil
 		},
-		Node: func(wanted func(keep func(api.Pin) bool) error) (daemon.Node, error) {
+		Node: func(wanted contract.Wanted) (daemon.Node, error) {
 			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.Opening, Fault: func(op fake.Op) error {
 				if inc.crashed() {
 					return errPowerless

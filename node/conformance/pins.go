@@ -362,7 +362,7 @@ func gcWaits(e *env) {
 func gcKeepsWanted(e *env) {
 	root, all := tree("wanted", 3)
 	one := raw("one that is wanted")
-	a := e.start(Options{Wanted: func(keep func(api.Pin) bool) error {
+	a := e.start(Options{Wanted: func(_ context.Context, keep func(api.Pin) bool) error {
 		_ = keep(recursive(root)) && keep(direct(one.Cid()))
 		return nil
 	}})

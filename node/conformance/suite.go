@@ -43,7 +43,7 @@ type Options struct {
 	StallLimit   int
 	LeaseLinger  time.Duration
 	StorageMax   uint64 // 0: none
-	Wanted       func(keep func(api.Pin) bool) error
+	Wanted       contract.Wanted
 }
 
 // Suite runs the tests on the implementation whose fresh stores newStore makes.

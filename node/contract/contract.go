@@ -177,3 +177,7 @@ type Mounter interface {
 // Reading yields blocks in any order, which were compared with their CIDs. An error
 // ends it: with code not_found nobody has a block, with another one that is not known.
 type Reading = func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
+
+// Wanted calls keep with everything that a peer is asked to keep, pinned yet or not, until that
+// returns false. An error says that this is not known; nothing may be collected then.
+type Wanted func(ctx context.Context, keep func(api.Pin) bool) error

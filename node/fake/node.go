@@ -37,7 +37,7 @@ type Config struct {
 	StallLimit   int
 	LeaseLinger  time.Duration
 	// Wanted is as that of the embedded node.
-	Wanted func(keep func(api.Pin) bool) error
+	Wanted contract.Wanted
 	// Opening is how long the node takes to open.
 	Opening time.Duration
 	// Fault, when set, is asked before every operation (and before every write

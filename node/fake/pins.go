@@ -176,7 +176,7 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		return ended(ctx, err)
 	}
 	defer reopen()
-	keep, err := n.marked()
+	keep, err := n.marked(ctx)
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 }
 
 // marked returns the keys of all blocks that must stay.
-func (n *works) marked() (map[string]bool, error) {
+func (n *works) marked(ctx context.Context) (map[string]bool, error) {
 	roots := map[cid.Cid]api.PinMode{}
 	add := func(c cid.Cid, mode api.PinMode) {
 		if has, known := roots[c]; !known || mode.Covers(has) {
@@ -227,7 +227,7 @@ func (n *works) marked() (map[string]bool, error) {
 	}
 	n.disk.mu.Unlock()
 	if n.config.Wanted != nil {
-		err := n.config.Wanted(func(p api.Pin) bool {
+		err := n.config.Wanted(ctx, func(p api.Pin) bool {
 			add(p.Cid.Cid, p.Mode)
 			return true
 		})

@@ -169,7 +169,8 @@ func (w *writing) run(ctx context.Context) {
 		if !found {
 			found = w.find(ctx) == nil
 		}
-		w.held.drop(time.Now(), func(root cid.Cid) error { return w.pins.remove(ctx, root) })
+		w.held.drop(time.Now(), func() bool { return w.config.Current == nil || w.config.Current(ctx) == nil },
+			func(root cid.Cid) error { return w.pins.remove(ctx, root) })
 		if gate.Sleep(ctx, dropEvery) != nil {
 			return
 		}

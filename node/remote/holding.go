@@ -73,9 +73,17 @@ func (h *holding) hold(root cid.Cid, made time.Time) {
 }
 
 // drop removes what is due, one at a time. An add may write the same again meanwhile: it
-// pins that before or after, and never between, when it would lose its pin.
-func (h *holding) drop(now time.Time, remove func(root cid.Cid) error) {
-	for _, root := range h.due(now) {
+// pins that before or after, and never between, when it would lose its pin. A peer that is not
+// current may not have heard of the add's own pin, and waits for it all over again.
+func (h *holding) drop(now time.Time, current func() bool, remove func(root cid.Cid) error) {
+	due := h.due(now)
+	if len(due) > 0 && !current() {
+		for _, root := range due {
+			h.hold(root, now)
+		}
+		return
+	}
+	for _, root := range due {
 		h.pinning.Lock()
 		h.mu.Lock()
 		_, again := h.held[root]

@@ -58,7 +58,7 @@ func TestHeldAgain(t *testing.T) {
 		h.hold(c, began)
 	}
 	var removed []cid.Cid
-	h.drop(began.Add(time.Hour), func(c cid.Cid) error {
+	h.drop(began.Add(time.Hour), func() bool { return true }, func(c cid.Cid) error {
 		removed = append(removed, c)
 		for _, other := range roots {
 			if other != c {
@@ -69,5 +69,19 @@ func TestHeldAgain(t *testing.T) {
 	})
 	if len(removed) != 1 {
 		t.Errorf("%d pins were removed, one of them pinned again before", len(removed))
+	}
+}
+
+// TestHeldWithoutLeader: a peer that may not have heard of an add's pin keeps what the add wrote (INV-KEPT).
+func TestHeldWithoutLeader(t *testing.T) {
+	h := &holding{linger: time.Hour, working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
+	began := time.Now()
+	h.hold(deed, began)
+	heard, removed := began.Add(150*time.Minute), time.Time{}
+	for now := began; removed.IsZero() && now.Sub(began) < 24*time.Hour; now = now.Add(time.Minute) {
+		h.drop(now, func() bool { return now.After(heard) }, func(cid.Cid) error { removed = now; return nil })
+	}
+	if !removed.After(heard) || removed.Sub(heard) > time.Hour+2*time.Minute {
+		t.Errorf("there is a leader after %s, and the pin goes after %s", heard.Sub(began), removed.Sub(began))
 	}
 }
