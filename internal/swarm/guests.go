@@ -73,10 +73,14 @@ func (g *Guests) InterceptSecured(network.Direction, peer.ID, network.ConnMultia
 }
 
 // widen lets many members ask one for blocks at the same time. How many requests one makes is
-// bounded by who makes them, and by libp2p's own limits for each peer.
+// bounded by who makes them, and by libp2p's own limits for each peer. An add has a stream to each
+// holder until its pin is made, so half of what a peer may have at least is for these.
 func widen(limits *rcmgr.ScalingLimitConfig) {
 	const streams = 4096
 	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), rcmgr.BaseLimit{Streams: 2 * streams, StreamsInbound: streams, StreamsOutbound: streams, Memory: 256 << 20}, rcmgr.BaseLimitIncrease{})
+	blocks := limits.ProtocolPeerBaseLimit
+	blocks.StreamsInbound = limits.PeerBaseLimit.StreamsInbound / 2
+	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), blocks, limits.ProtocolPeerLimitIncrease)
 }
 
 // narrowDoor gives those who want to join fewer streams than members have. In
