@@ -109,7 +109,8 @@ func New(deps Deps, config Config) *Adder {
 //
 // When Add fails, nothing is pinned, unless the message names what is. Errors:
 // invalid (parameters, upload, CAR), too_large, no_space, unavailable,
-// not_enough_peers and whatever the cluster answers to the pin.
+// not_enough_peers, whatever the cluster answers to the pin, and unknown_outcome
+// where the pin is made and no peer is known to have kept the blocks.
 func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	plan, err := newPlan(params)
 	if err != nil {

@@ -27,7 +27,7 @@ const (
 	CodeUnsupported    Code = "unsupported"      // this peer knows the request and does not offer it
 	CodeNoLeader       Code = "no_leader"        // nothing was logged: there is no leader that could
 	CodeUnavailable    Code = "unavailable"      // a peer or a part of one cannot be reached now; nothing was changed
-	CodeUnknownOutcome Code = "unknown_outcome"  // leadership was lost in mid-commit; the change may or may not take effect, and repeating the request (same request id) is safe
+	CodeUnknownOutcome Code = "unknown_outcome"  // leadership was lost in mid-commit, or all holders of an add were restarted in the middle of it; the change may or may not take effect, and repeating the request (same request id) is safe
 	CodeNoSpace        Code = "no_space"         // the disk is full, or its reserve is reached
 	CodeGone           Code = "gone"             // it was there and is not kept any more; the message says how to go on
 )

@@ -114,7 +114,7 @@ type Config struct {
 	// within minutes, as far as there may be garbage.
 	GCPeriod    time.Duration
 	GCWatermark int
-	// Turn begins such a collection and returns what ends it, or nil: others collect now, and
+	// Turn begins such a collection and returns what ends it, or nil: this is not the moment, and
 	// it is asked again in a minute or two. urgent: no space is left. nil: nobody waits for others.
 	Turn func(ctx context.Context, urgent bool) (end func())
 	// FetchRate is how many bytes Fetch gets from other nodes in a second at most, for all

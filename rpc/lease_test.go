@@ -8,8 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -145,14 +147,15 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 	for _, how := range []string{"stays", "is gone", "is older", "speaks rpc only"} {
 		caller, callee := newHost(t), newHost(t)
 		caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-		if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
+		served := callee
+		if how == "speaks rpc only" {
+			served = rpcOnly{callee}
+		}
+		if _, err := Serve(served, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
 			t.Fatal(err)
 		}
-		switch how {
-		case "is older":
+		if how == "is older" {
 			callee.SetStreamHandler(api.BlocksProtocol, older)
-		case "speaks rpc only":
-			callee.RemoveStreamHandler(api.BlocksProtocol)
 		}
 		s := flushed(t, NewClient(NewTransport(caller)), callee.ID())
 		if how == "is gone" {
@@ -164,5 +167,14 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 		if err := s.Close(); err != nil || s.Broke() != (how == "is gone") {
 			t.Errorf("the peer %s: %v; it broke off: %v", how, err, s.Broke())
 		}
+	}
+}
+
+// rpcOnly is a host that never has the protocol for blocks.
+type rpcOnly struct{ host.Host }
+
+func (h rpcOnly) SetStreamHandler(id protocol.ID, handler network.StreamHandler) {
+	if id != api.BlocksProtocol {
+		h.Host.SetStreamHandler(id, handler)
 	}
 }

@@ -15,9 +15,9 @@ import (
 const longest = time.Hour
 
 // Turn begins a collection of garbage by the clock, and returns what ends it; nil: another
-// peer collects, and this one is to try again in a minute or so. A collection keeps the disk
-// busy, and writers wait while it removes blocks: they shall find others. urgent: this one's
-// disk is full, which waits for nobody.
+// peer collects or no leader answers, and this one is to try again in a minute or so. A collection
+// keeps the disk busy, and writers wait while it removes blocks: they shall find others. urgent:
+// this one's disk is full, which waits for no other.
 //
 // A peer first reports that it collects, and then looks at what the leader knows: of two that
 // do so at once, the one whose report came second sees the first. One that no leader hears
