@@ -187,8 +187,7 @@ func TestNoLeaderIsRetriedWithOneRequestID(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	dead := httptest.NewServer(nil)
-	dead.Close()
+	const dead = "http://127.0.0.1:1"
 	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not ready", http.StatusServiceUnavailable)
 	}))
@@ -199,7 +198,7 @@ func TestFailover(t *testing.T) {
 		return api.PinResult{Index: 1}, nil
 	}}, nil, restapi.Config{}))
 	defer good.Close()
-	c := connect(t, client.Config{Addrs: []string{dead.URL, starting.URL, good.URL}})
+	c := connect(t, client.Config{Addrs: []string{dead, starting.URL, good.URL}})
 	for range 2 {
 		if _, err := c.Pin(t.Context(), cidA, api.PinOptions{}); err != nil {
 			t.Fatal(err)
@@ -208,8 +207,8 @@ func TestFailover(t *testing.T) {
 	if asked.Load() != 2 {
 		t.Errorf("asked %d times", asked.Load())
 	}
-	_, err := connect(t, client.Config{Addrs: []string{dead.URL}}).ID(t.Context())
-	if api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), dead.URL) {
+	_, err := connect(t, client.Config{Addrs: []string{dead}}).ID(t.Context())
+	if api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), dead) {
 		t.Errorf("nobody there: %v", err)
 	}
 }

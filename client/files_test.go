@@ -202,14 +202,13 @@ func TestAddErrors(t *testing.T) {
 
 // An upload that no peer has begun to read goes to the next.
 func TestAddFailsOverUntouched(t *testing.T) {
-	dead := httptest.NewServer(nil)
-	dead.Close()
+	const dead = "http://127.0.0.1:1"
 	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not ready", http.StatusServiceUnavailable)
 	}))
 	defer starting.Close()
 	var parts []string
-	c := serve(t, recordParts(&parts), dead.URL, starting.URL)
+	c := serve(t, recordParts(&parts), dead, starting.URL)
 	dir := tree(t)
 	err := c.AddPaths(t.Context(), client.Files{Paths: []string{dir + "/lone"}}, api.NewAddParams(), func(api.AddedOutput) error { return nil })
 	if err != nil || len(parts) != 1 {

@@ -36,7 +36,7 @@ func connect(t *testing.T, server *httptest.Server) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(20 * time.Second)) // of a test that hangs
+	_ = conn.SetDeadline(time.Now().Add(2 * time.Minute)) // of a test that hangs
 	return conn
 }
 

@@ -20,6 +20,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -132,6 +133,9 @@ func TestQuietConnectionsMakeWay(t *testing.T) {
 				t.Fatalf("connection %d: %s", i, got.Status)
 			}
 		}
+		for i == 0 && f.gates[0].resting() == 0 { // the server notes that after its answer
+			runtime.Gosched()
+		}
 		kept = append(kept, c)
 	}
 	if n := f.gates[0].held(); n > 8 {
@@ -149,6 +153,12 @@ func (g *gate) held() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.count
+}
+
+func (g *gate) resting() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.quiet.Len()
 }
 
 // A listener that is full of running requests says so to the next client, and
@@ -313,6 +323,7 @@ func TestTrickle(t *testing.T) {
 // What computes for long is left alone, also behind a request body that was
 // read or was not; and the connection can be used again.
 func TestLongWorkIsLeftAlone(t *testing.T) {
+	const idle = time.Second // which each write has, too, also on a busy machine
 	eachWay(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Front) string) {
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/unread" {
@@ -322,12 +333,15 @@ func TestLongWorkIsLeftAlone(t *testing.T) {
 				_ = http.NewResponseController(w).Flush()
 			}
 			select {
-			case <-time.After(2 * quick.Idle):
+			case <-time.After(2 * idle):
 				hello(w, r)
 			case <-r.Context().Done():
 				_, _ = io.WriteString(w, "cut off: "+context.Cause(r.Context()).Error())
 			}
-		}, change)
+		}, func(a *API, s *Shared) {
+			change(a, s)
+			s.Timeouts.Idle = idle
+		})
 		var all sync.WaitGroup
 		for _, path := range []string{"/", "/begun", "/unread"} {
 			all.Go(func() {
@@ -493,7 +507,8 @@ func (p pair) write(t *testing.T, valid time.Duration) {
 		t.Fatal(err)
 	}
 	for path, block := range map[string]*pem.Block{p.cert: {Type: "CERTIFICATE", Bytes: der}, p.key: {Type: "PRIVATE KEY", Bytes: raw}} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
+		// Some kernels give files the time of their last tick, and two writes the same.
+		if err := errors.Join(os.WriteFile(path, pem.EncodeToMemory(block), 0o600), os.Chtimes(path, time.Time{}, time.Now())); err != nil {
 			t.Fatal(err)
 		}
 	}
