@@ -64,7 +64,7 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 		return Existing{}, errors.Join(err, repo.Close())
 	}
 	out.Listen, out.Announce = ownAddresses(file)
-	offline, err := core.NewNode(ctx, &core.BuildCfg{Repo: repo})
+	offline, err := newKubo(ctx, &core.BuildCfg{Repo: repo})
 	if err != nil {
 		return Existing{}, fmt.Errorf("open IPFS repository %s: %w", dir, errors.Join(err, repo.Close()))
 	}

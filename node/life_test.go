@@ -210,3 +210,13 @@ func TestPrivateSwarm(t *testing.T) {
 		t.Errorf("a member's fetch: %v", err)
 	}
 }
+
+// TestNodesOpenTogether, as those of 'cluster-service dev' do, is for the race detector.
+func TestNodesOpenTogether(t *testing.T) {
+	for range 6 {
+		t.Run("", func(t *testing.T) {
+			t.Parallel()
+			start(t, testConfig(t))
+		})
+	}
+}

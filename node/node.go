@@ -182,7 +182,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	}
 	// On an error NewNode leaves a goroutine that waits for this context.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
-	kubo, err := core.NewNode(lifetime, &core.BuildCfg{
+	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: true, Permanent: true, Repo: repo, Routing: n.routing(repo.config), Host: n.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
@@ -207,6 +207,16 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	}
 	o.mounts = n.mountsOf(o)
 	return o, nil
+}
+
+// building is held while Kubo builds a node: it writes variables of the process for that, and reads
+// them (core/node/groups.go). 'cluster-service dev' has several nodes in one process.
+var building sync.Mutex
+
+func newKubo(ctx context.Context, config *core.BuildCfg) (*core.IpfsNode, error) {
+	building.Lock()
+	defer building.Unlock()
+	return core.NewNode(ctx, config)
 }
 
 // configuredPeersOnly makes Kubo neither remember whom it met nor dial them.
