@@ -146,6 +146,7 @@ type fetch struct {
 	purse    *budget.Purse
 	held     *holding
 	former   *former // nil: all of it is looked at
+	stalled  bool    // bitswap has brought nothing for a while
 
 	missing []cid.Cid          // found missing, not asked for yet
 	lacking []cid.Cid          // that no member has who was asked
@@ -257,7 +258,7 @@ func (f *fetch) run(ctx context.Context) error {
 		if !errors.Is(err, errStalled) {
 			return err
 		}
-		stalls++
+		stalls, f.stalled = stalls+1, true
 		after, _ := f.walk.Progress()
 		if after > before {
 			stalls = 0

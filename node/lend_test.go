@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
 )
 
 // lending is a way to ask a node that this one has no other connection with. It breaks off after
@@ -70,6 +71,29 @@ func TestFetchFromMember(t *testing.T) {
 	}
 	if missing, err := sink.Check(t.Context(), dataPin(root), 0, nil); err != nil || missing.Defined() || given.Load() < 80 {
 		t.Errorf("missing %s, %v; the member gave %d blocks", missing, err, given.Load())
+	}
+}
+
+// A slow member is left to bitswap, and asked again where that brings nothing.
+func TestFetchFromSlowMember(t *testing.T) {
+	source := start(t, testConfig(t))
+	root := add(t, source, random(t, 16<<20), "pin=false")
+	c := testConfig(t)
+	lend, _ := lending(source, -1)
+	c.StallTimeout = 2 * time.Second
+	c.Lend = func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			for b, err := range lend(ctx, of, wanted) {
+				if !pause.For(ctx, 50*time.Millisecond) || !yield(b, err) {
+					return
+				}
+			}
+		}
+	}
+	sink := start(t, c)
+	sink.Peer([]peer.AddrInfo{{ID: source.ID()}}) // at no address
+	if err := sink.Fetch(testContext(t), dataPin(root), []peer.AddrInfo{{ID: source.ID()}}, nil, nil); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -38,7 +38,11 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 
 // borrow gets what members have, and leaves missing what they have not.
 func (f *fetch) borrow(ctx context.Context) error {
-	source := f.node.members.Source(idsOf(f.holders), f.node.known())
+	from := f.node.members.Source
+	if f.stalled {
+		from = f.node.members.LastResort
+	}
+	source := from(idsOf(f.holders), f.node.known())
 	if source == nil {
 		return nil
 	}

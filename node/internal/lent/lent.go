@@ -50,6 +50,7 @@ type Members struct {
 	mu    sync.Mutex
 	last  peer.ID               // who has given something most lately; "": nobody yet
 	avoid map[peer.ID]time.Time // until when
+	slow  map[peer.ID]time.Time // until when it is left to bitswap
 	links map[peer.ID]*link
 }
 
@@ -68,25 +69,30 @@ func NewMembers(ask Ask) *Members {
 	if ask == nil {
 		return nil
 	}
-	return &Members{ask: ask, avoid: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
+	return &Members{ask: ask, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
 // Source returns a way to get blocks that belong together. It asks some of those who should
 // have them, and who gave something last or else any one of the others: what was added to one
 // member and pinned on others is found so. all are the members' nodes; a holder that is none of
 // them is not asked. It is nil when there is nobody to ask.
-func (m *Members) Source(holders, all []peer.ID) *Source {
+func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holders, all, false) }
+
+// LastResort is Source for when bitswap has brought nothing: a slow member is better than none.
+func (m *Members) LastResort(holders, all []peer.ID) *Source { return m.source(holders, all, true) }
+
+func (m *Members) source(holders, all []peer.ID, patient bool) *Source {
 	if m == nil {
 		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := &Source{members: m, slots: make(chan struct{}, requestsAtOnce)}
+	s := &Source{members: m, patient: patient, slots: make(chan struct{}, requestsAtOnce)}
 	var others []peer.ID
 	last := false
 	for _, i := range rand.Perm(len(all)) {
 		switch id := all[i]; {
-		case time.Now().Before(m.avoid[id]):
+		case time.Now().Before(m.avoid[id]), !patient && time.Now().Before(m.slow[id]):
 		case len(s.lenders) < mostHolders && slices.Contains(holders, id):
 			s.lenders = append(s.lenders, &lender{node: id})
 		case id == m.last:
@@ -143,7 +149,7 @@ func (m *Members) came(id peer.ID, l *link, size int) bool {
 		return true
 	}
 	if float64(l.bytes) < fast*took.Seconds() {
-		m.avoid[id] = time.Now().Add(slowFor)
+		m.slow[id] = time.Now().Add(slowFor)
 		return false
 	}
 	l.since, l.bytes = time.Now(), 0
@@ -165,6 +171,7 @@ func (m *Members) note(id peer.ID, gave, failed bool) {
 // Source gets blocks as bitswap does, but ends its answers where nobody has the rest.
 type Source struct {
 	members *Members
+	patient bool // slow members are asked, too
 	slots   chan struct{}
 
 	mu      sync.Mutex
@@ -241,6 +248,15 @@ func (s *Source) borrow(ctx context.Context, l *lender, wanted []cid.Cid, out ch
 	return slices.DeleteFunc(wanted, func(c cid.Cid) bool { return had[c] })
 }
 
+// leave has a member not be asked again by this source.
+func (s *Source) leave(node peer.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.lenders {
+		l.broke = l.broke || l.node == node
+	}
+}
+
 // request is one. It says what came, and whether the member failed: not where it was us who did
 // not read in time, or left it soon.
 func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid, out chan<- blocks.Block) (had map[cid.Cid]bool, failed bool) {
@@ -266,8 +282,9 @@ func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted 
 			return had, false
 		}
 		waited = max(waited, time.Since(offered))
-		if !s.members.came(node, at, len(b.RawData())) {
-			return had, true
+		if !s.members.came(node, at, len(b.RawData())) && !s.patient {
+			s.leave(node)
+			return had, false
 		}
 		slow.Reset(patience)
 	}
