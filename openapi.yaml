@@ -53,7 +53,7 @@ paths:
           name: wrap-with-directory
           schema:
             type: boolean
-        - description: write to the asked peer alone; the others fetch
+        - description: write to one holder alone, the asked peer if it can be one; the others fetch
           in: query
           name: local
           schema:

@@ -174,16 +174,9 @@ func (a *Adder) read(ctx context.Context, upload *multipart.Reader, plan plan, s
 
 // pin proposes every root and notes in roots who holds it.
 func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
-	plan, placement := s.plan, s.placement
+	plan := s.plan
 	if plan.params.OnlyHash {
 		return nil
-	}
-	allocations := holders
-	switch {
-	case placement.Everywhere:
-		allocations = nil
-	case plan.params.Local:
-		allocations = placement.Peers
 	}
 	if plan.params.NoPin {
 		for i := range roots {
@@ -203,7 +196,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: allocations, Failed: s.failed(), Written: s.written, Keep: true}
+			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written, Keep: true}
 			if plan.params.RequestID != "" {
 				// One add can have many roots, and each is a request of its own.
 				request.RequestID = plan.params.RequestID + "/" + root.Cid.String()

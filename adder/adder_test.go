@@ -82,7 +82,7 @@ func TestModes(t *testing.T) {
 	}{
 		{"only-hash writes nothing and pins nothing", func(p *api.AddParams) { p.OnlyHash = true }, nil, 0},
 		{"no-pin writes", func(p *api.AddParams) { p.NoPin = true }, []peer.ID{first, second}, 0},
-		{"local writes here and pins where the cluster says", func(p *api.AddParams) { p.Local = true }, []peer.ID{self}, 1},
+		{"local goes to a holder when this peer is none (INV-KEPT)", func(p *api.AddParams) { p.Local = true }, []peer.ID{first}, 1},
 		{"local without a pin goes to another when this peer is not offered", func(p *api.AddParams) { p.Local, p.NoPin = true, true }, []peer.ID{first}, 0},
 		{"near prefers this peer and writes where the cluster says", func(p *api.AddParams) { p.Near = true }, []peer.ID{first, second}, 1},
 		{"default", func(*api.AddParams) {}, []peer.ID{first, second}, 1},
@@ -100,7 +100,7 @@ func TestModes(t *testing.T) {
 					t.Errorf("%s has %d blocks", id, len(w.stores[id]))
 				}
 			}
-			if c.pins == 1 && !slices.Equal(w.pins[0].Allocations, []peer.ID{first, second}) {
+			if c.pins == 1 && !slices.Equal(w.pins[0].Allocations, c.stored) {
 				t.Errorf("pin %+v", w.pins[0])
 			}
 			if (params.Local || params.Near) && !slices.Equal(w.asked[0].UserAllocations, []peer.ID{self}) {
@@ -113,20 +113,26 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestUnpinnedStaysHere: what is not pinned is needed at this peer alone, if it can
-// take it.
-func TestUnpinnedStaysHere(t *testing.T) {
-	w := newWorld(2, first, self)
-	params := api.NewAddParams()
-	params.Local, params.NoPin = true, true
-	if _, err := w.added(t.Context(), Config{}, upload(t, tree()), params); err != nil || len(w.stores) != 1 || len(w.stores[self]) != 23 {
-		t.Errorf("%v, stored on %d peers", err, len(w.stores))
+// TestLocalStaysHere: a local add is written to this peer alone, if it can take it, and the leader
+// is told of no other that has it.
+func TestLocalStaysHere(t *testing.T) {
+	for _, noPin := range []bool{false, true} {
+		w := newWorld(2, first, self)
+		params := api.NewAddParams()
+		params.Local, params.NoPin = true, noPin
+		out, err := w.added(t.Context(), Config{}, upload(t, tree()), params)
+		if err != nil || len(w.stores) != 1 || len(w.stores[self]) != 23 {
+			t.Fatalf("%v, stored on %d peers", err, len(w.stores))
+		}
+		if at := out[len(out)-1].Allocations; !slices.Equal(at, []peer.ID{self}) {
+			t.Errorf("it is said to be at %v", at)
+		}
 	}
 }
 
 func TestEverywhere(t *testing.T) {
 	w := newWorld(1, first, second, third)
-	w.placement.Everywhere, w.placement.Min = true, api.Everywhere
+	w.placement.Min = api.Everywhere
 	w.fault = func(id peer.ID, _ int) error {
 		if id == second {
 			return errors.New("gone")
@@ -136,7 +142,8 @@ func TestEverywhere(t *testing.T) {
 	if _, err := w.added(t.Context(), Config{}, upload(t, tree()), api.NewAddParams()); err != nil {
 		t.Fatal(err)
 	}
-	if len(w.pins) != 1 || w.pins[0].Allocations != nil || len(w.stores[third]) != 23 {
+	// The pin may be there already, with a number of replicas: those go where the blocks are.
+	if len(w.pins) != 1 || !slices.Equal(w.pins[0].Allocations, []peer.ID{first, third}) || len(w.stores[third]) != 23 {
 		t.Errorf("pins %+v", w.pins)
 	}
 }

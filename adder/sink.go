@@ -28,19 +28,18 @@ const blocksPerBatch = 2048
 // the one that fills, those that wait and the one that is being put. It is used
 // by one goroutine.
 type sink struct {
-	adder     *Adder
-	plan      plan
-	placed    bool
-	placement api.Placement
-	minimum   int // destinations that must stand
-	targets   []*target
-	failures  []failure
-	batch     []api.Block
-	bytes     int    // of the batch
-	written   uint64 // bytes of all batches
-	memory    *share
-	recent    map[string]struct{}
-	older     map[string]struct{}
+	adder    *Adder
+	plan     plan
+	placed   bool
+	minimum  int // destinations that must stand
+	targets  []*target
+	failures []failure
+	batch    []api.Block
+	bytes    int    // of the batch
+	written  uint64 // bytes of all batches
+	memory   *share
+	recent   map[string]struct{}
+	older    map[string]struct{}
 }
 
 type failure struct {
@@ -121,14 +120,13 @@ func (s *sink) place(ctx context.Context) error {
 	}
 	peers := placement.Peers
 	s.minimum = max(placement.Min, 1)
-	if s.plan.params.Local {
-		at := deps.Self
-		if s.plan.params.NoPin && len(peers) > 0 && !slices.Contains(peers, at) {
-			at = peers[0] // this peer is full, or being drained, and any will do
-		}
-		peers, s.minimum = []peer.ID{at}, 1
+	if s.plan.params.Local && len(peers) > 0 {
+		// Who has the only copy must be a holder (INV-KEPT). This peer is none when it is full or
+		// being drained, or others are wished for.
+		at := max(slices.Index(peers, deps.Self), 0)
+		peers, s.minimum = peers[at:at+1], 1
 	}
-	s.placed, s.placement = true, placement
+	s.placed = true
 	for _, id := range peers {
 		s.targets = append(s.targets, s.adder.openTarget(ctx, id))
 	}

@@ -24,7 +24,7 @@ type AddParams struct {
 	CidVersion     int
 	HashFun        string // name of a multihash
 	Wrap           bool   // wrap-with-directory
-	Local          bool   // write to the asked peer only; the others fetch
+	Local          bool   // write to one holder only, the asked peer if it can be one; the others fetch
 	Near           bool   // the asked peer is one of the holders of what is new, if it can be
 	Progress       bool   // also emit outputs that only count bytes
 	StreamChannels bool   // stream the outputs; false: one JSON array at the end
@@ -83,8 +83,6 @@ type AddedOutput struct {
 type Placement struct {
 	Peers []peer.ID
 	Min   int
-	// Everywhere says that the pin is for every peer, present and future.
-	Everywhere bool
 }
 
 // Block is one block on its way between peers; who receives it verifies it.

@@ -219,13 +219,13 @@ func (p Pin) Expired(now time.Time) bool {
 type PinRequest struct {
 	Cid     Cid
 	Options PinOptions
-	// Allocations, when set, are those that an add has written to: they hold the pin.
+	// Allocations, when set, are those that an add has written all blocks to: they hold the pin,
+	// unless others have it already. Where they are too few others fetch it.
 	Allocations []peer.ID
-	// Failed are those that this add could not write to. Others take their places, where
-	// there are any, and fetch the pin.
+	// Failed are those that this add could not write to. They are not given the pin.
 	Failed []peer.ID `json:",omitempty"`
-	// Written is how many bytes this add has written, for all its roots: who takes the place of one
-	// that failed must have room for them.
+	// Written is how many bytes this add has written, for all its roots: who shall fetch the pin
+	// must have room for them.
 	Written   uint64 `json:",omitempty"`
 	RequestID string
 	// Revision, unless 0, is the only one at which the pin is replaced; at any

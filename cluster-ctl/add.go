@@ -52,7 +52,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print CIDs only"},
 		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print the last CID only"},
 		&cli.BoolFlag{Name: "no-stream", Usage: "answer and print everything at the end, as one array with --enc json"},
-		&cli.BoolFlag{Name: "local", Usage: "write the blocks to the asked peer only; the others fetch them"},
+		&cli.BoolFlag{Name: "local", Usage: "write the blocks to one holder only, the asked peer if it can be one; the others fetch them"},
 		&cli.BoolFlag{Name: "no-pin", Usage: "write the blocks and pin nothing"},
 		&cli.BoolFlag{Name: "wait", Usage: "return when enough peers hold everything"},
 		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "how much `TIME` to wait (implies --wait; 0: for ever)"},

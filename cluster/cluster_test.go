@@ -522,6 +522,7 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 		least, most         int
 		written             uint64
 	}{
+		"of a local add":          {added: p(1), down: []int{2, 3}, least: 2, most: 2, want: p(1, 0)},
 		"by nobody without room":  {added: p(1), failed: p(2), least: 1, most: 2, written: 2 << 30, want: p(1)},
 		"by the only other one":   {added: p(1), failed: p(2), down: []int{3}, least: 1, most: 2, want: p(1, 0)},
 		"as far as there are any": {added: p(1), failed: p(2, 3), least: 1, most: 3, want: p(1, 0)},

@@ -63,7 +63,7 @@ var addParams = []route.Param{
 	{Name: "cid-version", Kind: route.Integer, Means: "`0` or `1`; default: 0, with another hash than the default 1"},
 	{Name: "hash", Kind: route.Text, Means: "name of the hash function; default: `sha2-256`"},
 	{Name: "wrap-with-directory", Kind: route.Bool, Means: "put a folder around all"},
-	{Name: "local", Kind: route.Bool, Means: "write to the asked peer alone; the others fetch"},
+	{Name: "local", Kind: route.Bool, Means: "write to one holder alone, the asked peer if it can be one; the others fetch"},
 	{Name: "progress", Kind: route.Bool, Means: "tell of bytes as they are read"},
 	{Name: "stream-channels", Kind: route.Bool, Means: "false: answer with one array at the end"},
 	{Name: "no-pin", Kind: route.Bool, Means: "write the blocks and pin nothing"},

@@ -41,12 +41,13 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 	return kept[:min(len(kept), most)]
 }
 
-// standIns returns the holders of what was added, and other peers in place of destinations
-// that failed. The leader may take those for up for some seconds yet, so they are left out
-// by name. Where nobody else can take the pin it has fewer holders, until repair finds some.
-func standIns(c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
+// fillUp returns the holders of what was added, and as many other peers as the pin lacks: the add
+// was written to one alone, or destinations failed. The leader may take those for up for some
+// seconds yet, so they are left out by name. Where nobody else can take the pin it has fewer
+// holders, until repair finds some.
+func fillUp(c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
 	missing := options.ReplicationFactorMax - len(holders)
-	if len(req.Failed) == 0 || missing <= 0 {
+	if missing <= 0 {
 		return holders
 	}
 	failed := map[peer.ID]bool{}

@@ -185,7 +185,7 @@ func (c *Decider) plan(ctx context.Context, req api.PinRequest, current api.Pin,
 		if len(added) == 0 {
 			return api.Pin{}, api.Errorf(api.CodeConflict, "the peers that %s was added to have been removed meanwhile; add it again", req.Cid)
 		}
-		pin.Allocations = standIns(c, req, options, c.keepHolders(ctx, current, added, options))
+		pin.Allocations = fillUp(c, req, options, c.keepHolders(ctx, current, added, options))
 	default:
 		decision, err := by.place(ctx, placingAgain(ctx, c, by, current, req.Cid, options, have))
 		if err != nil {
@@ -324,7 +324,7 @@ func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.P
 		return api.Placement{}, c.agreement.Certain(ctx, err)
 	}
 	if options.ReplicationFactorMin == api.Everywhere {
-		placement := api.Placement{Everywhere: true, Min: 1}
+		placement := api.Placement{Min: 1}
 		err := c.settle(ctx, func(peers *allocator.Peers) error {
 			for _, candidate := range peers.Candidates() {
 				if candidate.Usable {
