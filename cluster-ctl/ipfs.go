@@ -14,7 +14,8 @@ func ipfsGCCommand(p *program) *cli.Command {
 		Name: "gc",
 		Description: "They do it one after the other, and the error stream tells how it goes. With ^C the peer at\n" +
 			"work stops, too, and those after it do not begin; what was removed is gone. The exit code is\n" +
-			"2 when any of the peers could not.",
+			"2 when any of the peers could not. That takes a leader, which confirms what is pinned. What the\n" +
+			"holders of a pin have yet to fetch from a peer stays there.",
 		Usage: "remove blocks that nothing keeps from the peers' IPFS repositories",
 		Flags: []cli.Flag{localFlag("only on the asked peer")},
 		Action: func(c *cli.Context) error {

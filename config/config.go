@@ -251,7 +251,7 @@ var settings = []setting{
 	{"cluster.leave_on_shutdown", "leave the cluster for good at a clean stop, if the others can do without this peer", func(c *Config) any { return &c.LeaveOnShutdown }},
 	{"backup.folder", "where this peer keeps copies of the pinset, best on another disk; a relative path lies in the peer's folder; empty: no backups", func(c *Config) any { return &c.BackupFolder }},
 	{"backup.interval", "time between two backups; none is made when nothing has changed", func(c *Config) any { return &c.BackupInterval }},
-	{"backup.keep", "how many backups stay", func(c *Config) any { return &c.BackupKeep }},
+	{"backup.keep", "how many backups stay; one more while it has more of the log than the newest", func(c *Config) any { return &c.BackupKeep }},
 	{"disk.reserve", "space on the disk of the peer's folder that is set aside for the log and the pinset, such as 256MB, so that the peer goes on when other programs have filled the disk; a tenth of a small disk at most, and nothing of a tmpfs unless another size is set. 0: none", func(c *Config) any { return &c.DiskReserve }},
 	{"tags", "labels of this peer, such as zone: eu-1", func(c *Config) any { return &c.Tags }},
 	{"log.level", "debug, info, warn or error", func(c *Config) any { return &c.LogLevel }},

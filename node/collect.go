@@ -76,8 +76,8 @@ func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error 
 // find marks what must be kept, while everybody works on. A pin that goes meanwhile may
 // leave a hole, so that one is believed when it is found twice.
 func (g *collection) find(ctx context.Context) (f findings, err error) {
-	if g.wanted = g.node.config.Wanted; g.node.config.WatchWanted != nil {
-		g.wanted = g.node.config.WatchWanted()
+	if g.node.config.Wanted != nil {
+		g.wanted = g.node.config.Wanted()
 	}
 	for range 2 {
 		g.pins = g.opened.store.ListPins()

@@ -86,12 +86,12 @@ func TestCollectionOfUnknownCodec(t *testing.T) {
 		ctx := testContext(t)
 		c := testConfig(t)
 		wanted := true
-		c.Wanted = func(_ context.Context, keep func(api.Pin) bool) error {
+		c.Wanted = always(func(_ context.Context, keep func(api.Pin) bool) error {
 			if wanted {
 				keep(dataPin(root.Cid()))
 			}
 			return nil
-		}
+		})
 		n := start(t, c)
 		if err := n.PutBlocks(ctx, []blocks.Block{unknown, top, below}); err != nil {
 			t.Fatal(err)
@@ -130,7 +130,7 @@ func TestStrictRootsFirst(t *testing.T) {
 	hole := protobufBlock(t, leaf.Cid())
 	top := protobufBlock(t, hole.Cid())
 	c := testConfig(t)
-	c.Wanted = func(_ context.Context, keep func(api.Pin) bool) error { keep(dataPin(hole.Cid())); return nil }
+	c.Wanted = always(func(_ context.Context, keep func(api.Pin) bool) error { keep(dataPin(hole.Cid())); return nil })
 	n := start(t, c)
 	if err := n.PutBlocks(ctx, []blocks.Block{leaf, top}); err != nil {
 		t.Fatal(err)
@@ -187,7 +187,7 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	var end func()
 	asked := 0
 	c := testConfig(t)
-	c.Wanted = func(context.Context, func(api.Pin) bool) error {
+	c.Wanted = always(func(context.Context, func(api.Pin) bool) error {
 		if asked++; asked == 2 { // everybody waits
 			end()
 			if err := n.written.Settle(ctx); err != nil || n.written.Has(dag.Key(added.Cid())) {
@@ -195,7 +195,7 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 			}
 		}
 		return nil // the pin comes a moment later
-	}
+	})
 	n = start(t, c)
 	if err := n.PutBlocks(ctx, []blocks.Block{added, rawBlock(t, []byte("garbage"))}); err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 	var n *Node
 	watches := 0
 	c := testConfig(t)
-	c.WatchWanted = func() contract.Wanted {
+	c.Wanted = func() contract.Wanted {
 		watches++
 		first := true
 		return func(_ context.Context, keep func(api.Pin) bool) error {

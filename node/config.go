@@ -136,11 +136,10 @@ type Config struct {
 	// Lend yields what the member with an IPFS node has of some blocks, compared with their
 	// CIDs. An error ends it: the member cannot be asked, or broke off. nil: Fetch asks over bitswap alone.
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
-	// Wanted, when set, lists pins of which garbage collection keeps what is local.
-	Wanted contract.Wanted
-	// WatchWanted, when set, returns what one collection calls instead of Wanted. After its first
-	// call, for which nobody waits, that may leave out the pins which it had then, unless they changed.
-	WatchWanted func() contract.Wanted
+	// Wanted, when set, returns what one collection calls for the pins of which it keeps what is
+	// local. After its first call, for which nobody waits, that may leave out the pins which it had
+	// then, unless they changed.
+	Wanted func() contract.Wanted
 }
 
 // Validate reports every problem of the config at once.
@@ -222,17 +221,9 @@ func (c Config) released() (out Config, release func()) {
 	before := c
 	behind.Store(&before)
 	if c.Wanted != nil {
-		c.Wanted = func(ctx context.Context, keep func(api.Pin) bool) error {
+		c.Wanted = func() contract.Wanted {
 			if held := behind.Load(); held != nil {
-				return held.Wanted(ctx, keep)
-			}
-			return errClosing
-		}
-	}
-	if c.WatchWanted != nil {
-		c.WatchWanted = func() contract.Wanted {
-			if held := behind.Load(); held != nil {
-				return held.WatchWanted()
+				return held.Wanted()
 			}
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}

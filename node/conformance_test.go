@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/conformance"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
 )
 
@@ -23,7 +24,7 @@ type folder struct {
 func (f folder) New(t *testing.T, o conformance.Options) conformance.Node {
 	c := testConfig(t)
 	c.Dir, c.BlockStore, c.StorageMax = f.dir, f.blocks, o.StorageMax
-	c.StallTimeout, c.StallLimit, c.LeaseLinger, c.Wanted = o.StallTimeout, o.StallLimit, o.LeaseLinger, o.Wanted
+	c.StallTimeout, c.StallLimit, c.LeaseLinger, c.Wanted = o.StallTimeout, o.StallLimit, o.LeaseLinger, always(o.Wanted)
 	n, err := New(c, testLogger())
 	if err != nil {
 		t.Fatal(err)
@@ -97,4 +98,9 @@ func TestConformance(t *testing.T) {
 				}, nil)
 		})
 	}
+}
+
+// always gives every collection the same list, which may be nil.
+func always(wanted contract.Wanted) func() contract.Wanted {
+	return func() contract.Wanted { return wanted }
 }

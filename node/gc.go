@@ -68,7 +68,7 @@ type collection struct {
 	opened *opened
 	report func(api.RepoGCKey)
 	pins   *disk.PinList
-	wanted contract.Wanted // see Config.WatchWanted; nil: nothing is
+	wanted contract.Wanted // see Config.Wanted; nil: nothing is
 }
 
 // compact frees the space of removed blocks, where the store does not at once. Our own

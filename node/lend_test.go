@@ -199,7 +199,7 @@ func TestFetchGoesOnAfterRestart(t *testing.T) {
 	root := parent(t, inner...)
 	all = append(append(all, inner...), root)
 	pin, c, ctx := dataPin(root.Cid()), testConfig(t), testContext(t)
-	c.Wanted = func(_ context.Context, keep func(api.Pin) bool) error { keep(pin); return nil }
+	c.Wanted = always(func(_ context.Context, keep func(api.Pin) bool) error { keep(pin); return nil })
 
 	const before = 45
 	var given atomic.Int64

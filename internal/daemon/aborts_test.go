@@ -72,7 +72,7 @@ func TestAbortedUploads(t *testing.T) {
 		t.Fatal(err)
 	}
 	embedded := func(_ folder.Folder, wanted contract.Wanted) (Node, error) {
-		return node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Wanted: wanted, LeaseLinger: time.Millisecond}, nil)
+		return node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Wanted: func() contract.Wanted { return wanted }, LeaseLinger: time.Millisecond}, nil)
 	}
 	if err := runWith(t, dir, embedded, func(d *Daemon) error { return abortUploads(t, d) }); err != nil {
 		t.Fatal(err)

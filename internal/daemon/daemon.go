@@ -34,7 +34,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
 	"github.com/holdfast-ipfs/holdfast/monitor"
-	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -181,11 +180,8 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		d.host = h
 		s.atStop("cluster swarm", h.Close)
 	}
-	watching := func() contract.Wanted {
-		return afterBarrier(d.cluster.Barrier, (&wantedPins{pinset: d.state, self: d.ID(), here: d.tracker}).each)
-	}
-	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) },
-		func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) }, watching)
+	collects := collecting{d}
+	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) }, collects)
 	var err error
 	d.enter("the pinset opens")
 	if d.state, err = d.openPinset(); err != nil {
@@ -194,7 +190,7 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 	s.atStop("pinset", d.state.Close)
 	s.start("pinset survey", d.state.Survey)
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
-	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return watching()(ctx, keep) }); err != nil {
+	if d.node, err = d.seams.Node(collects.wanted); err != nil {
 		return err
 	}
 	d.tell = append(d.tell, d.node.Conditions)

@@ -90,7 +90,7 @@ func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
 	others := func() borrow.Lenders {
 		return borrow.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
 	}
-	n, err := openNode(Options{Folder: folder.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, nil, nil, others, nil)
+	n, err := openNode(Options{Folder: folder.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, others, collecting{})
 	if err != nil {
 		t.Fatal(err)
 	}

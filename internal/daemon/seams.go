@@ -73,14 +73,8 @@ type Seams struct {
 // simulated says that no socket and no file outside FS is to be touched.
 func (s Seams) simulated() bool { return s.FS != nil }
 
-// turn begins a collection of garbage by the clock, unless other peers are at that.
-type turn func(ctx context.Context, urgent bool) (end func())
-
-// watch is node.Config.WatchWanted.
-type watch func() contract.Wanted
-
 // realSeams fills in what is not replaced.
-func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects turn, changes watch) Seams {
+func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects collecting) Seams {
 	s := o.Seams
 	if s.FS == nil {
 		s.FS = o.reserve.On(vfs.Default)
@@ -94,13 +88,11 @@ func (o Options) realSeams(h host.Host, connections int, others func() borrow.Le
 		}
 	}
 	if s.Node == nil {
-		s.Node = func(wanted contract.Wanted) (Node, error) {
+		s.Node = func(contract.Wanted) (Node, error) {
 			if o.Config.IPFSNode != "" {
-				// Who can list what is wanted has heard of the pins of all adds.
-				current := func(ctx context.Context) error { return wanted(ctx, func(api.Pin) bool { return false }) }
-				return reachNode(o, func() contract.Reading { return others().Reading() }, current)
+				return reachNode(o, func() contract.Reading { return others().Reading() }, collects.current)
 			}
-			return openNode(o, connections, wanted, changes, others, collects)
+			return openNode(o, connections, others, collects)
 		}
 	}
 	if s.CommandVersion == 0 {
@@ -156,7 +148,7 @@ func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID,
 	return remote.Probe(ctx, at)
 }
 
-func openNode(o Options, connections int, wanted contract.Wanted, changes watch, others func() borrow.Lenders, collects turn) (Node, error) {
+func openNode(o Options, connections int, others func() borrow.Lenders, collects collecting) (Node, error) {
 	c := o.Config
 	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
 	for _, text := range c.IPFSAdmit {
@@ -189,8 +181,8 @@ func openNode(o Options, connections int, wanted contract.Wanted, changes watch,
 		GatewayAt:  known(c.IPFSGatewayListen),
 		StorageMax: uint64(c.IPFSStorageMax),
 		Aside:      o.reserve.Missing,
-		Wanted:     wanted, WatchWanted: changes,
-		Turn: collects,
+		Wanted:     collects.watch,
+		Turn:       collects.turn,
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return others().OfNode(ctx, node, wanted)
 		},

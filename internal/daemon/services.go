@@ -4,10 +4,8 @@ import (
 	"context"
 	"iter"
 	"slices"
-	"time"
 
 	blocks "github.com/ipfs/go-block-format"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/adder"
@@ -17,7 +15,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/borrow"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/rpc"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // answers are what this peer tells others: as the leader, if it leads, and as a
@@ -232,118 +229,4 @@ func idsOf(members []api.RaftMember) []peer.ID {
 		ids = append(ids, m.ID)
 	}
 	return ids
-}
-
-// statuses are how far this peer got with its pins.
-type statuses interface {
-	Status(cid.Cid) (api.PinInfoShort, bool, error)
-	StatusAll(api.StatusQuery) iter.Seq2[api.PinInfo, error]
-}
-
-// eachWanted goes through those of a peer's pins whose blocks no collection shall take, and
-// returns the others. Of one that the peer has given up there is a part, which would be of no use
-// to anybody.
-func eachWanted(pins iter.Seq2[api.Pin, error], here statuses, keep func(api.Pin) bool) (left []cid.Cid, err error) {
-	hopeless, err := givenUp(here)
-	if err != nil {
-		return nil, err
-	}
-	for pin, err := range pins {
-		if err != nil {
-			return nil, err
-		}
-		if hopeless[pin.Cid.Cid] {
-			left = append(left, pin.Cid.Cid)
-		} else if !keep(pin) {
-			break
-		}
-	}
-	return left, nil
-}
-
-// barrierTime is longer than raft's longest pause before it sends entries to a follower that was
-// away (10.24 s).
-const barrierTime = 15 * time.Second
-
-// afterBarrier lists what is wanted only from a pinset that has all that was acknowledged (INV-KEPT).
-// Until the node has pinned an add nothing else keeps its blocks, and a peer that is cut off, or
-// has lost its power, does not know of it.
-func afterBarrier(barrier func(context.Context) error, list func(keep func(api.Pin) bool) error) contract.Wanted {
-	return func(ctx context.Context, keep func(api.Pin) bool) error {
-		ctx, cancel := context.WithTimeout(ctx, barrierTime)
-		defer cancel()
-		if err := barrier(ctx); err != nil {
-			return api.Errorf(api.CodeUnavailable, "this peer may not have heard of the latest pins: %w", err)
-		}
-		return list(keep)
-	}
-}
-
-// wantedPins lists for one collection what a peer wants: see node.Config.WatchWanted.
-type wantedPins struct {
-	pinset *state.Pinset
-	self   peer.ID
-	here   statuses
-
-	listed bool      // all were
-	since  uint64    // the index of the pinset before that
-	left   []cid.Cid // were given up then; 'recover' takes them up again without a change of the pinset
-}
-
-// each goes through all wanted pins the first time. Later it leaves out those that it had then and
-// that are as they were, as long as the pinset knows which have changed.
-func (w *wantedPins) each(keep func(api.Pin) bool) (err error) {
-	pins := w.pinset.Pins(api.PinFilter{Peer: w.self})
-	if !w.listed {
-		w.listed, w.since = true, w.pinset.Applied()
-		w.left, err = eachWanted(pins, w.here, keep)
-		return err
-	}
-	if changes, known := w.pinset.Changes(w.since); known {
-		cids := slices.Clone(w.left)
-		for _, change := range changes {
-			cids = append(cids, change.Cid.Cid)
-		}
-		pins = w.among(cids)
-	}
-	_, err = eachWanted(pins, w.here, keep)
-	return err
-}
-
-// among are this peer's pins of some CIDs.
-func (w *wantedPins) among(cids []cid.Cid) iter.Seq2[api.Pin, error] {
-	return func(yield func(api.Pin, error) bool) {
-		for _, c := range cids {
-			pin, exists, err := w.pinset.Get(c)
-			if (err != nil || exists && pin.AllocatedTo(w.self)) && !yield(pin, err) {
-				return
-			}
-		}
-	}
-}
-
-// givenUp are the pins that a peer does not try to fetch any more, because they are too large for
-// it or for its disk. One that was whole here, and has lost something, may be all there is of it.
-func givenUp(here statuses) (map[cid.Cid]bool, error) {
-	is := func(info api.PinInfoShort) bool {
-		return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete || info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
-	}
-	hopeless := map[cid.Cid]bool{}
-	for info, err := range here.StatusAll(api.StatusQuery{Filter: api.StatusPinError}) {
-		if err != nil {
-			return nil, err
-		}
-		if !is(info.PinInfoShort) {
-			continue
-		}
-		// Somebody may have added it just now, which the status of one pin considers.
-		now, _, err := here.Status(info.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if is(now) {
-			hopeless[info.Cid.Cid] = true
-		}
-	}
-	return hopeless, nil
 }

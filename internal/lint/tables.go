@@ -14,7 +14,7 @@ type layer struct {
 
 // everything below the wiring.
 var everything = []string{"internal/kuborpc", "api", "state", "allocator", "consensus", "pintracker", "monitor", "adder", "node", "cluster",
-	"restapi", "ipfsproxy", "rpc", "client", "config", "internal/telemetry", "internal/admission", "internal/alertlog", "internal/faultfs", "internal/fencefs", "internal/presence", "internal/backup", "internal/borrow", "internal/crowd", "internal/denylist", "internal/drain", "internal/durable", "internal/front", "internal/pause", "internal/pod", "internal/proof", "internal/folder", "internal/swarm", "internal/join", "internal/admin", "internal/replacing", "internal/reserve", "internal/route", "internal/seen", "internal/spool", "internal/version", "internal/database"}
+	"restapi", "ipfsproxy", "rpc", "client", "config", "internal/telemetry", "internal/admission", "internal/alertlog", "internal/faultfs", "internal/fencefs", "internal/presence", "internal/backup", "internal/borrow", "internal/crowd", "internal/denylist", "internal/drain", "internal/durable", "internal/front", "internal/pause", "internal/pod", "internal/proof", "internal/folder", "internal/swarm", "internal/join", "internal/admin", "internal/replacing", "internal/reserve", "internal/route", "internal/seen", "internal/spool", "internal/version", "internal/wanted", "internal/database"}
 
 // room is what a part of the use cases may import.
 var room = []string{"api", "state", "allocator", "internal/pause", "cluster/agreement", "cluster/peers"}
@@ -60,6 +60,7 @@ var layers = []layer{
 	{pkg: "internal/borrow", may: []string{"api"}, why: "it asks peers through functions that it is given"},
 	{pkg: "internal/front", may: []string{"api", "internal/crowd", "internal/drain", "internal/route", "internal/seen"}, why: "it stands before the edges and knows none of them"},
 	{pkg: "internal/admission", may: []string{"api", "allocator"}, why: "it asks tracker, node and cluster through functions that it is given"},
+	{pkg: "internal/wanted", may: []string{"api"}, why: "it asks pinset, tracker, node and cluster through interfaces of its own"},
 	{pkg: "internal/alertlog", may: []string{"api", "internal/durable", "internal/pause"}, why: "it is told of alerts, and raises none"},
 	{pkg: "internal/reserve", may: []string{"api", "internal/pause"}, why: "it takes space and knows no files of ours"},
 	{pkg: "internal/replacing", may: []string{"api", "internal/durable", "internal/pause"}, why: "it asks the cluster through an interface of its own"},

@@ -26,7 +26,7 @@ type Config struct {
 	// Elsewhere returns a way to read blocks of the other peers, for a node that does not
 	// reach theirs. It is called for each fetch, and may be nil.
 	Elsewhere func() contract.Reading
-	// Current returns nil when the peer has heard of all pins that were made. Until it does, what
+	// Current returns nil when the peer has come to the pins of earlier adds. Until it does, what
 	// adds wrote stays pinned by itself (INV-KEPT). It may be nil.
 	Current func(ctx context.Context) error
 	// StallTimeout is how long a fetch may get no block before it is begun again, and after

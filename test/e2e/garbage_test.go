@@ -5,10 +5,13 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
+	"math/rand/v2"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -49,5 +52,59 @@ func TestGarbage(t *testing.T) {
 		if len(one.Keys) > 0 || one.Error != "" {
 			t.Errorf("%s still had %d blocks: %s", id, len(one.Keys), one.Error)
 		}
+	}
+}
+
+// A collection takes nothing that a slow holder of a pin has yet to fetch from this peer, however
+// the content came here (INV-KEPT, INV-SOURCE). When the holder has it, it is garbage.
+func TestGarbageThatOthersNeed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	source, slow := c.peers[0], c.join("slow", map[string]string{"CLUSTER_PINS_BYTES_PER_SECOND": "64KiB"})
+	slow.waitReady(startTime)
+	c.waitWhole()
+	id, err := slow.rest.ID(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	add := func(seed byte, change func(*api.AddParams)) api.Cid {
+		t.Helper()
+		content, params := make([]byte, 8<<20), api.NewAddParams()
+		_, _ = rand.NewChaCha8([32]byte{seed}).Read(content) // never fails
+		params.Local, params.ReplicationFactorMin, params.ReplicationFactorMax = true, 1, 1
+		change(&params)
+		root, err := source.addBytes(t.Context(), content, params)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return root
+	}
+	local := add(1, func(p *api.AddParams) { p.UserAllocations = []peer.ID{id.ID} })
+	later := add(2, func(p *api.AddParams) { p.NoPin = true })
+	source.mustCtl(time.Minute, "pin", "add", "--replication", "1", "--allocs", id.ID.String(), later.String())
+	garbage := add(3, func(p *api.AddParams) { p.NoPin = true })
+	collect := func() (blocks int) {
+		t.Helper()
+		var gc api.GlobalRepoGC
+		if err := json.Unmarshal([]byte(source.mustCtl(time.Minute, "--enc", "json", "ipfs", "gc", "--local")), &gc); err != nil {
+			t.Fatal(err)
+		}
+		for _, one := range gc.PeerMap {
+			blocks += len(one.Keys)
+		}
+		return blocks
+	}
+	// Each file has 33 blocks. A few may stay by chance.
+	if blocks := collect(); blocks < 25 || blocks > 36 {
+		t.Fatalf("%d blocks are removed, want those of %s alone", blocks, garbage)
+	}
+	slow.kill()
+	delete(slow.env, "CLUSTER_PINS_BYTES_PER_SECOND")
+	slow.startReady()
+	waitStatus(t, slow, local, api.StatusPinned)
+	waitStatus(t, slow, later, api.StatusPinned)
+	c.waitWhole()
+	if blocks := collect(); blocks < 25 {
+		t.Errorf("%d blocks are removed, want those of %s", blocks, later)
 	}
 }
