@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bufio"
 	"container/list"
 	"errors"
 	"net"
@@ -17,6 +18,11 @@ const (
 	// not left: the system may hold megabytes for it, and asks for more only when
 	// a good part of them is gone.
 	leastProgress = 4 << 10
+	// A connection that has brought uploadFrom bytes is read readAhead at a time. The server,
+	// TLS and multipart ask for 4 to 16 KiB, and a call of the system for each was a tenth of
+	// all that an add costs.
+	uploadFrom = 1 << 20
+	readAhead  = 128 << 10
 )
 
 // conn is a connection that counts at its gate, and whose writes end when the
@@ -26,6 +32,10 @@ type conn struct {
 	net.Conn
 	gate *gate
 	from netip.Prefix
+
+	// One goroutine reads.
+	came  int           // bytes, until there is ahead
+	ahead *bufio.Reader // nil: little has come
 
 	// Guarded by the gate.
 	held          bool
@@ -184,7 +194,7 @@ func (c *conn) begin() {
 // Read notes when the rest of a request did not come in time.
 func (c *conn) Read(p []byte) (int, error) {
 	first := c.awaitFirst()
-	n, err := c.Conn.Read(p)
+	n, err := c.read(p)
 	if first && err == nil {
 		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of its header
 	}
@@ -192,6 +202,17 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.mu.Lock()
 		c.broken = c.broken || !c.drainBy.IsZero() && !time.Now().Before(c.drainBy)
 		c.mu.Unlock()
+	}
+	return n, err
+}
+
+func (c *conn) read(p []byte) (int, error) {
+	if c.ahead != nil {
+		return c.ahead.Read(p)
+	}
+	n, err := c.Conn.Read(p)
+	if c.came += n; c.came >= uploadFrom {
+		c.ahead = bufio.NewReaderSize(c.Conn, readAhead)
 	}
 	return n, err
 }
