@@ -75,6 +75,7 @@ func (t *subjects) find(commands []statepb.Command) ([]*subject, error) {
 			may = append(may, i)
 		}
 	}
+	t.g.bursts.Wrote(len(distinct)-len(may), len(distinct))
 	if len(may) < readAheadFrom {
 		return of, nil
 	}

@@ -36,6 +36,8 @@ type generation struct {
 	// fence knows the first failure, after which the database must not be written.
 	fence *fencefs.Fence
 
+	bursts *database.Bursts // is told of new pins
+
 	// peers is the peer table: peer number n is at n-1. It only grows.
 	peers atomic.Pointer[[]peer.ID]
 	// numbers is the table read the other way. Only Apply uses it.
@@ -105,9 +107,9 @@ func databaseConfig(fs vfs.FS, cache *pebble.Cache) database.Config {
 // openGeneration opens the database in dir. With create, one that is empty or
 // missing becomes a new pinset; without, that is an error.
 func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, known uint32) (*generation, error) {
-	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent()}
+	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: database.NewBursts()}
 	c := databaseConfig(fs, cache)
-	c.Existing = !create
+	c.Existing, c.Bursts = !create, g.bursts
 	var err error
 	if g.db, g.fence, err = database.Open(dir, c); err != nil {
 		return nil, err

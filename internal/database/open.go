@@ -27,6 +27,7 @@ type Config struct {
 	// ReadOnly writes nothing into the folder, not even that it is damaged.
 	ReadOnly bool
 	Logger   *slog.Logger          // hears what Pebble does; nil: nobody does
+	Bursts   *Bursts               // nil: compaction never waits
 	Tune     func(*pebble.Options) // what only this one needs; may be nil
 }
 
@@ -69,7 +70,7 @@ func (c Config) options(dir string, fence *fencefs.Fence) *pebble.Options {
 		// sublevel, and updates and unpins, which read what is there, take more. Stop
 		// later still: a stalled write stalls the whole peer, and compaction catches up
 		// after a burst.
-		L0CompactionThreshold: 32,
+		L0CompactionThreshold: 2 * usualSublevels,
 		L0StopWritesThreshold: 128,
 		Logger:                logger{c, fence},
 		EventListener: &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
@@ -87,6 +88,9 @@ func (c Config) options(dir string, fence *fencefs.Fence) *pebble.Options {
 	// them without reading a block, for 10 bits a key.
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+	}
+	if c.Bursts != nil {
+		o.Experimental.CompactionScheduler = c.Bursts
 	}
 	if c.Tune != nil {
 		c.Tune(o)

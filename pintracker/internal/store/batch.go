@@ -24,6 +24,8 @@ type Batch struct {
 	index uint64
 	key   []byte
 	value []byte
+
+	puts, fresh int // records, and those of them that there were not
 }
 
 // Batch begins a batch.
@@ -41,6 +43,9 @@ func (s *Store) Batch() *Batch {
 func (b *Batch) Put(cid string, old, rec *record.Record) error {
 	sameStatus := old != nil && rec != nil && old.Status == rec.Status
 	samePlace := old != nil && rec != nil && sameLane(old, rec) && old.Due == rec.Due
+	if b.puts++; old == nil {
+		b.fresh++
+	}
 	errs := make([]error, 0, 5) // one for each write below: it does not leave the stack
 	if old != nil && !sameStatus {
 		b.delta[bits.TrailingZeros32(uint32(old.Status))]--
@@ -114,6 +119,7 @@ func (b *Batch) Commit() error {
 	if b.b.Empty() && index == known {
 		return b.b.Close()
 	}
+	s.bursts.Wrote(b.fresh, b.puts)
 	for i, d := range b.delta {
 		counts[i] += uint64(d)
 	}

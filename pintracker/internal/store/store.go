@@ -58,7 +58,8 @@ var (
 // start compares it with the pinset again, but for two things that no diff can
 // see; Sync keeps those.
 type Store struct {
-	db *pebble.DB
+	db     *pebble.DB
+	bursts *database.Bursts // is told of new records
 
 	// disk knows the first write that failed, after which nothing more is
 	// written and every change is refused.
@@ -109,11 +110,12 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	// Pebble takes what its memtables need, two of them as a rule, out of the cache.
 	cache := pebble.NewCache(cacheBytes + 2*database.MemTableBytes)
 	defer cache.Unref()
-	db, disk, err := database.Open(dir, database.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger})
+	bursts := database.NewBursts()
+	db, disk, err := database.Open(dir, database.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{db: db, disk: disk}
+	s := &Store{db: db, disk: disk, bursts: bursts}
 	if err := errors.Join(s.load(), disk.Err()); err != nil {
 		return nil, errors.Join(database.Damage(err), db.Close())
 	}
