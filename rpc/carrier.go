@@ -33,6 +33,8 @@ const (
 	blockCost = 512
 	// carrierBuffer gathers small blocks.
 	carrierBuffer = 32 << 10
+	// mostUnstored batches of one member, of all its adds, are read and not written yet.
+	mostUnstored = 128
 	// headEnd begins the head of a last batch.
 	headEnd = 1
 )
@@ -43,6 +45,47 @@ type carrier struct {
 	roleOf func(peer.ID) Role
 	node   *nodeService
 	events Events
+
+	mu       sync.Mutex
+	unstored map[peer.ID]chan struct{} // has room for mostUnstored
+}
+
+// backlog is the share of one stream in its member's batches that wait for the disk.
+type backlog struct{ all, own chan struct{} }
+
+func (c *carrier) backlogOf(id peer.ID) backlog {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.unstored == nil {
+		c.unstored = map[peer.ID]chan struct{}{}
+	}
+	if c.unstored[id] == nil {
+		c.unstored[id] = make(chan struct{}, mostUnstored)
+	}
+	return backlog{all: c.unstored[id], own: make(chan struct{}, mostUnstored)}
+}
+
+// grow waits until there is room for one more batch; false: ctx has ended. Those before it are
+// written or given up in the end, and the sender has a patience of its own.
+func (b backlog) grow(ctx context.Context) bool {
+	select {
+	case b.all <- struct{}{}:
+		b.own <- struct{}{}
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// shrink gives up the place of one batch, and says whether there was one.
+func (b backlog) shrink() bool {
+	select {
+	case <-b.own:
+		<-b.all
+		return true
+	default:
+		return false
+	}
 }
 
 // open serves members from now on.
@@ -84,14 +127,16 @@ func (c *carrier) take(s network.Stream) (failed bool) {
 	defer cancel(nil)
 	batches, replies := make(chan api.BlockBatch), make(chan Reply[uint64])
 	var reading, writing sync.WaitGroup
+	waiting := c.backlogOf(caller)
 	reading.Go(func() {
 		defer close(batches)
-		if err := c.read(ctx, s, caller, batches); err != nil {
+		if err := c.read(ctx, s, waiting, batches); err != nil {
 			cancel(err)
 		}
 	})
 	writing.Go(func() {
 		for reply := range replies {
+			waiting.shrink()
 			_ = s.SetWriteDeadline(time.Now().Add(messageTime))
 			if err := writeMessage(s, reply, maxReply); err != nil {
 				cancel(err)
@@ -106,18 +151,25 @@ func (c *carrier) take(s network.Stream) (failed bool) {
 	cancel(nil)
 	_ = s.Close() // what else is sent is not read
 	reading.Wait()
+	for waiting.shrink() { // those that were not written
+	}
 	return failed
 }
 
 // read reads batches until there are no more, or nobody wants them.
-func (c *carrier) read(ctx context.Context, s network.Stream, caller peer.ID, out chan<- api.BlockBatch) error {
-	from := bufio.NewReaderSize(s, carrierBuffer)
+func (c *carrier) read(ctx context.Context, s network.Stream, waiting backlog, out chan<- api.BlockBatch) error {
+	caller, from := s.Conn().RemotePeer(), bufio.NewReaderSize(s, carrierBuffer)
 	for {
 		if _, err := from.Peek(1); errors.Is(err, io.EOF) {
 			return nil
+		} else if err != nil {
+			return fmt.Errorf("blocks of peer %s: %w", caller, err)
 		}
 		if !c.gate.isMember(caller) {
 			return errNoMember
+		}
+		if !waiting.grow(ctx) {
+			return nil
 		}
 		if err := s.SetReadDeadline(time.Now().Add(messageTime)); err != nil {
 			return err

@@ -3,6 +3,7 @@ package rpc
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"reflect"
 	"slices"
@@ -127,4 +128,76 @@ func FuzzBatch(f *testing.F) {
 			t.Errorf("%+v is read again as %+v, %v", batch, again, err)
 		}
 	})
+}
+
+// slowDisk writes no batch until it is told to.
+type slowDisk struct {
+	answering
+	begun chan struct{} // receives when a batch has come
+	free  chan struct{} // closed: it writes
+}
+
+func (d slowDisk) PutBlocks(ctx context.Context, _ []api.Block) error {
+	select {
+	case d.begun <- struct{}{}:
+	default:
+	}
+	select {
+	case <-d.free:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Only so many batches of a member wait for a disk. Their places come back, also of adds that are
+// given up.
+func TestBacklog(t *testing.T) {
+	const adds = mostUnstored / window
+	caller, callee := newHost(t), newHost(t)
+	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
+	disk := slowDisk{begun: make(chan struct{}, adds), free: make(chan struct{})}
+	c := &carrier{gate: &gate{Host: callee, isMember: func(peer.ID) bool { return true }, turns: map[peer.ID]chan struct{}{}},
+		roleOf: func(peer.ID) Role { return Voter }, node: &nodeService{handler: disk}}
+	c.open()
+	client, places := NewClient(NewTransport(caller)), c.backlogOf(caller.ID()).all
+	taken := func(want int) {
+		t.Helper()
+		for limit := time.Now().Add(time.Minute); len(places) != want; time.Sleep(time.Millisecond) { // real streams tell nobody
+			if time.Now().After(limit) {
+				t.Fatalf("%d batches wait, want %d", len(places), want)
+			}
+		}
+	}
+	begin := func(ctx context.Context) *BlockStream {
+		t.Helper()
+		s := client.OpenBlocks(ctx, callee.ID())
+		for range window {
+			if err := s.Put([]api.Block{{Cid: testCid(t)}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return s
+	}
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	streams := []*BlockStream{begin(ctx)}
+	for len(streams) < adds {
+		streams = append(streams, begin(t.Context()))
+	}
+	for range adds {
+		<-disk.begun
+	}
+	taken(mostUnstored)
+	late := begin(t.Context())
+	giveUp()
+	<-disk.begun // of the late one, in its places
+	streams[0].Abort()
+	close(disk.free)
+	for _, s := range append(streams[1:], late) {
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+	taken(0)
 }

@@ -73,14 +73,32 @@ func (g *Guests) InterceptSecured(network.Direction, peer.ID, network.ConnMultia
 }
 
 // widen lets many members ask one for blocks at the same time. How many requests one makes is
-// bounded by who makes them, and by libp2p's own limits for each peer. An add has a stream to each
-// holder until its pin is made, so half of what a peer may have at least is for these.
+// bounded by who makes them, and by libp2p's own limits for each peer.
 func widen(limits *rcmgr.ScalingLimitConfig) {
 	const streams = 4096
 	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), rcmgr.BaseLimit{Streams: 2 * streams, StreamsInbound: streams, StreamsOutbound: streams, Memory: 256 << 20}, rcmgr.BaseLimitIncrease{})
-	blocks := limits.ProtocolPeerBaseLimit
-	blocks.StreamsInbound = limits.PeerBaseLimit.StreamsInbound / 2
-	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), blocks, limits.ProtocolPeerLimitIncrease)
+}
+
+// addStreams is more than the adds that a peer takes at a time (512: see adder.Config.MaxMemory).
+// Each has a stream to each of its holders from its first block until its pin is made.
+const addStreams = 640
+
+// makeRoomForAdds gives the streams of adds places of their own, so that they take none from raft
+// and rpc, and an add that was taken is not refused by its holder.
+func makeRoomForAdds(limits *rcmgr.ScalingLimitConfig) {
+	const window = 256 << 10 // what the muxer sets aside for a stream, and seldom needs
+	streams := func(n int) rcmgr.BaseLimit {
+		return rcmgr.BaseLimit{Streams: 2 * n, StreamsInbound: n, StreamsOutbound: n, Memory: int64(2 * n * window)}
+	}
+	grow := func(limit *rcmgr.BaseLimit, by rcmgr.BaseLimit) {
+		limit.Streams, limit.Memory = limit.Streams+by.Streams, limit.Memory+by.Memory
+		limit.StreamsInbound, limit.StreamsOutbound = limit.StreamsInbound+by.StreamsInbound, limit.StreamsOutbound+by.StreamsOutbound
+	}
+	one, all := streams(addStreams), streams(4*addStreams)
+	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), one, rcmgr.BaseLimitIncrease{})
+	limits.AddProtocolLimit(protocol.ID(api.BlocksProtocol), all, rcmgr.BaseLimitIncrease{})
+	grow(&limits.PeerBaseLimit, one)
+	grow(&limits.SystemBaseLimit, all)
 }
 
 // narrowDoor gives those who want to join fewer streams than members have. In

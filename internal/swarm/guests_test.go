@@ -10,13 +10,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestManyAddsWait: while one holder hangs, the adds of a minute keep their streams to the others.
+// TestManyAddsWait: all adds that a peer takes at a time get their streams to one holder.
 func TestManyAddsWait(t *testing.T) {
 	secret := newSecret()
 	adding, holder := openHost(t, secret), openHost(t, secret)
 	adding.Peerstore().AddAddrs(holder.ID(), holder.Addrs(), time.Hour)
 	holder.SetStreamHandler(api.BlocksProtocol, func(s network.Stream) { _, _ = io.Copy(s, s) })
-	for n := range 128 {
+	for n := range addStreams {
 		s, err := adding.NewStream(t.Context(), holder.ID(), api.BlocksProtocol)
 		if err == nil {
 			_, err = s.Write([]byte{1})

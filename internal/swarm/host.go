@@ -95,6 +95,7 @@ func swarmLimits(connections int, guests *Guests) ([]libp2p.Option, error) {
 	libp2p.SetDefaultServiceLimits(&scaled)
 	narrowDoor(&scaled)
 	widen(&scaled)
+	makeRoomForAdds(&scaled)
 	own := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections)},
 		// A stream that has not said what it is for yet is transient; guests can have so many.
