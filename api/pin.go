@@ -224,8 +224,8 @@ type PinRequest struct {
 	Allocations []peer.ID
 	// Failed are those that this add could not write to. They are not given the pin.
 	Failed []peer.ID `json:",omitempty"`
-	// Written is how many bytes this add has written, for all its roots: who shall fetch the pin
-	// must have room for them.
+	// Written is how many bytes this add has written, for all its roots: who takes the place of one
+	// that failed must have room for them.
 	Written   uint64 `json:",omitempty"`
 	RequestID string
 	// Revision, unless 0, is the only one at which the pin is replaced; at any

@@ -495,7 +495,7 @@ func TestAddedAgain(t *testing.T) {
 				return result.Pin
 			}
 			if test.have != nil {
-				pin(test.have, nil, 0)
+				pin(test.have, nil, len(test.have))
 			}
 			for _, id := range test.pinned {
 				w.others[id].set(c, api.StatusPinned)
@@ -523,6 +523,8 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 		written             uint64
 	}{
 		"of a local add":          {added: p(1), down: []int{2, 3}, least: 2, most: 2, want: p(1, 0)},
+		"fewer than it takes":     {added: p(1), down: []int{2, 3}, least: 3, most: 3, want: p(1, 0)},
+		"of one of many roots":    {added: p(1), down: []int{2, 3}, least: 1, most: 2, written: 2 << 30, want: p(1, 0)},
 		"by nobody without room":  {added: p(1), failed: p(2), least: 1, most: 2, written: 2 << 30, want: p(1)},
 		"by the only other one":   {added: p(1), failed: p(2), down: []int{3}, least: 1, most: 2, want: p(1, 0)},
 		"as far as there are any": {added: p(1), failed: p(2, 3), least: 1, most: 3, want: p(1, 0)},
@@ -531,7 +533,7 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 	} {
 		w := newWorld(t, 4, nil)
 		for _, i := range test.down {
-			w.down(i)
+			w.change(i, func(view *api.PeerView) { view.State, view.Silent = api.PeerDown, time.Minute })
 		}
 		for i := range 20 { // the order of the peers is another for each
 			request := pinRequest(testCid(i), api.PinOptions{ReplicationFactorMin: test.least, ReplicationFactorMax: test.most})
@@ -540,6 +542,18 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 				t.Fatalf("%s: held by %v, want %v; %v", name, result.Pin.Allocations, test.want, err)
 			}
 		}
+	}
+}
+
+// A local add waits for a peer that is about to be up, as other pins do, if it needs that one.
+func TestLocalAddWaitsForReports(t *testing.T) {
+	w := newWorld(t, 2, nil)
+	w.change(1, func(view *api.PeerView) { view.State = api.PeerUnknown })
+	defer time.AfterFunc(50*time.Millisecond, func() { w.change(1, func(view *api.PeerView) { view.State = api.PeerUp }) }).Stop()
+	request := pinRequest(testCid(1), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2})
+	request.Allocations = []peer.ID{testPeer(0)}
+	if result, err := w.cluster.Pin(t.Context(), request); err != nil || len(result.Pin.Allocations) != 2 {
+		t.Errorf("held by %v; %v", result.Pin.Allocations, err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -45,7 +46,7 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 // was written to one alone, or destinations failed. The leader may take those for up for some
 // seconds yet, so they are left out by name. Where nobody else can take the pin it has fewer
 // holders, until repair finds some.
-func fillUp(c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
+func fillUp(ctx context.Context, c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
 	missing := options.ReplicationFactorMax - len(holders)
 	if missing <= 0 {
 		return holders
@@ -55,7 +56,13 @@ func fillUp(c *Decider, req api.PinRequest, options api.PinOptions, holders []pe
 		failed[id] = !slices.Contains(holders, id) // it has the pin from before
 	}
 	request := placing(c, req.Cid, options, holders)
-	request.Bytes = max(request.Bytes, req.Written) // where one disk has filled, others may be near it
+	if len(failed) > 0 { // where one disk has filled, others may be near it
+		request.Bytes = max(request.Bytes, req.Written)
+	}
+	if len(holders) < request.Min { // a new leader may be about to hear of those that it takes
+		_ = c.settle(ctx, func(peers *allocator.Peers) error { _, err := peers.Place(request); return err })
+	}
+	request.Min = 1
 	decision, err := c.Peers(failed).Place(request)
 	if err != nil {
 		return holders

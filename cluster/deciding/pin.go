@@ -185,7 +185,7 @@ func (c *Decider) plan(ctx context.Context, req api.PinRequest, current api.Pin,
 		if len(added) == 0 {
 			return api.Pin{}, api.Errorf(api.CodeConflict, "the peers that %s was added to have been removed meanwhile; add it again", req.Cid)
 		}
-		pin.Allocations = fillUp(c, req, options, c.keepHolders(ctx, current, added, options))
+		pin.Allocations = fillUp(ctx, c, req, options, c.keepHolders(ctx, current, added, options))
 	default:
 		decision, err := by.place(ctx, placingAgain(ctx, c, by, current, req.Cid, options, have))
 		if err != nil {
