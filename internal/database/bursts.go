@@ -13,7 +13,7 @@ const (
 	// burstLasts so long after such a batch.
 	burstLasts = time.Second
 	// usualSublevels is from how many on Pebble wants to compact, and mostSublevels from how many
-	// on it may in a burst, until they are usual again.
+	// on it may in a burst, until it has nothing more to do.
 	usualSublevels, mostSublevels = 16, 48
 	// burstLook is between two looks at them.
 	burstLook = 100 * time.Millisecond
@@ -33,7 +33,7 @@ type Bursts struct {
 	mu      sync.Mutex
 	running int       // compactions
 	until   time.Time // the burst lasts
-	crowded bool      // there are too many sublevels
+	crowded bool      // there were too many sublevels, and compaction has not caught up
 }
 
 // NewBursts makes Bursts for Config.
@@ -81,10 +81,11 @@ func (b *Bursts) Unregister() {
 func (b *Bursts) grant() (later bool) {
 	for {
 		if waiting, _ := b.db.GetWaitingCompaction(); !waiting {
+			b.rested()
 			return false
 		}
-		if db, tells := b.db.(interface{ Metrics() *pebble.Metrics }); tells && b.lasts() {
-			b.count(int(db.Metrics().Levels[0].Sublevels))
+		if db, tells := b.db.(interface{ Metrics() *pebble.Metrics }); tells && b.lasts() && db.Metrics().Levels[0].Sublevels >= mostSublevels {
+			b.crowd()
 		}
 		if granted, rests := b.take(); !granted {
 			return rests
@@ -102,10 +103,17 @@ func (b *Bursts) lasts() bool {
 	return time.Now().Before(b.until)
 }
 
-func (b *Bursts) count(sublevels int) {
+func (b *Bursts) crowd() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.crowded = sublevels >= mostSublevels || b.crowded && sublevels >= usualSublevels
+	b.crowded = true
+}
+
+// rested notes that no compaction waits. One that runs may be in the way of the next.
+func (b *Bursts) rested() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.crowded = b.crowded && b.running > 0
 }
 
 // take counts a compaction as running, unless enough are, or compaction rests.

@@ -50,12 +50,14 @@ func TestBursts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, flush := bursting(t)
-				most := 0
-				for range 3 * mostSublevels {
-					most = max(most, flush(test.fresh))
-				}
-				if most != test.most-1 {
-					t.Errorf("there were up to %d sublevels, want compaction at %d", most, test.most)
+				for round := range 3 {
+					most := 0
+					for range mostSublevels {
+						most = max(most, flush(test.fresh))
+					}
+					if most != test.most-1 {
+						t.Errorf("round %d: there were up to %d sublevels, want compaction at %d", round, most, test.most)
+					}
 				}
 			})
 		})
