@@ -25,7 +25,8 @@ func (c collecting) turn(ctx context.Context, urgent bool) (end func()) {
 // watch is node.Config.Wanted.
 func (c collecting) watch() contract.Wanted {
 	d := c.d
-	return wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node, Later: c.littered}).Each
+	return wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node,
+		Later: c.littered, Logger: d.logger.With("part", "node")}).Each
 }
 
 // wanted lists all anew each time.

@@ -23,13 +23,27 @@ type sources struct {
 	// thorough asks the holders and walks the blocks; else whatever has its root here is kept.
 	thorough bool
 
-	unseen []api.Pin // not looked for yet
-	rooted []api.Pin // their roots are here, and their holders were not asked yet
+	unseen []source // not looked for yet
+	rooted []source // their roots are here, and their holders were not asked yet
+
+	kept    int // with more than their roots
+	example api.Cid
+}
+
+// source is what the holders of a pin may need: its own blocks, or those of what it is an update of.
+type source struct{ pin, blocks api.Pin }
+
+// former is what an update was made from, which may be unpinned already.
+func former(pin api.Pin) api.Pin {
+	return api.Pin{Cid: pin.PinUpdate, PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 }
 
 // add takes a pin of other peers. more is false when keep has had enough.
 func (s *sources) add(ctx context.Context, pin api.Pin) (more bool, err error) {
-	if s.unseen = append(s.unseen, pin); len(s.unseen) < askAtOnce {
+	if s.unseen = append(s.unseen, source{pin, pin}); pin.PinUpdate.Defined() {
+		s.unseen = append(s.unseen, source{pin, former(pin)})
+	}
+	if len(s.unseen) < askAtOnce {
 		return true, nil
 	}
 	if err := s.look(ctx); err != nil || len(s.rooted) < askAtOnce {
@@ -39,26 +53,30 @@ func (s *sources) add(ctx context.Context, pin api.Pin) (more bool, err error) {
 }
 
 // flush is add for all that are left.
-func (s *sources) flush(ctx context.Context) (more bool, err error) {
+func (s *sources) flush(ctx context.Context) error {
 	if err := s.look(ctx); err != nil {
-		return false, err
+		return err
 	}
-	return s.decide(ctx)
+	_, err := s.decide(ctx)
+	if s.thorough && s.kept > 0 {
+		s.deps.Logger.Info("a collection leaves blocks that the holders of their pins have yet to fetch; 'cluster-ctl pin explain' tells why", "pins", s.kept, "one", s.example)
+	}
+	return err
 }
 
 // look forgets the pins whose roots are not here, which is nearly all of them.
 func (s *sources) look(ctx context.Context) error {
 	roots := make([]cid.Cid, len(s.unseen))
-	for i, pin := range s.unseen {
-		roots[i] = pin.Cid.Cid
+	for i, one := range s.unseen {
+		roots[i] = one.blocks.Cid.Cid
 	}
 	has, err := s.deps.Node.Has(ctx, roots)
 	if err != nil {
 		return fmt.Errorf("look for the pins of other peers: %w", err)
 	}
-	for i, pin := range s.unseen {
+	for i, one := range s.unseen {
 		if has[i] {
-			s.rooted = append(s.rooted, pin)
+			s.rooted = append(s.rooted, one)
 		}
 	}
 	s.unseen = s.unseen[:0]
@@ -69,17 +87,18 @@ func (s *sources) look(ctx context.Context) error {
 func (s *sources) decide(ctx context.Context) (more bool, err error) {
 	rooted := s.rooted
 	s.rooted = nil
-	for pins := range slices.Chunk(rooted, askAtOnce) {
+	for some := range slices.Chunk(rooted, askAtOnce) {
 		if s.thorough {
-			if pins, err = s.needed(ctx, pins); err != nil {
+			if some, err = s.needed(ctx, some); err != nil {
 				return false, err
 			}
 		}
-		for _, pin := range pins {
-			if pin.Mode != api.ModeDirect {
+		for _, one := range some {
+			if one.blocks.Mode != api.ModeDirect {
+				s.kept, s.example = s.kept+1, one.pin.Cid
 				s.deps.Later()
 			}
-			if !s.keep(pin) {
+			if !s.keep(one.blocks) {
 				return false, nil
 			}
 		}
@@ -87,41 +106,67 @@ func (s *sources) decide(ctx context.Context) (more bool, err error) {
 	return true, nil
 }
 
-// needed leaves out the pins that their holders need no source for. Of one that is not whole here
-// only the root is kept, which may be a new block that links to what others have. The rest is
-// what an attempt has left, and would keep a disk full that the pin did not fit on.
-func (s *sources) needed(ctx context.Context, pins []api.Pin) (out []api.Pin, err error) {
+// needed leaves out the pins that their holders need no source for. A part is kept, too: it may be
+// new blocks that link to what others have. But it may also be what an attempt has left, and must not
+// keep a disk full. So where this peer or a holder lacks room, of a part only the root stays.
+func (s *sources) needed(ctx context.Context, some []source) (out []source, err error) {
+	var pins []api.Pin
+	for _, one := range some {
+		pins = append(pins, one.pin)
+	}
+	pins = slices.CompactFunc(pins, func(a, b api.Pin) bool { return a.Cid == b.Cid })
 	infos := map[cid.Cid]api.GlobalPinInfo{}
 	for _, info := range s.deps.Cluster.StatusOf(ctx, pins, api.StatusQuery{}) {
 		infos[info.Cid.Cid] = info
 	}
-	for _, pin := range pins {
-		if settled(pin, infos[pin.Cid.Cid]) {
+	tight, err := s.tight(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ask for room: %w", err)
+	}
+	damaged := len(s.deps.Node.Damaged()) > 0 // a collection ends at such a block, and nobody would mend it
+	for _, one := range some {
+		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
+		if settled {
 			continue
 		}
-		missing, err := s.deps.Node.Check(ctx, pin, math.MaxUint64, nil)
-		if err != nil && api.CodeOf(err) != api.CodeInvalid { // that has a block which nobody can decode
-			return nil, fmt.Errorf("look at %s, which its holders do not have yet: %w", pin.Cid, err)
+		if tight || refused || damaged {
+			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
+			if err != nil && api.CodeOf(err) != api.CodeInvalid { // that has a block which nobody can decode
+				return nil, fmt.Errorf("look at %s, which its holders do not have yet: %w", one.pin.Cid, err)
+			}
+			if err != nil || missing.Defined() {
+				one.blocks.Mode = api.ModeDirect
+			}
 		}
-		if err != nil || missing.Defined() {
-			pin.Mode = api.ModeDirect
-		}
-		out = append(out, pin)
+		out = append(out, one)
 	}
 	return out, nil
 }
 
-// settled says that enough holders have a pin, or that none ever will because it is larger than it
-// may be. One that does not answer may have nothing.
-func settled(pin api.Pin, info api.GlobalPinInfo) bool {
+// tight says that less than a tenth of what the repository may take is free.
+func (s *sources) tight(ctx context.Context) (bool, error) {
+	used, err := s.deps.Node.RepoSize(ctx)
+	if err != nil {
+		return false, err
+	}
+	free, err := s.deps.Node.Free(ctx)
+	return free < used/9, err
+}
+
+// progress says whether a pin is settled: enough holders have it, or none ever will because it is larger
+// than it may be. One that does not answer may have nothing. refused: it does not fit on one of them.
+func progress(pin api.Pin, info api.GlobalPinInfo) (settled, refused bool) {
 	whole := 0
 	for _, short := range info.PeerMap {
-		if short.Status == api.StatusPinError && short.ErrorCode == api.CodeTooLarge && pin.Exceeded(short.Bytes) {
-			return true
-		}
-		if short.Trusted() == api.StatusPinned {
+		switch {
+		case short.Trusted() == api.StatusPinned:
 			whole++
+		case short.Status != api.StatusPinError:
+		case short.ErrorCode == api.CodeTooLarge && pin.Exceeded(short.Bytes):
+			return true, true
+		case short.ErrorCode == api.CodeTooLarge || short.ErrorCode == api.CodeNoSpace:
+			refused = true
 		}
 	}
-	return whole >= pin.Needed()
+	return whole >= pin.Needed(), refused
 }

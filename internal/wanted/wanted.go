@@ -3,6 +3,7 @@ package wanted
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -39,6 +40,9 @@ type Cluster interface {
 type Node interface {
 	Has(context.Context, []cid.Cid) ([]bool, error)
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(context.Context, int, uint64) error) (missing cid.Cid, err error)
+	Damaged() []cid.Cid
+	RepoSize(context.Context) (bytes uint64, err error)
+	Free(context.Context) (bytes uint64, err error)
 }
 
 // Deps are what a List works with.
@@ -48,8 +52,9 @@ type Deps struct {
 	Tracker Tracker
 	Cluster Cluster
 	Node    Node
-	// Later is called when a copy is kept for others: it becomes garbage without an unpin at this peer.
-	Later func()
+	// Later is called when something is kept that becomes garbage without an unpin at this peer.
+	Later  func()
+	Logger *slog.Logger
 }
 
 // barrierTime is longer than raft's longest pause before it sends entries to a follower that was
@@ -133,8 +138,7 @@ func (l *List) Each(ctx context.Context, keep func(api.Pin) bool) error {
 			return err
 		}
 	}
-	_, err = others.flush(ctx)
-	return err
+	return others.flush(ctx)
 }
 
 // own keeps a pin of this peer's, and what it is an update of until it is whole: that may be unpinned
@@ -147,7 +151,8 @@ func (l *List) own(pin api.Pin, keep func(api.Pin) bool) (more bool, err error) 
 	if err != nil || status.Status == api.StatusPinned {
 		return true, err
 	}
-	return keep(api.Pin{Cid: pin.PinUpdate, PinOptions: api.PinOptions{Mode: api.ModeRecursive}}), nil
+	l.deps.Later()
+	return keep(former(pin)), nil
 }
 
 // pins are those that a call has to look at.

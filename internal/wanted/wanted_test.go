@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,6 +68,8 @@ type world struct {
 	holders map[string][]api.PinInfoShort
 	barrier error
 	check   error
+	damaged []cid.Cid
+	free    uint64 // beside 900 that are used
 
 	asked, later int
 }
@@ -83,10 +87,13 @@ func newWorld(t *testing.T) *world {
 }
 
 func (w *world) list() *List {
-	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Later: func() { w.later++ }})
+	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Later: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
 }
 
-func (w *world) Barrier(context.Context) error { return w.barrier }
+func (w *world) RepoSize(context.Context) (uint64, error) { return 900, nil }
+func (w *world) Free(context.Context) (uint64, error)     { return w.free, nil }
+func (w *world) Damaged() []cid.Cid                       { return w.damaged }
+func (w *world) Barrier(context.Context) error            { return w.barrier }
 
 func (w *world) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (out []api.GlobalPinInfo) {
 	w.asked++
@@ -109,7 +116,7 @@ func (w *world) Has(_ context.Context, cids []cid.Cid) (has []bool, _ error) {
 }
 
 func (w *world) Check(_ context.Context, pin api.Pin, _ uint64, _ func(context.Context, int, uint64) error) (cid.Cid, error) {
-	if w.whole[pin.Name] {
+	if w.whole[w.names[pin.Cid]] {
 		return cid.Undef, w.check
 	}
 	return cidOf("a leaf").Cid, w.check
@@ -208,17 +215,22 @@ func TestSources(t *testing.T) {
 	pinned, queued, silent := api.PinInfoShort{Status: api.StatusPinned}, api.PinInfoShort{Status: api.StatusPinQueued}, api.PinInfoShort{Status: api.StatusClusterError}
 	full, large := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace}, api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Bytes: 2000}
 	w.holders = map[string][]api.PinInfoShort{"copied": {pinned, pinned}, "half": {pinned, queued}, "silent": {silent, silent}, "full": {full, full},
-		"too large for them": {large, large}, "too large for all": {large, queued}, "in part": {queued, queued}, "not here": {queued, queued}}
+		"too large for them": {large, large}, "too large for all": {large, queued}, "in part": {queued, queued}, "in part, refused": {full, queued}, "not here": {queued, queued}}
 	for name := range w.holders {
 		w.pin(name, other(), third())
-		w.whole[name] = name != "in part"
+		w.whole[name] = !strings.HasPrefix(name, "in part")
 	}
 	w.pinWith(api.PinOptions{Name: "too large for all", MaxSize: 1000}, other(), third())
 	delete(w.whole, "not here")
-	list := w.list()
-	if w.expect(list, "half", "silent", "full", "too large for them", "root of in part"); w.later != 4 {
+	w.free = 99
+	if w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused"); w.later != 4 {
 		t.Errorf("%d will be garbage later", w.later)
 	}
+	w.free, w.damaged = 100, []cid.Cid{cidOf("a leaf").Cid}
+	w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused")
+	w.damaged = nil
+	list := w.list()
+	w.expect(list, "half", "silent", "full", "too large for them", "in part", "root of in part, refused")
 
 	// Writers wait for later calls: nobody is asked.
 	w.pin("moved away", self())
@@ -253,9 +265,18 @@ func TestUpdate(t *testing.T) {
 	w := newWorld(t)
 	w.names[cidOf("old")] = "old"
 	w.pinWith(api.PinOptions{Name: "new", PinUpdate: cidOf("old")}, self())
-	w.expect(w.list(), "new", "old")
+	if w.expect(w.list(), "new", "old"); w.later != 1 {
+		t.Errorf("%d will be garbage later", w.later)
+	}
 	w.status("new", api.PinInfoShort{Status: api.StatusPinned})
 	w.expect(w.list(), "new")
+
+	// The holder may not have had all of the old one, either.
+	w.pinWith(api.PinOptions{Name: "new", PinUpdate: cidOf("old")}, other())
+	w.whole["old"] = true
+	w.expect(w.list(), "old")
+	w.holders["new"] = []api.PinInfoShort{{Status: api.StatusPinned}}
+	w.expect(w.list())
 }
 
 // What is not known keeps a collection from removing anything; a block that nobody can decode does not.
