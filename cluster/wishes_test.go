@@ -81,3 +81,16 @@ func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
 		running.Wait()
 	})
 }
+
+// Like any other pin, a local add takes a peer that lacks what it requires where it has too few without.
+func TestLocalAddReachesItsMinimum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetching(t, 2, time.Minute, nil)
+		f.tag("ssd", "hdd")
+		request := pinRequest(testCid(1), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Require: []string{"disk=ssd"}})
+		request.Allocations = []peer.ID{testPeer(0)}
+		if result, err := f.cluster.Pin(t.Context(), request); err != nil || len(result.Pin.Allocations) != 2 {
+			t.Errorf("held by %v; %v", result.Pin.Allocations, err)
+		}
+	})
+}

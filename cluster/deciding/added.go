@@ -62,10 +62,10 @@ func fillUp(ctx context.Context, c *Decider, req api.PinRequest, options api.Pin
 	if len(holders) < request.Min { // a new leader may be about to hear of those that it takes
 		_ = c.settle(ctx, func(peers *allocator.Peers) error { _, err := peers.Place(request); return err })
 	}
-	request.Min = 1
-	decision, err := c.Peers(failed).Place(request)
-	if err != nil {
-		return holders
+	for peers := c.Peers(failed); request.Min > 0; request.Min-- { // as near to the minimum as can be
+		if decision, err := peers.Place(request); err == nil {
+			return append(holders, decision.Added[:min(missing, len(decision.Added))]...)
+		}
 	}
-	return append(holders, decision.Added[:min(missing, len(decision.Added))]...)
+	return holders
 }
