@@ -95,6 +95,8 @@ func makeRoomForAdds(limits *rcmgr.ScalingLimitConfig) {
 		limit.StreamsInbound, limit.StreamsOutbound = limit.StreamsInbound+by.StreamsInbound, limit.StreamsOutbound+by.StreamsOutbound
 	}
 	one, all := streams(addStreams), streams(4*addStreams)
+	const holders = 16 // of each add; the adder bounds what goes out
+	all.StreamsOutbound, all.Streams = holders*addStreams, all.StreamsInbound+holders*addStreams
 	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), one, rcmgr.BaseLimitIncrease{})
 	limits.AddProtocolLimit(protocol.ID(api.BlocksProtocol), all, rcmgr.BaseLimitIncrease{})
 	grow(&limits.PeerBaseLimit, one)
