@@ -14,6 +14,9 @@ import (
 // askAtOnce is how many pins are in one question, to the node or to the peers.
 const askAtOnce = 256
 
+// leastFree is more bytes than a fetch leaves that has ended for want of room.
+const leastFree = 64 << 20
+
 // sources finds the pins of other peers for which this one may be the only source (INV-SOURCE):
 // their content was put here without a pin, or they moved away before the node had pinned them.
 // See docs/design/0039-what-a-collection-keeps.md.
@@ -38,9 +41,9 @@ func former(pin api.Pin) api.Pin {
 	return api.Pin{Cid: pin.PinUpdate, PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 }
 
-// add takes a pin of other peers. more is false when keep has had enough.
+// add takes a pin of other peers, or one that this peer has given up. more is false when keep has had enough.
 func (s *sources) add(ctx context.Context, pin api.Pin) (more bool, err error) {
-	if s.unseen = append(s.unseen, source{pin, pin}); pin.PinUpdate.Defined() {
+	if s.unseen = append(s.unseen, source{pin, pin}); pin.PinUpdate.Defined() && !pin.AllocatedTo(s.deps.Self) {
 		s.unseen = append(s.unseen, source{pin, former(pin)})
 	}
 	if len(s.unseen) < askAtOnce {
@@ -108,7 +111,8 @@ func (s *sources) decide(ctx context.Context) (more bool, err error) {
 
 // needed leaves out the pins that their holders need no source for. A part is kept, too: it may be
 // new blocks that link to what others have. But it may also be what an attempt has left, and must not
-// keep a disk full. So where this peer or a holder lacks room, of a part only the root stays.
+// keep a disk full. So where room is short, of a part only the root stays, and nothing of what an
+// update was made from: that may have been unpinned to make room.
 func (s *sources) needed(ctx context.Context, some []source) (out []source, err error) {
 	var pins []api.Pin
 	for _, one := range some {
@@ -126,10 +130,10 @@ func (s *sources) needed(ctx context.Context, some []source) (out []source, err 
 	damaged := len(s.deps.Node.Damaged()) > 0 // a collection ends at such a block, and nobody would mend it
 	for _, one := range some {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
-		if settled {
+		if settled || tight && one.blocks.Cid != one.pin.Cid {
 			continue
 		}
-		if tight || refused || damaged {
+		if tight || refused || damaged || one.pin.AllocatedTo(s.deps.Self) {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
 			if err != nil && api.CodeOf(err) != api.CodeInvalid { // that has a block which nobody can decode
 				return nil, fmt.Errorf("look at %s, which its holders do not have yet: %w", one.pin.Cid, err)
@@ -143,30 +147,30 @@ func (s *sources) needed(ctx context.Context, some []source) (out []source, err 
 	return out, nil
 }
 
-// tight says that less than a tenth of what the repository may take is free.
+// tight says that the repository is all but full: collections by the clock begin long before that.
 func (s *sources) tight(ctx context.Context) (bool, error) {
 	used, err := s.deps.Node.RepoSize(ctx)
 	if err != nil {
 		return false, err
 	}
 	free, err := s.deps.Node.Free(ctx)
-	return free < used/9, err
+	return free < max(used/50, leastFree), err
 }
 
 // progress says whether a pin is settled: enough holders have it, or none ever will because it is larger
-// than it may be. One that does not answer may have nothing. refused: it does not fit on one of them.
+// than it may be. One that does not answer may have nothing. refused: all have given it up.
 func progress(pin api.Pin, info api.GlobalPinInfo) (settled, refused bool) {
-	whole := 0
+	whole, hopeless := 0, 0
 	for _, short := range info.PeerMap {
 		switch {
 		case short.Trusted() == api.StatusPinned:
 			whole++
-		case short.Status != api.StatusPinError:
+		case !isGivenUp(short):
 		case short.ErrorCode == api.CodeTooLarge && pin.Exceeded(short.Bytes):
 			return true, true
-		case short.ErrorCode == api.CodeTooLarge || short.ErrorCode == api.CodeNoSpace:
-			refused = true
+		default:
+			hopeless++
 		}
 	}
-	return whole >= pin.Needed(), refused
+	return whole >= pin.Needed(), hopeless >= max(len(pin.Allocations), 1)
 }

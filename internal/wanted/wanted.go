@@ -142,13 +142,14 @@ func (l *List) Each(ctx context.Context, keep func(api.Pin) bool) error {
 }
 
 // own keeps a pin of this peer's, and what it is an update of until it is whole: that may be unpinned
-// already, and the new blocks that lead to its parts may not have come.
+// already, and the new blocks that lead to its parts may not have come. For one that lacks room it
+// may have been unpinned on purpose.
 func (l *List) own(pin api.Pin, keep func(api.Pin) bool) (more bool, err error) {
 	if more = keep(pin); !more || !pin.PinUpdate.Defined() {
 		return more, nil
 	}
 	status, _, err := l.deps.Tracker.Status(pin.Cid.Cid)
-	if err != nil || status.Status == api.StatusPinned {
+	if err != nil || status.Status == api.StatusPinned || status.ErrorCode == api.CodeNoSpace {
 		return true, err
 	}
 	l.deps.Later()
@@ -180,19 +181,20 @@ func (l *List) pins() iter.Seq2[api.Pin, error] {
 	}
 }
 
-// givenUp are the pins that a peer does not try to fetch any more, because they are too large for
-// it or for its disk. They count like those of other peers. One that was whole here, and has lost
-// something, may be all there is of it.
+// isGivenUp says that a peer does not try to fetch a pin any more, because that is too large for it
+// or for its disk. One that was whole there, and has lost something, may be all there is of it.
+func isGivenUp(info api.PinInfoShort) bool {
+	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete || info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
+}
+
+// givenUp are such pins of this peer. They count like those of others.
 func givenUp(here Tracker) (map[cid.Cid]bool, error) {
-	is := func(info api.PinInfoShort) bool {
-		return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete || info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
-	}
 	hopeless := map[cid.Cid]bool{}
 	for info, err := range here.StatusAll(api.StatusQuery{Filter: api.StatusPinError}) {
 		if err != nil {
 			return nil, err
 		}
-		if !is(info.PinInfoShort) {
+		if !isGivenUp(info.PinInfoShort) {
 			continue
 		}
 		// Somebody may have added it just now, which the status of one pin considers.
@@ -200,7 +202,7 @@ func givenUp(here Tracker) (map[cid.Cid]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		if is(now) {
+		if isGivenUp(now) {
 			hopeless[info.Cid.Cid] = true
 		}
 	}

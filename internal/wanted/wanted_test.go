@@ -69,7 +69,7 @@ type world struct {
 	barrier error
 	check   error
 	damaged []cid.Cid
-	free    uint64 // beside 900 that are used
+	free    uint64 // beside 100 GiB that are used
 
 	asked, later int
 }
@@ -90,7 +90,7 @@ func (w *world) list() *List {
 	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Later: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
 }
 
-func (w *world) RepoSize(context.Context) (uint64, error) { return 900, nil }
+func (w *world) RepoSize(context.Context) (uint64, error) { return 100 << 30, nil }
 func (w *world) Free(context.Context) (uint64, error)     { return w.free, nil }
 func (w *world) Damaged() []cid.Cid                       { return w.damaged }
 func (w *world) Barrier(context.Context) error            { return w.barrier }
@@ -178,6 +178,7 @@ func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 		w.status(name, status)
 	}
 	w.here.now[cidOf("asked again").Cid] = api.PinInfoShort{Status: api.StatusPinQueued}
+	w.free = 100 << 30
 	w.whole["full"], w.whole["no room for the pin"] = false, true
 	w.expect(w.list(), "pinned", "queued", "failed", "asked again", "waits", "lost", "root of full", "no room for the pin")
 }
@@ -215,22 +216,22 @@ func TestSources(t *testing.T) {
 	pinned, queued, silent := api.PinInfoShort{Status: api.StatusPinned}, api.PinInfoShort{Status: api.StatusPinQueued}, api.PinInfoShort{Status: api.StatusClusterError}
 	full, large := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace}, api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Bytes: 2000}
 	w.holders = map[string][]api.PinInfoShort{"copied": {pinned, pinned}, "half": {pinned, queued}, "silent": {silent, silent}, "full": {full, full},
-		"too large for them": {large, large}, "too large for all": {large, queued}, "in part": {queued, queued}, "in part, refused": {full, queued}, "not here": {queued, queued}}
+		"too large for them": {large, large}, "too large for all": {large, queued}, "in part": {queued, queued}, "in part, refused": {full, large}, "in part, by one": {full, queued}, "not here": {queued, queued}}
 	for name := range w.holders {
 		w.pin(name, other(), third())
 		w.whole[name] = !strings.HasPrefix(name, "in part")
 	}
 	w.pinWith(api.PinOptions{Name: "too large for all", MaxSize: 1000}, other(), third())
 	delete(w.whole, "not here")
-	w.free = 99
-	if w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused"); w.later != 4 {
+	w.free = 1 << 30
+	if w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused", "root of in part, by one"); w.later != 4 {
 		t.Errorf("%d will be garbage later", w.later)
 	}
-	w.free, w.damaged = 100, []cid.Cid{cidOf("a leaf").Cid}
-	w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused")
+	w.free, w.damaged = 5<<30, []cid.Cid{cidOf("a leaf").Cid}
+	w.expect(w.list(), "half", "silent", "full", "too large for them", "root of in part", "root of in part, refused", "root of in part, by one")
 	w.damaged = nil
 	list := w.list()
-	w.expect(list, "half", "silent", "full", "too large for them", "in part", "root of in part, refused")
+	w.expect(list, "half", "silent", "full", "too large for them", "in part", "root of in part, refused", "in part, by one")
 
 	// Writers wait for later calls: nobody is asked.
 	w.pin("moved away", self())
@@ -274,9 +275,23 @@ func TestUpdate(t *testing.T) {
 	// The holder may not have had all of the old one, either.
 	w.pinWith(api.PinOptions{Name: "new", PinUpdate: cidOf("old")}, other())
 	w.whole["old"] = true
+	w.expect(w.list()) // there is no room
+	w.free = 100 << 30
 	w.expect(w.list(), "old")
 	w.holders["new"] = []api.PinInfoShort{{Status: api.StatusPinned}}
 	w.expect(w.list())
+}
+
+// Who unpins the old pin to make room for its update gets that room.
+func TestUpdateWithoutRoom(t *testing.T) {
+	soon := time.Now()
+	for next, want := range map[*time.Time][]string{&soon: {"new"}, nil: nil} {
+		w := newWorld(t)
+		w.names[cidOf("old")], w.whole["old"], w.free = "old", true, 100<<30
+		w.pinWith(api.PinOptions{Name: "new", PinUpdate: cidOf("old")}, self())
+		w.status("new", api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, NextAttempt: next})
+		w.expect(w.list(), want...)
+	}
 }
 
 // What is not known keeps a collection from removing anything; a block that nobody can decode does not.
