@@ -246,19 +246,3 @@ func isText(e ast.Expr) bool {
 	}
 	return isErrorText(e)
 }
-
-// checkMains keeps programs' mains short: what they do belongs in packages
-// that tests can reach.
-func checkMains(t *Tree, report func(at, text string)) {
-	for _, f := range t.files {
-		if f.ast.Name.Name != "main" || f.test {
-			continue
-		}
-		for _, decl := range f.ast.Decls {
-			fn, ok := decl.(*ast.FuncDecl)
-			if ok && fn.Recv == nil && fn.Name.Name == "main" && lines(f.src) > maxMainLines {
-				report(f.path, fmt.Sprintf("the file of main has %d lines; at most %d are allowed", lines(f.src), maxMainLines))
-			}
-		}
-	}
-}

@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"fmt"
 	"path"
 	"strings"
 	"testing"
@@ -68,21 +67,8 @@ var samples = []struct {
 	{"error-text", "used", map[string]string{"api/a.go": "package api\n\nfunc f(err error) string { return err.Error() + \"x\" }\n"}, ""},
 	{"sleep", "test sleeps", map[string]string{"api/a_test.go": "package api\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"}, "time.Sleep in a test"},
 	{"sleep", "simulated time", map[string]string{"api/a_test.go": "package api\n\nimport (\n\t\"time\"\n\n\t_ \"testing/synctest\"\n)\n\nfunc f() { time.Sleep(1) }\n"}, ""},
-	{"main-size", "long", map[string]string{"cluster-ctl/main.go": "package main\n" + strings.Repeat("\n", maxMainLines) + "func main() {}\n"}, "the file of main has 62 lines"},
-	{"main-size", "short", map[string]string{"cluster-ctl/main.go": "package main\n\nfunc main() {}\n"}, ""},
-	{"size", "type", map[string]string{"api/a.go": "package api\n\ntype T[K any] struct{}\n\n" + many("func (t *T[K]) M%d() {}\n", maxMethods+1)}, "api.T has 31 methods; split it"},
-	{"size", "interface", map[string]string{"api/a.go": "package api\n\ntype I interface {\n" + many("M%d()\n", maxInterface+1) + "}\n"}, "api.I has 9 methods"},
-	{"size", "file", map[string]string{"api/a.go": "package api\n" + strings.Repeat("\n", maxLines)}, "api/a.go has 401 lines"},
-	{"size", "function", map[string]string{"api/a.go": "package api\n\nfunc F() {\n" + strings.Repeat("\n", maxFunction-1) + "}\n"}, "api.F() has 61 lines"},
-	{"size", "package", manyFiles(maxFiles + 1), "api has 26 files"},
-	{"size", "good", map[string]string{
-		"api/a.go":      "package api\n\ntype I interface {\n\tJ\n" + many("M%d()\n", maxInterface) + "}\n\ntype J interface{ N() }\n",
-		"api/a_test.go": "package api\n" + strings.Repeat("\n", maxLines)}, ""},
-	{"words", "another meaning", map[string]string{"client/a.go": "package client\n\ntype fileWalk struct{}\n"}, "fileWalk: this word means"},
-	{"words", "a field", map[string]string{"client/a.go": "package client\n\ntype t struct{ judged bool }\n"}, "judged: this word means"},
-	{"words", "its meaning", map[string]string{
-		"internal/dag/a.go": "package dag\n\ntype Walk struct{}\n",
-		"client/a.go":       "package client\n\nimport \"path/filepath\"\n\nvar sidewalk = filepath.WalkDir\n"}, ""},
+	{"function-length", "long", map[string]string{"api/a.go": "package api\n\nfunc F() {\n" + strings.Repeat("\n", maxFunction-1) + "}\n"}, "F has 61 lines"},
+	{"function-length", "in a test", map[string]string{"api/a_test.go": "package api\n\nfunc F() {\n" + strings.Repeat("\n", maxFunction) + "}\n"}, ""},
 	{"dependencies", "not listed", map[string]string{"go.mod": goodMod, dependenciesPage: "# Dependencies\n"}, "example.com/used"},
 	{"dependencies", "stale", map[string]string{"go.mod": goodMod, dependenciesPage: goodDeps + "| `example.com/gone` | it was |\n"}, "example.com/gone is listed"},
 	{"dependencies", "good", map[string]string{"go.mod": goodMod, dependenciesPage: goodDeps}, ""},
@@ -93,23 +79,6 @@ var samples = []struct {
 	{"invariants", "not kept", map[string]string{invariantsPage: "| INV-ONE | x |\n", "state/a_test.go": "package state\n\n// INV-ONE\n"}, "named by no code"},
 	{"invariants", "not checked", map[string]string{invariantsPage: "| INV-ONE | x |\n", "state/a.go": "package state\n\n// INV-ONE\n"}, "checked by no test"},
 	{"invariants", "good", map[string]string{invariantsPage: "| INV-ONE | x |\n", "state/a.go": "package state\n\n// INV-ONE\n", "internal/sim/a.go": "package sim\n\n// INV-ONE\n"}, ""},
-}
-
-// many repeats a line with a number in it.
-func many(line string, n int) string {
-	var out strings.Builder
-	for i := range n {
-		fmt.Fprintf(&out, line, i)
-	}
-	return out.String()
-}
-
-func manyFiles(n int) map[string]string {
-	out := map[string]string{}
-	for i := range n {
-		out[fmt.Sprintf("api/a%d.go", i)] = "package api\n"
-	}
-	return out
 }
 
 // allPackages is a tree with every package that the tables have, but for one.

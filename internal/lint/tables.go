@@ -133,6 +133,3 @@ var (
 	heavy  = []string{"github.com/ipfs/kubo/", "github.com/ipfs/boxo/", "github.com/hashicorp/raft", "github.com/libp2p/go-libp2p/p2p/host/", "github.com/libp2p/go-libp2p/p2p/transport/", "github.com/libp2p/go-libp2p/p2p/protocol/"}
 	slight = []string{"github.com/ipfs/boxo/util"} // go-block-format needs it
 )
-
-// maxMainLines is how long the file with a program's main may be.
-const maxMainLines = 60

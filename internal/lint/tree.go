@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -129,5 +128,3 @@ func (f *file) localName(importPath string) string {
 func within(pkg string, of ...string) bool {
 	return slices.ContainsFunc(of, func(o string) bool { return pkg == o || strings.HasPrefix(pkg, o+"/") })
 }
-
-func lines(src []byte) int { return bytes.Count(src, []byte("\n")) }
