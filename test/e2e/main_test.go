@@ -34,15 +34,18 @@ func buildAndRun(m *testing.M) (int, error) {
 		return 0, err
 	}
 	repoRoot = filepath.Dir(filepath.Dir(wd))
-	bin, err := os.MkdirTemp("", "holdfast-e2e-bin-")
-	if err != nil {
-		return 0, err
-	}
-	defer os.RemoveAll(bin)
-	build := exec.Command("go", "build", "-o", bin+string(filepath.Separator), "./cluster-service", "./cluster-ctl")
-	build.Dir = repoRoot
-	if out, err := build.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("build the programs: %w\n%s", err, out)
+	// E2E_BIN names a directory with programs that are already built, such as those of an earlier release.
+	bin := os.Getenv("E2E_BIN")
+	if bin == "" {
+		if bin, err = os.MkdirTemp("", "holdfast-e2e-bin-"); err != nil {
+			return 0, err
+		}
+		defer os.RemoveAll(bin)
+		build := exec.Command("go", "build", "-o", bin+string(filepath.Separator), "./cluster-service", "./cluster-ctl")
+		build.Dir = repoRoot
+		if out, err := build.CombinedOutput(); err != nil {
+			return 0, fmt.Errorf("build the programs: %w\n%s", err, out)
+		}
 	}
 	serviceBin, ctlBin = filepath.Join(bin, "cluster-service"), filepath.Join(bin, "cluster-ctl")
 	if oldPrograms() == "" {
