@@ -29,7 +29,7 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	for range more {
 		goroutines()
 	}
-	// Kubo v0.43.0 never closes the provider query manager of a node.
+	// Kubo v0.43.1 never closes the provider query manager of a node.
 	const kubos = 3
 	most, last := first+more*kubos+5, settle()
 	for end := time.Now().Add(20 * time.Second); last > most && time.Now().Before(end); {

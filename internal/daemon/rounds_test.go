@@ -67,7 +67,7 @@ func TestStartsAndStops(t *testing.T) {
 		rounds = 10
 	}
 	first := run(5) // what is started once for the process
-	// Kubo v0.43.0 never closes the provider query manager of a node, which holds the node.
+	// Kubo v0.43.1 never closes the provider query manager of a node, which holds the node.
 	const kubos = 3
 	kubosHeap := int64(1 << 20)
 	if raced {
