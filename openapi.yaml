@@ -322,6 +322,434 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: an error
       summary: Shows a pin as it stands in the pinset.
+  /capabilities:
+    get:
+      operationId: getCapabilities
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                routes:
+                  - method: POST
+                    parameters:
+                      - local
+                    path: /pins/recover
+                  - method: POST
+                    parameters:
+                      - local
+                    path: /pins/sync
+                  - method: POST
+                    parameters:
+                      - force
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                    path: /pins/{cid}
+                  - method: POST
+                    parameters:
+                      - line
+                      - dry-run
+                    path: /pins
+                  - method: POST
+                    parameters:
+                      - format
+                      - layout
+                      - chunker
+                      - raw-leaves
+                      - cid-version
+                      - hash
+                      - wrap-with-directory
+                      - local
+                      - progress
+                      - stream-channels
+                      - no-pin
+                      - only-hash
+                      - recursive
+                      - hidden
+                      - shard
+                      - nocopy
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                    path: /add
+                  - method: POST
+                    parameters:
+                      - force
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                    path: /pins/ipfs/{path...}
+                  - method: POST
+                    parameters:
+                      - force
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                    path: /pins/ipns/{path...}
+                  - method: POST
+                    parameters:
+                      - force
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                    path: /pins/ipld/{path...}
+                  - method: POST
+                    parameters:
+                      - local
+                    path: /pins/{cid}/recover
+                  - method: POST
+                    parameters:
+                      - local
+                    path: /pins/{cid}/sync
+                  - method: DELETE
+                    parameters:
+                      - force
+                      - confirm
+                      - dry-run
+                    path: /pins/{cid}
+                  - method: DELETE
+                    parameters:
+                      - force
+                      - confirm
+                      - dry-run
+                    path: /pins/ipfs/{path...}
+                  - method: DELETE
+                    parameters:
+                      - force
+                      - confirm
+                      - dry-run
+                    path: /pins/ipns/{path...}
+                  - method: DELETE
+                    parameters:
+                      - force
+                      - confirm
+                      - dry-run
+                    path: /pins/ipld/{path...}
+                  - method: POST
+                    parameters: []
+                    path: /unpins/{token}
+                  - method: GET
+                    parameters:
+                      - filter
+                      - size
+                      - name
+                      - name-prefix
+                      - meta-KEY
+                      - peer
+                      - type
+                      - created-after
+                      - created-before
+                      - after
+                      - limit
+                      - count
+                      - consistent
+                      - wait-index
+                    path: /allocations
+                  - method: GET
+                    parameters:
+                      - filter
+                      - size
+                      - name
+                      - name-prefix
+                      - meta-KEY
+                      - peer
+                      - type
+                      - created-after
+                      - created-before
+                      - after
+                      - limit
+                      - count
+                      - consistent
+                      - wait-index
+                    path: /pinlist
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /allocations/{cid}
+                  - method: GET
+                    parameters:
+                      - filter
+                      - cids
+                      - local
+                      - name
+                      - name-prefix
+                      - meta-KEY
+                      - peer
+                      - type
+                      - created-after
+                      - created-before
+                      - after
+                      - limit
+                      - count
+                      - consistent
+                      - wait-index
+                    path: /pins
+                  - method: GET
+                    parameters:
+                      - local
+                      - consistent
+                      - wait-index
+                    path: /pins/{cid}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /pins/{cid}/explain
+                  - method: GET
+                    parameters:
+                      - since
+                      - follow
+                      - consistent
+                      - wait-index
+                    path: /changes
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /id
+                  - method: GET
+                    parameters: []
+                    path: /version
+                  - method: GET
+                    parameters: []
+                    path: /capabilities
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /peers
+                  - method: POST
+                    parameters: []
+                    path: /peers
+                  - method: DELETE
+                    parameters:
+                      - force
+                    path: /peers/{peer}
+                  - method: POST
+                    parameters: []
+                    path: /peers/{peer}/promote
+                  - method: POST
+                    parameters: []
+                    path: /peers/{peer}/demote
+                  - method: POST
+                    parameters: []
+                    path: /peers/{peer}/auto
+                  - method: POST
+                    parameters: []
+                    path: /peers/{peer}/lead
+                  - method: GET
+                    parameters: []
+                    path: /peers/{peer}/drain
+                  - method: POST
+                    parameters: []
+                    path: /peers/{peer}/drain
+                  - method: DELETE
+                    parameters: []
+                    path: /peers/{peer}/drain
+                  - method: POST
+                    parameters:
+                      - local
+                      - progress
+                    path: /ipfs/gc
+                  - method: GET
+                    parameters: []
+                    path: /ipfs/pins
+                  - method: DELETE
+                    parameters: []
+                    path: /ipfs/pins/{cid}
+                  - method: POST
+                    parameters: []
+                    path: /ipfs/pins/handover
+                  - method: GET
+                    parameters: []
+                    path: /repair
+                  - method: GET
+                    parameters: []
+                    path: /maintenance
+                  - method: POST
+                    parameters:
+                      - peer
+                      - for
+                    path: /maintenance
+                  - method: DELETE
+                    parameters:
+                      - peer
+                    path: /maintenance
+                  - method: GET
+                    parameters: []
+                    path: /rebalance
+                  - method: GET
+                    parameters: []
+                    path: /rebalance/plan
+                  - method: POST
+                    parameters: []
+                    path: /rebalance
+                  - method: DELETE
+                    parameters: []
+                    path: /rebalance
+                  - method: GET
+                    parameters:
+                      - peer
+                    path: /scrub
+                  - method: POST
+                    parameters:
+                      - peer
+                    path: /scrub
+                  - method: POST
+                    parameters:
+                      - peer
+                      - for
+                    path: /scrub/pause
+                  - method: GET
+                    parameters:
+                      - nonce
+                    path: /pins/{cid}/proof
+                  - method: GET
+                    parameters:
+                      - name
+                      - name-prefix
+                      - meta-KEY
+                      - peer
+                      - type
+                      - created-after
+                      - created-before
+                    path: /usage
+                  - method: GET
+                    parameters: []
+                    path: /policy
+                  - method: GET
+                    parameters:
+                      - from-min
+                      - from-max
+                    path: /policy/diff
+                  - method: POST
+                    parameters:
+                      - from-min
+                      - from-max
+                    path: /policy
+                  - method: DELETE
+                    parameters: []
+                    path: /policy
+                  - method: GET
+                    parameters: []
+                    path: /health
+                  - method: GET
+                    parameters: []
+                    path: /health/ready
+                  - method: GET
+                    parameters:
+                      - history
+                    path: /health/alerts
+                  - method: POST
+                    parameters: []
+                    path: /token
+                  - method: GET
+                    parameters: []
+                    path: /metrics
+                  - method: GET
+                    parameters: []
+                    path: /health/graph
+                  - method: GET
+                    parameters: []
+                    path: /health/bandwidth
+                  - method: GET
+                    parameters: []
+                    path: /monitor/metrics
+                  - method: GET
+                    parameters: []
+                    path: /monitor/metrics/{name}
+              schema:
+                $ref: '#/components/schemas/Capabilities'
+          description: done
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: an error
+      summary: Lists the routes of the asked peer and the query parameters that each reads. A peer ignores other parameters, so check here before you rely on a new one.
   /changes:
     get:
       operationId: getChanges
@@ -3693,6 +4121,16 @@ components:
             - array
             - "null"
       type: object
+    Capabilities:
+      properties:
+        routes:
+          description: a request is served by the first that matches
+          items:
+            $ref: '#/components/schemas/RouteCapability'
+          type: array
+      required:
+        - routes
+      type: object
     ConnectGraph:
       properties:
         cluster_id:
@@ -4750,6 +5188,23 @@ components:
         - state
         - blocks
         - bytes
+      type: object
+    RouteCapability:
+      properties:
+        method:
+          type: string
+        parameters:
+          description: one that ends in -KEY matches every name with that prefix
+          items:
+            type: string
+          type: array
+        path:
+          description: '{name} matches one segment, {name...} all that remain'
+          type: string
+      required:
+        - method
+        - path
+        - parameters
       type: object
     Scrub:
       properties:

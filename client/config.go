@@ -72,7 +72,7 @@ func New(config Config) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		t := target{base: at.base, http: shared}
+		t := target{base: at.base, http: shared, capabilities: new(capabilityCache)}
 		switch {
 		case at.socket != "":
 			t.http = ownWay(config, func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -102,7 +102,7 @@ func (c Copies) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, err
 func (c Copies) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
 	q := listQuery(filter)
 	setBool(q, "size", true)
-	return listing[api.SizedPin](ctx, c.s, call{method: http.MethodGet, path: "/allocations", query: q})
+	return listing[api.SizedPin](ctx, c.s, call{method: http.MethodGet, path: "/allocations", query: q, optional: []string{"size"}})
 }
 
 // Prove has the holders of a pin show that they have it. A nonce of one's own is one that

@@ -79,7 +79,7 @@ func (m Members) FollowRepoGC(ctx context.Context, local bool) iter.Seq2[api.Rep
 		api.RepoGCStep
 		api.GlobalRepoGC // all that a peer of an earlier version answers
 	}
-	lines := listing[line](ctx, m.s, call{method: http.MethodPost, path: "/ipfs/gc", query: q})
+	lines := listing[line](ctx, m.s, call{method: http.MethodPost, path: "/ipfs/gc", query: q, optional: []string{"progress"}})
 	return func(yield func(api.RepoGCStep, error) bool) {
 		for line, err := range lines {
 			if line.PeerMap != nil {

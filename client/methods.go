@@ -59,6 +59,9 @@ func (c *Client) Pin(ctx context.Context, id api.Cid, options api.PinOptions) (a
 	return c.write(ctx, call{method: http.MethodPost, path: "/pins/" + id.String(), query: options.Query()})
 }
 
+// overrides are the parameters that lift a guard. A peer that does not know one has no such guard.
+var overrides = []string{"force", "confirm"}
+
 // PinPath is Pin of what a path leads to: whatever api.ParsePath reads. With force
 // the options may take a protection off, and end a protected pin earlier.
 func (c *Client) PinPath(ctx context.Context, path string, options api.PinOptions, force bool) (api.PinResult, error) {
@@ -68,7 +71,7 @@ func (c *Client) PinPath(ctx context.Context, path string, options api.PinOption
 	}
 	q := options.Query()
 	setBool(q, "force", force)
-	return c.write(ctx, call{method: http.MethodPost, path: at, query: q})
+	return c.write(ctx, call{method: http.MethodPost, path: at, query: q, optional: overrides})
 }
 
 // Unpin asks the cluster to let go of a CID and returns the pin as it was.
@@ -91,7 +94,7 @@ func (c *Client) UnpinPath(ctx context.Context, path string, o UnpinOptions) (ap
 	q := url.Values{}
 	setBool(q, "force", o.Force)
 	setText(q, "confirm", o.Confirm)
-	return c.write(ctx, call{method: http.MethodDelete, path: at, query: q})
+	return c.write(ctx, call{method: http.MethodDelete, path: at, query: q, optional: overrides})
 }
 
 // ConfirmUnpins says that the unpins which were refused with a token are meant: all of

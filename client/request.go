@@ -29,6 +29,8 @@ type call struct {
 	method string
 	path   string // escaped, begins with a slash
 	query  url.Values
+	// optional names parameters that an older peer may ignore without harm.
+	optional []string
 	// removes: a repeat finds nothing to remove when the first attempt was carried out.
 	// All requests but uploads may be repeated: they read, say how something shall be,
 	// or carry an Idempotency-Key.
@@ -77,8 +79,9 @@ type sender struct {
 
 // target is one peer's API.
 type target struct {
-	base string // URL without a final slash
-	http *http.Client
+	base         string // URL without a final slash
+	http         *http.Client
+	capabilities *capabilityCache
 }
 
 // do sends a call until a peer answers it for good. The caller closes the
@@ -189,6 +192,14 @@ func (s *sender) ask(ctx context.Context, t target, k call, key string) (resp *h
 // try sends the call to one peer. An *api.Error is what the peer answered; any
 // other error says that it did not. sent: the peer may have got the request.
 func (s *sender) try(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
+	if err := s.checkSupported(ctx, t, k); err != nil {
+		return nil, false, err
+	}
+	return s.send(ctx, t, k, key)
+}
+
+// send is try without the check of the peer's capabilities.
+func (s *sender) send(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
 	var began atomic.Bool
 	ctx, cancel := context.WithCancelCause(ctx)
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { began.Store(true) }})

@@ -59,6 +59,8 @@ func (s *server) peerOperations() []operation {
 	return []operation{
 		s.read(operation{route.Route{Method: "GET", Path: "/id", Does: "Tells who the asked peer is.", Answers: []any{api.ID{}}}, plain(s.peers.id)}),
 		{route.Route{Method: "GET", Path: "/version", Does: "Tells the version of the asked peer.", Answers: []any{api.Version{}}}, plain(s.peers.version)},
+		{route.Route{Method: "GET", Path: "/capabilities", Does: "Lists the routes of the asked peer and the query parameters that each reads. A peer ignores other parameters, so check here before you rely on a new one.",
+			Answers: []any{api.Capabilities{}}}, plain(s.capabilities)},
 		s.read(operation{route.Route{Method: "GET", Path: "/peers", Does: "Tells who the peers are. One that does not answer has an `error`.",
 			Answers: []any{api.ID{}}, Many: true}, plain(s.peers.peers)}),
 		{route.Route{Method: "POST", Path: "/peers", Does: "Always fails, and says how peers join: with a token.",

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Capabilities lists the routes of a peer's REST API. A peer ignores query
+// parameters that it does not know, so a client checks them here first.
+type Capabilities struct {
+	Routes []RouteCapability `json:"routes"` // a request is served by the first that matches
+}
+
+// RouteCapability is one route and the query parameters that it reads.
+type RouteCapability struct {
+	Method     string   `json:"method"`
+	Path       string   `json:"path"`       // {name} matches one segment, {name...} all that remain
+	Parameters []string `json:"parameters"` // one that ends in -KEY matches every name with that prefix
+}
+
+// Route finds the route that serves a request. path is escaped.
+func (c Capabilities) Route(method, path string) (RouteCapability, bool) {
+	for _, r := range c.Routes {
+		if r.Method == method && matchPath(r.Path, path) {
+			return r, true
+		}
+	}
+	return RouteCapability{}, false
+}
+
+func matchPath(pattern, path string) bool {
+	for {
+		want, patternRest, patternMore := strings.Cut(pattern, "/")
+		got, pathRest, pathMore := strings.Cut(path, "/")
+		switch {
+		case strings.HasSuffix(want, "...}"):
+			return true
+		case want != got && !strings.HasPrefix(want, "{"):
+			return false
+		case !patternMore || !pathMore:
+			return patternMore == pathMore
+		}
+		pattern, path = patternRest, pathRest
+	}
+}
+
+// Ignored returns the sorted names in query that the route does not read.
+func (r RouteCapability) Ignored(query url.Values) []string {
+	var ignored []string
+	for name := range query {
+		reads := func(p string) bool {
+			prefix, keyed := strings.CutSuffix(p, "KEY")
+			return p == name || keyed && strings.HasPrefix(name, prefix)
+		}
+		if !slices.ContainsFunc(r.Parameters, reads) {
+			ignored = append(ignored, name)
+		}
+	}
+	slices.Sort(ignored)
+	return ignored
+}

@@ -1,0 +1,42 @@
+package restapi
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// capabilities answers GET /capabilities from the table of routes, so a new
+// route or parameter is advertised without further work.
+func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
+	var out api.Capabilities
+	for _, o := range s.operations() {
+		names := []string{}
+		for _, p := range o.All() {
+			names = append(names, p.Name)
+		}
+		for _, path := range advertisedPaths(o.Path) {
+			out.Routes = append(out.Routes, api.RouteCapability{Method: o.Method, Path: path, Parameters: names})
+		}
+	}
+	s.answer(w, r, out)
+}
+
+// choice matches a path variable with fixed values, such as {space:ipfs|ipns}.
+var choice = regexp.MustCompile(`\{\w+:([\w|]+)\}`)
+
+// advertisedPaths converts a gorilla/mux template to the patterns of
+// api.RouteCapability, one for each value of a variable with fixed values.
+func advertisedPaths(template string) []string {
+	found := choice.FindStringSubmatch(template)
+	if found == nil {
+		return []string{strings.Replace(template, ":.+}", "...}", 1)}
+	}
+	var paths []string
+	for value := range strings.SplitSeq(found[1], "|") {
+		paths = append(paths, advertisedPaths(strings.Replace(template, found[0], value, 1))...)
+	}
+	return paths
+}
