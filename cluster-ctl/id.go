@@ -39,7 +39,7 @@ func versionCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return show.One(&p.Screen, v, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Name(v.Version)) })
+			return show.One(&p.Screen, v, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Version(v)) })
 		},
 	}
 }

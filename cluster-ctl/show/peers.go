@@ -39,9 +39,17 @@ var peerColumns = []column{
 	{name: "BEHIND", wide: true, of: func(id api.ID) string {
 		return known(id.Lag, func(lag api.Lag) string { return humanize.Comma(int64(lag.Entries)) })
 	}},
-	{name: "VERSION", wide: true, of: func(id api.ID) string { return Name(id.Version) }},
+	{name: "VERSION", wide: true, of: func(id api.ID) string { return Version(api.Version{Version: id.Version, Commit: id.Commit}) }},
 	{name: "TAGS", wide: true, of: func(id api.ID) string { return Tags(id.Tags) }},
 	{name: "NOTES", of: notes},
+}
+
+// Version formats a release with its commit, where that is known.
+func Version(v api.Version) string {
+	if v.Version == "" || v.Commit == "" || v.Commit == "unknown" {
+		return Name(v.Version)
+	}
+	return Name(v.Version) + " (" + Name(v.Commit) + ")"
 }
 
 // Peers writes a line about each peer.

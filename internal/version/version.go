@@ -1,6 +1,9 @@
 package version
 
-import "runtime/debug"
+import (
+	"regexp"
+	"runtime/debug"
+)
 
 // Version is the release that this tree becomes.
 const Version = "0.1.0"
@@ -30,6 +33,11 @@ func commitOf(stamp string, info *debug.BuildInfo) string {
 	if info == nil {
 		return Unknown
 	}
+	for _, dep := range info.Deps {
+		if dep.Path == module { // the peer is embedded in another program
+			return moduleVersion(dep.Version)
+		}
+	}
 	commit, dirty := "", ""
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -42,7 +50,24 @@ func commitOf(stamp string, info *debug.BuildInfo) string {
 		}
 	}
 	if commit == "" {
-		return Unknown
+		return moduleVersion(info.Main.Version)
 	}
 	return commit[:min(len(commit), 12)] + dirty
+}
+
+const module = "github.com/holdfast-ipfs/holdfast"
+
+// pseudoVersion matches the end of a Go module version that names a commit.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
+
+// moduleVersion returns the commit or tag in a module version, which is all that
+// "go install ...@version" records.
+func moduleVersion(version string) string {
+	if found := pseudoVersion.FindStringSubmatch(version); found != nil {
+		return found[1]
+	}
+	if version == "" || version == "(devel)" {
+		return Unknown
+	}
+	return version
 }

@@ -19,6 +19,11 @@ func TestCommitOf(t *testing.T) {
 		{"linker's stamp wins", "abc", vcs("0123456789abcdef", "false"), "abc"},
 		{"recorded by the Go tool", "", vcs("0123456789abcdef", "false"), "0123456789ab"},
 		{"with changes on top", "", vcs("0123456789abcdef", "true"), "0123456789ab-dirty"},
+		{"go install of a commit", "", &debug.BuildInfo{Main: debug.Module{Version: "v0.0.0-20261226101500-69fcfb8a1b2c"}}, "69fcfb8a1b2c"},
+		{"go install of a tag", "", &debug.BuildInfo{Main: debug.Module{Version: "v0.1.0"}}, "v0.1.0"},
+		{"go run", "", &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}, Unknown},
+		{"embedded in another program", "", &debug.BuildInfo{Settings: vcs("fedcba9876543210", "false").Settings,
+			Deps: []*debug.Module{{Path: module, Version: "v0.1.1-0.20261226101500-69fcfb8a1b2c"}}}, "69fcfb8a1b2c"},
 		{"no repository", "", &debug.BuildInfo{}, Unknown},
 		{"no build information", "", nil, Unknown},
 	}
