@@ -1,5 +1,6 @@
 # Example rules for Prometheus. What each metric says stands in docs/metrics.md;
 # what to do about an alert of a peer in docs/deployment.md.
+# Test changes with: promtool test rules alerts_test.yml
 groups:
   - name: holdfast
     rules:
@@ -39,7 +40,7 @@ groups:
         annotations:
           summary: "{{ $value }} pins of {{ $labels.instance }} fail; 'cluster-ctl status --filter error' says why"
       - alert: HoldfastQueueStands
-        expr: holdfast_tracker_queue_length > 0 and rate(holdfast_tracker_attempts_total{result="pinned"}[1h]) == 0
+        expr: holdfast_tracker_queue_length > 0 unless ignoring (result) rate(holdfast_tracker_attempts_total{result="pinned"}[1h]) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -77,4 +78,4 @@ groups:
         expr: increase(holdfast_http_refused_total{reason="throttle"}[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "somebody tries passwords at {{ $labels.listener }} of {{ $labels.instance }}"
+          summary: "a client is guessing passwords at {{ $labels.listener }} of {{ $labels.instance }}"
