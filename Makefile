@@ -11,7 +11,9 @@ D    ?= 30m
 PREFIX ?= /usr/local
 IMAGE  ?= holdfast
 
-.PHONY: build image install compose test race e2e torture busy compat sim fuzz bench cover lint references
+RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
+
+.PHONY: build image install compose test race e2e torture busy compat release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -47,6 +49,11 @@ e2e: build ## real processes, one package at a time: they share ports and cores
 compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; modules of their own
 	cd test/compat/clusterclient && go test -count 1 -timeout 15m .
 	cd test/compat/kuboclient && go test -count 1 -timeout 15m .
+
+release-check: ## the API, data and clients of earlier releases against this tree
+	.ci/build-releases $(RELEASES_DIR)
+	RELEASES=$(RELEASES_DIR) go test -tags e2e -count 1 ./test/release
+	RELEASES=$(RELEASES_DIR) go test -tags e2e -count 1 -timeout 20m -run 'Release|Upgrade|Rollback' ./test/e2e
 
 torture: ## kill -9, freezes and restarts of real peers under load, for D
 	TORTURE=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestTorture$$' ./test/e2e

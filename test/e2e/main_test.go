@@ -48,8 +48,8 @@ func buildAndRun(m *testing.M) (int, error) {
 		}
 	}
 	serviceBin, ctlBin = filepath.Join(bin, "cluster-service"), filepath.Join(bin, "cluster-ctl")
-	if oldPrograms() == "" {
-		fmt.Print("\n*** NOT TESTED: the upgrade from an earlier version (TestUpgradeOneByOne). Set OLD_BIN to the folder with its programs; see docs/development.md\n\n")
+	if os.Getenv("RELEASES") == "" {
+		fmt.Print("\n*** NOT TESTED: compatibility with earlier releases. 'make release-check' builds and tests them\n\n")
 	}
 	if conformance() == "" {
 		fmt.Print("\n*** NOT TESTED: the gateway against the conformance suite of the IPFS specifications (TestGatewayConformance). Set GATEWAY_CONFORMANCE to its program; see docs/development.md\n\n")

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -15,23 +13,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// oldPrograms is the folder with cluster-service and cluster-ctl of an earlier
-// version. Without it TestMain says loudly what is not tested.
-func oldPrograms() string { return os.Getenv("OLD_BIN") }
-
 // Three peers of an earlier version are upgraded one by one while clients
 // add: nothing that was acknowledged is lost, and all end with one pinset
 // and everything pinned.
-func TestUpgradeOneByOne(t *testing.T) {
-	if oldPrograms() == "" {
-		return
-	}
+func TestUpgradeOneByOne(t *testing.T) { eachRelease(t, upgradeOneByOne) }
+
+func upgradeOneByOne(t *testing.T, release string) {
 	random := seeded(t)
 	settings := map[string]string{"CLUSTER_REPLICATION_MIN": "-1", "CLUSTER_REPLICATION_MAX": "-1"}
 	c := &testCluster{t: t, base: workDir(t)}
 	for k := range 3 {
 		p := newPeer(t, c.base, fmt.Sprintf("peer%d", k), settings)
-		p.program = filepath.Join(oldPrograms(), "cluster-service")
+		p.program = releaseProgram(t, release, "cluster-service")
 		if k == 0 {
 			p.mustService("init", "--private")
 		} else {

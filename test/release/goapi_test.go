@@ -1,0 +1,90 @@
+//go:build e2e
+
+package release
+
+import (
+	"go/types"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+const (
+	root   = "../.."
+	module = "github.com/holdfast-ipfs/holdfast"
+	last   = "69fcfb8"
+)
+
+// lastRelease returns a subdirectory of the last release: src or bin.
+func lastRelease(t *testing.T, part string) string {
+	t.Helper()
+	releases := os.Getenv("RELEASES")
+	if releases == "" {
+		t.Skip("RELEASES is not set; run 'make release-check'")
+	}
+	return filepath.Join(releases, last, part)
+}
+
+// importable loads the types of the packages that other modules can import.
+func importable(t *testing.T, dir string) map[string]*types.Package {
+	t.Helper()
+	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := map[string]*types.Package{}
+	for _, p := range loaded {
+		if p.Name == "main" || strings.Contains(p.PkgPath+"/", "/internal/") || strings.HasPrefix(p.PkgPath, module+"/test/") {
+			continue
+		}
+		if len(p.Errors) > 0 {
+			t.Fatalf("%s in %s: %v", p.PkgPath, dir, p.Errors)
+		}
+		out[p.PkgPath] = p.Types
+	}
+	if out[module+"/client"] == nil {
+		t.Fatalf("no package client among the %d packages of %s", len(out), dir)
+	}
+	return out
+}
+
+func TestGoAPI(t *testing.T) {
+	before, now := importable(t, lastRelease(t, "src")), importable(t, root)
+	for path, old := range before {
+		current := now[path]
+		if current == nil {
+			t.Errorf("package %s is gone", path)
+			continue
+		}
+		for _, change := range apidiff.Changes(old, current).Changes {
+			if !change.Compatible {
+				t.Errorf("%s: %s", path, change.Message)
+			}
+		}
+		requireAll(t, "JSON fields of "+path, jsonFields(old), jsonFields(current))
+	}
+}
+
+// jsonFields lists the JSON names in struct tags, which apidiff does not compare.
+func jsonFields(p *types.Package) []string {
+	var out []string
+	for _, name := range p.Scope().Names() {
+		object, isType := p.Scope().Lookup(name).(*types.TypeName)
+		if !isType || !object.Exported() {
+			continue
+		}
+		fields, isStruct := object.Type().Underlying().(*types.Struct)
+		for i := 0; isStruct && i < fields.NumFields(); i++ {
+			key, _, _ := strings.Cut(reflect.StructTag(fields.Tag(i)).Get("json"), ",")
+			if field := fields.Field(i); field.Exported() {
+				out = append(out, name+"."+field.Name()+" as "+key)
+			}
+		}
+	}
+	return out
+}
