@@ -124,8 +124,5 @@ func namedPackages() []string {
 	for _, pkg := range light {
 		all = append(all, strings.TrimPrefix(pkg, "./"))
 	}
-	for _, w := range words {
-		all = append(all, w.in...)
-	}
 	return all
 }
