@@ -51,7 +51,7 @@ func (p *Prover) otherwise(ctx context.Context, pin api.Pin, shown api.Proof, on
 	}
 	again := api.Proof{Cid: pin.Cid, Mode: mode, Nonce: shown.Nonce, Peers: []api.PeerProof{one}}
 	var err error
-	if again.Blocks, err = proof.Sample(ctx, pin.Cid.Cid, mode, shown.Nonce, p.deps.Node.Block); err != nil {
+	if again.Blocks, err = proof.Sample(ctx, pin.Cid.Cid, mode, shown.Nonce, p.sampleReader(pin)); err != nil {
 		return silent
 	}
 	proven, err := proof.Verify(again)

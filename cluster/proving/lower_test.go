@@ -177,7 +177,7 @@ func TestProveDeepUncompared(t *testing.T) {
 	a, c := w.members[0], w.members[2]
 	c.overlooks = true
 	pin, _ := w.chain(101, api.ModeRecursive)
-	a.deps.Node = rootless{a, pin.Cid.Cid}
+	a.deps.Node, a.status = rootless{a, pin.Cid.Cid}, api.StatusPinning
 	for range 50 {
 		if came, why := a.question(t.Context(), pin, c.id); came != silent || c.recovered > 0 {
 			t.Fatalf("%d, %s", came, why)

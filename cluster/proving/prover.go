@@ -165,11 +165,6 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 // what came of it for each.
 func (p *Prover) ask(ctx context.Context, pin api.Pin, in api.Challenge, holders []peer.ID) (out api.Proof, came []outcome, err error) {
 	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
-	// This is nobody's turn: what no peer has is waited for, and those who ask this peer
-	// meanwhile would find that it shows nothing.
-	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.deps.Node.Block); err != nil {
-		return out, nil, err
-	}
 	came = make([]outcome, len(holders))
 	applied := make([]uint64, len(holders)) // before they answer
 	var asked sync.WaitGroup
@@ -179,6 +174,11 @@ func (p *Prover) ask(ctx context.Context, pin api.Pin, in api.Challenge, holders
 		asked.Go(func() { out.Peers[i], came[i] = p.askOne(ctx, holder, in, out.Mode) })
 	}
 	asked.Wait()
+	// The sample is read after the answers: reading it stores missing blocks, with which this peer
+	// would pass its own challenge. It takes no turn, because it waits for blocks that no peer has.
+	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); err != nil {
+		return out, nil, err
+	}
 	proven, err := proof.Verify(out)
 	if err != nil {
 		return out, nil, err
@@ -199,6 +199,27 @@ func (p *Prover) ask(ctx context.Context, pin api.Pin, in api.Challenge, holders
 		p.failed.note(one.Peer, pin.Cid, came[i], out.Peers[i].Error)
 	}
 	return out, came, nil
+}
+
+// sampleReader reads the blocks that answers are compared with, from any node. If this peer
+// reports the pin as pinned and lacks one of them, it first has the pin checked and repaired:
+// the fetch would hide the loss.
+func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byte, error) {
+	status, err := p.statusOf(pin)
+	pinned := err == nil && pin.AllocatedTo(p.deps.Self) && status.Status == api.StatusPinned
+	return func(ctx context.Context, c cid.Cid) ([]byte, error) {
+		if pinned {
+			data, err := p.deps.Node.LocalBlock(ctx, c)
+			if err == nil {
+				return data, nil
+			}
+			pinned = false
+			if _, err := p.deps.Tracker.Recover(pin.Cid.Cid); err != nil {
+				p.deps.Logger.Warn("a pinned block cannot be read, and its pin cannot be checked", "cid", pin.Cid, "block", c, "err", err)
+			}
+		}
+		return p.deps.Node.Block(ctx, c)
+	}
 }
 
 // maxStatement is more than a statement can take. Reports are kept in memory, and handed on.
