@@ -72,7 +72,7 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 	for _, block := range blocks {
 		size += len(block.Data)
 	}
-	if most := maxHashed / max(size, 1); len(p.Peers) > most {
+	if most := maxHashed / int64(max(size, 1)); int64(len(p.Peers)) > most {
 		return nil, api.Errorf(api.CodeInvalid, "the proof names %d peers, and with blocks of %d bytes at most %d are checked", len(p.Peers), size, most)
 	}
 	out, less := make([]api.Proven, len(p.Peers)), partly(p.Mode, blocks)
