@@ -210,7 +210,7 @@ var settings = []setting{
 	{"http.allowed_hosts", "further names that clients may call this peer by, such as peer0:9094", func(c *Config) any { return &c.AllowedHosts }},
 	{"http.upload_pause", "how long a client may send nothing in the middle of an upload before it is given up; longer for sources that pause", func(c *Config) any { return &c.UploadPause }},
 	{"ipfs.node", "the IPFS node of this peer, if it runs elsewhere: the RPC API of a Kubo, such as http://127.0.0.1:5001 or unix:///run/ipfs/api.sock, or the IPFS API proxy of a peer of another cluster; default: a node of the peer's own", func(c *Config) any { return &c.IPFSNode }},
-	{"ipfs.node_auth", "what that node asks for: user:password, or a token", func(c *Config) any { return &c.IPFSNodeAuth }},
+	{"ipfs.node_auth", "what that node asks for: user:password, a token, or one of Kubo's forms bearer:TOKEN, basic:user:password and basic:BASE64", func(c *Config) any { return &c.IPFSNodeAuth }},
 	{"ipfs.repo", "folder of the IPFS repository, such as that of a Kubo that this peer takes the place of, or one on a larger disk; default: ipfs in the peer's folder", func(c *Config) any { return &c.IPFSRepo }},
 	{"ipfs.public", "take part in the public IPFS network; false: the IPFS nodes of the cluster connect with one another only, whoever dials", func(c *Config) any { return &c.IPFSPublic }},
 	{"ipfs.admit", "peer IDs of IPFS nodes outside the cluster that may connect although ipfs.public is false; they can read whatever this peer holds", func(c *Config) any { return &c.IPFSAdmit }},

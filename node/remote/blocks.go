@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
@@ -47,7 +48,8 @@ func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	if now, err := w.reached(); err != nil {
 		return err
 	} else if now.most > 0 && now.used >= now.most {
-		return api.Errorf(api.CodeNoSpace, "%s has %d bytes and may take %d (Datastore.StorageMax)", w.name, now.used, now.most)
+		return api.Errorf(api.CodeNoSpace, "%s has %s and may take %s (Datastore.StorageMax): raise that limit there with 'ipfs config Datastore.StorageMax SIZE', and restart the node",
+			w.name, humanize.Bytes(now.used), humanize.Bytes(now.most))
 	}
 	if !w.held.adding() {
 		return ended(ctx, w.put(ctx, batch))

@@ -55,15 +55,26 @@ func newClient(c Config) (*client, error) {
 	return out, err
 }
 
-// authorization is the header for user:password or a token.
-func authorization(text string) string {
+// authorization returns the Authorization header for a secret. It accepts the forms of Kubo's
+// API.Authorizations (bearer:TOKEN, basic:user:password, basic:BASE64), user:password, and a token.
+func authorization(secret string) string {
+	kind, rest, hasColon := strings.Cut(secret, ":")
 	switch {
-	case text == "":
+	case secret == "":
 		return ""
-	case strings.Contains(text, ":"):
-		return "Basic " + base64.StdEncoding.EncodeToString([]byte(text))
+	case !hasColon:
+		return "Bearer " + secret
+	case kind == "bearer":
+		return "Bearer " + rest
+	case kind == "basic" && strings.Contains(rest, ":"):
+		secret = rest
+	case kind == "basic":
+		// Anything but an encoded user:password is the password of a user named "basic".
+		if decoded, err := base64.StdEncoding.DecodeString(rest); err == nil && strings.Contains(string(decoded), ":") {
+			return "Basic " + rest
+		}
 	}
-	return "Bearer " + text
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(secret))
 }
 
 // road takes requests to the node, with the peer's credentials and no others.
@@ -145,10 +156,26 @@ func (c *client) request(command string, args []string, with options) rpc.Reques
 func (c *client) ask(ctx context.Context, command string, args []string, with options, into any) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.patient, api.Errorf(api.CodeUnavailable, "%s has not answered '%s' within %s", c.name, command, c.patient).Because(api.ReasonTimeout))
 	defer cancel()
-	return c.coded(ctx, command, c.request(command, args, with).Exec(ctx, into))
+	return c.call(ctx, command, args, with, into)
+}
+
+// call runs a command that has one output, without a time limit. into may be nil. A response
+// without that output is an error.
+func (c *client) call(ctx context.Context, command string, args []string, with options, into any) error {
+	if into == nil {
+		into = new(json.RawMessage)
+	}
+	err := c.request(command, args, with).Exec(ctx, into)
+	if errors.Is(err, io.EOF) && !errors.As(err, new(*api.Error)) {
+		err = io.ErrUnexpectedEOF
+	}
+	return c.coded(ctx, command, err)
 }
 
 // each runs a command and hands over its outputs as they come. An error of take ends it.
+//
+// A nil error does not show that the stream is complete: Kubo reports a late error in an HTTP
+// trailer, which many reverse proxies drop. The caller must check the command's final record.
 func each[T any](ctx context.Context, c *client, command string, args []string, with options, take func(T) error) error {
 	return send(ctx, c.request(command, args, with), c, command, take)
 }

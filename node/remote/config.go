@@ -17,7 +17,8 @@ type Config struct {
 	// URL is that of the node's RPC API without /api/v0: http://host:5001, https://…, or
 	// unix:///path/of/socket.
 	URL string
-	// Authorization is user:password, or a token; "": the node asks for none.
+	// Authorization is user:password, a token, or one of Kubo's forms bearer:TOKEN,
+	// basic:user:password and basic:BASE64; "": the node asks for none.
 	Authorization string
 	// Owner is the peer of the cluster whose blocks the node keeps.
 	Owner peer.ID

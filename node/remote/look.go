@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -91,6 +90,11 @@ func (l *looking) read(parent context.Context, c cid.Cid, with options, within t
 		return nil, fmt.Errorf("compare block %s: %w", c, err)
 	}
 	if !sum.Equals(c) { // INV-BYTES
+		if size, err := l.size(ctx, c); err != nil {
+			return nil, ended(ctx, err)
+		} else if size > len(data) {
+			return nil, l.coded(ctx, "block/get", io.ErrUnexpectedEOF)
+		}
 		l.logger.Error("a block is damaged in the IPFS node; mend it there, with 'ipfs repo verify --heal'", "block", c, "node", l.config.URL)
 		return nil, api.Errorf(api.CodeNotFound, "block %s is damaged in %s", c, l.name)
 	}
@@ -184,7 +188,7 @@ func (l *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vi
 }
 
 // Check returns the first block of a pin that the node does not have. The node walks the
-// DAG; no block comes here. A cluster looks after its pins itself, and says whether it has
+// DAG; see checkDAG. A cluster looks after its pins itself, and says whether it has
 // all of one.
 func (l *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
 	c := pin.Cid.Cid
@@ -209,7 +213,7 @@ func (l *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func
 		}
 		return cid.Undef, ended(ctx, err)
 	}
-	if pin.Mode == api.ModeDirect {
+	if pin.Mode == api.ModeDirect || dag.Nothing(c) { // dag/stat cannot encode its summary of 0 bytes
 		size, err := l.size(ctx, c)
 		if err == nil && size < 0 {
 			return c, nil
@@ -219,11 +223,8 @@ func (l *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func
 		}
 		return cid.Undef, ended(ctx, err)
 	}
-	err = l.walk(ctx, c, from, pace)
-	if lost, is := unfound(err); is && ctx.Err() == nil {
-		return lost, nil
-	}
-	return cid.Undef, ended(ctx, err)
+	missing, err = l.checkDAG(ctx, c, &pacer{pace: pace, from: from})
+	return missing, ended(ctx, err)
 }
 
 // wholeInCluster says whether a cluster has a pin and its blocks: it keeps pins whose
@@ -235,51 +236,6 @@ func (l *looking) wholeInCluster(ctx context.Context, c cid.Cid) (bool, error) {
 	}
 	broken, err := l.pins.survey.isBroken(ctx, root)
 	return err == nil && !broken, err
-}
-
-// walk has the node walk a DAG, and tells pace how far it is.
-func (l *looking) walk(ctx context.Context, root cid.Cid, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) error {
-	type totals struct{ NumBlocks, Size uint64 }
-	var now, told totals
-	tell := func() error {
-		blocks, size := now.NumBlocks-told.NumBlocks, now.Size-told.Size
-		told = now
-		if blocks == 0 {
-			return nil
-		}
-		return pace(ctx, int(blocks), size)
-	}
-	err := each(ctx, &l.client, "dag/stat", []string{root.String()}, options{"offline": true, "progress": true}, func(out struct{ DagStats []totals }) error {
-		if len(out.DagStats) == 0 {
-			return nil
-		}
-		now = out.DagStats[0]
-		if now.NumBlocks <= from {
-			told = now
-		}
-		if now.NumBlocks-told.NumBlocks < checkStep {
-			return nil
-		}
-		return tell()
-	})
-	if err != nil {
-		return err
-	}
-	return tell()
-}
-
-// unfound is the block that an error says is missing.
-func unfound(err error) (cid.Cid, bool) {
-	if api.CodeOf(err) != api.CodeNotFound {
-		return cid.Undef, false
-	}
-	_, rest, found := strings.Cut(err.Error(), "ipld: could not find ")
-	if !found {
-		return cid.Undef, false
-	}
-	rest, _, _ = strings.Cut(rest, " ")
-	c, err := cid.Decode(rest)
-	return c, err == nil
 }
 
 // Complete is Check without a pace.
@@ -303,7 +259,7 @@ func (l *looking) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 		return at.RootCid(), nil // it says so itself
 	}
 	var found struct{ Cid cid.Cid }
-	if err := each(ctx, &l.client, "dag/resolve", []string{p.String()}, nil, func(out struct{ Cid cid.Cid }) error { found = out; return nil }); err != nil {
+	if err := l.call(ctx, "dag/resolve", []string{p.String()}, nil, &found); err != nil {
 		if ctx.Err() != nil {
 			return cid.Undef, api.Errorf(api.CodeUnavailable, "resolve %s: %w", to, context.Cause(ctx))
 		}

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -152,20 +154,13 @@ func (l *link) greetSoon(ctx context.Context) (greeting, error) {
 // look asks the node who and how it is.
 func (l *link) look(ctx context.Context) error {
 	next := l.now()
-	var err error
-	if next.greeting, err = l.greetSoon(ctx); err == nil {
-		next.repository, err = l.claim(ctx, l.config.Owner) // which waits where many pins are listed
-	}
-	var size struct{ RepoSize, StorageMax uint64 }
+	found, err := l.greetSoon(ctx)
 	if err == nil {
-		err = l.ask(ctx, "repo/stat", nil, options{"size-only": true}, &size)
+		err = l.inspect(ctx, found.id, &next)
 	}
 	if err == nil {
-		next.used, next.most = size.RepoSize, size.StorageMax
-	} else {
-		next.greeting = l.now().greeting // who it was is still of use
-	}
-	if err != nil && !errors.Is(err, api.ErrNodeAway) {
+		next.greeting = found // else who it was is still of use
+	} else if !errors.Is(err, api.ErrNodeAway) && !errors.Is(err, errBusy) {
 		err = api.Errorf(api.CodeOf(err), "the IPFS node %w: %s", api.ErrNodeAway, err)
 	}
 	next.away = err
@@ -173,6 +168,63 @@ func (l *link) look(ctx context.Context) error {
 	defer l.heardMu.Unlock()
 	l.heard = next
 	return err
+}
+
+// errBusy marks a node that serves blocks but has not yet said which peer it belongs to.
+var errBusy = errors.New("is busy")
+
+// inspect updates the repository's ID and size. Kubo answers both late while a slow command of a
+// user holds a lock, such as 'ipfs pin ls CID'. Such a node is busy and not down, provided that it
+// still looks up blocks, and its last answers stay valid.
+func (l *link) inspect(ctx context.Context, id peer.ID, state *heard) error {
+	known, wait := id == state.id && state.repository != "", lookTime
+	if !known {
+		wait = l.patient
+	}
+	late, err := l.unlessBusy(ctx, wait, func(ctx context.Context) error {
+		repository, err := l.claim(ctx, l.config.Owner)
+		if api.CodeOf(err) == api.CodeConflict {
+			state.repository = ""
+		}
+		if err != nil {
+			return err
+		}
+		if known {
+			state.repository = repository
+		}
+		var size struct{ RepoSize, StorageMax uint64 }
+		if err := l.ask(ctx, "repo/stat", nil, options{"size-only": true}, &size); err != nil {
+			return err
+		}
+		state.repository, state.used, state.most = repository, size.RepoSize, size.StorageMax
+		return nil
+	})
+	if err == nil && late && !known {
+		return api.Errorf(api.CodeUnavailable, "%s %w: it has not reported its pins and its size within %s; the peer waits for it", l.name, errBusy, wait).Because(api.ReasonTimeout)
+	}
+	return err
+}
+
+// unlessBusy runs request for at most wait. A timeout is no error if the node still looks up
+// blocks, which takes no lock.
+func (l *link) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
+	short, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if err := request(short); err == nil || short.Err() == nil {
+		return false, err
+	}
+	// A random CID is in no cache, so the node has to ask its disk.
+	absent, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum([]byte(rand.Text()))
+	if err != nil {
+		return true, err
+	}
+	probe, cancel := context.WithTimeoutCause(ctx, lookTime, api.Errorf(api.CodeUnavailable, "%s %w: it has not looked up a block within %s", l.name, api.ErrNodeAway, lookTime))
+	defer cancel()
+	err = l.ask(probe, "block/stat", []string{absent.String()}, options{"offline": true}, nil)
+	if api.CodeOf(err) == api.CodeNotFound {
+		return true, nil
+	}
+	return true, err
 }
 
 // reached is an error while the node is not.

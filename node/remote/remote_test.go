@@ -231,9 +231,19 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestCredentials: a text with a colon is a user and a password, any other one a token.
+// TestCredentials: Kubo's forms work. Any other text with a colon is a user and a password, and one
+// without is a token.
 func TestCredentials(t *testing.T) {
-	for given, want := range map[string]string{"": "", "ann:secret": "Basic YW5uOnNlY3JldA==", "a.token-of_Kubo": "Bearer a.token-of_Kubo"} {
+	for given, want := range map[string]string{
+		"":                       "",
+		"ann:secret":             "Basic YW5uOnNlY3JldA==",
+		"a.token-of_Kubo":        "Bearer a.token-of_Kubo",
+		"bearer:TOKEN":           "Bearer TOKEN",
+		"bearer:with:colon":      "Bearer with:colon",
+		"basic:ann:secret":       "Basic YW5uOnNlY3JldA==",
+		"basic:YW5uOnNlY3JldA==": "Basic YW5uOnNlY3JldA==",
+		"basic:password":         "Basic YmFzaWM6cGFzc3dvcmQ=", // a user named basic
+	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if got := r.Header.Get("Authorization"); got != want {
 				t.Errorf("%q is sent as %q, want %q", given, got, want)

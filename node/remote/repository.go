@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -44,12 +45,21 @@ func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		Key   cid.Cid
 		Error string
 	}
-	return ended(ctx, each(ctx, &r.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
+	failure := "" // the first one
+	err = each(ctx, &r.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
+		failure = cmp.Or(failure, out.Error)
 		if report != nil {
 			report(api.RepoGCKey{Key: api.NewCid(out.Key), Error: out.Error})
 		}
 		return nil
-	}))
+	})
+	if err == nil && failure != "" {
+		err = api.Errorf(api.CodeUnavailable, "%s: 'repo/gc': %s", r.name, failure).Because(api.ReasonInternal)
+	}
+	if err == nil { // the stream has no final record: it also ends when the node stops
+		err = r.ask(ctx, "version", nil, nil, nil)
+	}
+	return ended(ctx, err)
 }
 
 // RepoStat is the size of the repository. It counts every block.
@@ -59,13 +69,15 @@ func (r *repository) RepoStat(ctx context.Context) (api.RepoStat, error) {
 		return api.RepoStat{}, err
 	}
 	defer done()
-	var stat api.RepoStat
-	err = each(ctx, &r.client, "repo/stat", nil, nil, func(out struct{ RepoSize, StorageMax, NumObjects uint64 }) error {
-		stat = api.RepoStat{RepoSize: out.RepoSize, StorageMax: out.StorageMax, NumObjects: out.NumObjects}
-		return nil
-	})
-	return stat, ended(ctx, err)
+	var out struct{ RepoSize, StorageMax, NumObjects uint64 }
+	if err := r.call(ctx, "repo/stat", nil, nil, &out); err != nil {
+		return api.RepoStat{}, ended(ctx, err)
+	}
+	return api.RepoStat{RepoSize: out.RepoSize, StorageMax: out.StorageMax, NumObjects: out.NumObjects}, nil
 }
+
+// StorageMax is the node's Datastore.StorageMax when it was last asked.
+func (r *repository) StorageMax() uint64 { return r.now().most }
 
 // RepoSize is how many bytes the repository took when the node was last asked.
 func (r *repository) RepoSize(context.Context) (uint64, error) {

@@ -37,7 +37,7 @@ type survey struct {
 	round  uint32
 	seen   map[cid.Cid]uint32 // what our pins lead to, and the last round in which it was there
 	gone   map[cid.Cid]bool   // not told yet
-	broken map[cid.Cid]bool   // the pins of which too few peers of a cluster had all blocks
+	broken map[cid.Cid]bool   // for each pin of a cluster, whether too few of its peers had all blocks
 	whole  map[cid.Cid]bool   // those that were made since it was asked; nil: it has answered
 
 	turn  chan struct{} // held by who asks a cluster for its broken pins
@@ -68,7 +68,9 @@ func (s *survey) note(c cid.Cid) {
 func (s *survey) made(root cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.broken, root)
+	if s.broken != nil {
+		s.broken[root] = false
+	}
 	if s.whole != nil {
 		s.whole[root] = true
 	}
@@ -93,13 +95,16 @@ func (s *survey) compare(ctx context.Context) error {
 	s.round++
 	round := s.round
 	s.mu.Unlock()
-	err := s.list(ctx, "recursive", options{"name": nameOurs}, func(pin listed) error {
-		if pin.name != nameOurs {
-			return nil
+	// This list is streamed to save the node's memory. If it is truncated, the pins that are left
+	// out are only checked one by one.
+	err := each(ctx, &s.client, "pin/ls", nil, options{"type": "recursive", "name": nameOurs, "names": true, "stream": true}, func(pin struct{ Cid, Name string }) error {
+		root, err := s.listedCid(pin.Cid)
+		if err != nil || pin.Name != nameOurs {
+			return err
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.seen[target(pin.c)] = round
+		s.seen[target(root)] = round
 		return nil
 	})
 	cluster := s.road.cluster.Load()
@@ -119,8 +124,8 @@ func (s *survey) compare(ctx context.Context) error {
 			delete(s.seen, c)
 		}
 	}
-	for root := range s.broken {
-		if c := target(root); cluster && s.seen[c] == round {
+	for root, broken := range s.broken {
+		if c := target(root); broken && cluster && s.seen[c] == round {
 			s.gone[c] = true
 		}
 	}
@@ -145,17 +150,22 @@ func target(root cid.Cid) cid.Cid {
 	return node.Links()[0].Cid
 }
 
-// isBroken says whether too few peers of a cluster have all blocks of a root.
+// isBroken says whether too few peers of a cluster have all blocks of a root. The
+// cluster's list has no final record, so a root that is not in it is an error.
 func (s *survey) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
 	if err := s.verify(ctx); err != nil {
 		return false, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.broken[root], nil
+	broken, listed := s.broken[root]
+	if !listed {
+		return false, api.Errorf(api.CodeUnavailable, "%s: its answer to 'pin/verify' does not list %s, and may be truncated", s.name, root)
+	}
+	return broken, nil
 }
 
-// verify asks a cluster for its broken pins: for all at once, and not again at once, as there may
+// verify asks a cluster which of its pins are broken: for all at once, and not again at once, as there may
 // be many.
 func (s *survey) verify(ctx context.Context) error {
 	select {
@@ -172,20 +182,21 @@ func (s *survey) verify(ctx context.Context) error {
 	s.whole = map[cid.Cid]bool{}
 	s.mu.Unlock()
 	found := map[cid.Cid]bool{}
-	err := each(ctx, &s.client, "pin/verify", nil, nil, func(out struct {
+	err := each(ctx, &s.client, "pin/verify", nil, options{"verbose": true}, func(out struct {
 		Cid      string
+		Ok       bool
 		BadNodes []struct{ Err string }
 	}) error {
 		for _, bad := range out.BadNodes {
 			if strings.HasPrefix(bad.Err, api.StatusClusterError.String()) {
-				return nil // it may have all blocks, and does not say
+				out.Ok = true // it may have all blocks, and does not say
 			}
 		}
 		c, err := cid.Decode(out.Cid)
 		if err != nil {
 			return api.Errorf(api.CodeUnavailable, "%s verifies a pin of %q: %w", s.name, out.Cid, err)
 		}
-		found[c] = true
+		found[c] = !out.Ok
 		return nil
 	})
 	s.mu.Lock()
@@ -195,7 +206,9 @@ func (s *survey) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(found, func(root cid.Cid, _ bool) bool { return whole[root] })
+	for root := range whole {
+		found[root] = false
+	}
 	s.broken, s.until = found, time.Now().Add(surveyShare*time.Since(begun))
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 
 	"github.com/ipfs/go-cid"
 
@@ -18,20 +19,39 @@ type listed struct {
 	name string
 }
 
-// list goes through the pins of a type.
+// list goes through the pins of a type. It asks for one JSON document, because a stream of pins has
+// no final record and a truncated one would pass for complete.
 func (c *client) list(ctx context.Context, kind string, with options, take func(listed) error) error {
 	with = maps.Clone(with)
 	if with == nil {
 		with = options{}
 	}
-	with["type"], with["names"], with["stream"] = kind, true, true
-	return each(ctx, c, "pin/ls", nil, with, func(out struct{ Cid, Name string }) error {
-		one, err := cid.Decode(out.Cid)
-		if err != nil {
-			return api.Errorf(api.CodeUnavailable, "%s lists a pin of %q: %w", c.name, out.Cid, err)
+	with["type"], with["names"] = kind, true
+	var found struct {
+		Keys map[string]struct{ Name string }
+	}
+	if err := c.call(ctx, "pin/ls", nil, with, &found); err != nil {
+		return err
+	}
+	for _, text := range slices.Sorted(maps.Keys(found.Keys)) {
+		one, err := c.listedCid(text)
+		if err == nil {
+			err = take(listed{one, found.Keys[text].Name})
 		}
-		return take(listed{one, out.Name})
-	})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listedCid decodes a CID in a list of pins.
+func (c *client) listedCid(text string) (cid.Cid, error) {
+	one, err := cid.Decode(text)
+	if err != nil {
+		return cid.Undef, api.Errorf(api.CodeUnavailable, "%s lists a pin of %q: %w", c.name, text, err)
+	}
+	return one, nil
 }
 
 // userPins are the pins in the node that the cluster did not make.
