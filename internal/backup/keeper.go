@@ -36,6 +36,9 @@ type KeeperConfig struct {
 	Folder   string        // is created when missing
 	Interval time.Duration // between two backups
 	Keep     int           // backups of this cluster that stay, at least 1
+	// CatchUp returns nil once the source has every acknowledged write. After a crash
+	// it lacks some until the log is applied again. nil: the source is always current.
+	CatchUp func(context.Context) error
 }
 
 // Keeper writes backups of the pinset by the clock.
@@ -71,13 +74,20 @@ const (
 // Run writes a backup when the last one is an interval old, and does so until
 // ctx ends. A failure is logged and tried again: a peer goes on without backups.
 func (k *Keeper) Run(ctx context.Context) error {
-	for {
+	for stale := false; ; {
 		k.begin(time.Now())
 		wait, err := k.next(time.Now())
 		if k.source.ClusterID() == "" {
 			wait, err = foundPause, nil // a new cluster, or a peer that has just joined: there is nothing yet
-		} else if err == nil && wait <= 0 {
+		} else if err == nil && (wait <= 0 || stale) {
+			// Without a leader an old pinset is better than none, but it is soon replaced.
 			wait = k.config.Interval
+			if stale = !k.caughtUp(ctx); stale {
+				wait = min(wait, retryAfter)
+			}
+			if ctx.Err() != nil {
+				return nil
+			}
 			err = k.Backup(ctx, time.Now())
 		}
 		if err != nil && ctx.Err() == nil {
@@ -90,6 +100,19 @@ func (k *Keeper) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// catchUpTimeout covers an election and Raft's longest backoff for a follower that was away.
+const catchUpTimeout = 15 * time.Second
+
+// caughtUp reports whether the source has every acknowledged write.
+func (k *Keeper) caughtUp(ctx context.Context) bool {
+	if k.config.CatchUp == nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	return k.config.CatchUp(ctx) == nil
 }
 
 // next is how long from now the next backup is due, after a restart as well.

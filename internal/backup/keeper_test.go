@@ -185,6 +185,33 @@ func TestBackupsByTheClock(t *testing.T) {
 	})
 }
 
+// After a crash the pinset lacks writes until the log is applied again.
+func TestBackupWaitsForThePinsetToCatchUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
+		source.set(1)
+		leaderElected := time.Now().Add(time.Minute)
+		config := backup.KeeperConfig{Folder: "backups", Interval: 24 * time.Hour, Keep: 3, CatchUp: func(context.Context) error {
+			if time.Now().Before(leaderElected) {
+				return api.ErrNoLeader
+			}
+			source.set(5)
+			return nil
+		}}
+		k, err := backup.NewKeeper(config, source, fs, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() { _ = k.Run(t.Context()) }()
+		synctest.Wait()
+		wantPins(t, fs, 1) // better than none
+		advance(11 * time.Minute)
+		wantPins(t, fs, 1, 5)
+		advance(time.Hour)
+		wantPins(t, fs, 1, 5)
+	})
+}
+
 // A peer that has just begun or joined has its first backup soon after.
 func TestFirstBackupWaitsForTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

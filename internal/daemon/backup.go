@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 	"path/filepath"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // openBackups makes what backs the pinset up by the clock; nil: that is not asked for.
-func openBackups(o Options, fs vfs.FS, pinset *state.Pinset, logger *slog.Logger) (*backup.Keeper, error) {
+func openBackups(o Options, fs vfs.FS, pinset *state.Pinset, catchUp func(context.Context) error, logger *slog.Logger) (*backup.Keeper, error) {
 	c := o.Config
 	if c.BackupFolder == "" {
 		return nil, nil
@@ -20,6 +21,6 @@ func openBackups(o Options, fs vfs.FS, pinset *state.Pinset, logger *slog.Logger
 	if !filepath.IsAbs(folder) {
 		folder = filepath.Join(o.Dir, folder)
 	}
-	return backup.NewKeeper(backup.KeeperConfig{Folder: folder, Interval: c.BackupInterval, Keep: c.BackupKeep},
+	return backup.NewKeeper(backup.KeeperConfig{Folder: folder, Interval: c.BackupInterval, Keep: c.BackupKeep, CatchUp: catchUp},
 		pinset, fs, logger.With("part", "backup"))
 }

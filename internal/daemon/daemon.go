@@ -206,7 +206,8 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 	if err := d.openTracker(s); err != nil {
 		return err
 	}
-	if d.keeper, err = openBackups(d.opts, d.seams.FS, d.state, d.logger); err != nil {
+	catchUp := func(ctx context.Context) error { return d.cluster.Barrier(ctx) } // the cluster is opened below
+	if d.keeper, err = openBackups(d.opts, d.seams.FS, d.state, catchUp, d.logger); err != nil {
 		return err
 	}
 	if err := d.openCluster(); err != nil {
