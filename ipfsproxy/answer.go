@@ -1,7 +1,6 @@
 package ipfsproxy
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -28,15 +27,17 @@ type value interface{ text() string }
 // while there is an upload: one that sends everything before it reads would
 // wait for us.
 type answer struct {
-	w       *outlet
-	text    bool // encoding=text
-	stream  bool // the client asked for outputs as they come
-	started bool // the head is set
-	spools  *spool.Store
-	queue   *spool.Spool  // nil: not begun
-	out     io.Writer     // where outputs go: the queue, or the client
-	sent    chan struct{} // closed when the queue has gone; nil: nothing goes yet
-	sending error         // why not all of it could go; after sent
+	w        *outlet
+	encoding encoding
+	element  string // the XML name of an output
+	text     bool   // the encoding is text
+	stream   bool   // the client asked for outputs as they come
+	started  bool   // the head is set
+	spools   *spool.Store
+	queue    *spool.Spool  // nil: not begun
+	out      io.Writer     // where outputs go: the queue, or the client
+	sent     chan struct{} // closed when the queue has gone; nil: nothing goes yet
+	sending  error         // why not all of it could go; after sent
 }
 
 // maxHeld is how much of a list waits for its end, where there is no upload.
@@ -58,12 +59,7 @@ func (a *answer) once(v value) error {
 }
 
 func (a *answer) encode(v value) error {
-	var err error
-	if a.text {
-		_, err = io.WriteString(a.out, v.text())
-	} else {
-		err = json.NewEncoder(a.out).Encode(v)
-	}
+	err := a.encoding.write(a.out, a.element, v)
 	if err != nil || a.sent != nil {
 		return err
 	}
@@ -181,11 +177,7 @@ func (a *answer) headers() {
 	h.Set("Access-Control-Allow-Headers", exposed)
 	h.Set("Access-Control-Expose-Headers", exposed)
 	h.Set("Trailer", streamError)
-	if a.text {
-		h.Set("Content-Type", "text/plain")
-	} else {
-		h.Set("Content-Type", "application/json")
-	}
+	h.Set("Content-Type", a.encoding.contentType())
 }
 
 // finish ends a command that succeeded. What could not be sent whole is cut
@@ -207,8 +199,10 @@ func (a *answer) finish() {
 type failure struct {
 	Message string
 	Code    int
-	Type    string
+	Type    string `xml:"-"`
 }
+
+func (f failure) text() string { return f.Message }
 
 // Codes of failures.
 const (
@@ -234,9 +228,5 @@ func (a *answer) fail(err error) {
 		f.Code, status = codeClient, http.StatusBadRequest
 	}
 	a.w.WriteHeader(status)
-	if a.text {
-		_, _ = io.WriteString(a.w, f.Message) // nobody is left to tell
-		return
-	}
-	_ = json.NewEncoder(a.w).Encode(f)
+	_ = a.encoding.write(a.w, "Error", f) // the client may be gone
 }

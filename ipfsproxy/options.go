@@ -47,7 +47,7 @@ var globalOptions = []option{
 // Lines of a body that carries arguments.
 const (
 	maxLine     = 64 << 10
-	maxBodyArgs = 1 << 20
+	maxBodyArgs = 1_000_000 // the command's body limit bounds their bytes
 )
 
 // call is a parsed request.
@@ -85,15 +85,6 @@ func parse(r *http.Request, route route) (*call, error) {
 	}
 	c.args = c.values["arg"]
 	return c, c.readBody(route)
-}
-
-// checkEncoding refuses forms of answers that are not offered.
-func (c *call) checkEncoding() error {
-	switch c.text("encoding") {
-	case "", "json", "text":
-		return nil
-	}
-	return fmt.Errorf("invalid encoding: %s", c.text("encoding"))
 }
 
 // take checks one query parameter against the options.
@@ -166,16 +157,18 @@ func (c *call) readArgs() error {
 	if err != nil {
 		return err
 	}
-	lines := bufio.NewScanner(io.LimitReader(part, maxBodyArgs+1))
+	lines := bufio.NewScanner(part)
 	lines.Buffer(nil, maxLine)
-	size := 0
 	for lines.Scan() {
-		if size += len(lines.Bytes()) + 1; size > maxBodyArgs {
-			return fmt.Errorf("the arguments in the body are over %d bytes; send them in several requests", maxBodyArgs)
-		}
 		if line := strings.TrimSuffix(lines.Text(), "\r"); line != "" {
 			c.args = append(c.args, line)
 		}
+		if len(c.args) > maxBodyArgs {
+			return fmt.Errorf("the body has over %d arguments; send them in several requests", maxBodyArgs)
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("a line of the body is over %d bytes; send one argument per line", maxLine)
 	}
 	return lines.Err()
 }
@@ -186,6 +179,22 @@ func (c *call) deadline(ctx context.Context) (context.Context, context.CancelFun
 		return context.WithTimeout(ctx, timeout)
 	}
 	return context.WithCancel(ctx)
+}
+
+// explainTimeout says so if a command failed because the request's timeout passed. The text
+// includes Kubo's "context deadline exceeded", by which its clients recognize a timeout.
+func (c *call) explainTimeout(ctx context.Context, err error) error {
+	kubo := context.DeadlineExceeded
+	if !errors.Is(ctx.Err(), kubo) && !(c.given("timeout") && errors.Is(err, kubo)) {
+		return err
+	}
+	if !strings.Contains(err.Error(), kubo.Error()) {
+		err = fmt.Errorf("%w: %w", kubo, err)
+	}
+	if !strings.Contains(err.Error(), "timed out") {
+		err = fmt.Errorf("the request timed out: %w", err)
+	}
+	return err
 }
 
 func (c *call) given(name string) bool { _, ok := c.options[name]; return ok }

@@ -20,7 +20,9 @@ type outlet struct {
 	http.ResponseWriter
 	r      *http.Request
 	body   *watched
-	held   *spool.Spool // of a client with HTTP/1.0, until the end is known; nil: nothing is held
+	held   *spool.Spool // the response so far, until its end is known; nil: nothing is held
+	limit  int64        // of held
+	call   kuborpc.Call // the node's command; zero: the cluster answers
 	status int
 }
 
@@ -28,12 +30,24 @@ type outlet struct {
 // comes, and an error cuts it off.
 const heldMost = 64 << 20
 
+// heldResult is how much of a kuborpc.Result is held for any client, so that a command that fails
+// early gets an error status instead of a broken connection.
+const heldResult = 64 << 10
+
 func newOutlet(w http.ResponseWriter, r *http.Request, spools *spool.Store) *outlet {
 	o := &outlet{ResponseWriter: w, r: r, body: watch(r)}
 	if r.ProtoMajor == 1 && r.ProtoMinor == 0 {
-		o.held = spools.New()
+		o.held, o.limit = spools.New(), heldMost
 	}
 	return o
+}
+
+// expect prepares for the node's response to a command.
+func (o *outlet) expect(call kuborpc.Call, spools *spool.Store) {
+	o.call = call
+	if o.held == nil && call.Output() == kuborpc.Result {
+		o.held, o.limit = spools.New(), heldResult
+	}
 }
 
 // Unwrap lets http.ResponseController find the connection.
@@ -53,7 +67,7 @@ func (o *outlet) WriteHeader(status int) {
 func (o *outlet) Write(p []byte) (int, error) {
 	o.WriteHeader(http.StatusOK)
 	if o.held != nil {
-		if o.held.Len()+int64(len(p)) <= heldMost {
+		if o.held.Len()+int64(len(p)) <= o.limit {
 			if n, err := o.held.Write(p); err == nil {
 				return n, nil
 			}
@@ -86,25 +100,28 @@ func (o *outlet) Flush() {
 }
 
 // end finishes an answer: one that failed after its beginning, which the
-// trailer tells, is cut off.
+// trailer tells, is cut off. A progress report ends as Kubo ends it.
 func (o *outlet) end() {
 	failed := o.Header().Get(streamError)
 	switch {
+	case o.held == nil && o.call.Output() == kuborpc.Progress:
+		return
 	case o.held == nil:
 	case failed == "":
 		if o.status != 0 && o.release() != nil {
 			o.cut() // it is cut short, and must look so (INV-END)
 		}
 	default: // nothing was sent yet, so the error has a status
+		if o.call.Name == "files/rm" {
+			failed = removalErrors(o.held, o.Header().Get("Content-Type")) + failed
+		}
 		o.close()
 		o.held = nil
 		for _, name := range []string{streamError, "Trailer", "X-Chunked-Output", "X-Stream-Output", "X-Content-Length"} {
 			o.Header().Del(name)
 		}
-		o.Header().Set("Content-Type", "application/json")
 		o.status = http.StatusInternalServerError
-		o.ResponseWriter.WriteHeader(o.status)
-		_ = json.NewEncoder(o.ResponseWriter).Encode(failure{Message: failed, Code: codeNormal, Type: "error"})
+		writeFailure(o.ResponseWriter, o.status, failed)
 		failed = ""
 	}
 	if failed != "" && strings.HasPrefix(o.Header().Get("Content-Type"), "application/json") && o.Header().Get("X-Chunked-Output") != "" {
@@ -115,6 +132,29 @@ func (o *outlet) end() {
 		o.Flush()
 		o.cut()
 	}
+}
+
+// writeFailure sends an error in Kubo's form.
+func writeFailure(w http.ResponseWriter, status int, message string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(failure{Message: message, Code: codeNormal, Type: "error"}) // the client may be gone
+}
+
+// removalErrors returns the outputs of files/rm as lines. Each says why one path was not removed.
+func removalErrors(held *spool.Spool, contentType string) string {
+	held.End()
+	outputs := io.LimitReader(held, heldResult)
+	var lines strings.Builder
+	if !strings.HasPrefix(contentType, "application/json") {
+		_, _ = io.Copy(&lines, outputs) // the command's own error follows in any case
+		return lines.String() + "\n"
+	}
+	decoder := json.NewDecoder(outputs)
+	for line := ""; decoder.Decode(&line) == nil; {
+		lines.WriteString(line + "\n")
+	}
+	return lines.String()
 }
 
 // close forgets what is held.

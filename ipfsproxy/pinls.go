@@ -213,7 +213,7 @@ type keyed struct {
 
 func (k *keyed) add(pin listed) error {
 	k.answer.begin(false)
-	if k.answer.text {
+	if k.answer.encoding != asJSON {
 		return k.answer.encode(pin)
 	}
 	entry, err := json.Marshal(struct{ Type, Name string }{pin.Type, pin.Name})
@@ -230,7 +230,7 @@ func (k *keyed) add(pin listed) error {
 
 func (k *keyed) end() error {
 	k.answer.begin(false)
-	if k.answer.text {
+	if k.answer.encoding != asJSON {
 		return nil
 	}
 	end := "}}\n"

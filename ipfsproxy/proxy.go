@@ -141,24 +141,25 @@ type route struct {
 	args    []string // names of the required arguments
 	stdin   bool     // arguments may come in the body too, one per line
 	file    string   // name of the required file argument
+	element string   // the XML name of an output
 	run     func(p *proxy, ctx context.Context, c *call, a *answer) error
 }
 
 // routes are the commands that are the cluster's by kuborpc's table, some of
 // them in some forms only.
 var routes = map[string]route{
-	"pin/add":    {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, run: (*proxy).pinAdd},
-	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, run: (*proxy).pinRm},
-	"pin/ls":     {options: pinLsOptions, run: (*proxy).pinLs},
-	"pin/update": {options: pinUpdateOptions, args: []string{"from-path", "to-path"}, run: (*proxy).pinUpdate},
-	"pin/verify": {options: pinVerifyOptions, run: (*proxy).pinVerify},
-	"add":        {options: addOptions, file: "path", run: (*proxy).add},
-	"repo/stat":  {options: repoStatOptions, run: (*proxy).repoStat},
-	"stats/repo": {options: repoStatOptions, run: (*proxy).repoStat},
-	"repo/gc":    {options: repoGCOptions, run: (*proxy).repoGC},
-	"block/put":  {options: putOptions, file: "data", run: (*proxy).put},
-	"dag/put":    {options: putOptions, file: "object data", run: (*proxy).put},
-	"dag/import": {options: importOptions, file: "path", run: (*proxy).dagImport},
+	"pin/add":    {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, element: pinAddElement, run: (*proxy).pinAdd},
+	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, element: "PinOutput", run: (*proxy).pinRm},
+	"pin/ls":     {options: pinLsOptions, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
+	"pin/update": {options: pinUpdateOptions, args: []string{"from-path", "to-path"}, element: "PinOutput", run: (*proxy).pinUpdate},
+	"pin/verify": {options: pinVerifyOptions, element: "PinVerifyRes", run: (*proxy).pinVerify},
+	"add":        {options: addOptions, file: "path", element: "AddEvent", run: (*proxy).add},
+	"repo/stat":  {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
+	"stats/repo": {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
+	"repo/gc":    {options: repoGCOptions, element: "GcResult", run: (*proxy).repoGC},
+	"block/put":  {options: putOptions, file: "data", element: "BlockStat", run: (*proxy).put},
+	"dag/put":    {options: putOptions, file: "object data", element: "OutputObject", run: (*proxy).put},
+	"dag/import": {options: importOptions, file: "path", element: "CarImportOutput", run: (*proxy).dagImport},
 }
 
 // ServeHTTP answers one request, or hands its canonical form to the node.
@@ -175,10 +176,15 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if ok {
 		httproute.Serves(w, kuborpc.Root+"/"+call.Name)
 	}
-	switch {
+	switch tooLarge := limitBody(r, call); {
 	case r.Method != http.MethodPost:
 		p.deps.Node.ServeHTTP(out, kuborpc.Harmless(r))
+	case ok && call.By != kuborpc.Refused && tooLarge != nil:
+		if _, admitted := p.admit(out, r); admitted {
+			writeFailure(out, http.StatusRequestEntityTooLarge, tooLarge.Error())
+		}
 	case ok && call.By == kuborpc.Node:
+		out.expect(call, p.deps.Spools)
 		p.deps.Node.ServeHTTP(out, call.Request(r))
 	case ok && call.By == kuborpc.Cluster && routed:
 		p.answer(out, call.Request(r), call.Name, found)
@@ -201,17 +207,22 @@ func (p *proxy) answer(w *outlet, r *http.Request, command string, found route) 
 		return
 	}
 	copyHeader(w.Header(), later)
-	if err := c.checkEncoding(); err != nil {
+	encoding, err := c.encoding()
+	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	ctx, cancel := c.deadline(r.Context())
 	defer cancel()
-	a := &answer{w: w, spools: p.deps.Spools, text: c.text("encoding") == "text", stream: c.on("stream", false) || c.on("progress", false) || c.on("stream-errors", false)}
+	a := &answer{w: w, spools: p.deps.Spools, encoding: encoding, element: found.element, text: encoding == asText,
+		stream: c.on("stream", false) || c.on("progress", false) || c.on("stream-errors", false)}
 	defer a.close()
-	if err := found.run(p, ctx, c, a); err != nil {
+	if err = ctx.Err(); err == nil {
+		err = found.run(p, ctx, c, a)
+	}
+	if err != nil {
 		p.deps.Logger.Debug("a proxied command failed", "command", command, "error", err)
-		a.fail(err)
+		a.fail(c.explainTimeout(ctx, err))
 		return
 	}
 	a.finish()

@@ -33,6 +33,10 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, cmp.Or(n.imports, "{}")) // asked by the proxy itself
 		return
 	}
+	if r.URL.Path == "/api/v0/repo/version" && r.Body == nil { // asked by the proxy itself
+		_, _ = io.WriteString(w, `{"Version":"18"}`)
+		return
+	}
 	body, err := io.ReadAll(r.Body)
 	n.seen = append(n.seen, fmt.Sprintf("%s %s %s %v %v", r.Method, r.URL, body, r.Header["Test"], err))
 	if n.answer != nil {
@@ -466,7 +470,7 @@ func TestImport(t *testing.T) {
 func TestRepo(t *testing.T) {
 	s := newSetup(t)
 	s.cluster.stat = api.RepoStat{RepoSize: 1, StorageMax: 2, NumObjects: 3}
-	if got := s.post(t, "/api/v0/repo/stat"); got.body != `{"RepoSize":1,"StorageMax":2,"NumObjects":3,"RepoPath":"","Version":""}`+"\n" {
+	if got := s.post(t, "/api/v0/repo/stat"); got.body != `{"RepoSize":1,"StorageMax":2,"NumObjects":3,"RepoPath":"","Version":"fs-repo@18"}`+"\n" {
 		t.Errorf("%s", got)
 	}
 	c, err := api.DecodeCid(emptyDir)

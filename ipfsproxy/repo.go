@@ -2,10 +2,13 @@ package ipfsproxy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/ipfs/go-cid"
 )
 
@@ -13,8 +16,8 @@ var repoStatOptions = []option{{"size-only", "s", isBool}, {"human", "H", isBool
 
 var repoGCOptions = []option{{"stream-errors", "", isBool}, {"quiet", "q", isBool}, {"silent", "", isBool}}
 
-// repoStats is the size of a repository; the cluster has no one path or
-// version.
+// repoStats is the size of a repository; the cluster has no single path, and the
+// version is that of the asked peer's repository.
 type repoStats struct {
 	RepoSize   uint64
 	StorageMax uint64
@@ -22,15 +25,19 @@ type repoStats struct {
 	RepoPath   string
 	Version    string
 
-	sizeOnly bool
+	sizeOnly, human bool
 }
 
 func (v repoStats) text() string {
-	sizes := fmt.Sprintf("RepoSize:   %d\nStorageMax: %d\n", v.RepoSize, v.StorageMax)
+	size := func(bytes uint64) string { return strconv.FormatUint(bytes, 10) }
+	if v.human {
+		size = humanize.Bytes
+	}
+	sizes := fmt.Sprintf("RepoSize:   %s\nStorageMax: %s\n", size(v.RepoSize), size(v.StorageMax))
 	if v.sizeOnly {
 		return sizes
 	}
-	return fmt.Sprintf("NumObjects: %d\n", v.NumObjects) + sizes
+	return fmt.Sprintf("NumObjects: %d\n%sRepoPath:   %s\nVersion:    %s\n", v.NumObjects, sizes, v.RepoPath, v.Version)
 }
 
 // repoStat sums over the peers. A peer of another cluster that keeps its blocks here must
@@ -39,13 +46,29 @@ func (p *proxy) repoStat(ctx context.Context, c *call, a *answer) error {
 	a.w.Header().Set("Server", "holdfast/ipfsproxy")
 	if c.on("size-only", false) {
 		stat := p.deps.Service.RepoSizes(ctx)
-		return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, sizeOnly: true})
+		return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, sizeOnly: true, human: c.on("human", false)})
 	}
 	stat, err := p.deps.Service.RepoStat(ctx)
 	if err != nil {
 		return err
 	}
-	return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, NumObjects: stat.NumObjects})
+	return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, NumObjects: stat.NumObjects,
+		Version: p.repoVersion(ctx), human: c.on("human", false)})
+}
+
+// repoVersion returns the version of this peer's repository as repo/stat shows it, or "" if the
+// node does not answer: the sums are still useful then.
+func (p *proxy) repoVersion(ctx context.Context) string {
+	var repo struct{ Version string }
+	body, err := p.askNode(ctx, "repo/version")
+	if err == nil {
+		err = json.Unmarshal(body, &repo)
+	}
+	if err != nil {
+		p.deps.Logger.Debug("repository version not read", "error", err)
+		return ""
+	}
+	return "fs-repo@" + repo.Version
 }
 
 // collected is one block that is gone, or an error.

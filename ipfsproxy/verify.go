@@ -16,6 +16,7 @@ var pinVerifyOptions = []option{{"verbose", "", isBool}, {"quiet", "q", isBool}}
 // verified tells of one pin whether it is complete.
 type verified struct {
 	Cid      string    `json:",omitempty"`
+	Err      string    `json:",omitempty"` // Kubo's field; always empty
 	Ok       bool      `json:",omitempty"`
 	BadNodes []badNode `json:",omitempty"`
 
@@ -55,6 +56,9 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *answer) error {
 		return err
 	}
 	for info, err := range p.deps.Service.StatusAll(ctx, api.StatusQuery{Pins: api.PinFilter{Types: []api.PinType{api.TypeData}}}) {
+		if err == nil {
+			err = ctx.Err() // after a timeout, holders would look unreachable and their pins broken
+		}
 		if err != nil {
 			return err
 		}

@@ -34,13 +34,15 @@ func Names() []string { return slices.Sorted(maps.Keys(commands)) }
 
 // Reasons, each with what to do instead.
 const (
-	noConfig    = "the peer sets its node's config; change service.json, see 'cluster-service config show' for the settings"
-	noSwarm     = "the cluster decides whom its nodes stay connected with; 'ipfs swarm connect' connects for now"
-	noP2P       = "a tunnel would let any node of the swarm reach this machine's ports; use a reverse proxy or a VPN"
-	noUpdate    = "the node is part of this program; update the program instead"
-	noDebug     = "it shows what is in this process's memory, keys and passwords included"
-	noLog       = "the log is the peer's; set log.level and read the log of cluster-service"
-	noClearing  = "it would forget which pins are still to be announced"
+	noConfig    = "the peer writes its node's config from its own settings; 'cluster-service config show' lists them"
+	noBootstrap = "the peer writes its node's bootstrap list; 'ipfs swarm connect' connects until the next restart"
+	noSwarm     = "the cluster decides which peers its nodes stay connected to; 'ipfs swarm connect' connects until the next restart"
+	noFilters   = "a filter could cut this node off from its cluster; use a firewall, or the settings ipfs.public and ipfs.admit"
+	noP2P       = "a tunnel would let any node of the swarm reach this machine's ports; use a reverse proxy or a VPN, or the setting ipfs.gateway_listen to serve content"
+	noUpdate    = "the node is part of this program; install a newer release instead ('cluster-service version' shows this one)"
+	noDebug     = "a profile shows this process's memory, keys and passwords included; 'ipfs diag sys' and 'cluster-service health' work"
+	noLog       = "the node logs through the peer; change the setting log.level and read the peer's log"
+	noClearing  = "it would forget which pins are still to be announced; the setting ipfs.provide selects what is announced"
 	noDatastore = "the repository is open in this peer; stop the peer and use 'ipfs diag datastore' there"
 )
 
@@ -141,7 +143,7 @@ var commands = map[string]command{
 	"key/ls":             passed,
 	"key/rename":         passed,
 	"key/rm":             passed,
-	"key/rotate":         refused("the cluster knows this node by its key"),
+	"key/rotate":         refused("the cluster knows this node by its key; for a new key, add a peer with 'cluster-service join' and retire this one with 'cluster-ctl peers drain'"),
 	"key/sign":           passed,
 	"key/verify":         passed,
 	"name":               group,
@@ -172,10 +174,10 @@ var commands = map[string]command{
 	"bitswap/stat":        passed,
 	"bitswap/wantlist":    passed,
 	"bootstrap":           passed,
-	"bootstrap/add":       refused(noConfig + "; 'ipfs swarm connect' connects for now"),
+	"bootstrap/add":       refused(noBootstrap),
 	"bootstrap/list":      passed,
-	"bootstrap/rm":        refused(noConfig),
-	"bootstrap/rm/all":    refused(noConfig),
+	"bootstrap/rm":        refused(noBootstrap),
+	"bootstrap/rm/all":    refused(noBootstrap),
 	"dht":                 group,
 	"dht/findpeer":        passed,
 	"dht/findprovs":       passed,
@@ -217,8 +219,8 @@ var commands = map[string]command{
 	"swarm/connect":       passed,
 	"swarm/disconnect":    passed, // the cluster's nodes connect again
 	"swarm/filters":       passed,
-	"swarm/filters/add":   refused("it could cut this node off from its cluster; use the machine's firewall"),
-	"swarm/filters/rm":    refused("it could cut this node off from its cluster; use the machine's firewall"),
+	"swarm/filters/add":   refused(noFilters),
+	"swarm/filters/rm":    refused(noFilters),
 	"swarm/peering":       group,
 	"swarm/peering/add":   refused(noSwarm),
 	"swarm/peering/ls":    passed,
@@ -252,7 +254,7 @@ var commands = map[string]command{
 	"filestore":                group,
 	"filestore/dups":           passed,
 	"filestore/ls":             passed,
-	"filestore/verify":         some(without("remove-bad-blocks", "it would take blocks from pins behind the cluster's back")),
+	"filestore/verify":         some(without("remove-bad-blocks", noDropping)),
 	"id":                       passed,
 	"log":                      group,
 	"log/level":                some(readLevel),
@@ -261,10 +263,10 @@ var commands = map[string]command{
 	"mount":                    refused("who asks here has no say in the file system of the peer's machine; there, 'cluster-service mount' mounts ipfs, ipns and mfs"),
 	"repo":                     group,
 	"repo/ls":                  passed,
-	"repo/migrate":             refused("the node is part of this program, which keeps its repository's version"),
+	"repo/migrate":             refused("the node is part of this program, which keeps its repository's version; 'ipfs repo version' shows it"),
 	"repo/verify":              some(without("drop", noDropping, "heal", noDropping)),
 	"repo/version":             passed,
-	"shutdown":                 refused("the node is part of this cluster peer; stop the peer instead"),
+	"shutdown":                 refused("the node is part of this cluster peer; stop the peer's process instead ('cluster-ctl maintenance' keeps its pins in place meanwhile)"),
 	"stats":                    group,
 	"stats/bitswap":            passed,
 	"stats/bw":                 passed,
@@ -317,7 +319,7 @@ func without(pairs ...string) func(Call) (By, string) {
 
 // shown are the sections of Kubo's config that hold no secret. Kubo itself
 // conceals the credentials in Pinning.
-var shown = []string{"Addresses", "AutoConf", "AutoNAT", "Bootstrap", "DNS", "Datastore", "Discovery", "Experimental", "Gateway", "HTTPRetrieval",
+var shown = []string{"Addresses", "AutoConf", "AutoNAT", "Bitswap", "Bootstrap", "DNS", "Datastore", "Discovery", "Experimental", "Gateway", "HTTPRetrieval",
 	"Import", "Internal", "Ipns", "Migration", "Mounts", "Peering", "Pinning", "Provide", "Provider", "Pubsub", "Reprovider", "Routing", "Swarm", "Version"}
 
 // readConfig lets a value of the config be read. None is set: those that are
@@ -325,42 +327,15 @@ var shown = []string{"Addresses", "AutoConf", "AutoNAT", "Bootstrap", "DNS", "Da
 // or open it, at its next start.
 func readConfig(c Call) (By, string) {
 	if len(c.Args) > 1 {
-		return Refused, configKey(c.Args[0]) + " is not set here: " + noConfig
+		return Refused, howToSet(c.Args[0])
 	}
 	if len(c.Args) == 1 {
 		section, _, _ := strings.Cut(c.Args[0], ".")
 		if c.Args[0] != "Identity.PeerID" && !slices.Contains(shown, section) {
-			return Refused, configKey(c.Args[0]) + " is not shown: it may hold secrets; 'ipfs config show' shows the config without them"
+			return Refused, strconv.Quote(c.Args[0]) + " is not shown: it may hold secrets; 'ipfs config show' shows the config without them"
 		}
 	}
 	return Node, ""
-}
-
-// settings are those of the peer that take the place of Kubo's, by the
-// beginning of the key.
-var settings = []struct{ key, setting string }{
-	{"Addresses.Announce", "ipfs.announce"},
-	{"Addresses.AppendAnnounce", "ipfs.announce"},
-	{"Addresses.API", "ipfsproxy.listen"},
-	{"Addresses.Gateway", "ipfs.gateway_listen"},
-	{"Addresses.Swarm", "ipfs.swarm"},
-	{"API.Authorizations", "http.users"},
-	{"API.HTTPHeaders", "ipfsproxy.origins"},
-	{"AutoNAT", "ipfs.public"},
-	{"Datastore.StorageMax", "ipfs.storage_max"},
-	{"Discovery", "ipfs.public"},
-	{"Routing", "ipfs.public"},
-	{"Swarm.RelayClient", "ipfs.public"},
-}
-
-// configKey names a key, with the setting that stands for it.
-func configKey(key string) string {
-	for _, s := range settings {
-		if key == s.key || strings.HasPrefix(key, s.key+".") {
-			return strconv.Quote(key) + " (here the setting " + s.setting + ")"
-		}
-	}
-	return strconv.Quote(key)
 }
 
 // readLevel lets levels of the log be read.
