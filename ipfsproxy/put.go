@@ -62,9 +62,7 @@ func (p *proxy) put(ctx context.Context, c *call, a *answer) error {
 			return err
 		}
 	}
-	a.started = true
-	kept.relay(a.w)
-	return nil
+	return a.relayPut(c, kept)
 }
 
 // putCids reads the CIDs of a node's answer to block/put or dag/put.

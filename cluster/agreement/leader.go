@@ -63,10 +63,21 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 			break
 		}
 	}
-	if ambiguous && !errors.Is(err, api.ErrUnknownOutcome) {
-		err = Unknown(err)
+	return result, gaveUp(ctx, err, ambiguous)
+}
+
+// gaveUp returns the error of a request that is not retried again. last is the error of its last
+// attempt; ambiguous says that some attempt may have been carried out.
+func gaveUp(ctx context.Context, last error, ambiguous bool) error {
+	switch expired := errors.Is(ctx.Err(), context.DeadlineExceeded); {
+	case expired && ambiguous:
+		return Unknown(ctx.Err()) // last only says where the deadline interrupted the attempt
+	case expired:
+		return api.Errorf(api.CodeNoLeader, "the request timed out, and nothing was changed: %w", last)
+	case ambiguous && !errors.Is(last, api.ErrUnknownOutcome):
+		return Unknown(last)
 	}
-	return result, err
+	return last
 }
 
 // Leads refuses with no_leader where another peer has to be asked.
@@ -79,6 +90,9 @@ func (c *Agreement) Leads() error {
 
 // Unknown says that a change may or may not have been made.
 func Unknown(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return api.Errorf(api.CodeUnknownOutcome, "the request timed out; the change may or may not have been made, and it is safe to ask again: %w", err)
+	}
 	return api.Errorf(api.CodeUnknownOutcome, "the leader was lost while it worked on this; the change may or may not have been made, and it is safe to ask again: %w", err)
 }
 

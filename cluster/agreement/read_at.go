@@ -2,6 +2,7 @@ package agreement
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -40,7 +41,11 @@ func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error
 // ReadIndex is the index that a read must reach to see everything that was
 // acknowledged before it.
 func (c *Agreement) ReadIndex(ctx context.Context) (uint64, error) {
-	return onLeader(ctx, c, c.log.ReadIndex, func(ctx context.Context, leader peer.ID) (uint64, error) { return c.remote.ReadIndex(ctx, leader) })
+	index, err := onLeader(ctx, c, c.log.ReadIndex, func(ctx context.Context, leader peer.ID) (uint64, error) { return c.remote.ReadIndex(ctx, leader) })
+	if errors.Is(err, context.DeadlineExceeded) {
+		return 0, api.Errorf(api.CodeUnavailable, "the request timed out before the leader confirmed that this peer is up to date: %w", context.DeadlineExceeded)
+	}
+	return index, err
 }
 
 // Barrier returns once this peer's pinset contains everything that was
