@@ -49,6 +49,7 @@ func New(c Config) (http.Handler, error) {
 	backend := filteredBackend{reader, filter, &plainHosts{until: map[string]time.Time{}}}
 	config := boxo.Config{
 		DeserializedResponses: true,
+		DeprecatedXIpfsPath:   true, // clients and IPFS Companion read it
 		PublicGateways:        map[string]*boxo.PublicGateway{},
 		RetrievalTimeout:      boxo.DefaultRetrievalTimeout,
 		MaxRequestDuration:    boxo.DefaultMaxRequestDuration,
@@ -60,7 +61,7 @@ func New(c Config) (http.Handler, error) {
 	paths, handler := http.NewServeMux(), filter.before(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)
 	paths.Handle("/ipns/", handler)
-	return asProxy(boxo.NewHeaders(nil).ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
+	return asProxy(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
 }
 
 // asProxy lets browsers that have the gateway as their HTTP proxy reach any subdomain
