@@ -1,3 +1,3 @@
-// Package denylist knows what a gateway does not serve, from files in the compact
+// Package denylist knows what a peer does not serve, from files in the compact
 // denylist format of the IPFS specifications.
 package denylist

@@ -47,12 +47,12 @@ type Denial struct {
 
 func (d *Denial) Error() string {
 	if d.Status == http.StatusUnavailableForLegalReasons {
-		return fmt.Sprintf("%s is not served here, for legal reasons: it is on a denylist of this gateway", d.What)
+		return fmt.Sprintf("%s is not served here, for legal reasons: it is on a denylist of this peer", d.What)
 	}
-	return fmt.Sprintf("%s is not served here: it is on a denylist of this gateway", d.What)
+	return fmt.Sprintf("%s is not served here: it is on a denylist of this peer", d.What)
 }
 
-// Open reads files, and those named *.deny in folders, in alphabetical order. Lines
+// Open reads files, and those named *.deny in directories, in alphabetical order. Lines
 // that are no rules are logged and left out.
 func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 	l := &Lists{paths: paths, logger: logger}
@@ -70,7 +70,7 @@ func (l *Lists) Path(p string) error {
 		return nil
 	}
 	parts := strings.SplitN(path.Clean(p), "/", 4)
-	if len(parts) < 3 {
+	if len(parts) < 3 || !slices.Contains([]string{"ipfs", "ipld", "ipns"}, parts[1]) {
 		return nil
 	}
 	s, err := subjectOf(parts[1], parts[2])
@@ -120,21 +120,43 @@ func (l *Lists) look() {
 	}
 }
 
+// Files returns path if it is a file, or else the *.deny files in it and in its
+// subdirectories, in alphabetical order.
+func Files(path string) ([]string, error) {
+	entries, err := os.ReadDir(path)
+	if errors.Is(err, syscall.ENOTDIR) {
+		return []string{path}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, entry := range entries {
+		name := filepath.Join(path, entry.Name())
+		switch {
+		case strings.HasPrefix(entry.Name(), ".."), entry.Name() == "lost+found":
+			// The first are the originals of the files in a Kubernetes volume.
+		case entry.IsDir():
+			below, err := Files(name)
+			if err != nil {
+				return nil, err
+			}
+			names = append(names, below...)
+		case filepath.Ext(name) == extension:
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
 // files names what there is to read, and how it looks from outside.
 func (l *Lists) files() (names, state []string, err error) {
 	for _, p := range l.paths {
-		entries, err := os.ReadDir(p)
-		switch {
-		case errors.Is(err, syscall.ENOTDIR):
-			names = append(names, p)
-		case err != nil:
+		found, err := Files(p)
+		if err != nil {
 			return nil, nil, err
 		}
-		for _, entry := range entries {
-			if filepath.Ext(entry.Name()) == extension {
-				names = append(names, filepath.Join(p, entry.Name()))
-			}
-		}
+		names = append(names, found...)
 	}
 	for _, name := range names {
 		info, err := os.Stat(name)
@@ -182,5 +204,5 @@ func (l *Lists) Conditions() []api.Condition {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: fmt.Sprintf(
-		"the gateway goes by old denylists: %v", l.problem)}}
+		"the denylists cannot be read, so the earlier rules stay in use: %v", l.problem)}}
 }

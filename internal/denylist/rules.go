@@ -63,12 +63,15 @@ func newRules() *rules {
 // header is what stands before "---". What it has besides is for people.
 type header struct {
 	Version int
-	Hints   map[string]string
+	Hints   struct {
+		Status string `yaml:"gateway_status"`
+	}
 }
 
 const (
 	maxHeader     = 1 << 20 // bytes
 	separatorLine = "---"
+	statusHint    = "gateway_status"
 )
 
 // add reads a file behind those before. Lines that are none are left out and named.
@@ -86,7 +89,7 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 		text, skipped = after, strings.Count(before, "\n")+1
 	}
 	r.lines += skipped
-	common := statusOf(head.Hints["gateway_status"], http.StatusGone)
+	common := statusOf(head.Hints.Status, http.StatusGone)
 	for line := range strings.Lines(text) {
 		r.lines++
 		fields := strings.Fields(line)
@@ -95,8 +98,9 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 		}
 		v := verdict{line: int32(r.lines), status: common}
 		for _, hint := range fields[1:] {
-			if value, ok := strings.CutPrefix(hint, "gateway_status="); ok {
-				v.status = statusOf(value, v.status)
+			// The specification separates key and value with a colon, Kubo with an equals sign.
+			if at := strings.IndexAny(hint, ":="); at >= 0 && hint[:at] == statusHint {
+				v.status = statusOf(hint[at+1:], v.status)
 			}
 		}
 		if err := r.addItem(fields[0], v); err != nil {
@@ -137,21 +141,27 @@ func (r *rules) addItem(item string, v verdict) error {
 	if digest, ok := strings.CutPrefix(item, "//"); ok {
 		return r.addHashed(digest, v)
 	}
-	item = strings.Replace(item, "/ipld/", "/ipfs/", 1)
 	space, rest, _ := strings.Cut(strings.TrimPrefix(item, "/"), "/")
 	name, path, _ := strings.Cut(rest, "/")
-	if !strings.HasPrefix(item, "/") || space != "ipfs" && space != "ipns" || name == "" {
+	key := anySubject
+	switch namespace := space == "ipfs" || space == "ipld" || space == "ipns"; {
+	case strings.HasPrefix(item, "/") && namespace && name != "":
+		s, err := subjectOf(space, name)
+		if err != nil {
+			return fmt.Errorf("%q is left out: %w", item, err)
+		}
+		key = s.key()
+	case strings.HasPrefix(item, "/") && !namespace && strings.HasSuffix(item, "*"):
+		path = item // not in the specification, but Kubo blocks such a prefix below every root
+	default:
 		return fmt.Errorf("%q is left out: /ipfs/CID, /ipns/NAME, paths beneath them or //HASH are known", item)
 	}
-	s, err := subjectOf(space, name)
+	path, prefix := strings.CutSuffix(path, "*")
+	path, err := url.PathUnescape(path)
 	if err != nil {
 		return fmt.Errorf("%q is left out: %w", item, err)
 	}
-	path, prefix := strings.CutSuffix(path, "*")
-	if path, err = url.PathUnescape(path); err != nil {
-		return fmt.Errorf("%q is left out: %w", item, err)
-	}
-	r.plain[s.key()] = append(r.plain[s.key()], rule{verdict: v, path: strings.Trim(path, "/"), prefix: prefix})
+	r.plain[key] = append(r.plain[key], rule{verdict: v, path: strings.Trim(path, "/"), prefix: prefix})
 	return nil
 }
 
@@ -194,33 +204,48 @@ func (r *rules) where(v verdict) string {
 	return fmt.Sprintf("%s:%d", in.file, int(v.line)-in.line)
 }
 
-// find returns what counts for a path beneath a subject: what is said about the path
-// or about the subject itself, whichever comes last. Lists that name an empty file
-// or folder do so by mistake.
+// find returns the verdict on a path below a subject. Denying a subject denies the paths
+// below it, but allowing it does not allow them. Lists that name an empty file or directory
+// do so by mistake.
 func (r *rules) find(s subject, path string) verdict {
-	found := verdict{}
 	if r.empty[string(s.hash)] {
-		return found
+		return verdict{}
 	}
+	found := r.last(s, path)
+	if path != "" {
+		if root := r.last(s, ""); !root.allow && root.line > found.line {
+			return root
+		}
+	}
+	return found
+}
+
+// last returns the verdict of the last rule that matches exactly this path.
+func (r *rules) last(s subject, path string) verdict {
+	found := verdict{}
 	consider := func(v verdict) {
 		if v.line > found.line {
 			found = v
 		}
 	}
-	for _, rule := range r.plain[s.key()] {
-		if rule.path == path || rule.path == "" || rule.prefix && strings.HasPrefix(path, rule.path) {
-			consider(rule.verdict)
+	keys := []string{s.key(), anySubject}
+	if path == "" {
+		keys = keys[:1]
+	}
+	for _, key := range keys {
+		for _, rule := range r.plain[key] {
+			if rule.path == path || rule.prefix && strings.HasPrefix(path, rule.path) {
+				consider(rule.verdict)
+			}
 		}
 	}
 	if len(r.hashed) == 0 {
 		return found
 	}
-	for _, path := range slices.Compact([]string{"", path}) {
-		for _, text := range s.hashedAs(path) {
-			for function, digests := range r.hashed {
-				if sum, err := multihash.Sum([]byte(text), function, -1); err == nil {
-					consider(digests[string(sum)])
-				}
+	for _, text := range s.hashedAs(path) {
+		for function, digests := range r.hashed {
+			if sum, err := multihash.Sum([]byte(text), function, -1); err == nil {
+				consider(digests[string(sum)])
 			}
 		}
 	}
@@ -236,10 +261,16 @@ type subject struct {
 	name  string // of a domain, if there is no hash
 }
 
+// anySubject is the key of the rules that apply to the paths below every subject.
+const anySubject = ""
+
 // key is what plain rules are found by.
 func (s subject) key() string { return s.space + "/" + cmp.Or(string(s.hash), s.name) }
 
 func subjectOf(space, name string) (subject, error) {
+	if space == "ipld" {
+		space = "ipfs"
+	}
 	if c, err := cid.Decode(name); err == nil {
 		return subject{space: space, hash: c.Hash(), codec: c.Prefix().Codec}, nil
 	}
