@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -55,7 +54,7 @@ func New(opts Options) (*Peer, error) {
 	if opts.Dir == "" {
 		return nil, api.Errorf(api.CodeInvalid, "a peer needs a folder: set Options.Dir")
 	}
-	settings, err := config.Load(filepath.Join(opts.Dir, folder.ConfigFile), func(string) (string, bool) { return "", false }, opts.Settings)
+	settings, err := folder.LoadSettings(opts.Dir, func(string) (string, bool) { return "", false }, opts.Settings)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -30,7 +29,7 @@ func (e environment) settings(c *cli.Context) (config.Effective, error) {
 		}
 		flags[key] = value
 	}
-	return config.Load(filepath.Join(c.String("dir"), folder.ConfigFile), e.lookup, flags)
+	return folder.LoadSettings(c.String("dir"), e.lookup, flags)
 }
 
 // checkVariables refuses variables that were meant to protect a peer and do

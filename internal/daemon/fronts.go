@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/front"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -29,7 +30,7 @@ func (d *Daemon) openFronts(s *stages) error {
 	if d.descriptors.scarce {
 		d.logger.Warn("the limit of open files is low: clients get few connections, and a large pinset may need more; set 65536 (LimitNOFILE of systemd, ulimit -n, --ulimit nofile of a container)")
 	}
-	for _, text := range c.Warnings() {
+	for _, text := range append(c.Warnings(), folder.UpgradeWarnings(d.opts.Dir, c)...) {
 		d.logger.Warn(text)
 	}
 	d.tell = append(d.tell, d.settings.Conditions)
@@ -63,6 +64,7 @@ func (d *Daemon) openAPIs(s *stages, shared front.Shared) error {
 	c := d.opts.Config
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
+	restricted := c.GatewayDefault == config.GatewayRestricted
 	open := []struct {
 		into *(*front.Front)
 		api  front.API
@@ -73,7 +75,7 @@ func (d *Daemon) openAPIs(s *stages, shared front.Shared) error {
 			Patient: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }}},
 		{&d.proxy, front.API{Name: "ipfsproxy", Listen: c.ProxyListen, Pages: c.ProxyOrigins, Deny: front.DenyKubo, Open: health, Public: public, ChecksPages: true}},
 		{&d.pinsvc, front.API{Name: "pinsvc", Listen: c.PinsvcListen, Tokens: true, Pages: c.PinsvcOrigins, Deny: front.DenyPinning, Open: health, Public: public}},
-		{&d.gateway, front.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: front.DenyREST, Everybody: !c.GatewayAuth, ChecksPages: true, PerClient: c.GatewayPerClient, AtOnce: gatewayRequests(debug.SetMemoryLimit(-1))}},
+		{&d.gateway, front.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: front.DenyREST, Everybody: !c.GatewayAuth && !restricted, ChecksPages: !restricted, PerClient: c.GatewayPerClient, AtOnce: gatewayRequests(debug.SetMemoryLimit(-1))}},
 	}
 	for _, o := range open {
 		o.api.Hint = "; is another peer running? Choose another with " + config.Variable(o.api.Name+".listen")

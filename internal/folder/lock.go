@@ -23,6 +23,9 @@ func Lock(dir string) (unlock func() error, err error) {
 	if err := checkFormat(dir); err != nil {
 		return nil, errors.Join(err, unlock())
 	}
+	if err := markRestricted(dir); err != nil {
+		return nil, errors.Join(err, unlock())
+	}
 	return unlock, nil
 }
 
