@@ -31,6 +31,7 @@ type Existing struct {
 	// that Kubo gives everybody.
 	Listen, Announce []string
 	Private          bool // its swarm has a key
+	Network          ExistingNetwork
 }
 
 // Inspect opens a repository that a node is to use in place, looks at it, and closes
@@ -64,6 +65,7 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 		return Existing{}, errors.Join(err, repo.Close())
 	}
 	out.Listen, out.Announce = ownAddresses(file)
+	out.Network = existingNetwork(file, out.Private)
 	offline, err := newKubo(ctx, &core.BuildCfg{Repo: repo})
 	if err != nil {
 		return Existing{}, fmt.Errorf("open IPFS repository %s: %w", dir, errors.Join(err, repo.Close()))

@@ -76,8 +76,20 @@ type Config struct {
 	Private  bool
 	SwarmKey []byte
 	// Bootstrap are multiaddrs to dial at start and when alone. None and
-	// Public: those of the public network.
-	Bootstrap []string
+	// Public: those of the public network, unless NoDefaultBootstrap. In the list
+	// "auto" stands for those.
+	Bootstrap          []string
+	NoDefaultBootstrap bool
+	// Peering are multiaddrs with peer IDs of further nodes to stay connected with.
+	// A node that is neither Public nor Private dials only those of Admit.
+	Peering []string
+	// DelegatedRouters are URLs of Routing V1 servers that RoutingAuto asks in addition
+	// to the DHT. Like HTTPRetrieval and DNSResolvers, they apply only when Public.
+	DelegatedRouters []string
+	// HTTPRetrieval also fetches blocks from providers that have an HTTP address.
+	HTTPRetrieval bool
+	// DNSResolvers maps domains, or "." for all, to URLs of DNS over HTTPS resolvers.
+	DNSResolvers map[string]string
 	// Routing defaults to none, or to auto when Public.
 	Routing Routing
 	// Provide is what a node that is Public announces to the network, and again every
@@ -102,7 +114,8 @@ type Config struct {
 	GatewayFetch bool
 	// GatewayDomains have a subdomain for each CID and name that the gateway serves.
 	GatewayDomains []string
-	// Denied is what the gateway does not serve; nil: nothing.
+	// Denied is what the gateway and the RPC handler do not serve, nor bitswap to nodes
+	// other than those given to Peer; nil: nothing.
 	Denied *denylist.Lists
 	// Mount is the folder in which the content is mounted, in ipfs, ipns and mfs; "": none.
 	// MountAllowOther lets all users of the machine read there.
@@ -151,12 +164,15 @@ func (c Config) Validate() error {
 	for _, group := range []struct {
 		name  string
 		addrs []string
-	}{{"SwarmListen", c.SwarmListen}, {"Announce", c.Announce}, {"Bootstrap", c.Bootstrap}} {
+	}{{"SwarmListen", c.SwarmListen}, {"Announce", c.Announce}, {"Bootstrap", c.bootstrapPeers()}} {
 		for _, a := range group.addrs {
 			if _, err := multiaddr.NewMultiaddr(a); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %q is not a multiaddr: %w", group.name, a, err))
 			}
 		}
+	}
+	if _, err := c.peeringPeers(); err != nil {
+		errs = append(errs, err)
 	}
 	if c.Private && c.Public {
 		errs = append(errs, errors.New("Private and Public exclude one another"))

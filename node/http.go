@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,8 +42,8 @@ func (o *opened) makeHandlers(c Config) error {
 	if err != nil {
 		return fmt.Errorf("read the node's config: %w", err)
 	}
-	if o.addresses, err = json.Marshal(k.Addresses); err != nil {
-		return fmt.Errorf("encode the node's addresses: %w", err)
+	if o.sections, err = overlaidSections(k); err != nil {
+		return fmt.Errorf("encode the node's config: %w", err)
 	}
 	if o.rpc, err = corehttp.MakeHandler(o.core, noListener{}, corehttp.CommandsOption(command)); err != nil {
 		return fmt.Errorf("make RPC handler: %w", err)
@@ -116,10 +117,14 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 	if bulk[call.Name] {
 		w = unflushed{w}
 	}
-	if call.Name == "config" || call.Name == "config/show" {
-		shown := &shownConfig{ResponseWriter: w, addresses: o.addresses}
+	if slices.Contains([]string{"config", "config/show", "bootstrap", "bootstrap/list"}, call.Name) {
+		shown := &shownConfig{ResponseWriter: w, sections: o.sections}
 		defer shown.finish()
 		w = shown
+	}
+	if n.config.Denied != nil && readsContent[call.Name] {
+		o.serveChecked(w, r.WithContext(ctx), call.Name, n.config.Denied)
+		return
 	}
 	o.rpc.ServeHTTP(w, r.WithContext(ctx))
 }

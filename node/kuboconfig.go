@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs/boxo/autoconf"
 	kubo "github.com/ipfs/kubo/config"
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
@@ -37,8 +37,8 @@ func (c Config) overlay(k *kubo.Config) {
 	k.Addresses.Swarm = append([]string{}, c.SwarmListen...)
 	k.Addresses.Announce = append([]string{}, c.Announce...)
 	k.Addresses.AppendAnnounce, k.Addresses.NoAnnounce = nil, nil
-	k.Bootstrap = append([]string{}, c.Bootstrap...)
-	k.Peering.Peers = nil // Node.Peer decides
+	k.Bootstrap = c.bootstrapPeers()
+	k.Peering.Peers, _ = c.peeringPeers() // validated by New; Node.Peer adds those of the cluster
 	k.Routing = kubo.Routing{Type: kubo.NewOptionalString(string(c.Routing))}
 	k.Ipns.DelegatedPublishers = nil
 	k.DNS = kubo.DNS{Resolvers: map[string]string{"eth.": ""}} // the system's; "eth." would be DoH
@@ -95,9 +95,7 @@ func (c Config) overlayClosed(k *kubo.Config) {
 }
 
 func (c Config) overlayPublic(k *kubo.Config) {
-	if len(k.Bootstrap) == 0 {
-		k.Bootstrap = append([]string{}, autoconf.FallbackBootstrapPeers...)
-	}
+	c.overlayServices(k)
 	// Pins are announced when they are recorded; their inner blocks are found
 	// through the session that found the root.
 	k.Provide.Enabled = kubo.True
@@ -165,14 +163,31 @@ func datastoreSpec(blocks BlockStore) map[string]any {
 	}
 }
 
-// shownConfig is Kubo's answer about its config with the addresses that the node has.
+// overlaidSections returns the sections of Kubo's config that the peer's settings decide.
+func overlaidSections(k *kubo.Config) (map[string]json.RawMessage, error) {
+	data, err := json.Marshal(struct {
+		Addresses     kubo.Addresses
+		Bootstrap     []string
+		DNS           kubo.DNS
+		HTTPRetrieval kubo.HTTPRetrieval
+		Peering       kubo.Peering
+		Routing       kubo.Routing
+	}{k.Addresses, k.Bootstrap, k.DNS, k.HTTPRetrieval, k.Peering, k.Routing})
+	var sections map[string]json.RawMessage
+	if err == nil {
+		err = json.Unmarshal(data, &sections)
+	}
+	return sections, err
+}
+
+// shownConfig is Kubo's answer about its config, with the sections that are in effect.
 // Kubo reads its file, where they are those of the first start, or of the node that the
 // repository came from. The web UI makes its links with the gateway that it finds here.
 type shownConfig struct {
 	http.ResponseWriter
-	addresses json.RawMessage
-	status    int
-	body      bytes.Buffer
+	sections map[string]json.RawMessage
+	status   int
+	body     bytes.Buffer
 }
 
 func (s *shownConfig) WriteHeader(status int) { s.status = status }
@@ -183,7 +198,7 @@ func (s *shownConfig) Write(data []byte) (int, error) { return s.body.Write(data
 func (s *shownConfig) finish() {
 	body := s.body.Bytes()
 	var answer map[string]json.RawMessage
-	if s.addresses != nil && json.Unmarshal(body, &answer) == nil && s.mend(answer) {
+	if json.Unmarshal(body, &answer) == nil && s.mend(answer) {
 		if mended, err := json.Marshal(answer); err == nil {
 			body = append(mended, '\n')
 		}
@@ -195,10 +210,15 @@ func (s *shownConfig) finish() {
 	_, _ = s.ResponseWriter.Write(body) // nobody is left to tell
 }
 
-// mend puts the addresses into the whole config, or into the answer about a part of it.
+// mend puts the sections into the complete config, the answer about one key, or the list of
+// bootstrap peers.
 func (s *shownConfig) mend(answer map[string]json.RawMessage) bool {
 	if _, whole := answer["Addresses"]; whole {
-		answer["Addresses"] = s.addresses
+		maps.Copy(answer, s.sections)
+		return true
+	}
+	if _, list := answer["Peers"]; list {
+		answer["Peers"] = s.sections["Bootstrap"]
 		return true
 	}
 	var key string
@@ -206,16 +226,16 @@ func (s *shownConfig) mend(answer map[string]json.RawMessage) bool {
 		return false
 	}
 	section, field, part := strings.Cut(key, ".")
-	if section != "Addresses" {
+	value, overlaid := s.sections[section]
+	if !overlaid {
 		return false
 	}
-	value := s.addresses
 	if part {
 		var fields map[string]json.RawMessage
-		if json.Unmarshal(value, &fields) != nil || fields[field] == nil {
+		if json.Unmarshal(value, &fields) != nil || strings.Contains(field, ".") {
 			return false
 		}
-		value = fields[field]
+		value = fields[field] // nil, and so null, for a field that only the file has
 	}
 	answer["Value"] = value
 	return true

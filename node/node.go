@@ -52,6 +52,7 @@ type Node struct {
 	ready     chan struct{}
 	pinMu     sync.Mutex // one batch of pins at a time
 	counters  counters
+	public    publicLink
 
 	damageFound chan struct{} // has room for one
 }
@@ -74,7 +75,7 @@ type opened struct {
 	webui   http.Handler
 	mounts  *mounts.Mounts
 
-	addresses json.RawMessage // of Kubo's config, as the settings made them
+	sections map[string]json.RawMessage // of Kubo's config, as the settings made them
 }
 
 // New makes a node; nothing is opened before Run. The logger may be nil.
@@ -183,7 +184,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	// On an error NewNode leaves a goroutine that waits for this context.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: true, Permanent: true, Repo: repo, Routing: n.routing(repo.config), Host: n.buildHost,
+		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
@@ -192,6 +193,9 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	}
 	context.AfterFunc(kubo.Context(), cancel) // Kubo's context ends after it has closed
 	kubo.IsDaemon = true
+	if n.config.Denied != nil {
+		checkPaths(kubo)
+	}
 	context.AfterFunc(closing, introduce(kubo.PeerHost.Network(), kubo.Bitswap))
 	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker}
 	o.owes.Store(!o.store.OneLog()) // our own knows what it has to give back

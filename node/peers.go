@@ -156,10 +156,15 @@ func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 	defer dials.Wait()
 	again := time.NewTicker(dialEvery)
 	defer again.Stop()
+	configured, _ := n.config.peeringPeers() // validated by New
+	for _, info := range configured {
+		letIn(o.core.Filters, info)
+		dials.Go(func() { n.dial(ctx, o, info) })
+	}
 	for {
 		want := n.peerSet()
 		for id := range have {
-			if _, ok := want[id]; !ok {
+			if _, ok := want[id]; !ok && !slices.Contains(idsOf(configured), id) {
 				o.core.Peering.RemovePeer(id)
 				o.core.PeerHost.ConnManager().Unprotect(id, peering.ConnmgrTag)
 			}

@@ -100,7 +100,7 @@ func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 func (o *opened) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
-		if p.Mode.MaxDepth() > 0 || what != ProvideAll {
+		if announcing.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
 			roots = append(roots, p.Cid.Hash())
 		}
 	}
@@ -131,6 +131,9 @@ func (n *Node) Conditions() []api.Condition {
 	}
 	out := append(o.damage.Conditions(time.Now()), n.config.Denied.Conditions()...)
 	out = append(out, o.mounts.Conditions()...)
+	if n.config.Public {
+		out = append(out, n.public.conditions(o.core.PeerHost.Network().Peers(), n.peerSet())...)
+	}
 	return append(out, n.collector.Conditions()...)
 }
 

@@ -8,6 +8,7 @@ import (
 	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
+	"github.com/multiformats/go-multihash"
 	"go.uber.org/fx"
 )
 
@@ -43,8 +44,8 @@ func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.
 			return nil, err
 		}
 		rest, err := known(ctx)
-		if err != nil || len(found) == 0 {
-			return rest, err
+		if err != nil {
+			return nil, err
 		}
 		all := make(chan cid.Cid)
 		go func() {
@@ -64,7 +65,15 @@ func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.
 	}
 }
 
+// Allowed reports whether a CID may be announced. An identity CID contains its block, which
+// for the pin of MFS is the link to all of a node's files, and no node needs a provider for it.
+func Allowed(c cid.Cid) bool { return c.Prefix().MhType != multihash.IDENTITY }
+
+// send passes on a CID that may be announced, and reports whether to continue.
 func send(ctx context.Context, to chan<- cid.Cid, c cid.Cid) bool {
+	if !Allowed(c) {
+		return true
+	}
 	select {
 	case to <- c:
 		return true

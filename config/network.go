@@ -1,0 +1,176 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// BootstrapAuto in ipfs.bootstrap stands for the built-in bootstrap peers of the public network.
+const BootstrapAuto = "auto"
+
+// domainName matches a domain with or without its final dot, and the root domain.
+var domainName = regexp.MustCompile(`^(\.|([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}\.?)$`)
+
+// networkProblems validates the settings that name IPFS nodes and services outside the cluster.
+func (c Config) networkProblems() []error {
+	var problems []error
+	check := func(key, text string, err error) {
+		if err != nil {
+			problems = append(problems, fmt.Errorf("%s: %q: %w", key, withoutPassword(text), err))
+		}
+	}
+	for _, text := range c.IPFSBootstrap {
+		if text != BootstrapAuto {
+			check("ipfs.bootstrap", text, checkNodeAddress(text, true))
+		}
+	}
+	for _, text := range c.IPFSPeering {
+		check("ipfs.peering", text, checkNodeAddress(text, false)) // the DHT finds the addresses of a bare ID
+	}
+	for _, text := range c.IPFSDelegatedRouters {
+		check("ipfs.delegated_routers", text, checkRouter(text))
+	}
+	for _, domain := range slices.Sorted(maps.Keys(c.IPFSDNSResolvers)) {
+		address := c.IPFSDNSResolvers[domain]
+		_, twice := c.IPFSDNSResolvers[domain+"."]
+		switch {
+		case strings.HasPrefix(address, "//"): // the text form was split at the colon of the URL
+			problems = append(problems, errors.New("ipfs.dns_resolvers: give DOMAIN:URL, such as eth:https://dns.example/dns-query; the domain . stands for all"))
+		case !domainName.MatchString(domain):
+			check("ipfs.dns_resolvers", domain, errors.New("not a domain; give one in lower case, such as eth, or . for all"))
+		case twice:
+			check("ipfs.dns_resolvers", domain, errors.New("the domain is listed twice, with and without the final dot; remove one"))
+		default:
+			check("ipfs.dns_resolvers", address, checkResolver(address))
+		}
+	}
+	return problems
+}
+
+func checkNodeAddress(text string, needsAddress bool) error {
+	const example = "such as /dns4/ipfs.example/tcp/4001/p2p/12D3KooW…"
+	info, err := peer.AddrInfoFromString(text)
+	switch {
+	case err != nil:
+		return fmt.Errorf("not the address and peer ID of an IPFS node, %s: %w", example, err)
+	case needsAddress && len(info.Addrs) == 0:
+		return errors.New("the address before the peer ID is missing; give both, " + example)
+	}
+	return nil
+}
+
+// serviceURL parses the URL of an HTTP service. Settings are shown to API users, so it
+// must not contain credentials.
+func serviceURL(text, example string) (*url.URL, error) {
+	at, err := url.Parse(text)
+	switch {
+	case err != nil || at.Hostname() == "" || !strings.HasPrefix(text, "http://") && !strings.HasPrefix(text, "https://"):
+		return nil, errors.New("not a URL such as " + example)
+	case at.User != nil:
+		return nil, errors.New("the URL is shown to API users, so it must not contain a user or password")
+	}
+	return at, nil
+}
+
+// checkRouter refuses the URLs that Kubo would skip without a message.
+func checkRouter(text string) error {
+	at, err := serviceURL(text, "https://router.example")
+	if err != nil {
+		return err
+	}
+	paths := []string{"", "/routing/v1/providers", "/routing/v1/peers", "/routing/v1/ipns"}
+	if !slices.Contains(paths, strings.TrimSuffix(at.Path, "/")) || strings.ContainsAny(text, "?#") {
+		return errors.New("give the URL without a path, or with one of " + strings.Join(paths[1:], ", "))
+	}
+	return nil
+}
+
+// checkResolver accepts a DNS over HTTPS endpoint, and "" for the system's resolver.
+func checkResolver(text string) error {
+	if text == "" {
+		return nil
+	}
+	at, err := serviceURL(text, "https://dns.example/dns-query")
+	if err == nil && at.Scheme == "http" && !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, at.Hostname()) {
+		return errors.New("a resolver on another machine needs https://")
+	}
+	return err
+}
+
+func withoutPassword(text string) string {
+	if at, err := url.Parse(text); err == nil && at.User != nil {
+		return at.Redacted()
+	}
+	return text
+}
+
+// Network is the part of the network settings that applies to a peer.
+type Network struct {
+	Bootstrap        []string // may contain BootstrapAuto
+	Peering          []string
+	DelegatedRouters []string
+	HTTPRetrieval    bool
+	DNSResolvers     map[string]string
+}
+
+// Network returns the network settings that apply. A private peer uses no outside
+// service, and dials only those bootstrap and peering nodes that ipfs.admit lists.
+func (c Config) Network() Network {
+	switch {
+	case c.IPFSNode != "":
+		return Network{}
+	case !c.IPFSPublic:
+		return Network{Bootstrap: c.admitted(c.IPFSBootstrap), Peering: c.admitted(c.IPFSPeering)}
+	}
+	return Network{Bootstrap: c.IPFSBootstrap, Peering: c.IPFSPeering, DelegatedRouters: c.IPFSDelegatedRouters,
+		HTTPRetrieval: c.IPFSHTTPRetrieval, DNSResolvers: c.IPFSDNSResolvers}
+}
+
+// admitted returns the addresses whose peer ID is in ipfs.admit.
+func (c Config) admitted(addresses []string) []string {
+	var out []string
+	for _, text := range addresses {
+		info, err := peer.AddrInfoFromString(text)
+		if err == nil && slices.ContainsFunc(c.IPFSAdmit, func(admit string) bool {
+			id, err := peer.Decode(admit)
+			return err == nil && id == info.ID
+		}) {
+			out = append(out, text)
+		}
+	}
+	return out
+}
+
+// networkWarnings names the network settings that are set and do not apply.
+func (c Config) networkWarnings() []string {
+	used := c.Network()
+	service, nodes := "ipfs.public is false", "ipfs.public is false and ipfs.admit does not list the node"
+	if c.IPFSNode != "" {
+		service = "ipfs.node names an external node; configure that node"
+		nodes = service
+	}
+	var out []string
+	ignored := func(is bool, what, reason string) {
+		if is {
+			out = append(out, what+" is ignored: "+reason)
+		}
+	}
+	for _, text := range c.IPFSBootstrap {
+		ignored(text != BootstrapAuto && !slices.Contains(used.Bootstrap, text), "ipfs.bootstrap: "+text, nodes)
+	}
+	for _, text := range c.IPFSPeering {
+		ignored(!slices.Contains(used.Peering, text), "ipfs.peering: "+text, nodes)
+	}
+	ignored(len(c.IPFSDelegatedRouters) > len(used.DelegatedRouters), "ipfs.delegated_routers", service)
+	ignored(c.IPFSHTTPRetrieval != used.HTTPRetrieval, "ipfs.http_retrieval", service)
+	ignored(len(c.IPFSDNSResolvers) > len(used.DNSResolvers), "ipfs.dns_resolvers", service)
+	ignored(len(c.GatewayDenylists) > 0 && c.IPFSNode != "", "ipfs.gateway_denylists", service)
+	return out
+}

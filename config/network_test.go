@@ -1,0 +1,75 @@
+package config
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+const (
+	outsideID   = "12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe"
+	outsideNode = "/ip4/127.0.0.1/tcp/1/p2p/" + outsideID
+	otherNode   = "/ip4/127.0.0.1/tcp/2/p2p/12D3KooWEwHpUvuCFaAkzi72it2UgiegkVkiBhPZyoZLvck7amTh"
+)
+
+func loadFlags(flags map[string]string) (Effective, error) {
+	return Load("", func(string) (string, bool) { return "", false }, flags)
+}
+
+func TestNetworkSettingsAreValidated(t *testing.T) {
+	for _, test := range []struct{ key, value, problem string }{
+		{"ipfs.bootstrap", "", ""},
+		{"ipfs.bootstrap", "auto," + outsideNode, ""},
+		{"ipfs.bootstrap", "/dnsaddr/ipfs.example/p2p/" + outsideID, ""},
+		{"ipfs.bootstrap", "/ip4/127.0.0.1/tcp/1", "peer ID"},
+		{"ipfs.bootstrap", "none", "peer ID"},
+		{"ipfs.peering", outsideNode, ""},
+		{"ipfs.peering", "auto", "peer ID"},
+		{"ipfs.peering", "/p2p/" + outsideID, ""},
+		{"ipfs.bootstrap", "/p2p/" + outsideID, "address before the peer ID is missing"},
+		{"ipfs.delegated_routers", "https://router.example/,http://127.0.0.1:1/routing/v1/providers", ""},
+		{"ipfs.delegated_routers", "auto", "not a URL"},
+		{"ipfs.delegated_routers", "router.example:443", "not a URL"},
+		{"ipfs.delegated_routers", "https://router.example/routing/v1", "without a path"},
+		{"ipfs.delegated_routers", "https://router.example?key=1", "without a path"},
+		{"ipfs.delegated_routers", "https://me:hunter2@router.example", "password"},
+		{"ipfs.dns_resolvers", "eth:https://dns.example/dns-query,.:http://127.0.0.1:1/q,corp.example.:", ""},
+		{"ipfs.dns_resolvers", "https://dns.example/dns-query", "DOMAIN:URL"},
+		{"ipfs.dns_resolvers", "eth:http://dns.example/q", "needs https"},
+		{"ipfs.dns_resolvers", "eth:192.0.2.1", "not a URL"},
+		{"ipfs.dns_resolvers", "*.eth:https://dns.example", "not a domain"},
+		{"ipfs.dns_resolvers", "eth:https://a.example,eth.:https://b.example", "twice"},
+	} {
+		_, err := loadFlags(map[string]string{test.key: test.value})
+		switch {
+		case test.problem == "" && err != nil:
+			t.Errorf("%s=%s: %v", test.key, test.value, err)
+		case test.problem == "":
+		case err == nil || !strings.Contains(err.Error(), test.problem) || !strings.Contains(err.Error(), test.key) || strings.Contains(err.Error(), "hunter2"):
+			t.Errorf("%s=%s: %v, want %q", test.key, test.value, err, test.problem)
+		}
+	}
+}
+
+func TestPrivatePeerUsesOnlyAdmittedNodes(t *testing.T) {
+	flags := map[string]string{"ipfs.bootstrap": "auto," + outsideNode + "," + otherNode, "ipfs.peering": outsideNode + "," + otherNode, "ipfs.admit": outsideID,
+		"ipfs.delegated_routers": "https://router.example", "ipfs.http_retrieval": "true", "ipfs.dns_resolvers": ".:https://dns.example"}
+	public, err := loadFlags(flags)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := public.Network(); len(got.Bootstrap) != 3 || len(got.Peering) != 2 || len(got.DelegatedRouters) != 1 || !got.HTTPRetrieval || len(got.DNSResolvers) != 1 || len(public.Warnings()) > 0 {
+		t.Errorf("a public peer uses %+v and warns %q", got, public.Warnings())
+	}
+	flags["ipfs.public"] = "false"
+	private, err := loadFlags(flags)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := private.Network(), (Network{Bootstrap: []string{outsideNode}, Peering: []string{outsideNode}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("a private peer uses %+v, want %+v", got, want)
+	}
+	if got := private.Warnings(); len(got) != 5 {
+		t.Errorf("want a warning for each ignored setting, got %q", got)
+	}
+}

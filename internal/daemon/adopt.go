@@ -1,0 +1,169 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/node"
+)
+
+// Adopted is a Kubo repository that a new peer is to use in place.
+type Adopted struct {
+	Settings map[string]any // for service.json: keys with dots
+	ID       string         // of its IPFS node
+	Pins     int            // that it brings along
+	Notes    []string       // why the peer is private, and what was not carried over
+}
+
+// Adopt inspects a repository and returns the settings with which a peer takes it over. The
+// error says why it cannot be used; Kubo can open it in any case. lookup reads the
+// environment, which decides where Kubo looks for denylists.
+func Adopt(ctx context.Context, path string, lookup func(string) (string, bool)) (Adopted, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return Adopted{}, err
+	}
+	found, err := node.Inspect(ctx, path)
+	if err != nil {
+		return Adopted{}, err
+	}
+	out := Adopted{Settings: map[string]any{"ipfs.repo": path}, ID: found.ID.String(), Pins: found.Pins}
+	out.setList("ipfs.swarm", found.Listen)
+	out.setList("ipfs.announce", found.Announce)
+	out.carryNetwork(found.Network, found.Private)
+	return out, out.carryDenylists(kuboDenylistDirs(path, lookup))
+}
+
+func (a *Adopted) setList(key string, values []string) {
+	if len(values) > 0 {
+		a.Settings[key] = values
+	}
+}
+
+// carryNetwork turns Kubo's network config into settings.
+func (a *Adopted) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
+	bootstrap := a.valid(found.Bootstrap, func(c *config.Config, v string) { c.IPFSBootstrap = []string{v} })
+	peering := a.valid(found.Peering, func(c *config.Config, v string) { c.IPFSPeering = []string{v} })
+	switch {
+	case !found.DefaultBootstrap:
+		a.Settings["ipfs.bootstrap"] = bootstrap // also if empty
+	case len(bootstrap) > 0:
+		a.Settings["ipfs.bootstrap"] = append([]string{config.BootstrapAuto}, bootstrap...)
+	}
+	a.setList("ipfs.peering", peering)
+	a.setList("ipfs.delegated_routers", a.valid(found.DelegatedRouters, func(c *config.Config, v string) { c.IPFSDelegatedRouters = []string{v} }))
+	resolvers := map[string]string{}
+	for _, domain := range a.valid(slices.Sorted(maps.Keys(found.DNSResolvers)), func(c *config.Config, v string) { c.IPFSDNSResolvers = map[string]string{v: found.DNSResolvers[v]} }) {
+		resolvers[domain] = found.DNSResolvers[domain]
+		a.Settings["ipfs.dns_resolvers"] = resolvers
+	}
+	if found.HTTPRetrieval {
+		a.Settings["ipfs.http_retrieval"] = true
+	}
+	if len(found.NotPublic) > 0 {
+		a.Settings["ipfs.public"] = false
+		a.Notes = append(a.Notes, "the peer is private because "+strings.Join(found.NotPublic, ", and ")+
+			". To join the public network and announce its pins there, set ipfs.public to true and check ipfs.bootstrap")
+		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // the key still decides who connects
+			a.setList("ipfs.admit", nodeIDs(nodes))
+		} else if len(nodes) > 0 {
+			a.Notes = append(a.Notes, "a private peer connects to its bootstrap and peering nodes only after you list them in ipfs.admit; they can then read all that it holds")
+		}
+	}
+	for _, text := range found.Ignored {
+		a.Notes = append(a.Notes, "not carried over: "+text)
+	}
+}
+
+// valid returns the values that pass validation when set is applied, and notes the others.
+func (a *Adopted) valid(values []string, set func(*config.Config, string)) []string {
+	out := []string{}
+	for _, value := range values {
+		c := config.New()
+		set(&c, value)
+		if err := errors.Join(c.Validate()...); err != nil {
+			a.Notes = append(a.Notes, "not carried over: "+err.Error())
+		} else {
+			out = append(out, value)
+		}
+	}
+	return out
+}
+
+// nodeIDs returns the distinct peer IDs in multiaddrs.
+func nodeIDs(addresses []string) []string {
+	var ids []string
+	for _, text := range addresses {
+		if info, err := peer.AddrInfoFromString(text); err == nil && !slices.Contains(ids, info.ID.String()) {
+			ids = append(ids, info.ID.String())
+		}
+	}
+	return ids
+}
+
+// repoDenylists is the directory of denylists in a Kubo repository.
+const repoDenylists = "denylists"
+
+// kuboDenylistDirs returns where Kubo reads denylists. Kubo obeys the first list that matches
+// and a peer the last, so the order is the reverse of Kubo's.
+func kuboDenylistDirs(repo string, lookup func(string) (string, bool)) []string {
+	dirs := []string{filepath.Join(repo, repoDenylists), "/etc/ipfs/denylists"}
+	home, _ := lookup("HOME")
+	xdg, _ := lookup("XDG_CONFIG_HOME")
+	if base := cmp.Or(xdg, filepath.Join(home, ".config")); filepath.IsAbs(base) {
+		dirs = append(dirs, filepath.Join(base, "ipfs", "denylists"))
+	}
+	return dirs
+}
+
+// carryDenylists sets the directories that have denylists. A list that cannot be read is an
+// error: without it the peer would serve what Kubo blocked.
+func (a *Adopted) carryDenylists(dirs []string) error {
+	var used []string
+	for _, dir := range dirs {
+		files, err := denylist.Files(dir)
+		if _, missing := os.Lstat(dir); errors.Is(missing, os.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("read Kubo's denylists: %w", err)
+		}
+		if len(files) > 0 {
+			used = append(used, dir)
+		}
+	}
+	if _, err := denylist.Open(used, slog.New(slog.DiscardHandler)); err != nil {
+		return fmt.Errorf("read Kubo's denylists: %w", err)
+	}
+	a.setList("ipfs.gateway_denylists", used)
+	return nil
+}
+
+// openDenylists reads the denylists of a peer; nil: it has none. It warns about lists in the
+// IPFS repository that the settings do not name, since Kubo would have used them.
+func openDenylists(paths []string, repository string, logger *slog.Logger) (*denylist.Lists, error) {
+	own := filepath.Join(repository, repoDenylists)
+	if files, _ := denylist.Files(own); len(files) > 0 && !slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(filepath.Clean(p), own) }) {
+		logger.Warn("the IPFS repository has denylists that are not in use; add their directory to ipfs.gateway_denylists", "dir", own)
+	}
+	if len(paths) == 0 {
+		return nil, nil
+	}
+	lists, err := denylist.Open(paths, logger)
+	if err != nil {
+		return nil, fmt.Errorf("ipfs.gateway_denylists: %w", err)
+	}
+	return lists, nil
+}

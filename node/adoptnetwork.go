@@ -1,0 +1,98 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/boxo/autoconf"
+	kubo "github.com/ipfs/kubo/config"
+)
+
+// ExistingNetwork is how the config of a Kubo repository uses the network. It leaves out the
+// routers and resolvers named "auto", which Kubo gets from its AutoConf service.
+type ExistingNetwork struct {
+	// NotPublic are the reasons to keep the node out of the public network: Kubo did not
+	// connect to it, or did not announce its pins there.
+	NotPublic []string
+	// DefaultBootstrap is true if the config has built-in bootstrap peers. Bootstrap are its others.
+	DefaultBootstrap bool
+	Bootstrap        []string
+	Peering          []string
+	DelegatedRouters []string
+	HTTPRetrieval    bool
+	DNSResolvers     map[string]string
+	// Ignored describes the config's other network and access settings that have no effect here.
+	Ignored []string
+}
+
+func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
+	out := ExistingNetwork{DNSResolvers: maps.Clone(k.DNS.Resolvers), Ignored: ignoredSettings(k)}
+	builtIn, _ := kubo.ParseBootstrapPeers(autoconf.FallbackBootstrapPeers) // they are constants
+	mainnet := k.AutoConf.Enabled.WithDefault(true) && k.AutoConf.URL.WithDefault(autoconf.MainnetAutoConfURL) == autoconf.MainnetAutoConfURL
+	for _, addr := range k.Bootstrap {
+		infos, err := kubo.ParseBootstrapPeers([]string{addr})
+		switch {
+		case addr == kubo.AutoPlaceholder:
+			out.DefaultBootstrap = out.DefaultBootstrap || mainnet
+		case err == nil && slices.Contains(idsOf(builtIn), infos[0].ID):
+			out.DefaultBootstrap = true
+		default:
+			out.Bootstrap = append(out.Bootstrap, addr)
+		}
+	}
+	for _, info := range k.Peering.Peers {
+		id := "/p2p/" + info.ID.String()
+		if len(info.Addrs) == 0 {
+			out.Peering = append(out.Peering, id)
+		}
+		for _, addr := range info.Addrs {
+			out.Peering = append(out.Peering, strings.TrimSuffix(addr.String(), id)+id)
+		}
+	}
+	out.DelegatedRouters = slices.DeleteFunc(slices.Clone(k.Routing.DelegatedRouters), func(url string) bool { return url == kubo.AutoPlaceholder })
+	maps.DeleteFunc(out.DNSResolvers, func(_, url string) bool { return url == kubo.AutoPlaceholder || url == "" })
+	// Kubo's default is on, but only delegated routers return HTTP providers.
+	out.HTTPRetrieval = k.HTTPRetrieval.Enabled.WithDefault(len(out.DelegatedRouters) > 0)
+	routing := k.Routing.Type.WithDefault(kubo.DefaultRoutingType)
+	out.NotPublic = applying([]statement{
+		{hasSwarmKey, "the repository has a swarm.key"},
+		{routing == "none" || routing == "delegated" || routing == "custom", "Routing.Type is " + routing},
+		{!out.DefaultBootstrap && len(out.Bootstrap) == 0, "Bootstrap lists no peers"},
+		{!k.Provide.Enabled.WithDefault(true), "Provide.Enabled is false"},
+		{k.Provide.DHT.Interval.WithDefault(kubo.DefaultProvideDHTInterval) == 0, "Provide.DHT.Interval is 0"},
+		{k.Provide.Strategy.WithDefault("") == "mfs", "Provide.Strategy announces no pins"},
+		{!k.Bitswap.ServerEnabled.WithDefault(true), "Bitswap.ServerEnabled is false"},
+	})
+	return out
+}
+
+func ignoredSettings(k *kubo.Config) []string {
+	custom := func(url string) bool { return url != kubo.AutoPlaceholder }
+	return applying([]statement{
+		{slices.Contains(k.Routing.DelegatedRouters, kubo.AutoPlaceholder) || slices.Contains(slices.Collect(maps.Values(k.DNS.Resolvers)), kubo.AutoPlaceholder),
+			`the routers and DNS resolvers named "auto": AutoConf is off; name those you want in ipfs.delegated_routers and ipfs.dns_resolvers`},
+		{slices.ContainsFunc(k.Ipns.DelegatedPublishers, custom), "Ipns.DelegatedPublishers: IPNS records are not sent to routers"},
+		{len(k.Routing.IgnoreProviders) > 0, "Routing.IgnoreProviders: all providers are used"},
+		{len(k.API.Authorizations) > 0, "API.Authorizations: set http.users to protect the IPFS API proxy"},
+		{len(k.Addresses.Swarm) == 0, "the empty Addresses.Swarm: the node listens on ipfs.swarm, so that other peers can reach it"},
+		{len(k.Addresses.NoAnnounce)+len(k.Addresses.AppendAnnounce) > 0, "Addresses.NoAnnounce and AppendAnnounce: list the addresses to announce in ipfs.announce"},
+		{k.Swarm.DisableNatPortMap, "Swarm.DisableNatPortMap: a public peer asks its router to forward the swarm port"},
+	})
+}
+
+type statement struct {
+	applies bool
+	text    string
+}
+
+// applying returns the texts of the statements that apply.
+func applying(all []statement) []string {
+	var out []string
+	for _, s := range all {
+		if s.applies {
+			out = append(out, s.text)
+		}
+	}
+	return out
+}

@@ -1,0 +1,216 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/ipfs/boxo/bitswap"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/boxo/namesys"
+	ipfspath "github.com/ipfs/boxo/path"
+	"github.com/ipfs/boxo/path/resolver"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/kubo/core"
+	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/ipfs/kubo/repo"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"go.uber.org/fx"
+
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+)
+
+// Denylists limit what a node serves, not what it stores: fetches, scrubs and GC must see
+// every block. So bitswap checks them for nodes outside the cluster only, and the
+// blockstore and the resolvers only for contexts that carry a readCheck.
+
+// deniedRepo passes a node's denylists to the options below, which Kubo applies to all
+// nodes of the process.
+type deniedRepo struct {
+	repo.Repo
+	serves func(peer.ID, cid.Cid) bool
+}
+
+func init() {
+	core.RegisterFXOptionFunc(func(info core.FXNodeInfo) ([]fx.Option, error) {
+		return append(info.FXOptions,
+			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
+			fx.Decorate(checkBlocks)), nil
+	})
+}
+
+func bitswapFilter(r repo.Repo) []bitswap.Option {
+	if denied, ok := r.(deniedRepo); ok {
+		return []bitswap.Option{bitswap.WithPeerBlockRequestFilter(denied.serves)}
+	}
+	return nil
+}
+
+func checkBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
+	if _, ok := r.(deniedRepo); ok {
+		return checkedBlocks{base}
+	}
+	return base
+}
+
+// withDenylists returns the repository to build Kubo's node on.
+func (n *Node) withDenylists(r repo.Repo) repo.Repo {
+	if n.config.Denied == nil {
+		return r
+	}
+	return deniedRepo{r, func(id peer.ID, c cid.Cid) bool {
+		_, member := n.peerSet()[id]
+		return member || n.config.Denied.Block(c) == nil
+	}}
+}
+
+// checkPaths wraps the resolvers of a node. It is called before the node's APIs are built.
+func checkPaths(kubo *core.IpfsNode) {
+	kubo.Namesys = checkedNames{kubo.Namesys}
+	for _, r := range []*resolver.Resolver{&kubo.IPLDPathResolver, &kubo.UnixFSPathResolver, &kubo.OfflineIPLDPathResolver, &kubo.OfflineUnixFSPathResolver} {
+		*r = checkedPaths{*r}
+	}
+}
+
+// readCheck applies denylists to one request. A denial cancels the request, because Kubo
+// treats some read errors as a missing block and would fetch it from another node.
+type readCheck struct {
+	lists  *denylist.Lists
+	cancel context.CancelCauseFunc
+}
+
+type readCheckKey struct{}
+
+// checkOf returns the check of a request, or one that denies nothing.
+func checkOf(ctx context.Context) readCheck {
+	check, _ := ctx.Value(readCheckKey{}).(readCheck)
+	return check
+}
+
+func (c readCheck) block(id cid.Cid) error { return c.enforce(c.lists.Block(id)) }
+func (c readCheck) path(p string) error    { return c.enforce(c.lists.Path(p)) }
+
+func (c readCheck) enforce(denial error) error {
+	if denial != nil {
+		c.cancel(denial)
+	}
+	return denial
+}
+
+type checkedBlocks struct{ blockstore.Blockstore }
+
+func (b checkedBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if err := checkOf(ctx).block(c); err != nil {
+		return nil, err
+	}
+	return b.Blockstore.Get(ctx, c)
+}
+
+type checkedPaths struct{ resolver.Resolver }
+
+func (r checkedPaths) ResolveToLastNode(ctx context.Context, p ipfspath.ImmutablePath) (cid.Cid, []string, error) {
+	if err := checkOf(ctx).path(p.String()); err != nil {
+		return cid.Undef, nil, err
+	}
+	return r.Resolver.ResolveToLastNode(ctx, p)
+}
+
+type checkedNames struct{ namesys.NameSystem }
+
+func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...namesys.ResolveOption) (namesys.Result, error) {
+	if err := checkOf(ctx).path(p.String()); err != nil {
+		return namesys.Result{}, err
+	}
+	return n.NameSystem.Resolve(ctx, p, options...)
+}
+
+// readsContent are the RPC commands that denylists apply to.
+var readsContent = map[string]bool{"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
+	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true}
+
+// serveChecked runs an RPC command with denylists applied.
+func (o *opened) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	check := readCheck{lists, cancel}
+	answer := &checkedAnswer{ResponseWriter: w, denial: func() *denylist.Denial {
+		var denial *denylist.Denial
+		errors.As(context.Cause(ctx), &denial)
+		return denial
+	}}
+	defer answer.finish()
+	for _, arg := range r.URL.Query()["arg"] {
+		if check.path(o.contentPath(command, arg)) != nil {
+			return
+		}
+	}
+	o.rpc.ServeHTTP(answer, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)))
+}
+
+// contentPath returns the content path that an argument of a command names. MFS caches
+// its nodes and reads them without the request's context, so they are looked up here.
+func (o *opened) contentPath(command, arg string) string {
+	switch {
+	case command == "files/read":
+		if file, err := mfs.Lookup(o.core.FilesRoot, path.Clean(arg)); err == nil {
+			if node, err := file.GetNode(); err == nil {
+				return "/ipfs/" + node.Cid().String()
+			}
+		}
+		return "" // the command reports the error
+	case strings.HasPrefix(arg, "/"):
+		return arg
+	case command == "name/resolve":
+		return "/ipns/" + arg
+	}
+	return "/ipfs/" + arg
+}
+
+// checkedAnswer discards what a command writes after a denial, and reports the denial instead.
+type checkedAnswer struct {
+	http.ResponseWriter
+	denial func() *denylist.Denial
+	begun  bool
+}
+
+func (a *checkedAnswer) WriteHeader(status int) {
+	if !a.begun && a.denial() == nil {
+		a.begun = true
+		a.ResponseWriter.WriteHeader(status)
+	}
+}
+
+func (a *checkedAnswer) Write(data []byte) (int, error) {
+	a.WriteHeader(http.StatusOK)
+	if a.denial() != nil {
+		return len(data), nil
+	}
+	return a.ResponseWriter.Write(data)
+}
+
+// Flush sends what was written.
+func (a *checkedAnswer) Flush() {
+	if a.WriteHeader(http.StatusOK); a.begun {
+		_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects ends the context
+	}
+}
+
+// finish reports a denial as Kubo reports errors: in the body, or in a trailer once the
+// response has begun.
+func (a *checkedAnswer) finish() {
+	denial := a.denial()
+	switch {
+	case denial == nil:
+	case a.begun:
+		a.Header().Set("X-Stream-Error", denial.Error())
+	default:
+		for _, name := range []string{"Trailer", "X-Stream-Error", "X-Stream-Output", "X-Chunked-Output", "X-Content-Length"} {
+			a.Header().Del(name)
+		}
+		rpcError(a.ResponseWriter, http.StatusInternalServerError, denial.Error())
+	}
+}
