@@ -101,6 +101,8 @@ const (
 	AlertElections   = "elections"     // it leads, and the leader changes often
 	AlertUnpins      = "unpins"        // it leads, and so many pins were unpinned that further ones are refused
 
+	AlertNoPublicPeers = "no_public_peers" // it is public, and its IPFS node has no connection outside the cluster
+
 	AlertConnections  = "connections" // an API has no room for further clients
 	AlertCertificate  = "certificate" // the TLS certificate ends soon, or its new files cannot be used
 	AlertSettings     = "settings"    // the settings could not be reloaded

@@ -239,11 +239,12 @@ type JoinRequest struct {
 	Version    string
 	Protocol   string // RPCProtocol of the new peer
 	Time       time.Time
+	IPFS       string // peer ID of the new peer's IPFS node; "": it has none yet, or is of an earlier version
 }
 
 // Validate refuses a request that is larger than any honest one.
 func (r JoinRequest) Validate() error {
-	if len(r.Credential) > maxCredentialBytes || len(r.ClusterID) > maxClusterIDBytes || len(r.Version) > maxProgramBytes || len(r.Protocol) > maxProgramBytes {
+	if len(r.Credential) > maxCredentialBytes || len(r.ClusterID) > maxClusterIDBytes || len(r.Version) > maxProgramBytes || len(r.Protocol) > maxProgramBytes || len(r.IPFS) > maxProgramBytes {
 		return Errorf(CodeInvalid, "the request to join is larger than it can be")
 	}
 	return r.Member.Validate()

@@ -59,6 +59,15 @@ type Config struct {
 	GatewayDenylists  []string // files and folders
 	GatewayPerClient  int      // requests at once; 0: no limit
 
+	GatewayDefault GatewayDefault // not a setting: see SetGatewayDefault
+
+	// See Network for which of these apply.
+	IPFSBootstrap        []string // multiaddrs with peer IDs, or BootstrapAuto
+	IPFSPeering          []string // multiaddrs with peer IDs
+	IPFSDelegatedRouters []string // URLs
+	IPFSHTTPRetrieval    bool
+	IPFSDNSResolvers     map[string]string // domain to URL
+
 	ReplicationMin int
 	ReplicationMax int
 	SpreadBy       []string // tags
@@ -153,6 +162,7 @@ func New() Config {
 		PinsvcListen:  []string{"/ip4/127.0.0.1/tcp/9097"},
 		UploadPause:   5 * time.Minute,
 		IPFSPublic:    true,
+		IPFSBootstrap: []string{BootstrapAuto},
 		IPFSKeepFiles: true,
 		IPFSProvide:   "roots", ProvideInterval: 22 * time.Hour,
 		IPFSSwarm: []string{"/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"},
@@ -216,6 +226,11 @@ var settings = []setting{
 	{"ipfs.admit", "peer IDs of IPFS nodes outside the cluster that may connect although ipfs.public is false; they can read whatever this peer holds", func(c *Config) any { return &c.IPFSAdmit }},
 	{"ipfs.swarm", "multiaddrs of the IPFS swarm", func(c *Config) any { return &c.IPFSSwarm }},
 	{"ipfs.announce", "multiaddrs that other IPFS nodes shall dial", func(c *Config) any { return &c.IPFSAnnounce }},
+	{"ipfs.bootstrap", "IPFS nodes through which a public peer joins the network, as multiaddrs that end in /p2p/ID; auto stands for the built-in list, and an empty list means none. A private peer dials only those that ipfs.admit lists", func(c *Config) any { return &c.IPFSBootstrap }},
+	{"ipfs.peering", "IPFS nodes outside the cluster to stay connected to, as multiaddrs that end in /p2p/ID. A private peer dials only those that ipfs.admit lists", func(c *Config) any { return &c.IPFSPeering }},
+	{"ipfs.delegated_routers", "URLs of delegated routers (Routing V1 HTTP API) that a public peer asks for providers, peers and IPNS records in addition to the DHT; they see which CIDs it looks for", func(c *Config) any { return &c.IPFSDelegatedRouters }},
+	{"ipfs.http_retrieval", "a public peer also fetches blocks over HTTPS from providers with an HTTP address, which it finds through ipfs.delegated_routers", func(c *Config) any { return &c.IPFSHTTPRetrieval }},
+	{"ipfs.dns_resolvers", "DNS over HTTPS resolvers of a public peer by domain, such as eth:https://dns.example/dns-query; the domain . stands for all; default: the system's resolver", func(c *Config) any { return &c.IPFSDNSResolvers }},
 	{"ipfs.provide", "which CIDs this peer's node announces to the public network: roots (of pins), pinned (every block of them) or all (every block it has). Whoever asks for a file finds it by its root; the others are for those who ask for parts, and cost a thousand times as much", func(c *Config) any { return &c.IPFSProvide }},
 	{"ipfs.provide_interval", "time between two announcements of the same CID; others forget it after 48 hours", func(c *Config) any { return &c.ProvideInterval }},
 	{"ipfs.keep_files", "have the cluster keep what is in the tree of files of the peer's node (ipfs files), as a pin with the default number of replicas; false: only the node keeps it, as far as it is there", func(c *Config) any { return &c.IPFSKeepFiles }},
@@ -223,10 +238,10 @@ var settings = []setting{
 	{"ipfs.mount", "folder in which this peer mounts its content by FUSE, in ipfs, ipns and mfs, such as / or /mnt/cluster; default: nowhere. 'cluster-service mount' does it for now", func(c *Config) any { return &c.IPFSMount }},
 	{"ipfs.mount_allow_other", "let all users of the machine read what is mounted; false: the user of the peer alone", func(c *Config) any { return &c.MountAllowOther }},
 	{"ipfs.gateway_listen", "multiaddrs of the gateway, which serves content to whoever asks, of the whole cluster; default: off", func(c *Config) any { return &c.IPFSGatewayListen }},
-	{"ipfs.gateway_auth", "the gateway asks for credentials, as the APIs do; false: it is public", func(c *Config) any { return &c.GatewayAuth }},
+	{"ipfs.gateway_auth", "the gateway asks for credentials, as the APIs do; false: it is public. While it is not set, a data directory from a version without this setting keeps asking", func(c *Config) any { return &c.GatewayAuth }},
 	{"ipfs.gateway_fetch", "the gateway also serves what no peer of the cluster has, if this peer's IPFS node finds it", func(c *Config) any { return &c.GatewayFetch }},
 	{"ipfs.gateway_domains", "names of the gateway, such as dweb.example, below which each CID and IPNS name has a subdomain of its own; localhost always does", func(c *Config) any { return &c.GatewayDomains }},
-	{"ipfs.gateway_denylists", "denylists of what the gateway does not serve: files in the format that Kubo reads, and folders of *.deny files; they are read again within a minute after a change", func(c *Config) any { return &c.GatewayDenylists }},
+	{"ipfs.gateway_denylists", "denylists of what this peer does not serve through the gateway, the IPFS API proxy, or bitswap to nodes outside the cluster: files in the format that Kubo reads, and directories of *.deny files; they are read again within a minute after a change", func(c *Config) any { return &c.GatewayDenylists }},
 	{"ipfs.gateway_per_client", "requests that one client of the gateway (an address, or a /64 of IPv6) may have running at once; 0: no limit", func(c *Config) any { return &c.GatewayPerClient }},
 	{"replication.min", "replicas that a pin must have, unless it says otherwise; -1 with max -1: every peer", func(c *Config) any { return &c.ReplicationMin }},
 	{"replication.max", "replicas that a pin should have, unless it says otherwise", func(c *Config) any { return &c.ReplicationMax }},

@@ -35,6 +35,7 @@ func (c Config) Validate() []error {
 	}
 	problems = append(problems, c.places()...)
 	problems = append(problems, c.nodeElsewhere()...)
+	problems = append(problems, c.networkProblems()...)
 	problems = append(problems, c.unpins()...)
 	if c.Voters < 1 || c.Voters%2 == 0 || c.Voters > 9 {
 		problem("cluster.voters: %d; give an odd number from 1 to 9", c.Voters)
@@ -292,7 +293,7 @@ func (c Config) Warnings() []string {
 			out = append(out, fmt.Sprintf("ipfs.gateway_listen: whoever reaches %s can read what the cluster has; set ipfs.gateway_auth if that is not meant", text))
 		}
 	}
-	return out
+	return slices.Concat(out, c.gatewayWarnings(), c.networkWarnings())
 }
 
 // onLoopback says whether only this machine can reach an address. What cannot

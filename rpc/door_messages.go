@@ -29,6 +29,7 @@ type joinMessage struct {
 	Version    string        `json:"version"`
 	Protocol   string        `json:"protocol"`
 	Time       time.Time     `json:"time"`
+	IPFS       string        `json:"ipfs,omitempty"` // earlier versions refuse a message that has it
 }
 
 type memberMessage struct {
@@ -52,12 +53,12 @@ type standingMessage struct {
 
 func newJoinMessage(r api.JoinRequest) *joinMessage {
 	return &joinMessage{Credential: r.Credential, ClusterID: r.ClusterID, Member: newMemberMessage(r.Member),
-		Version: r.Version, Protocol: r.Protocol, Time: r.Time}
+		Version: r.Version, Protocol: r.Protocol, Time: r.Time, IPFS: r.IPFS}
 }
 
 func (m *joinMessage) request() (api.JoinRequest, error) {
 	member, err := m.Member.member()
-	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member, Version: m.Version, Protocol: m.Protocol, Time: m.Time}
+	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member, Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS}
 	if err == nil {
 		err = r.Validate()
 	}

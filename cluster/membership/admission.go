@@ -56,6 +56,9 @@ func (c *Seats) admit(ctx context.Context, req api.JoinRequest) (api.JoinReply, 
 	if err := c.refuseEarly(ctx, command); err != nil {
 		return api.JoinReply{}, err
 	}
+	if err := c.onePerNode(req); err != nil {
+		return api.JoinReply{}, err
+	}
 	command.Member.JoinedAt, command.Member.Role = c.wall().UTC(), ""
 	if _, err := c.agreement.ProposeHere(ctx, command); err != nil {
 		return api.JoinReply{}, err
@@ -123,6 +126,19 @@ func (c *Seats) onePerKey(join state.JoinCommand) error {
 	}
 	return api.Errorf(api.CodeConflict, "a peer with this key runs already in this cluster: %s (%s); if the new one is another peer, it needs a key of its own: "+
 		"move its folder away and join again, without --from-ipfs-cluster; if it is the same and has just stopped, join again in a minute", known.Name, known.ID)
+}
+
+// onePerNode refuses a peer whose IPFS node has the ID of another member's node. Two nodes
+// with one ID cannot connect to each other, and the other nodes cannot tell them apart.
+func (c *Seats) onePerNode(req api.JoinRequest) error {
+	for _, id := range c.peers.Members() {
+		if view, _ := c.peers.View(id); id != req.Member.ID && req.IPFS != "" && view.Report.IPFS.String() == req.IPFS {
+			return api.Errorf(api.CodeConflict, "the new peer's IPFS repository has the same key (%s) as that of the member %s, so one is a copy of the other. "+
+				"Join with a new data directory, and either leave out --ipfs-repo or give the copy a new key first ('ipfs --repo-dir COPY key rotate --oldkey old'). "+
+				"If the new peer replaces that member, remove the member first with 'cluster-ctl peers rm'", req.IPFS, c.peers.Called(id))
+		}
+	}
+	return nil
 }
 
 // PutMember stores a member's present name and addresses.

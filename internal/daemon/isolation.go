@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +27,21 @@ type isolation struct {
 	since time.Time // when no other was reached for the first time; zero: one is
 }
 
+// duplicateNode reports another running peer whose IPFS node has the ID of this peer's.
+func duplicateNode(self peer.ID, views []api.PeerView) []api.Condition {
+	own := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == self && v.Report.IPFS != "" })
+	if own < 0 {
+		return nil
+	}
+	for _, view := range views {
+		if r := view.Report; r.Peer != self && view.State == api.PeerUp && r.IPFS == views[own].Report.IPFS {
+			return []api.Condition{{Name: api.AlertIsolated, Message: fmt.Sprintf("this peer's IPFS node has the same ID (%s) as that of peer %s (%s), because one repository is a copy of the other, "+
+				"so the two cannot connect. Stop the peer with the copy, and give it a new key ('ipfs --repo-dir COPY key rotate --oldkey old') or an empty repository", r.IPFS, r.Name, r.Peer)}}
+		}
+	}
+	return nil
+}
+
 // Conditions tells of a node that reaches none of those of the peers that are up.
 func (i *isolation) Conditions() []api.Condition {
 	select {
@@ -33,8 +49,12 @@ func (i *isolation) Conditions() []api.Condition {
 	default:
 		return nil // that it does not open is an alert of its own
 	}
+	views := i.view()
+	if duplicate := duplicateNode(i.self, views); duplicate != nil {
+		return duplicate
+	}
 	up, reached := 0, false
-	for _, view := range i.view() {
+	for _, view := range views {
 		if view.Report.Peer != i.self && view.State == api.PeerUp && view.Report.NodeError == "" && view.Report.IPFS != "" {
 			up++
 			reached = reached || i.reaches(view.Report.IPFS)

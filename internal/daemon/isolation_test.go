@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,4 +42,20 @@ func TestIsolation(t *testing.T) {
 		reached["node-b"], i.opened = false, make(chan struct{})
 		expect("its own node is not open", 0)
 	})
+}
+
+func TestDuplicateNodeIsNamed(t *testing.T) {
+	views := []api.PeerView{{Report: api.PeerReport{Peer: "self", IPFS: "node"}, State: api.PeerUp},
+		{Report: api.PeerReport{Peer: "a", IPFS: "node-a"}, State: api.PeerUp},
+		{Report: api.PeerReport{Peer: "b", Name: "copy", IPFS: "node"}, State: api.PeerUp}}
+	opened := make(chan struct{})
+	close(opened)
+	i := &isolation{self: "self", opened: opened, view: func() []api.PeerView { return views }, reaches: func(id peer.ID) bool { return id == "node-a" }}
+	if got := i.Conditions(); len(got) != 1 || !strings.Contains(got[0].Message, "same ID") || !strings.Contains(got[0].Message, "peer copy") {
+		t.Errorf("%+v", got)
+	}
+	views[2].State = api.PeerDown
+	if got := i.Conditions(); len(got) != 0 {
+		t.Errorf("after the copy was stopped: %+v", got)
+	}
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
 	"github.com/holdfast-ipfs/holdfast/internal/borrow"
-	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
@@ -162,12 +161,11 @@ func openNode(o Options, connections int, others func() borrow.Lenders, collects
 	if err != nil {
 		return nil, err
 	}
-	var denied *denylist.Lists
-	if len(c.GatewayDenylists) > 0 && len(c.IPFSGatewayListen) > 0 {
-		if denied, err = denylist.Open(c.GatewayDenylists, o.Logger.With("part", "gateway")); err != nil {
-			return nil, fmt.Errorf("ipfs.gateway_denylists: %w", err)
-		}
+	denied, err := openDenylists(c.GatewayDenylists, repository, o.Logger.With("part", "denylists"))
+	if err != nil {
+		return nil, err
 	}
+	network := c.Network()
 	return node.New(node.Config{
 		Dir:         repository,
 		SwarmListen: c.IPFSSwarm,
@@ -189,6 +187,13 @@ func openNode(o Options, connections int, others func() borrow.Lenders, collects
 		FetchRate: uint64(c.FetchBytes),
 		PinMost:   uint64(c.PinMost),
 
+		Bootstrap:          network.Bootstrap,
+		NoDefaultBootstrap: true,
+		Peering:            network.Peering,
+		DelegatedRouters:   network.DelegatedRouters,
+		HTTPRetrieval:      network.HTTPRetrieval,
+		DNSResolvers:       network.DNSResolvers,
+
 		Mount:           c.IPFSMount,
 		MountAllowOther: c.MountAllowOther,
 
@@ -197,37 +202,6 @@ func openNode(o Options, connections int, others func() borrow.Lenders, collects
 		Denied:         denied,
 		MaxConnections: connections,
 	}, o.Logger.With("part", "node"))
-}
-
-// Adopted is a repository of Kubo's that a new peer is to use in place.
-type Adopted struct {
-	Settings map[string]any // for service.json: keys with dots
-	ID       string         // of its IPFS node
-	Pins     int            // that it brings along
-}
-
-// Adopt looks at a repository, and says by which settings a peer takes it over. The
-// error says why it cannot be used; Kubo can open it in any case.
-func Adopt(ctx context.Context, path string) (Adopted, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return Adopted{}, err
-	}
-	found, err := node.Inspect(ctx, path)
-	if err != nil {
-		return Adopted{}, err
-	}
-	out := Adopted{Settings: map[string]any{"ipfs.repo": path}, ID: found.ID.String(), Pins: found.Pins}
-	if len(found.Listen) > 0 {
-		out.Settings["ipfs.swarm"] = found.Listen
-	}
-	if len(found.Announce) > 0 {
-		out.Settings["ipfs.announce"] = found.Announce
-	}
-	if found.Private {
-		out.Settings["ipfs.public"] = false
-	}
-	return out, nil
 }
 
 // repository is the folder of the peer's IPFS repository. One that the settings name is

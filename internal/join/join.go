@@ -3,8 +3,11 @@ package join
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -38,13 +41,24 @@ func ByToken(ctx context.Context, dir string, token Token, identity folder.Ident
 	if err != nil {
 		return err
 	}
-	request.ClusterID = token.ClusterID
+	request.ClusterID, request.IPFS = token.ClusterID, nodeID(c, dir)
 	reply, err := askToJoin(ctx, h, token, request)
 	if err != nil {
 		return err
 	}
 	info.Seeds = reply.Members
 	return info.Save(dir)
+}
+
+// nodeID returns the peer ID in the IPFS repository of the peer in dir; "": there is no
+// repository yet, or the daemon will report why it cannot be read.
+func nodeID(c config.Config, dir string) string {
+	var kubo struct{ Identity struct{ PeerID peer.ID } }
+	data, err := os.ReadFile(filepath.Join(c.Repository(dir), "config"))
+	if c.IPFSNode != "" || err != nil || json.Unmarshal(data, &kubo) != nil {
+		return ""
+	}
+	return kubo.Identity.PeerID.String()
 }
 
 // connections are enough for a peer that only asks to be admitted.
@@ -149,6 +163,10 @@ func askMember(ctx context.Context, client *rpc.Client, member peer.ID, request 
 	defer cancel()
 	for {
 		reply, err := client.AskToJoin(ctx, member, request)
+		if api.CodeOf(err) == api.CodeInvalid && request.IPFS != "" {
+			request.IPFS = "" // members of earlier versions refuse a request with this field
+			continue
+		}
 		if api.CodeOf(err) != api.CodeRateLimited || !pause.For(ctx, enterFirstPause) {
 			return reply, err
 		}
