@@ -16,8 +16,11 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     go build -trimpath -ldflags "-s -w -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=${COMMIT}" -o /out/bin/ ./cluster-service ./cluster-ctl
 # A new volume gets the owner and mode of the folder that it covers.
 RUN mkdir -p /out/data /out/secrets && chmod 0700 /out/data /out/secrets
+# 'state import -' and 'dev' write temporary files.
+RUN mkdir -p /out/root/tmp && chmod 1777 /out/root/tmp
 
 FROM scratch
+COPY --from=build /out/root/ /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build --chown=65532:65532 /out/secrets /run/secrets

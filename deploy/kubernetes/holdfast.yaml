@@ -29,7 +29,7 @@ spec:
     - { name: pinsvc, port: 9097 }
     - { name: gateway, port: 8080 }
 ---
-# A drain of nodes takes one peer at a time, so that a majority of the voters stays.
+# A drain of nodes, and rollout.sh, take one peer at a time, so that a majority of the voters stays.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -74,8 +74,9 @@ spec:
   serviceName: holdfast-peers
   replicas: 3 # who scales by command changes it here, too: the next apply would scale down again
   podManagementPolicy: Parallel # a peer that waits for others must not keep them from starting
-  minReadySeconds: 10 # of an update: the peer has taken part again before the next one stops
-  updateStrategy: { type: RollingUpdate }
+  # With Parallel, a RollingUpdate stops a pod although another is down, which loses the quorum of three.
+  # rollout.sh replaces the pods through the disruption budget instead.
+  updateStrategy: { type: OnDelete }
   persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
@@ -148,6 +149,7 @@ spec:
             exec: { command: [cluster-service, health, ready] }
             periodSeconds: 5
             timeoutSeconds: 5
+            successThreshold: 3 # a restarted peer has taken part for 10 s before the budget lets the next one go
           livenessProbe:
             exec: { command: [cluster-service, health, alive] }
             periodSeconds: 20

@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 )
 
-// The admin socket answers whoever can open a file of the peer's folder: its
-// owner. It serves `cluster-service token`, `health` and `state`.
+// The admin socket has mode 0600, so only the peer's user and root can connect. It serves
+// `cluster-service token`, `health`, `config` and `state`.
 
 // longestSocket is what a unix socket's path may take everywhere (108 bytes
 // with its end on Linux, 104 on others).
@@ -51,8 +51,9 @@ func openSocket(dir string) (path string, closePath func() error, err error) {
 	return path, opened.Close, nil
 }
 
-// checkServer makes sure that who answers at the socket is the owner of the
-// peer's folder, or root.
+// checkServer makes sure that the process behind the socket runs as the caller, as the owner
+// of the data directory, or as root. A Kubernetes volume belongs to root, and the peer
+// writes to it through its group; other members of that group are not trusted.
 func checkServer(c net.Conn, dir string) error {
 	uid, known, err := peerUser(c)
 	if err != nil || !known {
@@ -63,13 +64,13 @@ func checkServer(c net.Conn, dir string) error {
 		return err
 	}
 	owner, ok := info.Sys().(*syscall.Stat_t)
-	if ok && !mayServe(uid, owner.Uid) {
-		return api.Errorf(api.CodeForbidden, "the peer's socket in %s is served by user %d, who does not own the folder", dir, uid)
+	if ok && !mayServe(uid, owner.Uid, uint32(os.Geteuid())) {
+		return api.Errorf(api.CodeForbidden, "the peer's socket in %s is served by user %d, who does not own the folder; if that is the peer's user, run the command as that user", dir, uid)
 	}
 	return nil
 }
 
-func mayServe(uid, owner uint32) bool { return uid == 0 || uid == owner }
+func mayServe(uid, owner, caller uint32) bool { return uid == 0 || uid == owner || uid == caller }
 
 type tokenQuery struct {
 	TTL time.Duration `json:"ttl"` // nanoseconds

@@ -59,7 +59,7 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 	}
 }
 
-// Only the owner of the folder may answer at its socket, or root.
+// Only the caller's own user, the owner of the directory and root may answer at the socket.
 func TestWhoServesTheAdminSocket(t *testing.T) {
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
@@ -75,10 +75,10 @@ func TestWhoServesTheAdminSocket(t *testing.T) {
 		t.Errorf("user %d, %v, %v", uid, known, err)
 	}
 	for _, test := range []struct {
-		uid, owner uint32
-		want       bool
-	}{{1000, 1000, true}, {0, 1000, true}, {1001, 1000, false}, {1001, 0, false}} {
-		if mayServe(test.uid, test.owner) != test.want {
+		uid, owner, caller uint32
+		want               bool
+	}{{1000, 1000, 0, true}, {0, 1000, 1000, true}, {65532, 0, 65532, true}, {1001, 1000, 1000, false}, {1001, 0, 65532, false}, {1001, 0, 0, false}} {
+		if mayServe(test.uid, test.owner, test.caller) != test.want {
 			t.Errorf("%+v", test)
 		}
 	}

@@ -117,6 +117,7 @@ func TestKubernetesManifests(t *testing.T) {
 	const container = "spec.template.spec.containers.0."
 	for path, want := range map[string]any{
 		"spec.serviceName":                                     "holdfast-peers",
+		"spec.updateStrategy.type":                             "OnDelete", // a rolling update of parallel pods ignores peers that are down
 		"spec.podManagementPolicy":                             "Parallel",
 		"spec.template.spec.securityContext.runAsNonRoot":      true,
 		container + "securityContext.readOnlyRootFilesystem":   true,
@@ -237,6 +238,18 @@ func TestImageHealthCheck(t *testing.T) {
 	}
 	if want := `CMD ["cluster-service", "health", "ready"]`; !strings.Contains(string(data), want) {
 		t.Errorf("the health check is not %s", want)
+	}
+}
+
+// The image is built from scratch, and commands such as 'state import -' need /tmp.
+func TestImageHasTmp(t *testing.T) {
+	data, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	build, image, _ := strings.Cut(string(data), "FROM scratch")
+	if !strings.Contains(build, "chmod 1777 /out/root/tmp") || !strings.Contains(image, "COPY --from=build /out/root/ /\n") {
+		t.Error("the image has no /tmp that every user can write to")
 	}
 }
 
