@@ -1,16 +1,21 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/admin"
 )
 
 func configCommand(p program) *cli.Command {
@@ -20,56 +25,93 @@ func configCommand(p program) *cli.Command {
 		Subcommands: []*cli.Command{{
 			Name:  "show",
 			Usage: "print every setting with its value and where that comes from",
-			Flags: []cli.Flag{dirFlag(), setFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "text or json"}},
-			Action: func(c *cli.Context) error {
-				if err := noArguments(c); err != nil {
-					return err
-				}
-				settings, err := p.settings(c)
-				if err != nil {
-					return err
-				}
-				remarks, err := p.checkVariables()
-				if err != nil {
-					remarks = append(remarks, strings.Split(err.Error(), "\n")...)
-				}
-				for _, text := range append(remarks, settings.Warnings()...) {
-					fmt.Fprintln(p.err, "warning:", text)
-				}
-				switch c.String("enc") {
-				case "json":
-					encoder := json.NewEncoder(p.out)
-					encoder.SetIndent("", "    ")
-					return encoder.Encode(settings.Lines())
-				case "text":
-					return p.printSettings(settings)
-				}
-				return fmt.Errorf("--enc %q: it is text or json", c.String("enc"))
-			},
+			Description: "Asks the peer that runs in the data directory for the settings it uses. If none runs, and with\n" +
+				"--local or --set, it prints what a peer started from this shell would use, and fails if that is invalid.",
+			Flags: []cli.Flag{dirFlag(), setFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "text or json"},
+				&cli.BoolFlag{Name: "local", Usage: "read service.json and this shell's variables instead of asking the running peer"}},
+			Action: p.showSettings,
 		}},
 	}
 }
 
-func (p program) printSettings(settings config.Effective) error {
+func (p program) showSettings(c *cli.Context) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	if enc := c.String("enc"); enc != "text" && enc != "json" {
+		return fmt.Errorf("--enc %q: it is text or json", enc)
+	}
+	settings, err := p.settingsToShow(c)
+	if err != nil {
+		return err
+	}
+	for _, text := range settings.Warnings {
+		fmt.Fprintln(p.err, "warning:", text)
+	}
+	if c.String("enc") == "json" {
+		encoder := json.NewEncoder(p.out)
+		encoder.SetIndent("", "    ")
+		return encoder.Encode(settings.Lines)
+	}
 	table := tabwriter.NewWriter(p.out, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "SETTING\tVALUE\tSOURCE\tVARIABLE")
-	for _, line := range settings.Lines() {
+	for _, line := range settings.Lines {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", line.Key, written(line.Value), line.Source, config.Variable(line.Key))
 	}
 	return table.Flush()
 }
 
-// written shows a value as a variable or --set takes it.
-func written(value any) string {
-	switch value := value.(type) {
-	case []string:
-		return strings.Join(value, ",")
-	case map[string]string:
-		var pairs []string
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			pairs = append(pairs, key+":"+value[key])
+// settingsToShow returns the settings of the running peer, or else those of this shell.
+func (p program) settingsToShow(c *cli.Context) (admin.Settings, error) {
+	if dir := c.String("dir"); !c.Bool("local") && !c.IsSet("set") {
+		ctx, cancel := context.WithTimeout(c.Context, 10*time.Second)
+		defer cancel()
+		running, err := admin.AskSettings(ctx, dir)
+		if err == nil {
+			fmt.Fprintf(p.err, "note: these are the settings of the peer that runs in %s; --local shows those of this shell\n", dir)
+			return running, nil
 		}
-		return strings.Join(pairs, ",")
+		if c.String("enc") == "text" || !errors.Is(err, os.ErrNotExist) { // a script that reads a stopped peer gets only JSON
+			fmt.Fprintf(p.err, "note: these are the settings of service.json and this shell, not of a running peer: %v\n", err)
+		}
 	}
-	return fmt.Sprint(value)
+	settings, err := p.settings(c)
+	if err != nil {
+		return admin.Settings{}, err
+	}
+	remarks, err := p.checkVariables()
+	if err != nil {
+		remarks = append(remarks, strings.Split(err.Error(), "\n")...)
+	}
+	return admin.Settings{Lines: settings.Lines(), Warnings: append(remarks, settings.Warnings()...)}, nil
+}
+
+// written shows a value as a variable or --set takes it. Lists and maps of a running peer
+// arrive as decoded JSON.
+func written(value any) string {
+	var parts []string
+	switch value := value.(type) {
+	case nil:
+	case []string:
+		parts = value
+	case []any:
+		for _, item := range value {
+			parts = append(parts, written(item))
+		}
+	case map[string]string:
+		parts = pairs(value)
+	case map[string]any:
+		parts = pairs(value)
+	default:
+		return fmt.Sprint(value)
+	}
+	return strings.Join(parts, ",")
+}
+
+func pairs[V any](m map[string]V) []string {
+	var out []string
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		out = append(out, key+":"+written(m[key]))
+	}
+	return out
 }

@@ -67,14 +67,18 @@ func daemonCommand(p program) *cli.Command {
 				return err
 			}
 			alive := func(ctx context.Context) error { return admin.AskAlive(ctx, own.Dir) }
-			reload := func() {
-				d.Reload(func() (config.Config, error) {
-					settings, err := p.settings(c)
-					return settings.Config, err
-				})
-			}
-			return runNotifying(c.Context, d, alive, hangup, reload)
+			d.RecordSources(settings)
+			return runNotifying(c.Context, d, alive, hangup, func() { p.reload(c, d) })
 		},
+	}
+}
+
+// reload has a running peer read its settings again.
+func (p program) reload(c *cli.Context, d *daemon.Daemon) {
+	settings, err := p.settings(c)
+	d.Reload(func() (config.Config, error) { return settings.Config, err })
+	if err == nil {
+		d.RecordSources(settings)
 	}
 }
 

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -25,7 +23,11 @@ type program struct {
 // run runs one command line.
 func (p program) run(ctx context.Context, args []string) error {
 	app := p.app()
-	return app.RunContext(ctx, commandline.Arrange(app, args))
+	err := app.RunContext(ctx, commandline.Arrange(app, args))
+	if errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); in a container, mount a volume there", err)
+	}
+	return err
 }
 
 // app is the tree of commands.
@@ -95,15 +97,7 @@ func noArguments(c *cli.Context) error {
 
 func dirFlag() *cli.StringFlag {
 	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"}, Usage: "the peer's `FOLDER`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
-		DefaultText: "~/.holdfast"}
-}
-
-func defaultDir() string {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return ".holdfast"
-	}
-	return filepath.Join(home, ".holdfast")
+		DefaultText: "~/.holdfast; " + serviceDir + " for the user who owns it"}
 }
 
 func setFlag() *cli.StringSliceFlag {

@@ -25,6 +25,7 @@ import (
 type Peer interface {
 	restapi.Health
 	CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error)
+	Settings() Settings
 	Ready() <-chan struct{}
 	// Cluster and Pinset are there once Ready is closed.
 	Cluster() *cluster.Cluster
@@ -74,6 +75,7 @@ func (s server) handler() http.Handler {
 	})
 	mux.Handle("/health", restapi.NewHealth(s))
 	mux.Handle("/health/", restapi.NewHealth(s))
+	mux.HandleFunc("GET /settings", func(w http.ResponseWriter, _ *http.Request) { answerAdmin(w, s.Settings(), nil) })
 	mux.HandleFunc("POST /leave", s.serveLeave)
 	s.pinsetRoutes(mux)
 	s.mountRoutes(mux)

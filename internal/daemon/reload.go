@@ -20,6 +20,7 @@ type reloading struct {
 
 	mu          sync.Mutex
 	current     config.Config
+	sources     map[string]string  // where the values of current came from, by key
 	guard       *front.Guard       // nil: nothing listens yet
 	certificate *front.Certificate // nil: no TLS
 	problem     error              // why the last ones are not in use; nil: they are
