@@ -31,6 +31,7 @@ func importPinsCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "`URL` of the RPC API of a Kubo, such as http://127.0.0.1:5001, or of a pinning service"},
 			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for it"},
+			&cli.BoolFlag{Name: "include-failed", Usage: "also import the pins that a pinning service calls failed"},
 			&cli.BoolFlag{Name: "from-node", Usage: "the pins of the asked peer's own IPFS node"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would be pinned; with --enc json as lines for 'cluster-ctl pin add --from'"},
 		}, pinFlags("mode", "max-size")),
@@ -93,7 +94,9 @@ type importFailed struct {
 // fromURL makes a Kubo or a pinning service the source. With the asked peer's own node, which
 // may run elsewhere, each import would find pins there that the last one has led to.
 func (r *importRun) fromURL(c *cli.Context) (err error) {
-	if r.pins, err = source.Open(c.Context, c.String("from"), c.String("from-token")); err != nil || r.pins.Node == "" {
+	options := source.Options{Token: c.String("from-token"), IncludeFailed: c.Bool("include-failed"),
+		Notify: func(text string) { fmt.Fprintln(r.Err, "note:", show.Sentence(text)) }}
+	if r.pins, err = source.OpenWith(c.Context, c.String("from"), options); err != nil || r.pins.Node == "" {
 		return err
 	}
 	id, err := r.cluster.ID(c.Context)
@@ -158,6 +161,9 @@ func (r *importRun) handOver(c *cli.Context) error {
 			return fmt.Errorf("%w; the pins are in the cluster, repeat the command to have the IPFS node leave them to it", err)
 		}
 		total.Taken, total.Left, total.More = total.Taken+part.Taken, part.Left, part.More
+		if listed := uint64(r.result.Stored + r.result.Unchanged + len(r.result.Failed)); !part.More && listed > part.Left {
+			total.Taken = max(total.Taken, listed-part.Left) // the peer hands pins over by itself, too
+		}
 		bar.Set(int64(total.Taken))
 		if !part.More || part.Taken == 0 {
 			return nil
@@ -230,7 +236,7 @@ func (r *importRun) store(c *cli.Context) error {
 	defer r.mu.Unlock()
 	r.result.Unchanged = r.unchanged
 	if r.unread != nil {
-		return fmt.Errorf("the import is not complete, repeat it to go on: %w", r.unread)
+		return fmt.Errorf("the import is not complete; what was read is stored, and a repeat skips it: %w", r.unread)
 	}
 	return nil
 }

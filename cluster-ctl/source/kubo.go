@@ -43,6 +43,7 @@ type kubo struct {
 // kuboPin is a line of a list of pins, and the whole of a list of an old Kubo.
 type kuboPin struct {
 	Cid, Type, Name string
+	Message         string // of an error
 	Keys            map[string]struct{ Type, Name string }
 }
 
@@ -66,7 +67,12 @@ func (k kubo) pins(ctx context.Context) iter.Seq2[Pin, error] {
 }
 
 func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name string) bool) (more bool, err error) {
-	response, err := k.ask(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}, "stream": {"true"}})
+	var response *http.Response
+	// Kubo answers 500 to every command that fails, which a retry does not change.
+	err = k.retry(ctx, func(err error) bool { return transient(err) && statusOf(err) != http.StatusInternalServerError }, func() (err error) {
+		response, err = k.ask(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}, "stream": {"true"}})
+		return err
+	})
 	if err != nil {
 		return false, err
 	}
@@ -78,6 +84,9 @@ func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name s
 			break
 		} else if err != nil {
 			return false, fmt.Errorf("the list breaks off: %w", err)
+		}
+		if line.Type == "error" {
+			return false, fmt.Errorf("the list breaks off: %s", line.Message)
 		}
 		if line.Cid != "" && !each(line.Cid, line.Name) {
 			return false, nil

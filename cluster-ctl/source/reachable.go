@@ -1,7 +1,9 @@
 package source
 
 import (
+	"cmp"
 	"net"
+	"slices"
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
@@ -16,51 +18,57 @@ func (s server) local() bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// reachable picks the addresses that pins name as their origin. Every pin has them in
-// the pinset, so there is one of each network: the internet, a private one, and this
-// machine, if the server is on it.
+// maxOrigins bounds the origins of an imported pin, because every pin stores its own.
+const maxOrigins = 8
+
+// reachable picks the addresses that pins name as their origin. Of each node it keeps the best
+// address in each network: this machine, if the server is on it, a private one, and the internet.
+// A public WebSocket address is kept besides, because it often is the only port that is open.
 func reachable(addresses []string, loopback bool) []multiaddr.Multiaddr {
-	var private, public, own multiaddr.Multiaddr
+	var parsed []multiaddr.Multiaddr
 	for _, text := range addresses {
-		parsed, err := api.ParseOrigins([]string{text})
-		if err != nil {
-			continue // a hint less
-		}
-		addr := parsed[0]
-		var into *multiaddr.Multiaddr
-		switch {
-		case indirect(addr):
-			continue
-		case manet.IsIPLoopback(addr):
-			into = &own
-		case manet.IsPublicAddr(addr):
-			into = &public
-		default:
-			into = &private
-		}
-		if *into == nil {
-			*into = addr
+		if origin, err := api.ParseOrigins([]string{text}); err == nil && len(origin) == 1 && (loopback || !manet.IsIPLoopback(origin[0])) {
+			parsed = append(parsed, origin[0])
 		}
 	}
-	if !loopback {
-		own = nil
+	slices.SortStableFunc(parsed, func(a, b multiaddr.Multiaddr) int { return cmp.Compare(transportOf(a), transportOf(b)) })
+	type slot struct {
+		node                        string
+		loopback, public, webSocket bool
 	}
+	taken := map[slot]bool{}
 	var out []multiaddr.Multiaddr
-	for _, addr := range []multiaddr.Multiaddr{own, private, public} {
-		if addr != nil {
-			out = append(out, addr)
+	for _, addr := range parsed {
+		s := slot{node: addr[len(addr)-1].Value(), loopback: manet.IsIPLoopback(addr), public: manet.IsPublicAddr(addr)}
+		s.webSocket = s.public && transportOf(addr) == webSocket
+		if !taken[s] && len(out) < maxOrigins {
+			taken[s], out = true, append(out, addr)
 		}
 	}
 	return out
 }
 
-// indirect says that an address needs others, or more than tcp and quic.
-func indirect(addr multiaddr.Multiaddr) bool {
+// transport ranks how an address is dialled, the most reliable first.
+type transport int
+
+const (
+	tcpOrQUIC transport = iota
+	webSocket
+	browser
+	relay
+)
+
+func transportOf(addr multiaddr.Multiaddr) transport {
+	worst := tcpOrQUIC
 	for _, protocol := range addr.Protocols() {
 		switch protocol.Code {
-		case multiaddr.P_CIRCUIT, multiaddr.P_WEBTRANSPORT, multiaddr.P_WEBRTC_DIRECT, multiaddr.P_WEBRTC, multiaddr.P_WS, multiaddr.P_WSS:
-			return true
+		case multiaddr.P_WS, multiaddr.P_WSS:
+			worst = max(worst, webSocket)
+		case multiaddr.P_WEBTRANSPORT, multiaddr.P_WEBRTC_DIRECT, multiaddr.P_WEBRTC:
+			worst = max(worst, browser)
+		case multiaddr.P_CIRCUIT:
+			worst = relay
 		}
 	}
-	return false
+	return worst
 }

@@ -2,103 +2,183 @@ package source
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pageSize is the most that a pinning service returns at once.
-const pageSize = 1000
-
-// kept are the statuses of requests that the service keeps or means to keep.
-const kept = "queued,pinning,pinned"
+const statusFailed = "failed"
 
 // page is an answer of GET /pins.
 type page struct {
-	Count   *int
+	Count   json.Number
 	Results []request
+}
+
+// count is 0 if the service gives none.
+func (p page) count() int {
+	n, _ := strconv.Atoi(p.Count.String())
+	return n
 }
 
 // request is a pin of a pinning service.
 type request struct {
-	RequestID string
-	Created   time.Time
+	RequestID text
+	Status    string
+	Created   timestamp
 	Pin       struct {
-		Cid, Name string
+		Cid, Name text
 		Origins   []string
-		Meta      map[string]string
+		Meta      map[string]text
 	}
 	Delegates []string
+
+	err error // why it could not be read
 }
 
-func openService(ctx context.Context, s server) (Source, error) {
-	first, err := get[page](ctx, s, http.MethodGet, "/pins", url.Values{"status": {kept}, "limit": {"1"}})
-	if err != nil {
-		return Source{}, err
+// UnmarshalJSON keeps the error of one malformed pin, so that the rest of its page is read.
+func (r *request) UnmarshalJSON(data []byte) error {
+	type plain request
+	if err := json.Unmarshal(data, (*plain)(r)); err != nil {
+		r.err = api.Errorf(api.CodeInvalid, "the service's record of this pin cannot be read: %w", err)
 	}
-	if first.Count == nil {
-		return Source{}, errors.New("its answer to GET /pins has no count")
-	}
-	return Source{Name: fmt.Sprintf("a pinning service with %d pins", *first.Count), Pins: service{s}.pins(ctx)}, nil
+	return nil
 }
 
-// service is a pinning service whose pins are read.
-type service struct{ server }
+// text is a JSON string, or another value as it was written.
+type text string
 
-// pins goes through the pages, the latest pins first. Times of pins may be equal, also
-// across the end of a page, so each page begins within the second in which the last one
-// ended, and what came already is left out.
-func (s service) pins(ctx context.Context) iter.Seq2[Pin, error] {
-	return func(yield func(Pin, error) bool) {
-		seen := map[string]bool{} // ids of requests
-		query := url.Values{"status": {kept}, "limit": {strconv.Itoa(pageSize)}}
-		for all := 0; ; {
-			next, err := get[page](ctx, s.server, http.MethodGet, "/pins", query)
-			if err != nil {
-				yield(Pin{}, fmt.Errorf("list the pins: %w", err))
-				return
-			}
-			if next.Count != nil {
-				all = max(all, *next.Count)
-			}
-			news := 0
-			for _, r := range next.Results {
-				if seen[r.RequestID] {
-					continue
-				}
-				seen[r.RequestID] = true
-				if news++; !yield(r.read(s.local()), nil) {
-					return
-				}
-			}
-			if next.Count == nil || *next.Count <= len(next.Results) || len(next.Results) == 0 {
-				if len(seen) < all {
-					yield(Pin{}, fmt.Errorf("list the pins: the service says that it has %d, and shows %d", all, len(seen)))
-				}
-				return
-			}
-			before := next.Results[len(next.Results)-1].Created
-			if news > 0 {
-				before = before.Truncate(time.Second).Add(time.Second)
-			} // else a whole page is of one second: go on behind its last pin
-			query.Set("before", before.UTC().Format(time.RFC3339Nano))
+func (t *text) UnmarshalJSON(data []byte) error {
+	if json.Unmarshal(data, (*string)(t)) != nil {
+		*t = text(data)
+	}
+	return nil
+}
+
+// timestamp is an RFC 3339 time. Without a zone it is UTC; one that cannot be read is zero.
+type timestamp struct{ time.Time }
+
+func (t *timestamp) UnmarshalJSON(data []byte) error {
+	written := strings.Replace(strings.Trim(string(data), `"`), " ", "T", 1)
+	for _, zone := range []string{"", "Z"} {
+		if parsed, err := time.Parse(time.RFC3339, written+zone); err == nil {
+			t.Time = parsed
 		}
 	}
+	return nil
+}
+
+// key identifies a request, also at a service whose request IDs are missing or not unique.
+func (r request) key() string {
+	if r.RequestID == "" {
+		return r.Created.String() + " " + string(r.Pin.Cid)
+	}
+	return string(r.RequestID + " " + r.Pin.Cid)
 }
 
 // read makes a pin of a request. The service's own nodes surely have the content; where
 // it had that from is asked where it names none.
 func (r request) read(local bool) Pin {
-	pin := read(r.Pin.Cid, r.Pin.Name)
-	pin.Options.Mode, pin.Options.Metadata = api.ModeRecursive, r.Pin.Meta
+	pin := read(string(r.Pin.Cid), string(r.Pin.Name))
+	pin.Options.Mode = api.ModeRecursive
+	if r.err != nil {
+		pin.Err = r.err
+	}
+	if len(r.Pin.Meta) > 0 {
+		pin.Options.Metadata = map[string]string{}
+	}
+	for key, value := range r.Pin.Meta {
+		pin.Options.Metadata[key] = string(value)
+	}
 	if pin.Options.Origins = reachable(r.Delegates, local); len(pin.Options.Origins) == 0 {
 		pin.Options.Origins = reachable(r.Pin.Origins, local)
 	}
 	return pin
+}
+
+// service is a pinning service whose pins are read.
+type service struct {
+	server
+	includeFailed bool
+}
+
+func openService(ctx context.Context, s service) (Source, error) {
+	// In this order, a pin that advances while the statuses are listed one by one is not missed.
+	statuses := []string{"queued", "pinning", "pinned"}
+	if s.includeFailed {
+		statuses = append(statuses, statusFailed)
+	}
+	filters := []string{strings.Join(statuses, ",")}
+	first, err := s.page(ctx, url.Values{"status": filters, "limit": {"1"}})
+	if err != nil && !rejected(err) {
+		return Source{}, err
+	}
+	// Some services reject a list of statuses, and some read only its first.
+	var pinned page
+	if err := s.retry(ctx, overloaded, func() (err error) {
+		pinned, err = s.page(ctx, url.Values{"status": {"pinned"}, "limit": {"1"}})
+		return err
+	}); err != nil {
+		return Source{}, err
+	}
+	if err != nil || pinned.count() > first.count() || len(pinned.Results) > len(first.Results) {
+		filters = statuses
+	}
+	name := "a pinning service"
+	if first.count() > len(first.Results) && len(filters) == 1 {
+		name += fmt.Sprintf(" with %d pins", first.count())
+	}
+	return Source{Name: name, Pins: s.pins(ctx, filters)}, nil
+}
+
+// page sends one GET /pins.
+func (s service) page(ctx context.Context, query url.Values) (page, error) {
+	p, err := get[page](ctx, s.server, http.MethodGet, "/pins", query)
+	if err == nil && p.Count == "" && p.Results == nil {
+		err = errors.New("its answer to GET /pins has no count and no results")
+	}
+	return p, err
+}
+
+// pins lists the pins of each status filter.
+func (s service) pins(ctx context.Context, filters []string) iter.Seq2[Pin, error] {
+	return func(yield func(Pin, error) bool) {
+		var problems []error
+		for _, filter := range filters {
+			l := listing{service: s, status: filter, limit: pageSize, seen: map[string]bool{}, yield: func(r request) bool {
+				return r.Status == statusFailed && !s.includeFailed || yield(r.read(s.local()), nil)
+			}}
+			err := l.run(ctx)
+			if errors.Is(err, errStopped) {
+				return
+			}
+			problems = append(problems, err)
+		}
+		if err := errors.Join(problems...); err != nil {
+			yield(Pin{}, fmt.Errorf("list the pins: %w", err))
+		} else if !s.includeFailed {
+			s.reportFailed(ctx)
+		}
+	}
+}
+
+// reportFailed says that pins were left out. IPFS Cluster calls a pin failed as soon as one of
+// its peers has an error with it.
+func (s service) reportFailed(ctx context.Context) {
+	var p page
+	err := s.retry(ctx, transient, func() (err error) {
+		p, err = s.page(ctx, url.Values{"status": {statusFailed}, "limit": {"1"}})
+		return err
+	})
+	if err == nil && len(p.Results) > 0 && p.Results[0].Status == statusFailed {
+		s.notify("pins with the status failed are left out; --include-failed imports them, too")
+	}
 }

@@ -18,9 +18,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// silence is how long a server may take to begin an answer. A Kubo that is busy lists
+// silence is how long a server may take to begin or continue an answer. A Kubo that is busy lists
 // its pins late.
 const silence = 5 * time.Minute
+
+// maxResponse is the size of the largest JSON response that is read.
+const maxResponse = 256 << 20
 
 // Pin is one that a source has. Err says why it can be no pin of a cluster.
 type Pin struct {
@@ -41,24 +44,53 @@ type Source struct {
 	Pins iter.Seq2[Pin, error]
 }
 
+// Options say how a source is read.
+type Options struct {
+	// Token is that of a pinning service, or of Kubo's API.Authorizations.
+	Token string
+	// IncludeFailed also lists the pins that a pinning service calls failed.
+	IncludeFailed bool
+	// Notify receives notes for the user, such as a wait before a retry. It may be nil.
+	Notify func(text string)
+}
+
 // Open finds out what answers at an address, a URL or a multiaddr such as Kubo's
 // /ip4/127.0.0.1/tcp/5001. The token is that of a pinning service, or of Kubo's
 // API.Authorizations; a URL may have user and password instead.
 func Open(ctx context.Context, address, token string) (Source, error) {
+	return OpenWith(ctx, address, Options{Token: token})
+}
+
+// OpenWith is Open with options. Requests that are rate-limited or fail for a while are retried.
+func OpenWith(ctx context.Context, address string, options Options) (Source, error) {
 	base, err := parse(address)
 	if err != nil {
 		return Source{}, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.ResponseHeaderTimeout = silence
-	s := server{base: base, token: token, http: &http.Client{Transport: transport}}
-	kubo, notKubo := openKubo(ctx, s)
-	if notKubo == nil {
-		return kubo.withoutNotes(), nil
+	s := server{base: base, token: options.Token, http: &http.Client{Transport: transport}, notify: options.Notify}
+	if s.notify == nil {
+		s.notify = func(string) {}
 	}
-	service, notService := openService(ctx, s)
-	if notService == nil {
-		return service.withoutNotes(), nil
+	var found Source
+	var notKubo, notService error
+	// A wrong address fails at once: only a server that says it is overloaded is asked again.
+	err = s.retry(ctx, overloaded, func() error {
+		if found, notKubo = openKubo(ctx, s); notKubo == nil {
+			return nil
+		}
+		found, notService = openService(ctx, service{s, options.IncludeFailed})
+		if statusOf(notService) == http.StatusNotFound && statusOf(notKubo) == http.StatusTooManyRequests {
+			return notKubo
+		}
+		return notService
+	})
+	switch {
+	case err == nil:
+		return found.withoutNotes(), nil
+	case overloaded(err), ctx.Err() != nil:
+		return Source{}, fmt.Errorf("%s: %w", base.Redacted(), err)
 	}
 	return Source{}, fmt.Errorf("%s is neither the RPC API of a Kubo (%w) nor a pinning service (%w)", base.Redacted(), notKubo, notService)
 }
@@ -110,9 +142,10 @@ func parse(address string) (*url.URL, error) {
 
 // server is an HTTP API that has pins.
 type server struct {
-	base  *url.URL
-	token string
-	http  *http.Client
+	base   *url.URL
+	token  string
+	http   *http.Client
+	notify func(text string)
 }
 
 // ask sends a request. The caller closes the body of the answer, which is a success.
@@ -133,17 +166,18 @@ func (s server) ask(ctx context.Context, method, path string, query url.Values) 
 	response, err := s.http.Do(request)
 	var failed *url.Error
 	if errors.As(err, &failed) {
-		return nil, failed.Err // without the URL
+		return nil, connectionError{failed.Err} // without the URL
 	}
 	if err != nil {
 		return nil, err
 	}
+	response.Body = idleBody{response.Body}
 	if response.StatusCode == http.StatusOK {
 		return response, nil
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // the status is the error
-	return nil, refusal(response.Status, text)
+	return nil, statusError{refusal(response.Status, text), response.StatusCode, parseRetryAfter(response.Header)}
 }
 
 // refusal is the error of an answer: Kubo and pinning services say why in their own ways.
@@ -168,8 +202,11 @@ func get[T any](ctx context.Context, s server, method, path string, query url.Va
 		return out, err
 	}
 	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(&out); err != nil {
-		return out, fmt.Errorf("its answer is no JSON: %w", err)
+	body := &io.LimitedReader{R: response.Body, N: maxResponse}
+	if err := json.NewDecoder(body).Decode(&out); body.N == 0 {
+		return out, fmt.Errorf("its answer is larger than %d MiB", maxResponse>>20)
+	} else if err != nil { // such as a proxy's error page, or a body that was cut off
+		return out, connectionError{fmt.Errorf("its answer is no JSON: %w", err)}
 	}
 	return out, nil
 }

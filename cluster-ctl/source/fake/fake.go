@@ -80,7 +80,7 @@ func Service(t *testing.T, token string, pins []Pin) string {
 					"pin": map[string]any{"cid": pin.Cid, "name": pin.Name, "meta": pin.Meta}, "delegates": []string{Address}})
 			}
 		}
-		write(w, map[string]any{"count": len(all), "results": all[:min(limit, len(all))]})
+		write(w, map[string]any{"count": len(all), "results": all[:min(limit, 1000, len(all))]})
 	})
 	return guarded(t, token, mux)
 }

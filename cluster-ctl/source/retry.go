@@ -1,0 +1,114 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
+)
+
+const (
+	// maxAttempts is how often one request is sent. With the backoff, that takes about three minutes.
+	maxAttempts = 11
+	minBackoff  = 250 * time.Millisecond
+	maxBackoff  = time.Minute
+	// maxRetryAfter is the longest Retry-After that is waited for.
+	maxRetryAfter = time.Hour
+)
+
+// statusError is a response other than 200.
+type statusError struct {
+	error
+	code       int
+	retryAfter time.Duration
+}
+
+// connectionError is a request that got no complete response.
+type connectionError struct{ error }
+
+func (e connectionError) Unwrap() error { return e.error }
+
+// statusOf returns the HTTP status of an error, or 0.
+func statusOf(err error) int {
+	status, _ := errors.AsType[statusError](err)
+	return status.code
+}
+
+// overloaded says whether the server answered that it cannot serve the request now.
+func overloaded(err error) bool {
+	code := statusOf(err)
+	return code == http.StatusTooManyRequests || code == http.StatusRequestTimeout || code >= 500 && code != http.StatusNotImplemented
+}
+
+// transient says whether the same request may succeed later.
+func transient(err error) bool {
+	_, broken := errors.AsType[connectionError](err)
+	return broken || overloaded(err)
+}
+
+// rejected says whether the server refused the parameters of a request.
+func rejected(err error) bool {
+	code := statusOf(err)
+	return code == http.StatusBadRequest || code == http.StatusUnprocessableEntity || code == http.StatusRequestEntityTooLarge
+}
+
+// parseRetryAfter reads the header as seconds or as a date. A date is compared with the
+// server's own clock.
+func parseRetryAfter(header http.Header) time.Duration {
+	text := header.Get("Retry-After")
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 {
+		return time.Duration(min(seconds, 1e9) * float64(time.Second))
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	if now, err := http.ParseTime(header.Get("Date")); err == nil {
+		return until.Sub(now)
+	}
+	return time.Until(until)
+}
+
+// retry calls attempt until it succeeds, with exponential backoff and no sooner than
+// Retry-After allows. It gives up at an error that is not retryable.
+func (s server) retry(ctx context.Context, retryable func(error) bool, attempt func() error) error {
+	for n, backoff := 1, minBackoff; ; n, backoff = n+1, min(2*backoff, maxBackoff) {
+		err := attempt()
+		if err == nil || ctx.Err() != nil || !retryable(err) {
+			return err
+		}
+		status, _ := errors.AsType[statusError](err)
+		switch {
+		case status.retryAfter > maxRetryAfter:
+			return fmt.Errorf("%w; it takes no request for %s", err, status.retryAfter)
+		case n == maxAttempts:
+			return fmt.Errorf("%w (tried %d times)", err, n)
+		}
+		wait := max(backoff, status.retryAfter)
+		s.notify(fmt.Sprintf("%v; trying again in %s", err, wait))
+		if !pause.For(ctx, wait) {
+			return ctx.Err()
+		}
+	}
+}
+
+// idleBody is a response body whose reads fail with a connectionError when the connection
+// breaks or the server stops sending.
+type idleBody struct{ io.ReadCloser }
+
+func (b idleBody) Read(p []byte) (int, error) {
+	timer := time.AfterFunc(silence, func() { _ = b.Close() }) // ends the read
+	n, err := b.ReadCloser.Read(p)
+	switch {
+	case !timer.Stop():
+		return n, connectionError{fmt.Errorf("it sent nothing for %s", silence)}
+	case err != nil && err != io.EOF:
+		return n, connectionError{err}
+	}
+	return n, err
+}
