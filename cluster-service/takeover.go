@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,8 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
@@ -38,7 +41,47 @@ func (p program) takeOver(c *cli.Context) (config.TakenOver, error) {
 		taken.Settings = map[string]any{}
 	}
 	maps.Copy(taken.Settings, adopted)
+	if err == nil && c.String(takeOverFlag) != "" && len(adopted) == 0 {
+		p.besideKubo(c, &taken)
+	}
 	return taken, err
+}
+
+// besideKubo sets up a new IPFS node that runs beside the old peer's Kubo, to fetch from it.
+func (p program) besideKubo(c *cli.Context, taken *config.TakenOver) {
+	if _, set := p.lookup(config.Variable("ipfs.swarm")); !set {
+		taken.Settings["ipfs.swarm"] = []string{"/ip4/0.0.0.0/tcp/4101", "/ip4/0.0.0.0/udp/4101/quic-v1"}
+		taken.Notes = append(taken.Notes, "ipfs.swarm: the peer's IPFS node listens on port 4101, because the old Kubo keeps 4001; open that port between the peers")
+	}
+	if _, set := p.lookup(config.Variable("ipfs.public")); !set && !c.Bool("private") {
+		taken.Notes = append(taken.Notes, "ipfs.public: the peer's IPFS node joins the public network and announces its pins; if the old nodes were private, set ipfs.public to false before the first start")
+	}
+}
+
+// oldIdentity returns the old peer's key: that of its variables, which override identity.json.
+func (p program) oldIdentity(from string) (identity folder.Identity, err error) {
+	if text, _ := p.lookup("CLUSTER_PRIVATEKEY"); text == "" {
+		identity, err = folder.LoadIdentity(from)
+	} else if identity, err = parseIdentity(text); err != nil {
+		err = fmt.Errorf("CLUSTER_PRIVATEKEY is not a private key as identity.json has it: %w", err)
+	}
+	if id, _ := p.lookup("CLUSTER_ID"); id != "" && id != identity.ID.String() && (err == nil || errors.Is(err, os.ErrNotExist)) {
+		return identity, fmt.Errorf("CLUSTER_ID is %s, and neither CLUSTER_PRIVATEKEY nor identity.json has its key; set the key, or unset CLUSTER_ID", id)
+	}
+	return identity, err
+}
+
+func parseIdentity(privateKey string) (folder.Identity, error) {
+	raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(privateKey))
+	if err != nil {
+		return folder.Identity{}, err
+	}
+	key, err := crypto.UnmarshalPrivateKey(raw)
+	if err != nil {
+		return folder.Identity{}, err
+	}
+	id, err := peer.IDFromPrivateKey(key)
+	return folder.Identity{ID: id, Key: key}, err
 }
 
 // takeOverPeer reads the folder of a peer of IPFS Cluster, if there is one to take
@@ -55,7 +98,10 @@ func (p program) takeOverPeer(c *cli.Context) (config.TakenOver, error) {
 	if err != nil {
 		return taken, err
 	}
-	identity, err := folder.LoadIdentity(from)
+	if p.all != nil {
+		taken.Notes = append(taken.Notes, config.IPFSClusterVariables(p.all())...)
+	}
+	identity, err := p.oldIdentity(from)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		taken.Notes = append(taken.Notes, "identity.json: there is none, so the peer has a new key")

@@ -44,9 +44,9 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 	if _, ok := file["cluster"]; !ok {
 		return TakenOver{}, fmt.Errorf(`%s: it has no section "cluster", so it is not from IPFS Cluster`, path)
 	}
-	t := takeover{dir: dir, config: New(), values: map[string]json.RawMessage{}, set: map[string]bool{}}
-	t.collect("CLUSTER", file["cluster"])
-	for _, group := range []string{"consensus", "api", "ipfs_connector", "pin_tracker", "monitor", "allocator", "informer", "observations"} {
+	t := takeover{dir: dir, config: New(), values: map[string]json.RawMessage{}, keys: map[string]fileKey{}, set: map[string]bool{}}
+	t.collect("cluster", "CLUSTER", file["cluster"])
+	for _, group := range []string{"consensus", "api", "ipfs_connector", "pin_tracker", "monitor", "allocator", "informer", "observations", "datastore"} {
 		var sections map[string]json.RawMessage
 		if raw, ok := file[group]; ok {
 			if err := json.Unmarshal(raw, &sections); err != nil {
@@ -55,7 +55,7 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 		}
 		for name, raw := range sections {
 			t.sections = append(t.sections, name)
-			t.collect("CLUSTER_"+squeeze(name), raw)
+			t.collect(group+"."+name, "CLUSTER_"+squeeze(name), raw)
 		}
 	}
 	if err := t.translate(environment); err != nil {
@@ -68,6 +68,7 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 type takeover struct {
 	dir      string
 	values   map[string]json.RawMessage // of service.json, by the variable that sets the same
+	keys     map[string]fileKey         // where they stand in the file, by the same
 	sections []string                   // that are there: a part without one did not run
 	config   Config
 	set      map[string]bool // our keys that were set
@@ -77,36 +78,16 @@ type takeover struct {
 // squeeze makes of a key the part of a variable's name that stands for it.
 func squeeze(key string) string { return strings.ToUpper(strings.ReplaceAll(key, "_", "")) }
 
-// collect remembers the values of a section by the names of their variables. An
-// object within it is a value if a variable is named so, else a further section.
-func (t *takeover) collect(prefix string, raw json.RawMessage) {
+// collect remembers the values of a section by the names of their variables.
+func (t *takeover) collect(section, prefix string, raw json.RawMessage) {
 	var object map[string]json.RawMessage
 	if json.Unmarshal(raw, &object) != nil {
 		return
 	}
 	for key, value := range object {
 		name := prefix + "_" + squeeze(key)
-		t.values[name] = value
-		if _, ours := incumbent[name]; !ours {
-			t.collect(name, value)
-		}
+		t.values[name], t.keys[name] = value, fileKey{section, key}
 	}
-}
-
-// changesMeaning are settings without a counterpart that a user relied on, with
-// the value at which nobody did.
-var changesMeaning = map[string]struct{ plain, note string }{
-	"CLUSTER_DISABLEREPINNING":           {"true", "disable_repinning: copies are always repaired here; repair.below_min_grace and repair.below_max_grace say when"},
-	"CLUSTER_FOLLOWERMODE":               {"false", "follower_mode: there are no followers here; every peer is a full member"},
-	"CLUSTER_MDNSINTERVAL":               {`"10s"`, "mdns_interval: peers are not looked for in the local network; members know one another's addresses"},
-	"CLUSTER_PINONLYONTRUSTEDPEERS":      {"false", "pin_only_on_trusted_peers: every member is trusted here"},
-	"CLUSTER_PINONLYONUNTRUSTEDPEERS":    {"false", "pin_only_on_untrusted_peers: every member is trusted here"},
-	"CLUSTER_NOANNOUNCEMULTIADDRESS":     {"[]", "no_announce_multiaddress: name the addresses that shall be dialled in cluster.announce"},
-	"CLUSTER_CRDT_TRUSTEDPEERS":          {`["*"]`, "trusted_peers: peers are admitted one by one, by tokens, and every member is trusted"},
-	"CLUSTER_RESTAPI_CORSALLOWEDORIGINS": {`["*"]`, "cors_allowed_origins: name the pages that you trust in restapi.origins; here they may do all that their users may, and not only read"},
-	"CLUSTER_RESTAPI_HEADERS":            {"{}", "headers: answers have no further headers here; a reverse proxy can add them"},
-	"CLUSTER_RESTAPI_HTTPLOGFILE":        {`""`, "http_log_file: requests are logged with the rest, at log.level debug"},
-	"CLUSTER_RESTAPI_PRIVATEKEY":         {`""`, "private_key of restapi: over libp2p the REST API has the peer's own ID here; name that in --host"},
 }
 
 // defaults of IPFS Cluster which are as good as not set: ours do the same.
@@ -122,9 +103,7 @@ var incumbentDefaults = map[string]string{
 }
 
 func (t *takeover) translate(environment func(string) (string, bool)) error {
-	var problems []error
-	for _, name := range slices.Sorted(maps.Keys(incumbent)) { // of two APIs with one setting here, REST comes last
-		key := incumbent[name]
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(incumbent)), slices.Collect(maps.Keys(changesMeaning))) {
 		if text, ok := environment(name); ok { // went before the file
 			value, err := json.Marshal(text)
 			if err != nil {
@@ -132,28 +111,30 @@ func (t *takeover) translate(environment func(string) (string, bool)) error {
 			}
 			t.values[name] = value
 		}
+	}
+	var problems []error
+	for _, name := range slices.Sorted(maps.Keys(incumbent)) { // of two APIs with one setting here, REST comes last
+		key := incumbent[name]
 		value, given := t.values[name]
 		if name == pinningUsers || name == allocateBy { // below
 			continue
 		}
-		if !given || key == "" || string(value) == "null" || sameJSON(value, incumbentDefaults[name]) {
+		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") || sameJSON(value, incumbentDefaults[name]) {
 			continue
 		}
 		if err := t.take(key, value); err != nil {
 			problems = append(problems, fmt.Errorf("%s (%s): %w", name, key, err))
 		}
 	}
-	for name, was := range changesMeaning {
-		if value, given := t.values[name]; given && string(value) != "null" && !sameJSON(value, was.plain) {
-			t.notes = append(t.notes, was.note)
-		}
-	}
 	if err := t.spread(); err != nil {
 		problems = append(problems, err)
 	}
-	t.users()
+	t.leaving()
 	t.listeners()
+	t.users()
 	t.files()
+	t.encryption()
+	t.noteDropped()
 	return errors.Join(problems...)
 }
 
@@ -193,6 +174,36 @@ func (t *takeover) spread() error {
 	return nil
 }
 
+// leaving undoes leave_on_shutdown of a CRDT peer, where it removed nothing.
+func (t *takeover) leaving() {
+	switch {
+	case !t.config.LeaveOnShutdown:
+	case slices.Contains(t.sections, "raft"):
+		t.notes = append(t.notes, "leave_on_shutdown: after every clean stop the peer has to join again, with a new token and data directory")
+	default:
+		t.config.LeaveOnShutdown = false
+		t.notes = append(t.notes, "leave_on_shutdown: not carried over; with CRDT the peer came back after a stop, and here it would be removed for good")
+	}
+}
+
+// encryption keeps TLS to the APIs that had it. The proxy never did.
+func (t *takeover) encryption() {
+	if t.config.TLSCert == "" {
+		return
+	}
+	var rest, pinning string
+	_ = json.Unmarshal(t.values["CLUSTER_RESTAPI_SSLCERTFILE"], &rest) // absent: none
+	_ = json.Unmarshal(t.values["CLUSTER_PINSVCAPI_SSLCERTFILE"], &pinning)
+	for _, api := range []struct{ section, name, cert string }{{"restapi", "restapi", rest}, {"ipfsproxy", "ipfsproxy", ""}, {"pinsvcapi", "pinsvc", pinning}} {
+		if api.cert == "" && slices.Contains(t.sections, api.section) {
+			t.config.TLSExcept, t.set["http.tls_except"] = append(t.config.TLSExcept, api.name), true
+		}
+	}
+	if rest != "" && pinning != "" && rest != pinning {
+		t.notes = append(t.notes, "ssl_cert_file of pinsvcapi: a peer has one certificate, so the Pinning Service API uses that of the REST API")
+	}
+}
+
 const pinningUsers = "CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS"
 
 // users says what credentials mean here: one set for all APIs, and who has them may
@@ -202,9 +213,17 @@ func (t *takeover) users() {
 	if value, given := t.values[pinningUsers]; given {
 		_ = decode(value, &pinning) // what cannot be read is left out, too
 	}
+	open := len(pinning) == 0
 	maps.DeleteFunc(pinning, func(name, password string) bool { return t.config.Users[name] == password })
 	if len(pinning) > 0 {
 		t.notes = append(t.notes, fmt.Sprintf("basic_auth_credentials: %d users of the Pinning Service API alone are left out, because here http.users may use every API, and remove peers; add those whom you trust with that", len(pinning)))
+	}
+	if len(pinning) > 0 && len(t.config.Users) == 0 {
+		t.config.PinsvcListen, t.set["pinsvc.listen"] = []string{}, true
+		t.notes = append(t.notes, "pinsvcapi: turned off, because it would ask for no password; set http.users and pinsvc.listen")
+	}
+	if open && len(t.config.Users) > 0 && slices.Contains(t.sections, "pinsvcapi") {
+		t.notes = append(t.notes, "basic_auth_credentials: the Pinning Service API asks for those of the REST API; there it was open")
 	}
 	if len(t.config.Users) > 0 && slices.Contains(t.sections, "ipfsproxy") {
 		t.notes = append(t.notes, "basic_auth_credentials: the IPFS API proxy asks for them, too; there it was open to all who reached it")
@@ -226,7 +245,11 @@ func (t *takeover) listeners() {
 		}
 		_, noTCP := addr.ValueForProtocol(multiaddr.P_TCP)
 		_, noWebSocket := addr.ValueForProtocol(multiaddr.P_WS)
-		return noTCP != nil || noWebSocket == nil
+		if noTCP == nil && noWebSocket != nil {
+			return false
+		}
+		t.notes = append(t.notes, notCarried+"listen_multiaddress: "+text)
+		return true
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -43,6 +44,7 @@ func TestTakeOver(t *testing.T) {
 		"restapi.listen":         []string{"/ip4/127.0.0.1/tcp/9294", "/ip4/127.0.0.1/tcp/9295"},
 		"pinsvc.listen":          []string{}, // had no section
 		"http.tls_cert":          filepath.Join(folder, "certs/chain.pem"),
+		"http.tls_except":        []string{"ipfsproxy"},
 		"http.tls_key":           "/etc/keys/key.pem",
 		"http.users":             map[string]string{"ann": "one, two: three"},
 		"pins.concurrent":        25,
@@ -61,7 +63,7 @@ func TestTakeOver(t *testing.T) {
 			t.Errorf("no note on %s:\n%s", part, notes)
 		}
 	}
-	if len(taken.Notes) != 5 {
+	if len(warnings(taken)) != 6 {
 		t.Errorf("%d notes:\n%s", len(taken.Notes), notes)
 	}
 
@@ -94,6 +96,12 @@ func TestTakeOverDefaults(t *testing.T) {
 			`{}`, ""},
 		"by queues": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}},"allocator":{"balanced":{"allocate_by":["tag:region","tag:site","pinqueue","freespace"]}}}`,
 			`{"allocator.spread_by":["region","site"]}`, "pinqueue has no part"},
+		"leaves with CRDT": {`{"cluster":{"leave_on_shutdown":true},"consensus":{"crdt":{}},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}}}`, `{}`, "leave_on_shutdown: not carried over"},
+		"leaves with Raft": {`{"cluster":{"leave_on_shutdown":true},"consensus":{"raft":{}},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}}}`, `{"cluster.leave_on_shutdown":true}`, "has to join again"},
+		"never unpins":     {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}},"ipfs_connector":{"ipfshttp":{"unpin_disable":true}}}`, `{}`, "unpin_disable: not carried over"},
+		"certificate of the Pinning Service API": {`{"cluster":{},"api":{"restapi":{"ssl_cert_file":"","ssl_key_file":""},"pinsvcapi":{"ssl_cert_file":"/c","ssl_key_file":"/k"},"ipfsproxy":{}}}`,
+			`{"http.tls_cert":"/c","http.tls_except":["restapi","ipfsproxy"],"http.tls_key":"/k"}`, "ssl_cert_file"},
+		"password of the Pinning Service API": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{"basic_auth_credentials":{"a":"b"}},"ipfsproxy":{}}}`, `{"pinsvc.listen":[]}`, "pinsvcapi: turned off"},
 		"open to all": {`{"cluster":{},"api":{"restapi":{"http_listen_multiaddress":["/ip4/0.0.0.0/tcp/9094"]},"pinsvcapi":{},"ipfsproxy":{}}}`,
 			`{"restapi.listen":["/ip4/0.0.0.0/tcp/9094"]}`, "asks for no credentials"},
 	} {
@@ -110,10 +118,31 @@ func TestTakeOverDefaults(t *testing.T) {
 			if err != nil || string(got) != test.settings {
 				t.Errorf("got  %s (%v)\nwant %s", got, err, test.settings)
 			}
-			if notes := strings.Join(taken.Notes, "\n"); (notes == "") != (test.note == "") || !strings.Contains(notes, test.note) {
+			if notes := strings.Join(warnings(taken), "\n"); (notes == "") != (test.note == "") || !strings.Contains(notes, test.note) {
 				t.Errorf("notes %q, want %q", notes, test.note)
 			}
 		})
+	}
+}
+
+// warnings are the notes besides the lists of settings without effect.
+func warnings(taken TakenOver) []string {
+	return slices.DeleteFunc(slices.Clone(taken.Notes), func(note string) bool { return strings.HasPrefix(note, "without effect") })
+}
+
+// A setting that is not carried over is named, also one that this version does not know.
+func TestTakeOverNamesEverySetting(t *testing.T) {
+	dir := t.TempDir()
+	file := `{"cluster":{"connection_manager":{"high_water":9},"future_key":1},"consensus":{"crdt":{"cluster_name":"x"}},"api":{"restapi":{"read_timeout":"1s"}},
+		"ipfs_connector":{"ipfshttp":{"pin_timeout":"2m0s"}},"observations":{"metrics":{"enable_stats":true}},"datastore":{"pebble":{"pebble_options":{}}}}`
+	if err := os.WriteFile(filepath.Join(dir, "service.json"), []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	taken, err := FromIPFSCluster(dir, environmentOf(map[string]string{"CLUSTER_IPFSHTTP_UNPINDISABLE": "true"}))
+	for _, key := range []string{"connection_manager", "future_key", "cluster_name", "read_timeout", "pin_timeout", "enable_stats", "pebble_options", "unpin_disable"} {
+		if notes := strings.Join(taken.Notes, "\n"); err != nil || !strings.Contains(notes, key) {
+			t.Errorf("%s is not named (%v):\n%s", key, err, notes)
+		}
 	}
 }
 
