@@ -21,7 +21,11 @@ build: ## both binaries in bin/, stamped with the commit
 image: ## the container image, from the Dockerfile
 	DOCKER_BUILDKIT=1 docker build --build-arg COMMIT=$(COMMIT) -t $(IMAGE) .
 
-install: build ## programs, manual pages, completion and the systemd unit, below PREFIX (and DESTDIR)
+# "sudo make install" after "make build" compiles nothing: sudo's PATH rarely has Go.
+bin/cluster-service: go.mod go.sum $(shell find . -name '*.go' ! -name '*_test.go')
+	$(MAKE) build
+
+install: bin/cluster-service ## programs, manual pages, completion and the systemd unit, below PREFIX (and DESTDIR)
 	install -D -t $(DESTDIR)$(PREFIX)/bin bin/cluster-service bin/cluster-ctl
 	install -d $(addprefix $(DESTDIR)$(PREFIX)/,share/man/man1 share/man/man8 share/bash-completion/completions share/zsh/site-functions share/fish/vendor_completions.d)
 	bin/cluster-ctl man > $(DESTDIR)$(PREFIX)/share/man/man1/cluster-ctl.1
@@ -33,6 +37,7 @@ install: build ## programs, manual pages, completion and the systemd unit, below
 	done
 	sed 's,/usr/local/bin,$(PREFIX)/bin,' deploy/systemd/holdfast.service | install -D -m 0644 /dev/stdin $(DESTDIR)$(PREFIX)/lib/systemd/system/holdfast.service
 	install -D -m 0644 deploy/systemd/holdfast.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/holdfast.conf
+	install -D -m 0644 deploy/systemd/holdfast.tmpfiles $(DESTDIR)$(PREFIX)/lib/tmpfiles.d/holdfast.conf
 
 compose: ## the docker-compose deployment on this machine's engine
 	go test -tags e2e -count 1 -timeout 45m -v ./test/compose

@@ -73,6 +73,10 @@ type Drain struct {
 	// Problems are some of the pins that are left, and why: others are still fetching
 	// them, or they could not be moved at the last try. They are tried again.
 	Problems []DrainProblem `json:"problems,omitempty"`
+	// Warnings name what a drain does not move, and what leaves with the peer: pins of its
+	// IPFS node that the cluster does not keep, and IPNS keys. Only a request that begins a
+	// drain gets them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DrainProblem is a pin that stays on a peer for now, or another reason why the

@@ -136,7 +136,8 @@ func peersDrainCommand(p *program) *cli.Command {
 		ArgsUsage: "PEER-ID",
 		Description: "The peer gets no new pins, and keeps each of its own until others have it whole. Then remove\n" +
 			"it with 'peers rm', or have --rm do so. Repeat the command to see how far it is; it goes on without it, also after\n" +
-			"restarts. Refused when pins would find no other place, or the other voters could decide nothing.",
+			"restarts. Refused when pins would find no other place, or the other voters could decide nothing.\n" +
+			"It warns of what it does not move: pins of the peer's IPFS node that the cluster does not keep, and IPNS keys.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "cancel", Usage: "let the peer keep what it still has, and get new pins again"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "return when the peer can be removed"},
@@ -159,8 +160,13 @@ func peersDrainCommand(p *program) *cli.Command {
 				return usagef("--wait-timeout %s is negative", timeout)
 			}
 			drain, err := p.cluster.Drain(c.Context, api.DrainRequest{Peer: id, Begin: !cancel, Cancel: cancel})
+			warnings := drain.Warnings
+			for _, text := range warnings {
+				fmt.Fprintln(p.Err, "warning:", show.Sentence(text))
+			}
 			if err == nil && wait {
 				drain, err = p.awaitDrain(c.Context, drain, timeout)
+				drain.Warnings = warnings
 			}
 			if err != nil {
 				return err

@@ -64,6 +64,9 @@ func (p program) leave(c *cli.Context, in *pod.Pod) error {
 	}
 	show, last, told, at := p.progress("others do not have"), api.Drain{}, "", time.Time{}
 	stays, err := admin.AskLeave(ctx, c.String("dir"), in, func(now api.Drain) {
+		for _, text := range now.Warnings {
+			fmt.Fprintln(p.err, "warning:", text)
+		}
 		last = now
 		show(now.PinsLeft, false)
 		var waits strings.Builder

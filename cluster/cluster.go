@@ -196,6 +196,8 @@ type Deps struct {
 	Conditions func() []api.Condition        // what is wrong with this peer's parts now; nil: not told
 	Logger     *slog.Logger
 	Wall       func() time.Time // the machine's clock, for times that are stored; nil: time.Now
+	// DrainWarnings tells what the drain of a peer does not move; nil: nothing is told.
+	DrainWarnings func(context.Context, peer.ID) []string
 }
 
 // Cluster answers the requests that reach this peer.
@@ -219,6 +221,8 @@ type Cluster struct {
 	leader    Leader
 	remote    Remote
 	logger    *slog.Logger
+
+	drainWarnings func(context.Context, peer.ID) []string
 }
 
 // New returns the use cases of one peer; it starts nothing.
@@ -243,7 +247,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 	others, clock := peers.New(known), peers.NewClock(known)
 
 	asks := asking.Config{Self: cfg.Self, Name: cfg.Name, PeerTimeout: cfg.PeerTimeout}
-	c := &Cluster{agreement: agreed, remote: deps.Remote, logger: deps.Logger}
+	c := &Cluster{agreement: agreed, remote: deps.Remote, logger: deps.Logger, drainWarnings: deps.DrainWarnings}
 	c.Pinset = asking.NewPinset(deps.State, agreed, deps.Node)
 	c.Local = asking.NewLocal(asks, deps.State, deps.Tracker, deps.Node)
 	c.Statuses = asking.NewStatuses(asks, asking.Deps{State: deps.State, Local: c.Local, Remote: deps.Remote, Agreement: agreed, Peers: others, Logger: deps.Logger})
@@ -325,7 +329,11 @@ func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 // that if the request says so. Errors: not_found; conflict, if the peer cannot be
 // spared; unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.remote.Drain)
+	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.remote.Drain)
+	if err == nil && req.Begin && c.drainWarnings != nil {
+		drain.Warnings = c.drainWarnings(ctx, req.Peer)
+	}
+	return drain, err
 }
 
 // Repair tells what the leader does to have all pins where they should be. Errors:

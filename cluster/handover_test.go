@@ -3,8 +3,11 @@ package cluster
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -86,6 +89,53 @@ func TestHandOver(t *testing.T) {
 	if want := []api.Cid{testCid(1), testCid(3)}; !slices.Equal(left, want) {
 		t.Errorf("left are %v, want %v", left, want)
 	}
+}
+
+// A node's pin goes without a request once the cluster has it, by whichever way it was imported.
+func TestFollowImports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2, func(c *Config) { c.KeepsWanted = true })
+		node := &broughtNode{ours: []cid.Cid{testCid(0).Cid, testCid(3).Cid}}
+		for i := range 6 {
+			node.pins = append(node.pins, api.NodePin{Cid: testCid(i), Mode: api.ModeRecursive})
+		}
+		w.restart(func(d *Deps) { d.Node = node })
+		pin := func(i, holder int, options api.PinOptions) {
+			options.ReplicationFactorMin, options.ReplicationFactorMax = 1, 1
+			options.UserAllocations = append(options.UserAllocations, testPeer(holder))
+			if _, err := w.cluster.Pin(t.Context(), api.PinRequest{Cid: testCid(i), Options: options}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect := func(when string, want ...int) {
+			t.Helper()
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			if !slices.EqualFunc(node.pins, want, func(pin api.NodePin, i int) bool { return pin.Cid == testCid(i) }) {
+				t.Errorf("%s: the node has %v, want pins %v", when, node.pins, want)
+			}
+		}
+		w.tracker.mode = api.ModeRecursive
+		pin(0, 0, api.PinOptions{})
+		go func() { _ = w.cluster.FollowImports(t.Context(), slog.New(slog.DiscardHandler)) }() // ends with nil
+		pin(1, 1, api.PinOptions{})
+		pin(2, 1, api.PinOptions{})
+		pin(3, 0, api.PinOptions{ExpireAt: time.Now().Add(time.Hour)})
+		pin(4, 0, api.PinOptions{Mode: api.ModeDirect})
+		expect("while no copy is complete", 0, 1, 2, 3, 4, 5)
+
+		w.tracker.set(testCid(0), api.StatusPinned)
+		w.tracker.set(testCid(3), api.StatusPinned)
+		w.others[testPeer(1)].set(testCid(1), api.StatusPinned)
+		expect("when copies are complete", 2, 3, 4, 5)
+
+		for i := 2; i <= 4; i++ {
+			if _, err := w.cluster.Unpin(t.Context(), api.UnpinRequest{Cid: testCid(i)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect("after the unpins", 3, 4, 5)
+	})
 }
 
 // A node that runs elsewhere collects what it has no pin for. So it lets go of its own pin

@@ -34,6 +34,7 @@ type Config struct {
 	Users        users  // user to password, for REST, proxy and Pinning Service API
 	TLSCert      string // PEM files; both or none
 	TLSKey       string
+	TLSExcept    []string // APIs that are served without TLS nevertheless
 	ClientCA     string   // PEM file of the authorities whose clients need no password
 	Insecure     bool     // allow listeners off the loopback without credentials
 	AllowedHosts []string // further Host headers to accept
@@ -215,6 +216,7 @@ var settings = []setting{
 	{"http.users", "who may use the HTTP APIs: user to password (a password also works as a bearer token). A file has one user:password a line, or a JSON object", func(c *Config) any { return &c.Users }},
 	{"http.tls_cert", "PEM file with the certificate chain of the HTTP APIs", func(c *Config) any { return &c.TLSCert }},
 	{"http.tls_key", "PEM file with the key of the HTTP APIs", func(c *Config) any { return &c.TLSKey }},
+	{"http.tls_except", "APIs that stay on plain HTTP although there is a certificate: restapi, ipfsproxy, pinsvc, ipfs.gateway", func(c *Config) any { return &c.TLSExcept }},
 	{"http.client_ca", "PEM file of authorities: a client that shows a certificate of theirs needs no password. Without http.users nobody else may use the HTTP APIs", func(c *Config) any { return &c.ClientCA }},
 	{"http.insecure", "allow HTTP listeners off the loopback without credentials", func(c *Config) any { return &c.Insecure }},
 	{"http.allowed_hosts", "further names that clients may call this peer by, such as peer0:9094", func(c *Config) any { return &c.AllowedHosts }},

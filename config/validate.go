@@ -55,7 +55,7 @@ func (c Config) Validate() []error {
 	if c.FetchBytes > 0 && c.FetchBytes < 64<<10 {
 		problem("pins.bytes_per_second: %d bytes; give at least 64KiB, or 0 for no limit", c.FetchBytes)
 	}
-	problems = append(problems, c.strangers()...)
+	problems = slices.Concat(problems, c.strangers(), c.tlsExceptions())
 	if c.UploadPause < time.Second {
 		problem("http.upload_pause: %s; give at least 1s", c.UploadPause)
 	}
@@ -283,6 +283,8 @@ func (c Config) Warnings() []string {
 			case onLoopback(text):
 			case !c.credentials() && !l.secret:
 				out = append(out, fmt.Sprintf("%s: whoever reaches %s may use it: there are no credentials", l.key, text))
+			case c.TLSCert != "" && !c.ServesTLS(l.key[:len(l.key)-len(".listen")]):
+				out = append(out, fmt.Sprintf("%s: passwords cross the network in plain text to %s; take the API out of http.tls_except", l.key, text))
 			case c.TLSCert == "" && !l.encrypts:
 				out = append(out, fmt.Sprintf("%s: passwords cross the network in plain text to %s; set http.tls_cert and http.tls_key, or put a reverse proxy with TLS before it", l.key, text))
 			}

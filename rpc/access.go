@@ -86,6 +86,7 @@ var access = map[string]rule{
 	"Tracker.Scrub":         {who: members, does: "tells how far a peer is with reading again what its pins need, and starts or pauses that"},
 	"Tracker.Prove":         {who: members, does: "shows that a peer has a pin: it signs a hash over some of the blocks, which the nonce of the question chooses. It reads 8 MiB at most, for two callers at a time"},
 	"Node.RepoStat":         {who: members, does: "tells the size of a peer's IPFS repository"},
+	"Node.DrainWarnings":    {who: members, does: "tells what a drain leaves behind on a peer's IPFS node"},
 	"Node.Connected":        {who: members, does: "tells with which IPFS nodes a peer's is connected"},
 	"Node.RepoGC":           {who: members, does: "does what Node.CollectGarbage does, for peers of an older version"},
 	"Node.CollectGarbage":   {who: members, does: "collects garbage and streams what was removed"},

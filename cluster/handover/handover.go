@@ -92,23 +92,9 @@ func (h *Brought) HandOver(ctx context.Context) (api.Handover, error) {
 	began := time.Now()
 	waiting := make([]api.NodePin, 0, batch)
 	leave := func() error {
-		kept := make([]bool, len(waiting))
-		group, asked := errgroup.WithContext(ctx)
-		group.SetLimit(asking)
-		for i, pin := range waiting {
-			group.Go(func() (err error) {
-				kept[i], err = h.keeps(asked, pin)
-				return err
-			})
-		}
-		if err := group.Wait(); err != nil {
+		cids, err := h.keptOf(ctx, waiting)
+		if err != nil {
 			return err
-		}
-		var cids []cid.Cid
-		for i, pin := range waiting {
-			if kept[i] {
-				cids = append(cids, pin.Cid.Cid)
-			}
 		}
 		if _, err := h.deps.Node.DropUserPins(ctx, cids); err != nil {
 			return err
@@ -132,6 +118,29 @@ func (h *Brought) HandOver(ctx context.Context) (api.Handover, error) {
 		}
 	}
 	return out, leave()
+}
+
+// keptOf returns those of the node's pins that the cluster keeps.
+func (h *Brought) keptOf(ctx context.Context, pins []api.NodePin) ([]cid.Cid, error) {
+	kept := make([]bool, len(pins))
+	group, asked := errgroup.WithContext(ctx)
+	group.SetLimit(asking)
+	for i, pin := range pins {
+		group.Go(func() (err error) {
+			kept[i], err = h.keeps(asked, pin)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	var cids []cid.Cid
+	for i, pin := range pins {
+		if kept[i] {
+			cids = append(cids, pin.Cid.Cid)
+		}
+	}
+	return cids, nil
 }
 
 // keeps says whether the cluster keeps at least what a pin of the node does.

@@ -235,6 +235,7 @@ func (d *Daemon) run(s *stages) error {
 		s.start("deployment credential", func(ctx context.Context) error { return d.issuer.KeepCredential(ctx, *d.opts.Deployment) })
 	}
 	s.start("cluster", d.cluster.Run)
+	s.start("handover", d.followImports)
 	s.start("peering", d.keepPeering)
 	s.start("declines", d.declines.Run)
 	s.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
@@ -361,7 +362,7 @@ func (d *Daemon) openCluster() error {
 	if d.keeper != nil {
 		deps.Backup = d.keeper.Report
 	}
-	deps.Conditions = d.conditions
+	deps.Conditions, deps.DrainWarnings = d.conditions, d.drainWarnings
 	d.tell = append(d.tell, d.membership.Conditions, damage{d.seams.FS, d.remains, d.log.Damaged}.Conditions)
 	if d.opts.Config.IPFSNode == "" { // another one gets through the peers what it does not reach
 		d.tell = append(d.tell, (&isolation{self: d.ID(), view: d.monitor.View, reaches: d.node.Reaches, opened: d.node.Ready()}).Conditions)

@@ -82,6 +82,10 @@ func (d *Daemon) openAPIs(s *stages, shared front.Shared) error {
 		if len(o.api.Libp2p.Listen) > 0 {
 			o.api.Hint += " or " + config.Variable(o.api.Name+".libp2p_listen")
 		}
+		shared := shared
+		if !c.ServesTLS(o.api.Name) {
+			shared.Certificate = nil
+		}
 		f, err := front.Open(o.api, shared)
 		if err != nil {
 			return err

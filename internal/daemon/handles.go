@@ -27,6 +27,10 @@ func (d *Daemon) Pinset() *state.Pinset { return d.state }
 func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
 	select {
 	case <-d.ready:
+		// The token carries the members' addresses, and this peer's may have changed at its start.
+		if d.cluster.Barrier(ctx) == nil && d.cluster.Announce(ctx) == nil {
+			_ = d.cluster.Barrier(ctx) // without a leader, the issuer fails and says why
+		}
 		return d.issuer.CreateToken(ctx, ttl)
 	default:
 		return join.TokenAnswer{}, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
@@ -58,7 +62,12 @@ func (o owned) Leave(ctx context.Context, in *pod.Pod, tell func(api.Drain)) (st
 	for begun := time.Now(); ; {
 		select {
 		case <-o.ready:
-			departure.Heirs = o.cluster
+			departure.Heirs = warningHeirs{o.cluster, func(drain api.Drain) {
+				for _, text := range drain.Warnings {
+					o.logger.Warn(text) // the output of a preStop hook is not kept
+				}
+				tell(drain)
+			}}
 			return o.membership.Depart(ctx, departure)
 		default:
 		}

@@ -81,7 +81,7 @@ var layers = []layer{
 	{pkg: "internal/muxer", why: "it carries bytes of any host"},
 	{pkg: "internal/swarm", may: []string{"api", "internal/crowd", "internal/muxer", "internal/pause"}, why: "it knows members, and nothing of pins"},
 	{pkg: "internal/join", may: []string{"api", "config", "rpc", "state", "internal/folder", "internal/swarm", "internal/pause"}, why: "who joins has no parts yet"},
-	{pkg: "internal/admin", may: []string{"api", "cluster", "consensus", "restapi", "state", "internal/folder", "internal/front", "internal/join", "internal/pause", "internal/pod", "internal/reserve"}, why: "it works on the files of a peer without starting it"},
+	{pkg: "internal/admin", may: []string{"api", "cluster", "config", "consensus", "restapi", "state", "internal/folder", "internal/front", "internal/join", "internal/pause", "internal/pod", "internal/reserve"}, why: "it works on the files of a peer without starting it"},
 	{pkg: "internal/daemon", may: everything, why: "the one place that wires a peer"},
 	{pkg: "internal/sim", may: append([]string{"internal/daemon"}, everything...), why: "it drives whole peers"},
 	{pkg: "internal/dev", may: []string{"api", "config", "internal/daemon", "internal/folder", "internal/heap", "internal/join", "internal/version"}, why: "it starts whole peers"},
@@ -89,7 +89,7 @@ var layers = []layer{
 	{pkg: "test", may: []string{"api", "client", "config", "internal/version"}, why: "it uses the programs as their users do"},
 	{pkg: "cluster-service", may: []string{"api", "config", "internal/admin", "internal/backup", "internal/commandline", "internal/daemon", "internal/folder", "internal/join", "internal/dev", "internal/durable", "internal/heap", "internal/pause", "internal/pod", "internal/version", "client"}, why: "mains only start things", main: true},
 	{pkg: "cluster-ctl/show", may: []string{"api"}, why: "it prints what others found out"},
-	{pkg: "cluster-ctl/source", may: []string{"api"}, why: "it reads the pins of others"},
+	{pkg: "cluster-ctl/source", may: []string{"api", "internal/pause"}, why: "it reads the pins of others"},
 	{pkg: "cluster-ctl", may: []string{"api", "allocator", "client", "cluster-ctl/show", "cluster-ctl/source", "internal/commandline", "internal/proof", "internal/version"}, why: "it is a client", main: true},
 }
 

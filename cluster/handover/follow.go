@@ -1,0 +1,168 @@
+package handover
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+const (
+	// followInterval is how often imported pins that are not complete yet are checked.
+	followInterval = time.Second
+	// feedBatch is how many changes of the pinset are read at a time.
+	feedBatch = 4096
+)
+
+// FollowImports hands over the node's pins as they enter the pinset, by whichever peer and command,
+// until ctx ends. Otherwise the node's own pin would keep the blocks after the cluster has moved
+// or removed the pin, and the next import from this node would bring it back.
+//
+// A node pin counts as imported while the pinset has a pin that keeps at least as much and has
+// neither an expiry nor a size limit. It is dropped once the cluster's copies are complete, or when
+// the cluster's pin is removed.
+func (h *Brought) FollowImports(ctx context.Context, logger *slog.Logger) error {
+	deps := h.deps
+	deps.KeepsWanted = false // without an operator's request, wait for the cluster's own pin
+	f := follower{Brought: New(deps), imported: map[cid.Cid]bool{}}
+	tick := time.NewTicker(followInterval)
+	defer tick.Stop()
+	for due := true; ctx.Err() == nil; {
+		changed := h.deps.State.Changed()
+		err := f.catchUp(ctx)
+		if err == nil && due {
+			due, err = f.dropComplete(ctx)
+		}
+		switch {
+		case err != nil:
+			logger.Debug("pins of the IPFS node are not handed over yet", "err", err)
+			changed = nil
+		case len(f.pins) == 0:
+			<-ctx.Done()
+		case due:
+			continue
+		}
+		select {
+		case <-changed:
+		case <-tick.C:
+			due = true
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// follower is the state of FollowImports.
+type follower struct {
+	*Brought
+	pins     map[cid.Cid]api.PinMode // of the node; nil: not read yet
+	imported map[cid.Cid]bool        // those of them that the pinset has
+	queue    []cid.Cid               // imported pins that this round has yet to check
+	index    uint64                  // of the pinset, up to which imported is current
+	current  bool                    // false: all pins have to be compared
+}
+
+// catchUp compares the node's pins with what has changed in the pinset.
+func (f *follower) catchUp(ctx context.Context) error {
+	if !f.current {
+		return f.compareAll(ctx)
+	}
+	for {
+		changes, err := f.deps.State.SomeChanges(f.index, feedBatch)
+		if err != nil {
+			f.current = false
+			return err
+		}
+		if len(changes) == 0 {
+			return nil
+		}
+		cids := make([]cid.Cid, len(changes))
+		for i, change := range changes {
+			cids[i] = change.Cid.Cid
+		}
+		if err := f.compare(ctx, cids); err != nil {
+			return err
+		}
+		f.index = changes[len(changes)-1].Index
+	}
+}
+
+func (f *follower) compareAll(ctx context.Context) error {
+	if f.pins == nil {
+		pins := map[cid.Cid]api.PinMode{}
+		for pin, err := range f.deps.Node.UserPins(ctx) {
+			if err != nil {
+				return err
+			}
+			if mode, twice := pins[pin.Cid.Cid]; !twice || pin.Mode.Covers(mode) {
+				pins[pin.Cid.Cid] = pin.Mode
+			}
+		}
+		f.pins = pins
+	}
+	if err := f.deps.Agreement.Barrier(ctx); err != nil { // a peer that starts replays old pins
+		return err
+	}
+	f.index = f.deps.State.Applied()
+	err := f.compare(ctx, slices.Collect(maps.Keys(f.pins)))
+	f.current = err == nil
+	return err
+}
+
+// compare updates which of these are imported, and drops those that were and are now unpinned.
+func (f *follower) compare(ctx context.Context, cids []cid.Cid) error {
+	var unpinned []cid.Cid
+	for _, c := range cids {
+		mode, onNode := f.pins[c]
+		if !onNode {
+			continue
+		}
+		switch pin, exists, err := f.deps.State.Get(c); {
+		case err != nil:
+			return err
+		case !exists && f.imported[c]:
+			unpinned = append(unpinned, c)
+		case exists && pin.Mode.Covers(mode) && pin.ExpireAt.IsZero() && pin.MaxSize == 0:
+			f.imported[c] = true
+		default:
+			delete(f.imported, c)
+		}
+	}
+	return f.drop(ctx, unpinned)
+}
+
+// dropComplete checks the next batch of imported pins, and says whether to go on at once.
+func (f *follower) dropComplete(ctx context.Context) (more bool, err error) {
+	if len(f.queue) == 0 {
+		f.queue = slices.Collect(maps.Keys(f.imported))
+	}
+	var next []api.NodePin
+	for ; len(f.queue) > 0 && len(next) < batch; f.queue = f.queue[1:] {
+		if c := f.queue[0]; f.imported[c] {
+			next = append(next, api.NodePin{Cid: api.NewCid(c), Mode: f.pins[c]})
+		}
+	}
+	complete, err := f.keptOf(ctx, next)
+	if err != nil {
+		return false, err
+	}
+	return len(complete) > 0, f.drop(ctx, complete)
+}
+
+func (f *follower) drop(ctx context.Context, cids []cid.Cid) error {
+	for part := range slices.Chunk(cids, batch) {
+		if _, err := f.deps.Node.DropUserPins(ctx, part); err != nil {
+			return err
+		}
+		for _, c := range part {
+			delete(f.pins, c)
+			delete(f.imported, c)
+		}
+	}
+	return nil
+}
