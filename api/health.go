@@ -129,6 +129,8 @@ type PeerReport struct {
 	// Doubled are peers that have told this one that they hear of no leader, while the
 	// leader hears them: there are two of each.
 	Doubled []peer.ID `json:",omitempty"`
+	// Replica has the digests of its pinset; nil: an earlier version does not report them.
+	Replica *ReplicaReport `json:",omitempty"`
 }
 
 // BackupReport tells how a peer's backups of the pinset go.

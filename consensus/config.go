@@ -48,6 +48,11 @@ type Config struct {
 	// does not.
 	TrailingLogs uint64
 
+	// Resync makes Run discard the log and the snapshots, and replace the machine's state by
+	// the first snapshot from the leader (see Log.OfferSnapshot). The peer neither votes nor
+	// stands for election until Log.EndResync. After a crash before that, set it again.
+	Resync bool
+
 	MaxBatchCommands int // commands in one entry (1,024)
 	MaxBatchBytes    int // bytes of commands in one entry, and of one command (512 KiB)
 }

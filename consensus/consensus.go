@@ -53,11 +53,12 @@ type Log struct {
 	transport  closableTransport
 	logger     *slog.Logger
 
-	met      atomic.Uint64 // leaders, see Stats.LeaderChanges
-	started  atomic.Bool
-	ready    chan struct{} // closed when raft has started
-	stopping chan struct{} // closed when Run begins to end
-	done     chan struct{} // closed when Run has ended
+	met       atomic.Uint64 // leaders, see Stats.LeaderChanges
+	started   atomic.Bool
+	resyncing atomic.Bool   // see Config.Resync
+	ready     chan struct{} // closed when raft has started
+	stopping  chan struct{} // closed when Run begins to end
+	done      chan struct{} // closed when Run has ended
 }
 
 // New checks the configuration. Nothing runs and no file is touched before
@@ -84,6 +85,7 @@ func New(config Config, deps Deps) (*Log, error) {
 		stopping:  make(chan struct{}),
 		done:      make(chan struct{}),
 	}
+	l.resyncing.Store(config.Resync)
 	store := snapshots.New(deps.FS, deps.FS.PathJoin(config.Dir, "snapshots"), logger)
 	if v, ok := deps.Machine.(verifier); ok {
 		store.Verify = v.Verify

@@ -57,6 +57,8 @@ type fsm struct {
 	trail   func(index uint64)            // a snapshot up to index is made; nil likewise
 
 	seen uint64 // the last index that raft showed us since the start
+	// diverged says that the next snapshot replaces the machine's state, whatever its index.
+	diverged bool
 }
 
 // BatchingFSM, not for the batches, but because raft shows only such an FSM
@@ -157,7 +159,7 @@ func (f *fsm) Restore(source io.ReadCloser) error {
 }
 
 func (f *fsm) restore(meta snapshots.Meta, dir string) error {
-	if f.machine.Applied() < meta.MachineIndex {
+	if f.diverged || f.machine.Applied() < meta.MachineIndex {
 		f.logger.Info("restoring the state from a snapshot", "id", meta.ID, "index", meta.Index)
 		if err := f.machine.Restore(dir); err != nil {
 			return fmt.Errorf("%w %s: %w", errRestore, meta.ID, err)
@@ -165,6 +167,7 @@ func (f *fsm) restore(meta snapshots.Meta, dir string) error {
 		if got := f.machine.Applied(); got != meta.MachineIndex {
 			return fmt.Errorf("%w %s: the state is at index %d instead of %d", errRestore, meta.ID, got, meta.MachineIndex)
 		}
+		f.diverged = false
 	}
 	if err := f.logs.reconcile(meta.Index, meta.Term); err != nil {
 		return fmt.Errorf("restore snapshot %s: %w", meta.ID, err)

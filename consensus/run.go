@@ -21,7 +21,7 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 	defer close(l.done)
 	notify := make(chan bool)
-	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.mark, l.failure)
+	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.mark, l.failure, &l.resyncing)
 	r, err := l.start(notify, fence.transport())
 	if err != nil {
 		close(l.stopping)
@@ -68,13 +68,20 @@ func (l *Log) meet(o *raft.Observation) bool {
 
 // start brings disk and machine together, then starts raft.
 func (l *Log) start(notify chan<- bool, transport raft.Transport) (*raft.Raft, error) {
+	if l.config.Resync {
+		if err := l.discard(); err != nil {
+			return nil, err
+		}
+	}
 	if err := l.store.Prepare(); err != nil {
 		return nil, err
 	}
 	machine := &fsm{machine: l.machine, store: l.store, logs: l.fenced, mark: l.mark, failure: l.failure, logger: l.logger,
-		wrote: l.compaction.wrote, trail: l.compaction.trail}
-	if err := l.recover(machine); err != nil {
-		return nil, err
+		wrote: l.compaction.wrote, trail: l.compaction.trail, diverged: l.config.Resync}
+	if !machine.diverged {
+		if err := l.recover(machine); err != nil {
+			return nil, err
+		}
 	}
 	config := l.raftConfig()
 	config.NotifyCh = notify

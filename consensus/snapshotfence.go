@@ -3,6 +3,7 @@ package consensus
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -25,16 +26,17 @@ import (
 // reaches it as a heartbeat, whose answer is the snapshot's.
 type snapshotFence struct {
 	closableTransport
-	store   *snapshots.Store
-	logs    *fencedLogs
-	mark    *watermark // what the machine contains
-	failure *failure
-	rpcs    chan raft.RPC
-	quit    chan struct{} // closed when nobody waits for answers any more
+	store     *snapshots.Store
+	logs      *fencedLogs
+	mark      *watermark // what the machine contains
+	failure   *failure
+	resyncing *atomic.Bool // see Config.Resync
+	rpcs      chan raft.RPC
+	quit      chan struct{} // closed when nobody waits for answers any more
 }
 
-func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark, failure *failure) *snapshotFence {
-	return &snapshotFence{closableTransport: transport, store: store, logs: logs, mark: mark, failure: failure,
+func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark, failure *failure, resyncing *atomic.Bool) *snapshotFence {
+	return &snapshotFence{closableTransport: transport, store: store, logs: logs, mark: mark, failure: failure, resyncing: resyncing,
 		rpcs: make(chan raft.RPC), quit: make(chan struct{})}
 }
 
@@ -97,6 +99,9 @@ func (f *snapshotFence) run() {
 		case rpc = <-f.closableTransport.Consumer():
 		case <-f.quit:
 			return
+		}
+		if f.refuses(rpc) {
+			continue
 		}
 		switch request := rpc.Command.(type) {
 		case *raft.AppendEntriesRequest:

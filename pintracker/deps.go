@@ -109,11 +109,14 @@ type Deps struct {
 	// Current returns when the pinset contains all that was acknowledged before. It is
 	// asked before strays are looked for.
 	Current func(context.Context) error
-	FS      vfs.FS // nil: the real one
-	Dir     string // of the status store
-	Logger  *slog.Logger
-	Events  Events
-	Wall    func() time.Time // the machine's clock, which may jump; nil: time.Now
+	// MayUnpin is called before each batch of unpins. Its error fails them, and they are
+	// retried later. nil: it is always allowed.
+	MayUnpin func(context.Context) error
+	FS       vfs.FS // nil: the real one
+	Dir      string // of the status store
+	Logger   *slog.Logger
+	Events   Events
+	Wall     func() time.Time // the machine's clock, which may jump; nil: time.Now
 }
 
 func (d *Deps) setDefaults() {
@@ -131,6 +134,9 @@ func (d *Deps) setDefaults() {
 	}
 	if d.Current == nil {
 		d.Current = func(context.Context) error { return nil }
+	}
+	if d.MayUnpin == nil {
+		d.MayUnpin = func(context.Context) error { return nil }
 	}
 	if d.Wall == nil {
 		d.Wall = time.Now

@@ -114,6 +114,9 @@ func (s *strays) record(cids []cid.Cid) (found int, err error) {
 // as far as this peer knows, is left to the node's user: it may be the only trace of a
 // pinset that was lost.
 func (u *unpinner) letGo(ctx context.Context, ops []*op) error {
+	if err := u.allowed(ctx); err != nil {
+		return err
+	}
 	var gone, left []cid.Cid
 	for _, o := range ops {
 		c, err := castKey(o.cid)

@@ -33,6 +33,7 @@ type unpinner struct {
 	node     Node
 	strays   Strays
 	released Released
+	allowed  func(context.Context) error // Deps.MayUnpin
 	absence  *absence
 	wake     signal
 }

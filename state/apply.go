@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/database"
+	"github.com/holdfast-ipfs/holdfast/state/internal/audit"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -102,6 +104,7 @@ func (t *tx) carryOut(commands [][]byte, results []Result) error {
 		return err
 	}
 	t.requests.expect(len(commands))
+	t.digest.sample(t.meta.Applied, t.index)
 	for i := range decoded {
 		result, err := t.run(&decoded[i], subjects[i])
 		if err != nil {
@@ -111,6 +114,9 @@ func (t *tx) carryOut(commands [][]byte, results []Result) error {
 			result.Index = t.index
 		}
 		results[i] = result
+	}
+	if slices.Contains(subjects, nil) { // a command that is not about a pin
+		t.digest.cluster = clusterSum(layout.Agreed(t.meta), t.members.all, t.tokens.all)
 	}
 	return t.finish()
 }
@@ -132,6 +138,8 @@ type tx struct {
 	orders   orders
 	tokens   tokenBook
 	requests requestMemory
+	digest   digest
+	hasher   audit.PinHasher
 
 	before, now layout.IndexKeys // of one pin; kept for their memory
 	indexes     database.Runs
@@ -140,7 +148,7 @@ type tx struct {
 
 func newTx(g *generation, index uint64, limits limits, known uint32) *tx {
 	batch, meta := g.db.NewBatch(), proto.Clone(g.meta).(*statepb.Meta)
-	return &tx{g: g, index: index, limits: limits, known: known, batch: batch, meta: meta, cluster: g.cluster,
+	return &tx{g: g, index: index, limits: limits, known: known, batch: batch, meta: meta, cluster: g.cluster, digest: g.digest,
 		pins:     subjects{g: g, batch: batch},
 		peers:    peerTable{g: g, batch: batch, meta: meta, ids: *g.peers.Load(), pins: map[uint32]uint64{}},
 		members:  roster{g: g, batch: batch, meta: meta, all: g.members},
@@ -198,6 +206,9 @@ func (t *tx) finish() error {
 		return err
 	}
 	if err := t.indexes.Join(); err != nil {
+		return err
+	}
+	if err := t.digest.store(t.batch, t.index); err != nil {
 		return err
 	}
 	t.meta.Applied = t.index
@@ -306,6 +317,7 @@ func (t *tx) show() {
 		g.recent.put(s.c.KeyString(), s.value)
 	}
 	g.meta, g.cluster, g.members, g.orders, g.tokens = t.meta, t.cluster, t.members.all, t.orders, t.tokens.all
+	g.digest = t.digest
 	if t.members.own {
 		g.changed = t.meta.Applied
 	}

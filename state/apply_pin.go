@@ -182,10 +182,19 @@ func (t *tx) storedForm(op *statepb.PinOp) (*statepb.Pin, error) {
 	return pin, nil
 }
 
-// replace brings indexes and counters from the old value of a pin to the next;
+// replace brings indexes, counters and the digest from the old value of a pin to the next;
 // nil stands for none.
 func (t *tx) replace(s *subject, old, next *statepb.Pin) error {
 	t.pins.changed(s)
+	removed, err := t.hasher.Sum(s.bytes(), old, t.peers.ids)
+	if err != nil {
+		return err
+	}
+	added, err := t.hasher.Sum(s.bytes(), next, t.peers.ids)
+	if err != nil {
+		return err
+	}
+	t.digest.pins += added - removed
 	for _, number := range layout.Holders(old) {
 		t.peers.count(number, -1)
 	}

@@ -63,6 +63,7 @@ type memory struct {
 	changed  uint64 // the log index at which members last changed, or a later one
 	orders   orders
 	tokens   map[[32]byte]token
+	digest   digest
 }
 
 type token struct {
@@ -193,6 +194,9 @@ func (g *generation) load() error {
 		return err
 	}
 	if err := g.loadTokens(); err != nil {
+		return err
+	}
+	if err := g.loadDigest(); err != nil {
 		return err
 	}
 	return g.checkFeed()

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 	"github.com/holdfast-ipfs/holdfast/state"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files; read the difference before committing it")
@@ -256,6 +257,10 @@ func goldenState(t *testing.T, version string) {
 		t.Fatal(err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
+		if it.Key()[0] == layout.PrefixDigest { // in a file of its own: earlier releases write all other keys
+			golden(t, "digest."+version, fmt.Sprintf("%x\n", it.Value()))
+			continue
+		}
 		fmt.Fprintf(&text, "%c %x = %x\n", it.Key()[0], it.Key()[1:], it.Value())
 	}
 	if err := it.Close(); err != nil {

@@ -48,7 +48,12 @@ func (p *Pinset) Checkpoint(dir string) error {
 //
 // After an error the old pinset is still there; only when it is unknown which
 // of the two a restart would find, further Applies are refused as well.
-func (p *Pinset) Restore(dir string) error {
+func (p *Pinset) Restore(dir string) error { return p.RestoreChecked(dir, nil) }
+
+// RestoreChecked is Restore, but first calls diverged if the checkpoint proves that this pinset
+// applied an entry that the checkpoint's log does not have. diverged may read the pinset, and its
+// error cancels the restore. If it is nil, nothing is checked.
+func (p *Pinset) RestoreChecked(dir string, diverged func() error) error {
 	p.writer.Lock()
 	defer p.writer.Unlock()
 	old, err := p.acquire()
@@ -64,6 +69,14 @@ func (p *Pinset) Restore(dir string) error {
 	p.lastName = name
 	target := p.fs.PathJoin(p.dir, name)
 	g, err := p.prepare(dir, target)
+	if err == nil && diverged != nil {
+		// An old pinset that cannot be read proves nothing, and the restore repairs it.
+		if conflict, _ := contradicts(g, old); conflict {
+			if err = diverged(); err != nil {
+				err = errors.Join(err, g.db.Close())
+			}
+		}
+	}
 	if err != nil {
 		// Best effort: what stays is removed at the next start or restore.
 		_ = p.fs.RemoveAll(target)

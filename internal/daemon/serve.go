@@ -42,6 +42,9 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 	if err := introduce(ctx, d.monitor.Report, expected); err != nil {
 		d.logger.Debug("the leader is told later that this node works", "err", err)
 	}
+	if err := d.checker.Compare(ctx); err != nil { // with the reports that the leader has just sent
+		return err
+	}
 	d.openGates()
 	close(d.ready)
 	if d.membership.Outside() == nil {

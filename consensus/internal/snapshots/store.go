@@ -108,6 +108,14 @@ func (s *Store) Prepare() error {
 	return s.reap()
 }
 
+// RemoveAll removes every snapshot. Call it before Prepare.
+func (s *Store) RemoveAll() error {
+	if err := s.fs.RemoveAll(s.dir); err != nil {
+		return fmt.Errorf("remove the snapshots: %w", err)
+	}
+	return nil
+}
+
 func (s *Store) path(elements ...string) string {
 	return s.fs.PathJoin(append([]string{s.dir}, elements...)...)
 }

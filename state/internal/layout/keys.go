@@ -19,6 +19,7 @@ const (
 	PrefixByTime   = 'T' // unix seconds of the creation, CID → nothing
 	PrefixByPeer   = 'a' // peer number, CID → nothing
 	PrefixChange   = 'c' // log index → statepb.Changes
+	PrefixDigest   = 'd' // → the incremental digest, and the applied index that it is valid for
 	PrefixExpiry   = 'e' // unix seconds, CID → nothing
 	PrefixFormat   = 'f' // → FormatVersion, 4 bytes
 	PrefixPeer     = 'i' // peer number → peer ID
@@ -44,6 +45,7 @@ const EveryPeer uint32 = 0
 var (
 	KeyFormat  = []byte{PrefixFormat}
 	KeyCluster = []byte{PrefixCluster}
+	KeyDigest  = []byte{PrefixDigest}
 	KeyMeta    = []byte{PrefixMeta}
 	KeyOrders  = []byte{PrefixOrders}
 )

@@ -1,0 +1,85 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// errResyncing answers the messages that a peer refuses while it resyncs.
+var errResyncing = errors.New("this peer is resyncing: it takes a snapshot before any entry, and does not vote until it has caught up")
+
+// discard removes the snapshots and the log. The term and the vote stay, so the peer cannot vote
+// twice in a term (INV-TERM). The machine keeps its state until a snapshot replaces it.
+func (d *disk) discard() error {
+	if err := d.store.RemoveAll(); err != nil {
+		return err
+	}
+	first, last, err := d.fenced.bounds()
+	if err != nil {
+		return err
+	}
+	return d.fenced.DeleteRange(first, last)
+}
+
+// EndResync lets a peer that was started with Config.Resync vote again. Call it once the machine
+// has reached a read index that was requested after the start: the log then holds every
+// committed entry that this peer acknowledged before it discarded its log.
+func (l *Log) EndResync() { l.resyncing.Store(false) }
+
+// OfferSnapshot makes the leader send a new snapshot to peers whose log is empty. Raft sends a
+// snapshot only when it lacks an entry, so the first entry of the log is deleted.
+func (l *Log) OfferSnapshot() error {
+	r := l.door.raft.Load()
+	if r == nil {
+		return api.Errorf(api.CodeUnavailable, "take a snapshot: raft has not started")
+	}
+	if err := r.Snapshot().Error(); err != nil {
+		return fmt.Errorf("take a snapshot: %w", err)
+	}
+	return l.fenced.DeleteRange(1, 1)
+}
+
+// refuses answers a message with an error if a resyncing peer must not process it. Entries are
+// refused until a snapshot has replaced the machine's state; raft backs off after each error.
+func (f *snapshotFence) refuses(rpc raft.RPC) bool {
+	if !f.resyncing.Load() {
+		return false
+	}
+	switch request := rpc.Command.(type) {
+	case *raft.RequestVoteRequest:
+		rpc.Respond(&raft.RequestVoteResponse{}, errResyncing)
+	case *raft.RequestPreVoteRequest:
+		rpc.Respond(&raft.RequestPreVoteResponse{}, errResyncing)
+	case *raft.TimeoutNowRequest:
+		rpc.Respond(&raft.TimeoutNowResponse{}, errResyncing)
+	case *raft.AppendEntriesRequest:
+		// Raft rejects entries with a predecessor by itself, which tells the leader that the log is empty.
+		if f.newest() > 0 || len(request.Entries) == 0 || request.PrevLogEntry > 0 {
+			return false
+		}
+		rpc.Respond(&raft.AppendEntriesResponse{}, errResyncing)
+	default:
+		return false
+	}
+	return true
+}
+
+// RequestVote asks for a vote, unless this peer is resyncing.
+func (f *snapshotFence) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if f.resyncing.Load() {
+		return errResyncing
+	}
+	return f.closableTransport.RequestVote(id, target, args, resp)
+}
+
+// RequestPreVote asks for a pre-vote, unless this peer is resyncing.
+func (f preVoteFence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if f.resyncing.Load() {
+		return errResyncing
+	}
+	return f.WithPreVote.RequestPreVote(id, target, args, resp)
+}

@@ -1,0 +1,109 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/replicas"
+)
+
+// Runner runs a peer, and restarts it within the process when its pinset has diverged.
+type Runner struct {
+	opts    Options
+	current atomic.Pointer[Daemon]
+	served  atomic.Pointer[Daemon] // the last one that became ready
+	ready   chan struct{}
+}
+
+// NewRunner returns a peer that Run starts.
+func NewRunner(opts Options) (*Runner, error) {
+	d, err := New(opts)
+	if err != nil {
+		return nil, err
+	}
+	r := &Runner{opts: opts, ready: make(chan struct{})}
+	r.current.Store(d)
+	return r, nil
+}
+
+// Run is Daemon.Run, repeated after each replicas.ErrDiverged.
+func (r *Runner) Run(ctx context.Context) error {
+	for {
+		d := r.current.Load()
+		err := r.runOnce(ctx, d)
+		if !errors.Is(err, replicas.ErrDiverged) || ctx.Err() != nil {
+			return err
+		}
+		d.logger.Warn("restarting to replace the pinset")
+		opts := r.opts
+		opts.Config = d.settings.inUse()
+		if opts.Folder, err = folder.Load(opts.Dir); err != nil {
+			return err
+		}
+		if d, err = New(opts); err != nil {
+			return err
+		}
+		r.current.Store(d)
+	}
+}
+
+func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ended := make(chan struct{})
+	defer close(ended)
+	watching.Go(func() {
+		select {
+		case <-d.Ready():
+			if r.served.Swap(d) == nil {
+				close(r.ready)
+			}
+		case <-ended:
+		}
+	})
+	return d.Run(ctx)
+}
+
+// inUse returns the settings including those that were reloaded.
+func (r *reloading) inUse() config.Config {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.current
+}
+
+// Ready is closed when the peer answers requests for the first time.
+func (r *Runner) Ready() <-chan struct{} { return r.ready }
+
+// Readiness is Daemon.Readiness.
+func (r *Runner) Readiness(ctx context.Context) api.Readiness { return r.current.Load().Readiness(ctx) }
+
+// Reload is Daemon.Reload.
+func (r *Runner) Reload(load func() (config.Config, error)) { r.current.Load().Reload(load) }
+
+// CreateToken is Daemon.CreateToken.
+func (r *Runner) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
+	return r.current.Load().CreateToken(ctx, ttl)
+}
+
+// Listening is Daemon.Listening. It is valid once Ready is closed.
+func (r *Runner) Listening() map[string][]string { return r.served.Load().Listening() }
+
+// REST is Daemon.REST. It answers 503 while the peer restarts.
+func (r *Runner) REST() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if d := r.current.Load(); d == r.served.Load() && !d.rescue.Pending() {
+			d.REST().ServeHTTP(w, req)
+			return
+		}
+		front.DenyREST(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
+	})
+}
