@@ -45,7 +45,7 @@ type Peer struct {
 
 	ready chan struct{}  // closed when daemon is set and answers
 	ended chan struct{}  // closed when err is set
-	inner *daemon.Daemon // valid once ready is closed
+	inner *daemon.Runner // valid once ready is closed
 	err   error          // of Run; valid once ended is closed
 }
 
@@ -83,7 +83,7 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.inner, err = daemon.New(daemon.Options{Folder: own, Config: p.config, Logger: p.opts.Logger,
+	p.inner, err = daemon.NewRunner(daemon.Options{Folder: own, Config: p.config, Logger: p.opts.Logger,
 		Version: api.Version{Version: version.Version, Commit: version.Commit()}})
 	if err != nil {
 		return err

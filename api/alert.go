@@ -97,6 +97,7 @@ const (
 	AlertGC          = "gc"            // its garbage is not collected
 	AlertMount       = "mount"         // its content cannot be mounted
 	AlertPinset      = "pinset"        // its pinset was damaged, and was made anew
+	AlertDiverged    = "diverged"      // its pinset differs from other peers', or did and was saved to a file
 	AlertSnapshot    = "snapshot"      // a snapshot of its log is damaged
 	AlertElections   = "elections"     // it leads, and the leader changes often
 	AlertUnpins      = "unpins"        // it leads, and so many pins were unpinned that further ones are refused

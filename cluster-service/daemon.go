@@ -62,7 +62,7 @@ func daemonCommand(p program) *cli.Command {
 				return err
 			}
 			settings.Config.PeerAddresses = append(slices.Clone(settings.Config.PeerAddresses), joinAddresses(c)...)
-			d, err := daemon.New(daemon.Options{Folder: own, Config: settings.Config, Deployment: secret, Version: apiVersion(), Logger: logger, LogLevel: level})
+			d, err := daemon.NewRunner(daemon.Options{Folder: own, Config: settings.Config, Deployment: secret, Version: apiVersion(), Logger: logger, LogLevel: level})
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ func (p program) reload(c *cli.Context, d *daemon.Daemon) {
 
 // runNotifying runs a peer, tells systemd, where there is one, how it goes, and
 // reloads the settings at each hangup.
-func runNotifying(ctx context.Context, d *daemon.Daemon, alive func(context.Context) error, hangup <-chan os.Signal, reload func()) error {
+func runNotifying(ctx context.Context, d *daemon.Runner, alive func(context.Context) error, hangup <-chan os.Signal, reload func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	told, reloaded := make(chan error, 1), make(chan struct{})

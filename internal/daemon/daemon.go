@@ -29,6 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/front"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/replacing"
+	"github.com/holdfast-ipfs/holdfast/internal/replicas"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/swarm"
@@ -83,6 +84,8 @@ type parts struct {
 	adder       *adder.Adder
 	keeper      *backup.Keeper // nil: no backups by the clock
 	replacing   *replacing.List
+	rescue      *replicas.Rescue
+	checker     *replicas.Checker
 	alerts      *alertlog.History
 	trust       *swarm.Trust
 	guests      *swarm.Guests    // nil in simulation
@@ -194,10 +197,14 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		return err
 	}
 	d.tell = append(d.tell, d.node.Conditions)
+	if err := d.openRescue(); err != nil {
+		return err
+	}
 	d.enter("the raft log opens")
 	if err := d.openLog(s); err != nil {
 		return err
 	}
+	d.openChecker()
 	d.trust.Follow(func() []peer.ID { return idsOf(d.log.Members()) })
 	if d.guests != nil {
 		d.guests.Trust(d.trust)
@@ -213,11 +220,11 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 	if err := d.openCluster(); err != nil {
 		return err
 	}
-	return errors.Join(d.run(s), ctx.Err())
+	return errors.Join(d.run(ctx, s), ctx.Err())
 }
 
 // run starts what is open.
-func (d *Daemon) run(s *stages) error {
+func (d *Daemon) run(ctx context.Context, s *stages) error {
 	s.start("node", d.node.Run)
 	s.start("log", d.log.Run)
 	if d.host != nil {
@@ -246,6 +253,10 @@ func (d *Daemon) run(s *stages) error {
 		s.start("disks", d.disks.Run)
 		s.start("reserve", d.opts.reserve.Run)
 	}
+	if err := d.awaitResync(ctx, s); err != nil {
+		return err
+	}
+	s.start("replicas", d.checker.Run)
 	if d.keeper != nil {
 		s.start("backups", d.keeper.Run)
 	}
@@ -282,13 +293,13 @@ func (d *Daemon) openLog(s *stages) error {
 	s.atStop("raft log", a.Close)
 	c := d.opts.Config
 	pace := consensus.Config{ID: d.ID(), Dir: filepath.Join(d.opts.Dir, "raft"),
-		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout}
+		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout, Resync: d.rescue.Resyncing()}
 	if d.seams.Pace != nil {
 		d.seams.Pace(&pace)
 	}
-	d.log, err = consensus.New(pace, consensus.Deps{Machine: measured{d.state, d.metrics}, Transport: a.Transport, Logs: a.Logs, Stable: a.Stable, FS: d.seams.FS,
+	d.log, err = consensus.New(pace, consensus.Deps{Machine: rescuing{measured{d.state, d.metrics}, d.rescue}, Transport: a.Transport, Logs: a.Logs, Stable: a.Stable, FS: d.seams.FS,
 		Lead: func(ctx context.Context) { d.cluster.Lead(ctx) }, Logger: raftLogger(d.logger)})
-	if err != nil {
+	if err != nil || pace.Resync {
 		return err
 	}
 	has, err := d.log.HasState()
@@ -326,6 +337,7 @@ func (d *Daemon) openTracker(s *stages) error {
 		pintracker.Deps{Source: d.state, Node: d.node, Updater: updater, Holders: func(pin api.Pin) []peer.AddrInfo { return holders(d.monitor.ViewOf(pin.AllocatedTo), d.ID(), pin) }, FS: d.seams.FS,
 			Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
 			Held:     func() int64 { return d.node.Stats().FetchHeld },
+			MayUnpin: d.checker.MayDelete,
 			Strays:   strays, Current: func(ctx context.Context) error { return d.cluster.Barrier(ctx) },
 			Dir: filepath.Join(d.opts.Dir, "tracker"), Logger: d.logger.With("part", "tracker"), Wall: d.seams.Wall,
 			Events: pintracker.Events{Failed: d.declines.Note}})
@@ -354,7 +366,7 @@ func (d *Daemon) openCluster() error {
 		d.seams.Refuses = d.vacancies.Of
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{Sender: d.remote, Leader: d.log.Leader, Refuses: d.seams.Refuses, Events: monitor.Events{StateChanged: d.metrics.PeerState},
-		Collect: func(ctx context.Context) api.PeerReport { return d.cluster.LocalReport(ctx) },
+		Collect: d.report,
 		Members: func() []peer.ID { return idsOf(d.log.Members()) }, Logger: d.logger.With("part", "monitor"), Wall: d.seams.Wall})
 	deps := cluster.Deps{State: d.state, Log: d.log, Membership: d.log, Peers: d.monitor,
 		Tracker: d.tracker, Node: d.node, Remote: d.remote, Key: d.opts.Identity.Key, Addresses: d.seams.Addresses, Logger: d.logger.With("part", "cluster"), Wall: d.seams.Wall}

@@ -25,8 +25,8 @@ func (c collecting) turn(ctx context.Context, urgent bool) (end func()) {
 // watch is node.Config.Wanted.
 func (c collecting) watch() contract.Wanted {
 	d := c.d
-	return wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node,
-		Later: c.littered, Logger: d.logger.With("part", "node")}).Each
+	return d.guardGC(wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node,
+		Later: c.littered, Logger: d.logger.With("part", "node")}).Each)
 }
 
 // wanted lists all anew each time.
@@ -36,6 +36,9 @@ func (c collecting) wanted(ctx context.Context, keep func(api.Pin) bool) error {
 
 // current is remote.Config.Current.
 func (c collecting) current(ctx context.Context) error {
+	if err := c.d.checker.MayDelete(ctx); err != nil {
+		return err
+	}
 	return wanted.Reached(ctx, c.d.cluster, c.d.tracker, c.d.seams.Wall())
 }
 

@@ -14,7 +14,7 @@ type layer struct {
 
 // everything below the wiring.
 var everything = []string{"internal/kuborpc", "api", "state", "allocator", "consensus", "pintracker", "monitor", "adder", "node", "cluster",
-	"restapi", "ipfsproxy", "rpc", "client", "config", "internal/telemetry", "internal/admission", "internal/alertlog", "internal/faultfs", "internal/fencefs", "internal/presence", "internal/backup", "internal/borrow", "internal/crowd", "internal/denylist", "internal/drain", "internal/durable", "internal/front", "internal/pause", "internal/pod", "internal/proof", "internal/folder", "internal/swarm", "internal/join", "internal/admin", "internal/replacing", "internal/reserve", "internal/route", "internal/seen", "internal/spool", "internal/version", "internal/wanted", "internal/database"}
+	"restapi", "ipfsproxy", "rpc", "client", "config", "internal/telemetry", "internal/admission", "internal/alertlog", "internal/faultfs", "internal/fencefs", "internal/presence", "internal/backup", "internal/borrow", "internal/crowd", "internal/denylist", "internal/drain", "internal/durable", "internal/front", "internal/pause", "internal/pod", "internal/proof", "internal/folder", "internal/swarm", "internal/join", "internal/admin", "internal/replacing", "internal/replicas", "internal/reserve", "internal/route", "internal/seen", "internal/spool", "internal/version", "internal/wanted", "internal/database"}
 
 // room is what a part of the use cases may import.
 var room = []string{"api", "state", "allocator", "internal/pause", "cluster/agreement", "cluster/peers"}
@@ -56,6 +56,7 @@ var layers = []layer{
 	{pkg: "internal/msgpack", why: "it follows bytes and knows no messages"},
 	{pkg: "internal/reference", why: "it compares files and knows nothing of what they say"},
 	{pkg: "internal/presence", why: "a set of keys knows no pins"},
+	{pkg: "internal/replicas", may: []string{"api", "internal/backup", "internal/durable", "internal/pause"}, why: "it reaches the pinset and the log through its own interfaces"},
 	{pkg: "internal/backup", may: []string{"api", "internal/durable", "internal/pause"}, why: "files of pins know no cluster"},
 	{pkg: "internal/borrow", may: []string{"api"}, why: "it asks peers through functions that it is given"},
 	{pkg: "internal/front", may: []string{"api", "internal/crowd", "internal/drain", "internal/route", "internal/seen"}, why: "it stands before the edges and knows none of them"},
