@@ -43,6 +43,7 @@ func (p program) reachNode(c *cli.Context) (map[string]any, error) {
 		return nil, fmt.Errorf("--%s: %w", nodeFlag, err)
 	}
 	fmt.Fprintf(p.out, "IPFS node %s at %s (Kubo %s) keeps the blocks of this peer. Its own pins stay as they are.\n", id, at, version)
+	fmt.Fprintln(p.out, "The peer counts as full once the node holds its Datastore.StorageMax, which is 10GB by default: check it with 'ipfs config Datastore.StorageMax'.")
 	if settings.IPFSNodeAuth != "" {
 		fmt.Fprintf(p.out, "Its credentials are not written down: give the daemon %s, too, or set ipfs.node_auth.\n", config.Variable("ipfs.node_auth"))
 	}

@@ -173,6 +173,13 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
 }
 
+// DataDirs returns the directories in which the repository in dir keeps its blocks and its
+// database. They can be on other disks than dir.
+func DataDirs(dir string) (blocks, database string) {
+	layout := disk.LayoutOf(dir)
+	return layout.Blocks, layout.Database
+}
+
 // inOneLog says whether a spec is that of one database, measured or not.
 func inOneLog(spec map[string]any) bool {
 	if child, ok := spec["child"].(map[string]any); ok && spec["type"] == "measure" {

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/node"
 )
 
 const (
@@ -39,6 +40,7 @@ type disks struct {
 	dir        string
 	repository string                                // "": the node runs elsewhere
 	storageMax uint64                                // ipfs.storage_max; 0: none
+	nodeMax    func() uint64                         // Datastore.StorageMax of a node that runs elsewhere; else nil
 	free       func(context.Context) (uint64, error) // what new blocks may take
 	used       func(context.Context) (uint64, error) // what the IPFS repository takes
 	room       func(path string) (free, total uint64, err error)
@@ -53,7 +55,11 @@ func newDisks(o Options, n Node) *disks {
 	if o.Config.IPFSNode != "" {
 		repository = ""
 	}
-	return &disks{dir: o.Dir, repository: repository, storageMax: uint64(o.Config.IPFSStorageMax), free: n.Free, used: n.RepoSize, room: reserve.Room, noFiles: reserve.NoFiles, reserve: o.reserve,
+	var nodeMax func() uint64
+	if external, ok := n.(interface{ StorageMax() uint64 }); ok {
+		nodeMax = external.StorageMax
+	}
+	return &disks{dir: o.Dir, repository: repository, nodeMax: nodeMax, storageMax: uint64(o.Config.IPFSStorageMax), free: n.Free, used: n.RepoSize, room: reserve.Room, noFiles: reserve.NoFiles, reserve: o.reserve,
 		write: func(dir string) error { return reserve.Again(o.reserve.Give, func() error { return tryWrite(dir) }) }}
 }
 
@@ -75,7 +81,8 @@ func Cramped(c config.Config, dir string) []string {
 func cramped(o Options, room func(path string) (free, total uint64, err error)) (out []string) {
 	places := []string{o.Dir}
 	if repository := o.Config.Repository(o.Dir); o.Config.IPFSNode == "" && filepath.Dir(repository) != filepath.Clean(o.Dir) {
-		places = append(places, repository)
+		blocks, _ := node.DataDirs(repository)
+		places = append(places, blocks)
 	}
 	for _, place := range places {
 		free, total, err := room(place)
@@ -171,24 +178,25 @@ func (k *disks) lookAtClosed() []api.Condition {
 	if k.repository == "" {
 		return nil
 	}
-	disk, total, err := k.room(k.repository)
+	_, dir := node.DataDirs(k.repository)
+	disk, total, err := k.room(dir)
 	if err != nil {
 		return nil
 	}
 	cause := ""
 	switch {
-	case k.noFiles(k.repository):
-		cause = k.crowded()
+	case k.noFiles(dir):
+		cause = crowded(dir)
 	case disk < openingRoom:
-		cause = fmt.Sprintf("the disk below %s has %s of %s left", k.repository, humanize.IBytes(disk), humanize.IBytes(total))
+		cause = fmt.Sprintf("the disk below %s has %s of %s left", dir, humanize.IBytes(disk), humanize.IBytes(total))
 	default:
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertDiskFull, Message: "the IPFS node does not work, and cannot open without room: " + cause + ". It goes on by itself when there is some"}}
 }
 
-func (k *disks) crowded() string {
-	return "the disk below " + k.repository + " takes no more files, for its inodes are used up: remove some files there"
+func crowded(dir string) string {
+	return "the disk below " + dir + " takes no more files, for its inodes are used up: remove some files there"
 }
 
 // limit is how many bytes of blocks there can be, and what sets the limit.
@@ -197,22 +205,35 @@ func (k *disks) limit(ctx context.Context) (uint64, string, error) {
 	if err != nil {
 		return 0, "", err
 	}
-	if k.repository == "" {
-		free, err := k.free(ctx)
-		return used + free, fmt.Sprintf("the IPFS node, which runs elsewhere, has %s of %s (Datastore.StorageMax there)", humanize.IBytes(used), humanize.IBytes(used+free)), err
+	if k.nodeMax != nil {
+		most := k.nodeMax()
+		return most, fmt.Sprintf("the IPFS node, which runs elsewhere, has %s of %s (its Datastore.StorageMax, which Kubo sets to 10 GB by default whatever its disk has; "+
+			"to raise it, run 'ipfs config Datastore.StorageMax SIZE' there and restart the node)", humanize.Bytes(used), humanize.Bytes(most)), nil
 	}
-	disk, total, err := k.room(k.repository)
+	dir := k.limitingDir()
+	disk, total, err := k.room(dir)
 	if err != nil {
 		return 0, "", err
 	}
-	if k.noFiles(k.repository) {
-		return total, k.crowded(), nil
+	if k.noFiles(dir) {
+		return total, crowded(dir), nil
 	}
 	// The smaller one. What is free is not compared: it leaves out what is being written.
 	if k.storageMax > 0 && (used >= k.storageMax || k.storageMax-used <= disk) {
 		return k.storageMax, fmt.Sprintf("the repository has %s of %s (ipfs.storage_max)", humanize.IBytes(used), humanize.IBytes(k.storageMax)), nil
 	}
-	return total, fmt.Sprintf("the disk below %s has %s of %s left, and a part of that is kept in reserve", k.repository, humanize.IBytes(disk), humanize.IBytes(total)), nil
+	return total, fmt.Sprintf("the disk below %s has %s of %s left, and a part of that is kept in reserve", dir, humanize.IBytes(disk), humanize.IBytes(total)), nil
+}
+
+// limitingDir is the directory whose disk limits new blocks: that of the blocks, unless the disk of
+// the repository's database is full.
+func (k *disks) limitingDir() string {
+	blocks, database := node.DataDirs(k.repository)
+	free, total, err := k.room(database)
+	if err == nil && free <= reserve.NotForBlocks(total)+k.reserve.Missing(database) || k.noFiles(database) {
+		return database
+	}
+	return blocks
 }
 
 // tryWrite writes a file and removes it: a file system that turned read-only

@@ -143,3 +143,14 @@ func TestCramped(t *testing.T) {
 		}
 	}
 }
+
+// The alert names the limit of a node that runs elsewhere, also when the node is above it.
+func TestExternalStorageMax(t *testing.T) {
+	k := &disks{nodeMax: func() uint64 { return 10e9 },
+		free: func(context.Context) (uint64, error) { return 0, nil },
+		used: func(context.Context) (uint64, error) { return 50e9, nil }}
+	got := k.lookAtBlocks(t.Context())
+	if len(got) != 1 || !strings.Contains(got[0].Message, "50 GB of 10 GB") || !strings.Contains(got[0].Message, "ipfs config Datastore.StorageMax") {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -95,7 +95,13 @@ func Room(path string) (free, total uint64, err error) {
 	if err := syscall.Statfs(path, &st); err != nil {
 		return 0, 0, fmt.Errorf("ask for the free space of %s: %w", path, err)
 	}
-	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize), nil
+	free, total = sizes(&st)
+	return free, total, nil
+}
+
+// sizes converts block counts to bytes. On FreeBSD Bavail is negative while root uses its reserve.
+func sizes(st *syscall.Statfs_t) (free, total uint64) {
+	return uint64(max(st.Bavail, 0)) * blockSize(st), st.Blocks * blockSize(st)
 }
 
 // leastFiles is how many new files a disk must take to have room: databases make some at any

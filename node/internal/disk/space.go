@@ -50,10 +50,12 @@ const clearingBlocks = 1 << 20
 // Space knows how many bytes of blocks may still be written.
 type Space struct {
 	dir     string
+	layout  Layout
 	max     uint64                  // StorageMax; 0: none
 	reserve uint64                  // configured; 0: by the size of the disk
 	aside   func(dir string) uint64 // nil: nothing
 	usage   func(context.Context) (uint64, error)
+	room    func(dir string) (free, total uint64, err error)
 	noFiles func(dir string) bool
 
 	mu       sync.Mutex
@@ -67,45 +69,69 @@ type Space struct {
 	kept     uint64 // bytes of the disk that toMend is above
 }
 
-// NewSpace measures the disk of dir and what usage says. max is what the repository
+// NewSpace measures the disks of the repository in dir and what usage says. max is what the repository
 // may take, and stays what stays free of the disk; 0: no maximum, and as much as
 // the size of the disk asks for. aside says how much more of it is set aside for others
 // and happens to be free; nil: nothing. Nothing is refused before Enforce.
 func NewSpace(dir string, max, stays uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
-	return &Space{dir: dir, max: max, reserve: stays, aside: aside, usage: usage, noFiles: reserve.NoFiles}
+	return &Space{dir: dir, layout: LayoutOf(dir), room: reserve.Room, max: max, reserve: stays, aside: aside, usage: usage, noFiles: reserve.NoFiles}
 }
 
 // measure asks the disk and the repository. The lock is held.
 func (s *Space) measure(ctx context.Context) error {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(s.dir, &st); err != nil {
-		return fmt.Errorf("ask for free space of %s: %w", s.dir, err)
+	blocks, err := s.measureDisk(s.layout.Blocks)
+	if err != nil {
+		return err
 	}
-	free, total := st.Bavail*uint64(st.Bsize), st.Blocks*uint64(st.Bsize)
-	stays := s.reserve
-	if stays == 0 {
-		stays = reserve.NotForBlocks(total)
+	database, err := s.measureDisk(s.layout.Database)
+	if err != nil {
+		return err
 	}
-	kept := stays - stays/mendShare
-	if s.aside != nil {
-		stays += s.aside(s.dir) // what makes room may take of it
+	// The database takes few of the bytes, so its disk counts only when it is full.
+	if database.left == 0 && blocks.left > 0 {
+		blocks = database
 	}
-	left, limit := free-min(free, stays), "above the "+humanize.IBytes(stays)+" of the disk that stay free; free some of the disk"
+	left, limit, free, kept := blocks.left, blocks.limit, blocks.free, blocks.kept
 	if s.max > 0 {
 		used, err := s.usage(ctx)
 		if err != nil {
 			return fmt.Errorf("ask for size of repository: %w", err)
 		}
 		if under := s.max - min(s.max, used); under < left {
-			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may take; unpin something, or raise its maximum"
+			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may take; unpin something, or raise its maximum (ipfs.storage_max)"
 		}
-	}
-	if s.noFiles(s.dir) {
-		left, limit = 0, "on a disk whose inodes are used up; remove some of its files"
 	}
 	s.at = time.Now()
 	s.free, s.limit, s.toMend, s.kept = left-min(left, s.writing), limit, free-min(free, kept+s.writing), kept
 	return nil
+}
+
+// diskSpace is what one disk has for blocks.
+type diskSpace struct {
+	free  uint64 // on the disk
+	left  uint64 // of that for new blocks
+	kept  uint64 // of that not even for repairs
+	limit string // what left is measured against, and what to do
+}
+
+func (s *Space) measureDisk(dir string) (diskSpace, error) {
+	free, total, err := s.room(dir)
+	if err != nil {
+		return diskSpace{}, err
+	}
+	stays := s.reserve
+	if stays == 0 {
+		stays = reserve.NotForBlocks(total)
+	}
+	out := diskSpace{free: free, kept: stays - stays/mendShare}
+	if s.aside != nil {
+		stays += s.aside(dir) // what makes room may take of it
+	}
+	out.left, out.limit = free-min(free, stays), "above the "+humanize.IBytes(stays)+" of the disk that stay free; free some of the disk below "+dir
+	if s.noFiles(dir) {
+		out.left, out.limit = 0, "on a disk whose inodes are used up; remove some files of the disk below "+dir
+	}
+	return out, nil
 }
 
 // Free returns the free bytes, at most spaceAge old.

@@ -110,3 +110,21 @@ func TestNoInodes(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The disk of the database limits blocks on another disk only when it is full, and is named then.
+func TestDatabaseOnAnotherDisk(t *testing.T) {
+	for database, want := range map[uint64]uint64{101: 1000, 100: 0} {
+		s := NewSpace(t.TempDir(), 0, 100, nil, nil)
+		s.layout = Layout{Blocks: "/large", Database: "/small"}
+		s.room = func(dir string) (free, total uint64, err error) {
+			return map[string]uint64{"/large": 1100, "/small": database}[dir], 2000, nil
+		}
+		s.Enforce()
+		if free, err := s.Free(t.Context()); err != nil || free != want {
+			t.Errorf("%d bytes are free, %v; want %d", free, err, want)
+		}
+		if _, err := s.take(t.Context(), demand{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
+			t.Errorf("a write to a full disk: %v", err)
+		}
+	}
+}
