@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -226,7 +227,7 @@ func TestDamageIsMended(t *testing.T) {
 			if complete, missing, err := n.Complete(ctx, pin); err != nil || !complete {
 				t.Errorf("%s is missing still, %v", missing, err)
 			}
-			if left := n.Damaged(); len(left) > 0 || len(n.Conditions()) > 0 {
+			if left := n.Damaged(); len(left) > 0 || len(n.open.damage.Conditions(time.Now().Add(time.Minute))) > 0 {
 				t.Errorf("still damaged: %v", left)
 			}
 			if err := n.GC(ctx, nil); err != nil {

@@ -123,6 +123,7 @@ func TestRepositoryIsGone(t *testing.T) {
 		if info := r.want(nthCid(7), api.StatusPinned); info.Error != "" || r.node.has(nthCid(7)) == "" {
 			t.Fatalf("in the end: %+v, the node has %q", info, r.node.has(nthCid(7)))
 		}
+		time.Sleep(repairAge)
 		if told := r.tracker.Conditions(); len(told) != 0 || len(r.node.pins) != 1500 {
 			t.Fatalf("in the end: %+v, %d pins", told, len(r.node.pins))
 		}
@@ -263,6 +264,7 @@ func TestRecoverLooks(t *testing.T) {
 			t.Fatalf("recovering what failed: %v, %v", again, err)
 		}
 		settle()
+		time.Sleep(repairAge)
 		if info := r.want(a, api.StatusPinned); info.Error != "" || len(r.tracker.Conditions()) > 0 {
 			t.Fatalf("in the end: %+v, %+v", info, r.tracker.Conditions())
 		}

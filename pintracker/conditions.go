@@ -32,7 +32,7 @@ func (t *Tracker) Conditions() []api.Condition {
 			Message: fmt.Sprintf("%s: no attempt will ever succeed; unpin them, or pin single blocks of them with mode direct", pinsAre(n[record.KindUnusable], "of content that cannot be pinned")) +
 				t.examples(api.StatusPinError, record.KindUnusable)})
 	}
-	return out
+	return append(out, t.ledger.repairs.conditions()...)
 }
 
 func pinsAre(n uint64, what string) string {

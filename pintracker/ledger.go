@@ -25,6 +25,7 @@ type ledger struct {
 	store    *store.Store
 	clock    clock
 	outcomes *outcomes
+	repairs  repairs
 
 	// Who has something to do when records change.
 	toFetch, toUnpin, toDiff signal

@@ -364,7 +364,7 @@ func (w *world) checkEnd() {
 			w.t.Errorf("name is %q, want %q", info.Name, pin.Name)
 		}
 	}
-	if told := w.tracker.Conditions(); len(told) > 0 {
+	if told := w.tracker.Conditions(); len(told) > len(w.tracker.ledger.repairs.conditions()) {
 		w.t.Errorf("all is well, and it says %+v", told)
 	}
 	w.node.mu.Lock()

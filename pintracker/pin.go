@@ -116,6 +116,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	}
 	p.ledger.fetched(began)
 	for _, key := range mended {
+		p.ledger.repairs.add(key)
 		p.ledger.mended(key)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/dustin/go-humanize/english"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
@@ -36,6 +37,9 @@ const (
 	damageShown = 20
 	// readErrorAge is how long a read that failed for a while is told of.
 	readErrorAge = 10 * time.Minute
+	// repairAge is how long repaired damage is still reported. A repair can be faster than the
+	// next report to the leader, and would then be in no alert and no history.
+	repairAge = time.Minute
 )
 
 // Damage knows the blocks of the store whose bytes are not what their CIDs say,
@@ -65,6 +69,15 @@ type Damage struct {
 	more    bool              // there were more than damageLimit
 	failed  error             // of the last read that failed otherwise
 	at      time.Time         // when
+	repairs repairs
+}
+
+// repairs are the damaged blocks that were replaced or removed recently.
+type repairs struct {
+	count int
+	block ds.Key // the last one
+	why   string
+	at    time.Time
 }
 
 // DamagedError is what a read of a damaged block returns. Where another node
@@ -263,7 +276,7 @@ func (d *Damage) Hole(ctx context.Context, block ds.Key) error {
 	if !has && (err == nil || !isNew) {
 		return nil
 	}
-	return errors.Join(err, d.mended(context.WithoutCancel(ctx), block))
+	return errors.Join(err, d.clear(context.WithoutCancel(ctx), !isNew, block))
 }
 
 func (d *Damage) isGone(block ds.Key) bool {
@@ -284,6 +297,11 @@ func (d *Damage) Counts() (verified, found uint64, now int) {
 
 // mended forgets blocks that were written anew or removed.
 func (d *Damage) mended(ctx context.Context, blocks ...ds.Key) error {
+	return d.clear(ctx, true, blocks...)
+}
+
+// clear deletes the records of blocks. repaired is false if they were not damaged after all.
+func (d *Damage) clear(ctx context.Context, repaired bool, blocks ...ds.Key) error {
 	if !slices.ContainsFunc(blocks, func(block ds.Key) bool { return d.Known(block) != nil }) {
 		return nil
 	}
@@ -296,14 +314,20 @@ func (d *Damage) mended(ctx context.Context, blocks ...ds.Key) error {
 		if err := d.store.Delete(ctx, recordOf(block)); err != nil {
 			return fmt.Errorf("forget damaged block: %w", err)
 		}
-		d.forget(block)
+		d.forget(block, repaired)
 	}
 	return nil
 }
 
-func (d *Damage) forget(block ds.Key) {
+func (d *Damage) forget(block ds.Key, repaired bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if repaired {
+		if time.Since(d.repairs.at) >= repairAge {
+			d.repairs.count = 0
+		}
+		d.repairs = repairs{count: d.repairs.count + 1, block: block, why: d.reasons[block], at: time.Now()}
+	}
 	delete(d.reasons, block)
 	d.listed, d.more = nil, false
 	d.count.Store(int64(len(d.reasons)))
@@ -329,7 +353,7 @@ func (d *Damage) List() []cid.Cid {
 }
 
 // Conditions tells of damaged blocks, the first damageShown of them one by one,
-// and of reads that failed lately.
+// and of recent repairs and failed reads.
 func (d *Damage) Conditions(now time.Time) []api.Condition {
 	all := d.List()
 	d.mu.Lock()
@@ -346,6 +370,12 @@ func (d *Damage) Conditions(now time.Time) []api.Condition {
 			text = fmt.Sprintf("more than %d blocks are damaged on this peer's disk; replace the disk or the peer", damageLimit)
 		}
 		out = append(out, api.Condition{Name: api.AlertDamage, Message: text})
+	}
+	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAge {
+		c, _ := pack.CidOf(r.block)
+		out = append(out, api.Condition{Name: api.AlertDamage, Subject: "repaired", Message: fmt.Sprintf(
+			"%s on this peer's disk %s repaired or collected, the last being %s (%s); check the disk and the memory of the machine",
+			english.Plural(r.count, "damaged block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
 	}
 	if d.failed != nil && now.Sub(d.at) < readErrorAge {
 		out = append(out, api.Condition{Name: api.AlertRead, Message: fmt.Sprintf(
