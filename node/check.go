@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"time"
 
@@ -40,23 +39,6 @@ const lookFurther = 256
 // lookFurtherFor is how long that may take: who looks is not told of the first one before, and a
 // disk that dies takes seconds for a read.
 const lookFurtherFor = time.Second
-
-// Kept says of each CID whether the node has a pin of ours for it. It asks
-// nothing about blocks, and is cheap.
-func (n *looking) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
-	o, ctx, done, err := n.begin(ctx, "look up pins")
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	kept := make([]bool, len(cids))
-	for i, c := range cids {
-		if kept[i], err = o.core.Repo.Datastore().Has(ctx, ownKey(c)); err != nil {
-			return nil, fmt.Errorf("look up pin %s: %w", c, ended(ctx, err))
-		}
-	}
-	return kept, nil
-}
 
 // Check walks what a pin keeps, reading every block, and asks nobody for it. It
 // returns the first block that is not in the local store, or is damaged there,

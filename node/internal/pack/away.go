@@ -12,45 +12,58 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// filePrefix begins the keys that name the files which the index may speak of, so that one
-// that is away is noticed without a look through the index. Earlier versions of the program
-// do not see these keys: they lie behind all that those look through.
+// filePrefix begins the keys that name the files which the index may refer to. The value is how
+// many bytes of the file the index needs; it is empty if an earlier version wrote it. So a
+// missing or truncated file is noticed without a scan of the index. Versions that do not know
+// these keys do not see them: they sort after all keys that those read.
 const filePrefix = IndexPrefix + ":"
 
 func fileKey(number uint64) []byte { return binary.BigEndian.AppendUint64([]byte(filePrefix), number) }
 
-// Missing are the files that were away when the store was opened, and that its index may
-// speak of.
+func encodeLength(length int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(length)) }
+
+// absent stands for the length of a file that does not exist.
+const absent = -1
+
+// Missing are the files that may have lacked indexed blocks when the store was opened: absent
+// ones, truncated ones, and those without a recorded length.
 type Missing struct {
 	index *pebble.DB
 	mu    sync.Mutex
-	files map[uint64]bool // what was not forgotten
+	files map[uint64]int64 // their lengths, until Forget
 }
 
-// findMissing learns which files are away that the index may speak of, and enters those that
-// are there and were not entered: by an earlier version of the program, or when they were away.
+// findMissing compares the files on the disk with their keys, and adds a key for each file that
+// has none: an earlier version wrote it, or it was absent before.
 func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
-	m := &Missing{index: index, files: map[uint64]bool{}}
+	m := &Missing{index: index, files: maps.Clone(there)}
 	iter, err := index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
 	if err != nil {
 		return nil, fmt.Errorf("list the packs of the index: %w", err)
 	}
-	unknown := maps.Clone(there)
+	unknown, longer := maps.Clone(there), map[uint64]int64{}
 	for ok := iter.First(); ok; ok = iter.Next() {
-		key := iter.Key()[len(filePrefix):]
+		key, value := iter.Key()[len(filePrefix):], iter.Value()
 		if len(key) != 8 {
 			continue
 		}
 		number := binary.BigEndian.Uint64(key)
-		if _, is := there[number]; !is {
-			m.files[number] = true
-		}
 		delete(unknown, number)
+		length, exists := there[number]
+		switch {
+		case !exists:
+			m.files[number] = absent
+		case len(value) == 8 && uint64(length) >= binary.BigEndian.Uint64(value):
+			delete(m.files, number)
+			if uint64(length) > binary.BigEndian.Uint64(value) { // it may have been restored
+				longer[number] = length
+			}
+		}
 	}
 	if err := iter.Close(); err != nil {
 		return nil, fmt.Errorf("list the packs of the index: %w", err)
 	}
-	if len(unknown) == 0 {
+	if len(unknown)+len(longer) == 0 {
 		return m, nil
 	}
 	batch := index.NewBatch()
@@ -58,23 +71,26 @@ func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 	for number := range unknown {
 		err = errors.Join(err, batch.Set(fileKey(number), nil, nil))
 	}
+	for number, length := range longer {
+		err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
+	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
 		return nil, fmt.Errorf("enter packs into the index: %w", err)
 	}
 	return m, nil
 }
 
-// Blocks returns what the index has in these files, most blocks at most, until Forget. It
-// looks through the index only if there are such files.
+// Blocks returns the indexed blocks that these files lack, most blocks at most, until Forget. It
+// scans the index only if there are such files.
 func (m *Missing) Blocks(ctx context.Context, most int) (blocks []ds.Key, err error) {
 	m.mu.Lock()
-	away := maps.Clone(m.files)
+	lengths := maps.Clone(m.files)
 	m.mu.Unlock()
-	if len(away) == 0 {
+	if len(lengths) == 0 {
 		return nil, nil
 	}
 	err = eachPlace(ctx, m.index, func(key ds.Key, at place) bool {
-		if away[at.file] {
+		if length, suspect := lengths[at.file]; suspect && at.end() > length {
 			blocks = append(blocks, key)
 		}
 		return len(blocks) < most
@@ -82,8 +98,8 @@ func (m *Missing) Blocks(ctx context.Context, most int) (blocks []ds.Key, err er
 	return blocks, err
 }
 
-// Forget is for who has remembered what Blocks returns: it is not told again, also not
-// after a restart, unless the files come back and go again.
+// Forget is called once the result of Blocks is recorded. These blocks are not reported again,
+// also after a restart, unless the files are restored and lost again.
 func (m *Missing) Forget() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,8 +109,12 @@ func (m *Missing) Forget() error {
 	batch := m.index.NewBatch()
 	defer batch.Close()
 	var err error
-	for number := range m.files {
-		err = errors.Join(err, batch.Delete(fileKey(number), nil))
+	for number, length := range m.files {
+		if length == absent {
+			err = errors.Join(err, batch.Delete(fileKey(number), nil))
+		} else {
+			err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
+		}
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
 		return fmt.Errorf("forget packs that are away: %w", err)

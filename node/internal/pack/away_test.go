@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -19,6 +20,42 @@ func awayOf(t *testing.T, s *Store, want []ds.Key) {
 	slices.SortFunc(want, func(a, b ds.Key) int { return slices.Compare([]byte(a.String()), []byte(b.String())) })
 	if !slices.Equal(got, want) {
 		t.Errorf("away are %d blocks, want %d", len(got), len(want))
+	}
+}
+
+// Blocks that were cut off a file are reported once, also if an earlier version wrote the file
+// and recorded no length.
+func TestTruncated(t *testing.T) {
+	for _, earlier := range []bool{false, true} {
+		fs := vfs.NewMem()
+		s := open(t, fs)
+		for i := range 3 {
+			put(t, s, i, i+1)
+			if err := s.Sync(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		last := blockOf(t, 2).Key
+		at, err := s.find(last)
+		if err == nil && earlier {
+			err = s.index.Set(fileKey(at.file), nil, pebble.Sync)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		shut(t, s)
+		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { return data[:len(data)-1] })
+		s = open(t, fs)
+		awayOf(t, s, []ds.Key{last})
+		if err := s.Missing.Forget(); err != nil {
+			t.Fatal(err)
+		}
+		shut(t, s)
+		s = open(t, fs)
+		if _, err := s.Size(last); !errors.Is(err, ds.ErrNotFound) || len(s.Missing.files) > 0 {
+			t.Errorf("the block's size is read with %v, and %d files need a scan", err, len(s.Missing.files))
+		}
+		shut(t, s)
 	}
 }
 

@@ -76,6 +76,9 @@ type place struct {
 	size   int
 }
 
+// end is the offset behind the block.
+func (p place) end() int64 { return p.offset + int64(p.size) }
+
 func (p place) encode() []byte {
 	value := binary.BigEndian.AppendUint64(nil, p.file)
 	value = binary.AppendUvarint(value, uint64(p.offset))
@@ -185,10 +188,22 @@ func (s *Store) exists(number uint64) bool {
 	return whole || slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.number == number })
 }
 
-// Size tells a block's size, without reading it, or returns ds.ErrNotFound.
+// Size tells a block's size, without reading it, or returns ds.ErrNotFound, also for a block
+// that was cut off its file.
 func (s *Store) Size(key ds.Key) (int, error) {
 	at, err := s.find(key)
+	if err == nil && s.truncated(at) {
+		return 0, ds.ErrNotFound
+	}
 	return at.size, err
+}
+
+// truncated says whether a file was too short for a block when the store was opened.
+func (s *Store) truncated(at place) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	length, closed := s.whole[at.file]
+	return closed && at.end() > length
 }
 
 // Get reads a block, or returns ds.ErrNotFound. Its bytes are as the disk gives them:

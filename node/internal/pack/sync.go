@@ -88,20 +88,22 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 	defer s.placing.Unlock()
 	batch := s.index.NewBatch()
 	defer batch.Close()
+	needed := map[uint64]int64{} // bytes of each file
 	for key, at := range blocks {
 		if s.waiting[key] != at {
 			delete(blocks, key)
 			continue
 		}
+		needed[at.file] = max(needed[at.file], at.end())
 		if err := batch.Set(indexKey(key), at.encode(), nil); err != nil {
 			return fmt.Errorf("write the index of the packs: %w", err)
 		}
 	}
 	for f := range ended {
-		if f.used {
+		if f.used && needed[f.number] == 0 { // else it grows: blocks are appended
 			continue
 		}
-		if err := batch.Set(fileKey(f.number), nil, nil); err != nil {
+		if err := batch.Set(fileKey(f.number), encodeLength(needed[f.number]), nil); err != nil {
 			return fmt.Errorf("write the index of the packs: %w", err)
 		}
 	}
