@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -26,6 +27,7 @@ type Store struct {
 	damage *Damage
 	pinned pinned
 	oneLog bool // blocks and metadata share one write-ahead log
+	hidden atomic.Pointer[ds.Key]
 }
 
 // Guard makes a store of one that Kubo has opened. oneLog says that blocks and
@@ -88,9 +90,19 @@ func (g *Store) Delete(ctx context.Context, key ds.Key) error {
 	return g.damage.mended(ctx, key)
 }
 
+// Hide makes Get report one key of metadata as not found until reveal is called. The value stays
+// on the disk.
+func (g *Store) Hide(key ds.Key) (reveal func()) {
+	g.hidden.Store(&key)
+	return func() { g.hidden.Store(nil) }
+}
+
 // Get reads a value; that of a block is compared with its key.
 func (g *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	if !isBlock(key) {
+		if hidden := g.hidden.Load(); hidden != nil && *hidden == key {
+			return nil, ds.ErrNotFound
+		}
 		return g.Datastore.Get(ctx, key)
 	}
 	value, err := g.block(ctx, key, pack.Compare)

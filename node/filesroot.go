@@ -1,0 +1,155 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
+	kubonode "github.com/ipfs/kubo/core/node"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+)
+
+// filesRootRetry is the pause between two attempts to fetch the root block of MFS.
+const filesRootRetry = time.Second
+
+// missingRoot is a root block of MFS that was missing or damaged when the node opened. Kubo does
+// not start without it, so Kubo starts with an empty placeholder while the stored root CID stays
+// unchanged. Nothing may use the placeholder: see await. A nil missingRoot means that MFS is usable.
+type missingRoot struct {
+	cid      cid.Cid
+	patience time.Duration // of await
+	reveal   func()        // ends hiding the root CID from Kubo
+	restored chan struct{} // closed when the real root has replaced the placeholder
+}
+
+// hideMissingRoot checks the root block of MFS before Kubo starts. If the block is missing, it
+// records the damage and hides the root CID from Kubo.
+func hideMissingRoot(ctx context.Context, store *disk.Store, patience time.Duration) (*missingRoot, error) {
+	value, err := store.Get(ctx, kubonode.FilesRootDatastoreKey)
+	if errors.Is(err, ds.ErrNotFound) {
+		return nil, nil
+	}
+	root := cid.Undef
+	if err == nil {
+		root, err = cid.Cast(value)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the root CID of MFS: %w", err)
+	}
+	if _, inline := dag.Identity(root); inline {
+		return nil, nil
+	}
+	if _, err = store.Get(ctx, disk.Key(root)); err == nil {
+		return nil, nil
+	}
+	if disk.IsMissing(err) {
+		err = store.Damage().Hole(ctx, disk.Key(root))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the root block %s of MFS: %w", root, err)
+	}
+	return &missingRoot{cid: root, patience: patience, reveal: store.Hide(kubonode.FilesRootDatastoreKey), restored: make(chan struct{})}, nil
+}
+
+// err says why MFS cannot be used now, or is nil.
+func (m *missingRoot) err() error {
+	if m == nil {
+		return nil
+	}
+	select {
+	case <-m.restored:
+		return nil
+	default:
+	}
+	return api.Errorf(api.CodeUnavailable, "the root block %s of MFS is missing on this peer and is being fetched; until it arrives, 'ipfs files' commands, mounts and garbage collection are refused. "+
+		"If no peer has it, add it with 'ipfs block put', or stop the peer and set another root with Kubo's 'ipfs --repo-dir REPOSITORY files chroot'", m.cid)
+}
+
+// await is err after a short wait for the block. Everything that reads or writes MFS calls it first.
+func (m *missingRoot) await(ctx context.Context) error {
+	if m.err() == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.patience)
+	defer cancel()
+	select {
+	case <-m.restored:
+	case <-ctx.Done():
+	}
+	return m.err()
+}
+
+func (m *missingRoot) conditions() []api.Condition {
+	if err := m.err(); err != nil {
+		return []api.Condition{{Name: api.AlertDamage, Subject: "mfs", Message: err.Error()}}
+	}
+	return nil
+}
+
+// restoreFilesRoot returns true once MFS is usable, and false if ctx ends first.
+func (n *Node) restoreFilesRoot(ctx context.Context, o *opened) bool {
+	m := o.missingRoot
+	if m == nil {
+		return true
+	}
+	m.reveal()
+	n.logger.Error("the root block of MFS is missing; it is fetched from other peers", "cid", m.cid)
+	for err := o.loadFilesRoot(ctx, m.cid); err != nil; err = o.loadFilesRoot(ctx, m.cid) {
+		n.logger.Debug("the root block of MFS was not fetched", "cid", m.cid, "err", err)
+		if gate.Sleep(ctx, filesRootRetry) != nil {
+			return false
+		}
+	}
+	close(m.restored)
+	n.touched()
+	n.logger.Info("the root block of MFS is restored", "cid", m.cid)
+	return true
+}
+
+// loadFilesRoot fetches the root block and replaces Kubo's placeholder with it.
+func (o *opened) loadFilesRoot(ctx context.Context, c cid.Cid) error {
+	fetch, cancel := context.WithTimeout(ctx, blockWait)
+	defer cancel()
+	found, err := o.core.DAG.Get(fetch, c)
+	if err != nil {
+		return err
+	}
+	top, ok := found.(*merkledag.ProtoNode)
+	if !ok {
+		return merkledag.ErrNotProtobuf
+	}
+	config, err := o.core.Repo.Config()
+	if err != nil {
+		return err
+	}
+	options, err := config.Import.MFSRootOptions()
+	if err != nil {
+		return err
+	}
+	publish := func(ctx context.Context, root cid.Cid) error {
+		if err := o.store.Sync(ctx, blockstore.BlockPrefix); err != nil {
+			return err
+		}
+		return disk.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
+	}
+	defer o.space.Clear()() // both roots write their block
+	root, err := mfs.NewRoot(o.core.Context(), o.core.DAG, top, publish, nil, options...)
+	if err != nil {
+		return err
+	}
+	// Kubo keeps the pointer in several places, and closes what it points to at shutdown.
+	placeholder := *o.core.FilesRoot
+	*o.core.FilesRoot = *root
+	_ = placeholder.Close() // it has not changed, so it stores nothing
+	return nil
+}
