@@ -50,6 +50,9 @@ func (m *mounting) Mount(ctx context.Context, folder string) (api.Mounts, error)
 		return api.Mounts{}, err
 	}
 	defer done()
+	if err := o.missingRoot.await(ctx); err != nil {
+		return api.Mounts{}, err
+	}
 	return o.mounts.Mount(folder)
 }
 
@@ -91,6 +94,9 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 		return cid.Undef, err
 	}
 	defer done()
+	if err := o.missingRoot.await(ctx); err != nil {
+		return cid.Undef, err
+	}
 	release, err := t.gate.Touch(ctx) // Kubo writes what it has in memory of it
 	if err != nil {
 		return cid.Undef, ended(ctx, err)

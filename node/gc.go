@@ -34,6 +34,9 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		return err
 	}
 	defer done()
+	if err := o.missingRoot.await(ctx); err != nil {
+		return fmt.Errorf("collect garbage: %w", err)
+	}
 	if report == nil {
 		report = func(api.RepoGCKey) {}
 	}

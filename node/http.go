@@ -97,6 +97,12 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 		return
 	}
 	defer done()
+	if strings.HasPrefix(call.Name, "files/") {
+		if err := o.missingRoot.await(ctx); err != nil {
+			rpcError(w, http.StatusInternalServerError, err.Error())
+			return
+		}
+	}
 	if call.Locks {
 		// Kubo's pin lock is taken: garbage collection must be kept off before.
 		release, err := n.gate.Lease(ctx, "RPC "+call.Name, 0)

@@ -75,6 +75,8 @@ type opened struct {
 	webui   http.Handler
 	mounts  *mounts.Mounts
 
+	missingRoot *missingRoot // of MFS; nil: it was there
+
 	sections map[string]json.RawMessage // of Kubo's config, as the settings made them
 }
 
@@ -155,7 +157,11 @@ func (n *Node) Run(ctx context.Context) error {
 	loops.Go(func() { knowPins(closing, o.store, n.logger) })
 	n.identify(o.core.Identity)
 	n.admit(o)
-	loops.Go(func() { o.mounts.Run(closing, n.config.Mount) })
+	loops.Go(func() {
+		if n.restoreFilesRoot(closing, o) {
+			o.mounts.Run(closing, n.config.Mount)
+		}
+	})
 	close(n.ready)
 	n.logger.Info("IPFS node is open", "id", o.core.Identity, "addresses", o.core.PeerHost.Addrs())
 
@@ -181,6 +187,10 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if err != nil {
 		return nil, errors.Join(err, repo.Close())
 	}
+	missing, err := hideMissingRoot(closing, repo.store, n.config.StallTimeout)
+	if err != nil {
+		return nil, errors.Join(err, repo.Close())
+	}
 	// On an error NewNode leaves a goroutine that waits for this context.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
@@ -197,7 +207,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 		checkPaths(kubo)
 	}
 	context.AfterFunc(closing, introduce(kubo.PeerHost.Network(), kubo.Bitswap))
-	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker}
+	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker, missingRoot: missing}
 	o.owes.Store(!o.store.OneLog()) // our own knows what it has to give back
 	o.damage.AskOthers(n.online(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {

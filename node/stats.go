@@ -130,6 +130,7 @@ func (n *Node) Conditions() []api.Condition {
 		return nil
 	}
 	out := append(o.damage.Conditions(time.Now()), n.config.Denied.Conditions()...)
+	out = append(out, o.missingRoot.conditions()...)
 	out = append(out, o.mounts.Conditions()...)
 	if n.config.Public {
 		out = append(out, n.public.conditions(o.core.PeerHost.Network().Peers(), n.peerSet())...)
