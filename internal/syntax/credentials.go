@@ -1,0 +1,50 @@
+package syntax
+
+import "strings"
+
+// Redact returns text in a form that an error may quote: if it can contain user:password,
+// everything after the URL scheme is hidden.
+func Redact(text string) string {
+	scheme, rest, isURL := strings.Cut(text, "://")
+	switch {
+	case !strings.ContainsAny(text, ":@"):
+		return text
+	case !isURL || strings.ContainsAny(scheme, ":@"):
+		return "(hidden)"
+	case strings.ContainsAny(rest, ":@"):
+		return scheme + "://(hidden)"
+	}
+	return text
+}
+
+// Credential is one unchecked user:password of a file.
+type Credential struct {
+	Text string
+	Line int
+}
+
+// Credentials splits a file of users whose lines end in \n. Blank lines and lines that begin
+// with # are skipped. Each other line is one user, unless commas separate all users: commas
+// reports that case.
+func Credentials(text string) (users []Credential, commas bool) {
+	var lines, items []Credential
+	separated := true // a comma stands at every line break so far
+	for i, line := range strings.Split(text, "\n") {
+		trimmed := strings.TrimSpace(line)
+		if trimmed == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		if len(lines) > 0 && !strings.HasSuffix(strings.TrimSpace(lines[len(lines)-1].Text), ",") && trimmed[0] != ',' {
+			separated = false
+		}
+		lines = append(lines, Credential{line, i + 1})
+		for _, item := range List(line) {
+			separated = separated && strings.Contains(item, ":")
+			items = append(items, Credential{item, i + 1})
+		}
+	}
+	if separated && len(items) > 1 {
+		return items, true
+	}
+	return lines, false
+}

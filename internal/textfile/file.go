@@ -1,0 +1,54 @@
+package textfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"unicode/utf8"
+)
+
+// MaxFileSize limits the text that ReadFile returns.
+const MaxFileSize = 16 << 20
+
+// ReadFile returns the text of a small file, as NewReader does, and refuses invalid UTF-8.
+// Its errors contain neither the path nor any of the text: a variable that should name a file
+// of secrets may hold the secret itself.
+func ReadFile(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", withoutPath(err)
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(NewReader(file), MaxFileSize+1))
+	if err != nil {
+		return "", withoutPath(err)
+	}
+	if len(data) > MaxFileSize {
+		return "", fmt.Errorf("the file has more than %d bytes", MaxFileSize)
+	}
+	text := string(data)
+	for offset, r := range text {
+		if r == utf8.RuneError && !strings.HasPrefix(text[offset:], "\ufffd") {
+			line, _ := Position(text, offset)
+			return "", fmt.Errorf("line %d: the text is not UTF-8, perhaps Windows-1252; save the file as UTF-8", line)
+		}
+	}
+	return text, nil
+}
+
+func withoutPath(err error) error {
+	var failed *fs.PathError
+	if errors.As(err, &failed) {
+		return fmt.Errorf("cannot read the file: %w", failed.Err)
+	}
+	return err
+}
+
+// Position returns the line and the column of a byte offset, both counted from 1.
+func Position(text string, offset int) (line, column int) {
+	before := text[:max(0, min(offset, len(text)))]
+	return 1 + strings.Count(before, "\n"), 1 + utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:])
+}
