@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 func env(values map[string]string) func(string) (string, bool) {
@@ -140,8 +142,8 @@ func TestUnreadableValues(t *testing.T) {
 		{"replication.min", "x", `"x"`, `"x" is not a whole number`},
 		{"replication.max", "", `""`, `"" is not a whole number`},
 		{"ipfs.public", "nein", `"nein"`, `"nein" is not true or false`},
-		{"backup.interval", "10", `"10"`, `"10" is not a time such as 90s or 10m`},
-		{"ipfs.storage_max", "-1", `"-1"`, `"-1" is not a size such as 500GB or 10GiB`},
+		{"backup.interval", "10", `"10"`, `"10" is not a time such as 90s, 10m or 30d`},
+		{"ipfs.storage_max", "-1", `"-1"`, `"-1" is not a size such as 10GiB or 500GB`},
 		{"ipfs.storage_max", "10XB", `-1`, `a size such as "500GB" is expected`},
 		{"replication.min", "2.5", `2.5`, "a whole number is expected"},
 		{"ipfs.public", "1.5", `1`, "true or false is expected"},
@@ -157,7 +159,7 @@ func TestUnreadableValues(t *testing.T) {
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Load(path, nothing, nil); err == nil || err.Error() != path+": "+test.key+": "+test.want {
+		if _, err := Load(path, nothing, nil); err == nil || err.Error() != path+": line 1: "+test.key+": "+test.want {
 			t.Errorf("%s: got %v, want %s", file, err, test.want)
 		}
 		if test.json != strconv.Quote(test.text) {
@@ -182,7 +184,7 @@ func TestNestAndRead(t *testing.T) {
 		}
 		keys[s.key] = true
 	}
-	if slices.Contains(splitList("a, ,b"), "") {
+	if slices.Contains(syntax.List("a, ,b"), "") {
 		t.Error("an empty item in a list")
 	}
 }

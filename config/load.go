@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 // Effective is a Config with the source of each value.
@@ -34,16 +37,23 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 				err = parse(value, field)
 			}
 		}
-		if err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", source, err))
+		if err = e.keepWarning(source, err); err != nil {
+			problems = append(problems, err)
 		} else if source != "" {
 			e.sources[s.key] = source
 		}
 	}
 	for key := range flags {
 		if !known(key) {
-			problems = append(problems, fmt.Errorf("unknown setting %q", key))
+			problems = append(problems, fmt.Errorf("unknown setting %q", syntax.Redact(key)))
 		}
+	}
+	for _, tags := range []*[]string{&e.Require, &e.Avoid} {
+		var selectors []string
+		for _, text := range *tags {
+			selectors = append(selectors, syntax.TagSelectors(text)...)
+		}
+		*tags = append((*tags)[:0], selectors...)
 	}
 	if e.PeerName == "" {
 		if name, err := os.Hostname(); err == nil {
@@ -52,6 +62,23 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 	}
 	problems = append(problems, e.Validate()...)
 	return e, errors.Join(problems...)
+}
+
+// ambiguity is returned together with a value that could have been meant differently. The
+// value is used, so that a peer with such a setting still starts, and the user is warned.
+type ambiguity string
+
+// Error says how the value was read and how to write it clearly.
+func (a ambiguity) Error() string { return string(a) }
+
+// keepWarning adds the source of a value to its error. An ambiguity becomes a warning.
+func (e *Effective) keepWarning(source string, err error) error {
+	if warning, ok := errors.AsType[ambiguity](err); ok {
+		e.ambiguities = append(e.ambiguities, source+": "+string(warning))
+	} else if err != nil {
+		return fmt.Errorf("%s: %w", source, err)
+	}
+	return nil
 }
 
 // lookup finds a setting in the flags or the environment. A variable may also
@@ -70,11 +97,14 @@ func lookup(s setting, environment func(string) (string, bool), flags map[string
 		return value, "environment " + name, nil
 	case inFile:
 		source = "environment " + name + fileSuffix
-		data, err := os.ReadFile(path)
-		if _, ok := s.at(&Config{}).(*users); ok {
-			return string(data), source, err // every byte may be meant
+		text, err := textfile.ReadFile(path)
+		if errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf("%w; the variable takes the path of a file, and %s the value itself", err, name)
 		}
-		return strings.TrimSpace(withoutBOM(string(data))), source, err
+		if _, ok := s.at(&Config{}).(*users); ok {
+			return text, source, err // every byte may be meant
+		}
+		return strings.TrimSpace(text), source, err
 	}
 	return "", "", nil
 }
@@ -91,63 +121,10 @@ func known(key string) bool {
 	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
 }
 
-// readFile reads service.json; a file that does not exist changes nothing.
-func (e *Effective) readFile(path string) []error {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return []error{fmt.Errorf("read %s: %w", path, err)}
-	}
-	values := map[string]json.RawMessage{}
-	problems := flatten(path, "", []byte(withoutBOM(string(data))), values)
-	for _, s := range settings {
-		raw, ok := values[s.key]
-		if !ok {
-			continue
-		}
-		if err := decode(raw, s.at(&e.Config)); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %s: %w", path, s.key, err))
-			continue
-		}
-		e.sources[s.key] = "file " + path
-	}
-	return problems
-}
-
 // gone are the settings of earlier versions, with what to do in their place. They stop
 // a peer, because who set one relies on it.
 var gone = map[string]string{
 	"ipfs.gateway_public": "the gateway asks for credentials only where ipfs.gateway_auth is true, so set that if it was false",
-}
-
-// flatten collects the values of nested objects by dotted keys. A key that is
-// neither a setting nor the beginning of one is a problem.
-func flatten(path, prefix string, data []byte, into map[string]json.RawMessage) []error {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(data, &object); err != nil {
-		where := path
-		if prefix != "" {
-			where += ": " + strings.TrimSuffix(prefix, ".")
-		}
-		return []error{fmt.Errorf("%s: a JSON object is expected: %w; correct the file, restore it from a backup, or write {} into it for the defaults", where, err)}
-	}
-	var problems []error
-	for name, raw := range object {
-		key := prefix + name
-		switch {
-		case known(key):
-			into[key] = raw
-		case slices.ContainsFunc(settings, func(s setting) bool { return strings.HasPrefix(s.key, key+".") }):
-			problems = append(problems, flatten(path, key+".", raw, into)...)
-		case gone[key] != "":
-			problems = append(problems, fmt.Errorf("%s: %q is no setting any more: %s; then remove it", path, key, gone[key]))
-		default:
-			problems = append(problems, fmt.Errorf("%s: unknown key %q; 'cluster-service config show' lists the known ones", path, key))
-		}
-	}
-	return problems
 }
 
 // decode reads a JSON value; what has a text form may be a string.
@@ -164,6 +141,8 @@ func decode(raw json.RawMessage, into any) error {
 		list, err := parseUsersObject(string(raw))
 		*field = list
 		return err
+	case *map[string]string:
+		into = (*syntax.JSONStrings)(field)
 	}
 	if decoder.Decode(into) != nil {
 		return fmt.Errorf("%s is expected", shape(into))
@@ -182,14 +161,14 @@ func shape(into any) string {
 		return `a size such as "500GB"`
 	case *[]string:
 		return `a list of texts, such as ["a", "b"],`
-	case *map[string]string:
+	case *syntax.JSONStrings:
 		return `an object of texts, such as {"zone": "eu-1"},`
 	}
 	return `a text, such as "a",`
 }
 
 // parse reads the text form of a value: lists are separated by commas, maps
-// are key:value pairs.
+// are tags.
 func parse(text string, into any) error {
 	var err error
 	switch field := into.(type) {
@@ -202,22 +181,15 @@ func parse(text string, into any) error {
 	case *int:
 		return read(text, field, strconv.Atoi, "a whole number")
 	case *time.Duration:
-		return read(text, field, time.ParseDuration, "a time such as 90s or 10m")
+		return read(text, field, syntax.Duration, "a time such as 90s, 10m or 30d")
 	case *Bytes:
-		return read(text, (*uint64)(field), humanize.ParseBytes, "a size such as 500GB or 10GiB")
+		return readSize(text, field)
 	case *[]string:
-		*field = splitList(text)
+		*field = syntax.List(text)
 	case *users:
 		*field, err = parseUsersText(text)
 	case *map[string]string:
-		*field = map[string]string{}
-		for _, pair := range splitList(text) {
-			key, value, ok := strings.Cut(pair, ":")
-			if !ok {
-				return fmt.Errorf("%q is not key:value", pair)
-			}
-			(*field)[key] = value
-		}
+		*field, err = syntax.Tags(text)
 	default:
 		err = fmt.Errorf("a setting of type %T cannot be read", into)
 	}
@@ -227,7 +199,7 @@ func parse(text string, into any) error {
 // read leaves a setting as it is when the text is none of its values: otherwise the check
 // of the whole would blame others.
 func read[T any](text string, into *T, parse func(string) (T, error), values string) error {
-	value, err := parse(text)
+	value, err := parse(strings.TrimSpace(text))
 	if err != nil {
 		return fmt.Errorf("%q is not %s", text, values)
 	}
@@ -235,14 +207,16 @@ func read[T any](text string, into *T, parse func(string) (T, error), values str
 	return nil
 }
 
-func splitList(text string) []string {
-	out := []string{}
-	for _, part := range strings.Split(text, ",") {
-		if part = strings.TrimSpace(part); part != "" {
-			out = append(out, part)
-		}
+func readSize(text string, into *Bytes) error {
+	size, err := syntax.Size(text)
+	if ambiguous, ok := errors.AsType[*syntax.AmbiguousSizeError](err); ok {
+		*into = Bytes(ambiguous.Grouped)
+		return ambiguity(fmt.Sprintf("%v; it is read as %s", err, humanize.Bytes(ambiguous.Grouped)))
 	}
-	return out
+	if err == nil {
+		*into = Bytes(size)
+	}
+	return err
 }
 
 // Line is one effective setting.

@@ -7,7 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // users are names with their passwords. No error names a password, nor a name,
@@ -16,41 +17,42 @@ type users map[string]string
 
 const jsonUsers = `{"user":"password"}`
 
-// parseUsersFile reads a file of users: a JSON object, or one user:password a
-// line, in which all behind the first colon is the password. Lines that are
-// empty or begin with # are skipped.
+// parseUsersFile reads a file of users: a JSON object, one user:password a line, in which
+// everything after the first colon is the password, or users separated by commas. Lines that
+// are empty or begin with # are skipped. An ambiguity comes with the users.
 func parseUsersFile(text string) (users, error) {
-	if !utf8.ValidString(text) {
-		return nil, errors.New("it is not UTF-8 text")
-	}
-	text = withoutBOM(text)
 	if isObject(text) {
 		return parseUsersObject(text)
 	}
+	entries, commas := syntax.Credentials(text)
 	found := users{}
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSuffix(line, "\r")
-		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		if _, rest, ok := strings.Cut(line, ","); ok && strings.Contains(rest, ":") {
+	var warning error
+	for i, entry := range entries {
+		sharesLine := i > 0 && entries[i-1].Line == entry.Line || i+1 < len(entries) && entries[i+1].Line == entry.Line
+		if _, rest, _ := strings.Cut(entry.Text, ","); strings.Contains(rest, ":") || sharesLine && strings.Count(entry.Text, ":") > 1 {
 			return nil, fmt.Errorf("line %d: a comma with a colon behind it could be the end of a user or a part of the password; "+
-				"give each user a line, or, if the password has both, write %s", i+1, jsonUsers)
+				"give each user a line, or, if the password has both, write %s", entry.Line, jsonUsers)
 		}
-		if err := found.addLine(line); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		if err := found.addLine(entry.Text); err != nil {
+			return nil, fmt.Errorf("line %d: %w", entry.Line, err)
+		}
+		if strings.HasSuffix(entry.Text, ",") {
+			warning = ambiguity(fmt.Sprintf("line %d: the final comma is read as part of the password; remove it, or write %s if it belongs there", entry.Line, jsonUsers))
 		}
 	}
 	if len(found) == 0 {
 		return nil, errors.New("it names no user; write one user:password a line")
 	}
-	return found, nil
+	if commas {
+		warning = ambiguity(fmt.Sprintf("commas are read as separators between %d users; give each user a line without the comma, or write %s if a comma belongs to a password", len(found), jsonUsers))
+	}
+	return found, warning
 }
 
 // parseUsersText reads users from a variable or a flag: as a file, or on one
 // line, separated by commas.
 func parseUsersText(text string) (users, error) {
-	text = withoutBOM(text)
+	text = strings.ReplaceAll(withoutBOM(text), "\r\n", "\n")
 	trimmed := strings.TrimSpace(text)
 	if trimmed == "" {
 		return users{}, nil
@@ -58,7 +60,7 @@ func parseUsersText(text string) (users, error) {
 	if isObject(text) || strings.Contains(trimmed, "\n") {
 		return parseUsersFile(text)
 	}
-	parts := splitList(trimmed)
+	parts := syntax.List(trimmed)
 	found := users{}
 	for i, part := range parts {
 		if n := strings.Count(part, ":"); len(parts) > 1 && n != 1 || n == 0 {

@@ -116,7 +116,7 @@ func Load(dir string) (Folder, error) {
 	if err == nil && info.Settings {
 		path := filepath.Join(dir, ConfigFile)
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-			return Folder{}, api.Errorf(api.CodeInvalid, "the settings in %s are gone: restore the file from a backup, or write {} into it to go on with the defaults", path)
+			return Folder{}, api.Errorf(api.CodeInvalid, "the settings in %s are gone: restore the file from a backup, or write the settings again; {} means the defaults, with which the IPFS node is public and the APIs have no users", path)
 		}
 	}
 	return Folder{Dir: dir, Identity: identity, Cluster: info}, err
