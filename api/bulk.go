@@ -8,8 +8,11 @@ import (
 	"io"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // Limits of bulk writes.
@@ -75,6 +78,16 @@ type bulkJSON struct {
 	Reference   any `json:"reference"`
 	Timestamp   any `json:"timestamp"`
 	Revision    any `json:"revision"`
+	Blocks      any `json:"blocks"`
+	Bytes       any `json:"bytes"`
+	// The first and the last pin of an export have these.
+	ExportBegins any `json:"export_begins"`
+	ExportEnds   any `json:"export_ends"`
+
+	// These hide the fields of PinOptions to accept more spellings.
+	ExpireAt syntax.JSONTime    `json:"expire_at"`
+	Metadata syntax.JSONStrings `json:"metadata"`
+	MaxSize  syntax.JSONSize    `json:"max_size"`
 
 	// Origins hides the field of PinOptions, which does not read itself.
 	Origins []string `json:"origins"`
@@ -96,13 +109,8 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		return nil
 	}
 	var in bulkJSON
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&in); err != nil {
-		return Errorf(CodeInvalid, "the line is not a JSON object of a pin: %w", jsonReason(err))
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return Errorf(CodeInvalid, "something follows the JSON object; one line holds one object")
+	if err := in.decode(data); err != nil {
+		return err
 	}
 	named := 0
 	for _, text := range []string{in.Unpin, in.Path, in.Cid} {
@@ -128,6 +136,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	}
 	l.Options = in.PinOptions
 	l.Options.Protect = in.Protect != nil && *in.Protect
+	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
 	var err error
 	if depth := in.MaxDepth; depth != nil && (*depth != -1 && *depth != 0 || *depth == 0 && l.Options.Mode == "") {
 		if l.Options.Mode, err = l.Options.Mode.within(*depth); err != nil {
@@ -138,6 +147,25 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	return l.Options.Validate()
+}
+
+// decode also refuses what encoding/json would change or drop without an error.
+func (in *bulkJSON) decode(data []byte) error {
+	if !utf8.Valid(data) {
+		return Errorf(CodeInvalid, "the line is not UTF-8, perhaps Windows-1252; convert it to UTF-8")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(in); err != nil {
+		return Errorf(CodeInvalid, "the line is not a JSON object of a pin: %w", jsonReason(err))
+	}
+	if len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
+		return Errorf(CodeInvalid, "something follows the JSON object; one line holds one object")
+	}
+	if key, _, twice := syntax.DuplicateKey(data); twice {
+		return Errorf(CodeInvalid, "the key %s occurs twice", quoted(key))
+	}
+	return nil
 }
 
 // readPlain reads a line that is written as listings write pins, and has nothing wrong.

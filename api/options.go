@@ -12,6 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // Limits on what a stranger may store with a pin.
@@ -158,7 +160,7 @@ var Options = []*Option{
 	field(Option{Key: "expire_at", Update: Asked,
 		Params: []Param{
 			{Name: "expire-in", Kind: Duration, Means: "the same, from now on; at least `1s`",
-				Flag: "expire-in", Help: "drop the pin after this `TIME`, such as 48h",
+				Flag: "expire-in", Help: "drop the pin after this `TIME`, such as 48h or 30d",
 				Read: readExpireIn},
 			{Name: "expire-at", Kind: Time, Means: "when it is dropped by itself; default: never",
 				Example: "2100-01-02T03:04:05Z",
@@ -250,7 +252,7 @@ var Options = []*Option{
 			Example: "region=eu,disk=ssd",
 			Flag:    "require", Help: "`TAGS` that the holders must have, such as region=eu,disk=ssd",
 			Read: func(o *PinOptions, in Given) error {
-				o.Require = strings.Split(in.Text, ",")
+				o.Require = syntax.TagSelectors(in.Text)
 				return nil
 			}}},
 		Check: func(o *PinOptions) error { return ValidateTags(o.Require) },
@@ -262,7 +264,7 @@ var Options = []*Option{
 			Example: "zone=attic",
 			Flag:    "avoid", Help: "`TAGS` that no holder shall have, such as zone=attic",
 			Read: func(o *PinOptions, in Given) error {
-				o.Avoid = strings.Split(in.Text, ",")
+				o.Avoid = syntax.TagSelectors(in.Text)
 				return nil
 			}}},
 		Check: func(o *PinOptions) error { return ValidateTags(o.Avoid) },
@@ -274,7 +276,9 @@ var Options = []*Option{
 			Example: "region,zone",
 			Flag:    "spread-by", Help: "names of `TAGS` over whose values the replicas are spread, the largest domain first, such as region,zone",
 			Read: func(o *PinOptions, in Given) error {
-				o.SpreadBy = strings.Split(in.Text, ",")
+				if o.SpreadBy = syntax.List(in.Text); len(o.SpreadBy) == 0 {
+					return Errorf(CodeInvalid, "%q names no tag", in.Text)
+				}
 				return nil
 			}}},
 		Check: func(o *PinOptions) error { return ValidateSpreadBy(o.SpreadBy) },

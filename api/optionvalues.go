@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 func checkPriority(o *PinOptions) error {
@@ -46,9 +48,9 @@ type Bytes uint64
 func (b Bytes) String() string { return humanize.IBytes(uint64(b)) }
 
 func readMaxSize(o *PinOptions, in Given) error {
-	size, err := humanize.ParseBytes(in.Text)
+	size, err := syntax.Size(in.Text)
 	if err != nil {
-		return Errorf(CodeInvalid, "%q is not a number of bytes, such as 10GiB or 500MB", in.Text)
+		return Errorf(CodeInvalid, "%v", err)
 	}
 	if size == 0 { // in an update it would be passed over: the limit of the other pin stays
 		return Errorf(CodeInvalid, "no pin has 0 bytes; leave it out for a pin of any size")
@@ -71,9 +73,9 @@ func (o *PinOptions) Exceeded(bytes uint64) bool {
 }
 
 func readExpireIn(o *PinOptions, in Given) error {
-	after, err := time.ParseDuration(in.Text)
+	after, err := syntax.Duration(in.Text)
 	if err != nil {
-		return Errorf(CodeInvalid, "%q is not a duration such as 72h", in.Text)
+		return Errorf(CodeInvalid, "%q is not a duration such as 72h or 30d", in.Text)
 	}
 	if after < time.Second {
 		return Errorf(CodeInvalid, "%q is shorter than a second", in.Text)
@@ -85,10 +87,10 @@ func readExpireIn(o *PinOptions, in Given) error {
 // readExpireAt refuses the past: a pin that ends at once is a mistake. The zero
 // time is what clients of the incumbent send for never.
 func readExpireAt(o *PinOptions, in Given) error {
-	at, err := time.Parse(time.RFC3339, in.Text)
+	at, err := syntax.Time(in.Text)
 	switch {
 	case err != nil:
-		return Errorf(CodeInvalid, "%q is not a time such as 2030-01-31T12:00:00Z", in.Text)
+		return Errorf(CodeInvalid, "%v", err)
 	case at.IsZero():
 		at = time.Time{}
 	case !at.After(in.Now):

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // PinMode says how much of a DAG a pin keeps: recursive, direct, or recursive-N, which is
@@ -135,14 +137,18 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 	var options PinOptions
 	read := struct {
 		*plainOptions
-		Origins     []string  `json:"origins"`
-		Cid         Cid       `json:"cid"`
-		Type        PinType   `json:"type"`
-		Allocations []string  `json:"allocations"` // peer.ID would read each as a document of its own
-		MaxDepth    *int      `json:"max_depth"`
-		Reference   *Cid      `json:"reference"`
-		Timestamp   time.Time `json:"timestamp"`
-		Revision    uint64    `json:"revision"`
+		Origins     []string        `json:"origins"`
+		Cid         Cid             `json:"cid"`
+		Type        PinType         `json:"type"`
+		Allocations []string        `json:"allocations"` // peer.ID would read each as a document of its own
+		MaxDepth    *int            `json:"max_depth"`
+		Reference   *Cid            `json:"reference"`
+		Timestamp   syntax.JSONTime `json:"timestamp"`
+		Revision    uint64          `json:"revision"`
+		// These hide the fields of the options to accept more spellings.
+		ExpireAt syntax.JSONTime    `json:"expire_at"`
+		Metadata syntax.JSONStrings `json:"metadata"`
+		MaxSize  syntax.JSONSize    `json:"max_size"`
 	}{plainOptions: (*plainOptions)(&options)}
 	if err := json.Unmarshal(data, &read); err != nil {
 		return fmt.Errorf("read pin: %w", err)
@@ -151,6 +157,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 	if options.Origins, err = ParseOrigins(read.Origins); err != nil {
 		return fmt.Errorf("read pin: %w", err)
 	}
+	options.ExpireAt, options.Metadata, options.MaxSize = time.Time(read.ExpireAt), read.Metadata, Bytes(read.MaxSize)
 	var holders []peer.ID
 	if read.Allocations != nil {
 		holders = make([]peer.ID, len(read.Allocations))
@@ -161,7 +168,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		}
 	}
 	*p = Pin{PinOptions: options, Cid: read.Cid, Type: read.Type, Allocations: holders,
-		Reference: read.Reference, Timestamp: read.Timestamp, Revision: read.Revision}
+		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision}
 	if read.MaxDepth != nil {
 		p.MaxDepth = *read.MaxDepth
 	}
@@ -306,14 +313,18 @@ func (f PinFilter) Selects(pin Pin) bool {
 		(f.CreatedBefore.IsZero() || pin.Timestamp.Before(f.CreatedBefore))
 }
 
-// ParseTime reads a time for a filter: RFC 3339, or whole unix seconds. One
-// outside of the years 1 to 9999 is invalid.
+// ParseTime reads a time for a filter: RFC 3339, a date such as 2030-01-31 (UTC), or whole
+// unix seconds. One outside of the years 1 to 9999 is invalid, and so is a year alone.
 func ParseTime(text string) (time.Time, error) {
-	at, err := time.Parse(time.RFC3339, text)
-	if seconds, number := strconv.ParseInt(text, 10, 64); number == nil {
+	at, err := syntax.Time(text)
+	seconds, notNumber := strconv.ParseInt(text, 10, 64)
+	if isYear := seconds >= 1970 && seconds <= 2100; err != nil && notNumber == nil && !isYear {
 		at, err = time.Unix(seconds, 0).UTC(), nil
 	}
-	if err != nil || at.IsZero() || at.Year() < 1 || at.Year() > 9999 {
+	if err != nil {
+		return time.Time{}, Errorf(CodeInvalid, "%v", err)
+	}
+	if at.IsZero() || at.Year() < 1 || at.Year() > 9999 {
 		return time.Time{}, Errorf(CodeInvalid, "%q is not a time such as 2030-01-31T12:00:00Z, nor unix seconds", text)
 	}
 	return at, nil

@@ -272,6 +272,9 @@ func (j *plainJSON) texts(to *map[string]string) bool {
 		if !ok {
 			return false
 		}
+		if _, twice := (*to)[string(key)]; twice {
+			return false
+		}
 		if (*to)[string(key)] = string(value); !j.skip(',') {
 			return j.skip('}')
 		}

@@ -3,12 +3,14 @@ package client
 import (
 	"net"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // address is where a peer's API is, and how it is reached.
@@ -18,20 +20,38 @@ type address struct {
 	peer   peer.ID // to ask through libp2p; "": it is HTTP itself
 }
 
-// parseAddr reads a multiaddr or a URL.
+// parseAddr reads a multiaddr, a URL or host:port.
 func parseAddr(text string, https bool) (address, error) {
 	if !strings.HasPrefix(text, "/") {
-		u, err := url.Parse(text)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" {
-			return address{}, api.Errorf(api.CodeInvalid, "address %q is neither a multiaddr such as %s nor a URL such as http://host:9094", text, DefaultAddr)
-		}
-		return address{base: strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/")}, nil
+		return fromURL(text, https)
 	}
 	addr, err := multiaddr.NewMultiaddr(text)
 	if err != nil {
 		return address{}, api.Errorf(api.CodeInvalid, "address %q is not a multiaddr: %w", text, err)
 	}
 	return fromMultiaddr(addr, https)
+}
+
+// fromURL never quotes text that can contain a password.
+func fromURL(text string, https bool) (address, error) {
+	full := text
+	if host, port, err := net.SplitHostPort(text); err == nil && host != "" && isPort(port) && !strings.ContainsAny(host, "/@") {
+		if full = "http://" + text; https {
+			full = "https://" + text
+		}
+	}
+	u, err := url.Parse(full)
+	// In http://user:123/word@host a slash in the password ends what is taken for the host.
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" ||
+		strings.Contains(u.Host, ":") && strings.Contains(strings.ReplaceAll(u.Path, "/@", "")+u.Fragment, "@") {
+		return address{}, api.Errorf(api.CodeInvalid, "address %q is neither a multiaddr such as %s, nor a URL such as http://host:9094, nor host:port", syntax.Redact(text), DefaultAddr)
+	}
+	return address{base: strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/")}, nil
+}
+
+func isPort(text string) bool {
+	_, err := strconv.ParseUint(text, 10, 16)
+	return err == nil
 }
 
 func fromMultiaddr(addr multiaddr.Multiaddr, https bool) (address, error) {

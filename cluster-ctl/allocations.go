@@ -8,13 +8,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/allocator/forecast"
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 func allocationsCommand(p *program) *cli.Command {
@@ -44,9 +47,9 @@ func (p *program) simulate(c *cli.Context) error {
 	if err := noArgs(c); err != nil {
 		return err
 	}
-	cfg := forecast.Config{Replicas: c.Int("replication")}
-	if tags := c.String("spread-by"); tags != "" {
-		cfg.SpreadBy = strings.Split(tags, ",")
+	cfg := forecast.Config{Replicas: c.Int("replication"), SpreadBy: syntax.List(c.String("spread-by"))}
+	if err := api.ValidateSpreadBy(cfg.SpreadBy); err != nil {
+		return usagef("--spread-by: %v", err)
 	}
 	var err error
 	if cfg.Peers, err = p.simulatedPeers(c); err != nil {
@@ -109,28 +112,46 @@ func (p *program) simulatedPeers(c *cli.Context) ([]forecast.Peer, error) {
 func simulatedPeer(words []string) (forecast.Peer, error) {
 	peer := forecast.Peer{Name: words[0]}
 	sizes := []*uint64{&peer.Capacity, &peer.Used}
-	for _, word := range words[1:] {
-		if tag, value, ok := strings.Cut(word, "="); ok {
-			if peer.Tags == nil {
-				peer.Tags = map[string]string{}
-			}
-			peer.Tags[tag] = value
+	var tags []string
+	for words = words[1:]; len(words) > 0; words = words[1:] {
+		word := words[0]
+		if strings.ContainsAny(word, "=:") || len(tags) > 0 && strings.HasSuffix(tags[len(tags)-1], ":") {
+			tags = append(tags, word)
 			continue
 		}
 		if len(sizes) == 0 {
 			return peer, usagef("peer %s: %q is neither TAG=VALUE nor a third size", peer.Name, word)
 		}
-		size, err := humanize.ParseBytes(word)
+		if len(words) > 1 && !endsInLetter(word) && !strings.ContainsFunc(words[1], func(r rune) bool { return !unicode.IsLetter(r) }) {
+			word, words = word+" "+words[1], words[1:] // the unit
+		}
+		size, err := syntax.Size(word)
 		if err != nil {
-			return peer, usagef("peer %s: %q is not a size such as 8TB", peer.Name, word)
+			return peer, usagef("peer %s: %v", peer.Name, err)
 		}
 		*sizes[0], sizes = size, sizes[1:]
+	}
+	if len(tags) > 0 {
+		var err error
+		if peer.Tags, err = syntax.Tags(strings.ReplaceAll(strings.Join(tags, ","), ":,", ":")); err != nil {
+			return peer, usagef("peer %s: %v", peer.Name, err)
+		}
 	}
 	if peer.Capacity == 0 || peer.Used > peer.Capacity {
 		return peer, usagef("peer %s: give its capacity, such as '%s 8TB', and not more that is used of it", peer.Name, peer.Name)
 	}
 	return peer, nil
 }
+
+// leadingSize parses the words up to the first that ends in a unit. A remark may follow it.
+func leadingSize(words []string) (uint64, error) {
+	if unit := slices.IndexFunc(words, endsInLetter); unit >= 0 {
+		words = words[:unit+1]
+	}
+	return syntax.Size(strings.Join(words, " "))
+}
+
+func endsInLetter(word string) bool { return strings.TrimRightFunc(word, unicode.IsLetter) != word }
 
 // simulatedPins are those of a file, or made up.
 func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
@@ -141,9 +162,7 @@ func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 			id, err := parseCid(words[0])
 			pin := forecast.Pin{Cid: id.Cid}
 			if err == nil && len(words) > 1 {
-				if pin.Bytes, err = humanize.ParseBytes(words[1]); err != nil {
-					return usagef("pin %s: %q is not a size such as 20MB", id, words[1])
-				}
+				pin.Bytes, err = leadingSize(words[1:])
 			}
 			pins = append(pins, pin)
 			return err
@@ -158,8 +177,8 @@ func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 	}
 	size := cfg.SizeToFill(0.6, count)
 	if text := c.String("size"); text != "" {
-		if size, err = humanize.ParseBytes(text); err != nil {
-			return forecast.Pins{}, usagef("--size %q is not a number of bytes such as 6MB", text)
+		if size, err = syntax.Size(text); err != nil {
+			return forecast.Pins{}, usagef("--size: %v", err)
 		}
 	}
 	madeUp := forecast.MadeUp(count, size, c.Uint64("seed"))
@@ -185,16 +204,23 @@ func lines(name string, in io.Reader, read func(words []string) error) error {
 		defer file.Close() //nolint:errcheck // it was only read
 		in = file
 	}
-	scanner := bufio.NewScanner(commandline.Text(in))
-	for scanner.Scan() {
+	scanner := bufio.NewScanner(textfile.NewReader(in))
+	number := 1
+	for ; scanner.Scan(); number++ {
 		text, _, _ := strings.Cut(scanner.Text(), "#")
+		if !utf8.ValidString(text) {
+			return usagef("%s: line %d: the text is not UTF-8, perhaps Windows-1252; save the file as UTF-8", name, number)
+		}
 		if words := strings.Fields(text); len(words) > 0 {
 			if err := read(words); err != nil {
-				return err
+				return usagef("%s: line %d: %v", name, number, err)
 			}
 		}
 	}
-	return scanner.Err()
+	if err := scanner.Err(); err != nil {
+		return usagef("%s: line %d: %v", name, number, err)
+	}
+	return nil
 }
 
 // moves tells what moves when peers come or go: those of the flags, or one like the largest.

@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
@@ -22,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // benchResult is what one benchmark measured.
@@ -240,8 +240,11 @@ func (p *program) benchAdd(c *cli.Context) error {
 	if err := noArgs(c); err != nil {
 		return err
 	}
-	size, err := humanize.ParseBytes(c.String("size"))
-	if err != nil || size == 0 {
+	size, err := syntax.Size(c.String("size"))
+	if err != nil {
+		return usagef("--size: %v", err)
+	}
+	if size == 0 {
 		return usagef("--size %q is not a number of bytes such as 1GiB", c.String("size"))
 	}
 	params := api.NewAddParams()

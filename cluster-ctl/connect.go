@@ -16,11 +16,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"}, Usage: "`ADDRESSES` of peers, multiaddrs or URLs joined by commas, tried in order"},
+		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"}, Usage: "`ADDRESSES` of peers, multiaddrs, URLs or HOST:PORT, joined by commas, tried in order"},
 		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"}, Usage: "`SECRET` of restapi.libp2p_secret, for addresses of --host that end in /p2p/ID"},
 		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "use TLS"},
 		&cli.BoolFlag{Name: "no-check-certificate", Usage: "accept any certificate (for tests: it makes TLS worthless)"},
@@ -77,6 +79,9 @@ func (p *program) before(c *cli.Context) error {
 		config.HTTPClient = p.debugClient(config)
 	}
 	if p.cluster, err = client.New(config); err != nil {
+		if strings.Contains(c.String("host"), "@") { // a comma in a password splits it over two addresses
+			return usagef("--host: an address is invalid; give a user and password with --basic-auth, not in the address")
+		}
 		return usagef("--host: %v", err)
 	}
 	return nil
@@ -110,16 +115,18 @@ func basicAuth(c *cli.Context) (string, error) {
 	if c.IsSet("basic-auth") || c.IsSet("token") || path == "" {
 		return c.String("basic-auth"), nil
 	}
-	data, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return "", usagef("CLUSTER_CREDENTIALS_FILE: %v", err)
 	}
-	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
-	if strings.HasPrefix(text, "{") {
+	if strings.HasPrefix(strings.TrimSpace(text), "{") {
 		return "", usagef("CLUSTER_CREDENTIALS_FILE: %s is JSON; name a file with user:password", path)
 	}
-	first, _, _ := strings.Cut(text, "\n")
-	// Users may also be separated by commas, where passwords hold none.
+	users, _ := syntax.Credentials(text)
+	if len(users) == 0 {
+		return "", nil
+	}
+	first := users[0].Text
 	if before, after, ok := strings.Cut(first, ","); ok && strings.Contains(after, ":") {
 		first = before
 	}

@@ -79,3 +79,34 @@ func TestCertificateOfTheClient(t *testing.T) {
 		t.Errorf("no file: exit %d: %s", code, out)
 	}
 }
+
+func TestAddressesAndCredentialsAsTyped(t *testing.T) {
+	var password string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ = r.BasicAuth()
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer server.Close()
+	run := func(host string) (int, string) {
+		var out bytes.Buffer
+		p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: &out, Err: &out}}
+		return p.run(t.Context(), []string{"cluster-ctl", "--force-http", "--host", host, "health"}), out.String()
+	}
+	hostPort := strings.TrimPrefix(server.URL, "http://")
+	for _, host := range []string{"http://ann:s3cr3t/x@" + hostPort, "http://ann:s3cr3t,x@" + hostPort, "http://" + hostPort + "/s3cr3t@" + hostPort, "ann:s3cr3t@" + hostPort, "ann:s3cr3t"} {
+		if code, out := run(host); code != 1 || strings.Contains(out, "s3cr3t") {
+			t.Errorf("%s: exit %d: %s", host, code, out)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "ann:s3cr3t")
+	t.Setenv("CLUSTER_CREDENTIALS_FILE", file)
+	if code, out := run(hostPort); code != 1 || strings.Contains(out, "s3cr3t") {
+		t.Errorf("a password in place of a path: exit %d: %s", code, out)
+	}
+	if err := os.WriteFile(file, []byte("# users\r\nann:one,\r\nbob:two\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, out := run(hostPort); code != 0 || password != "one" {
+		t.Errorf("exit %d, password %q: %s", code, password, out)
+	}
+}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
 	"github.com/holdfast-ipfs/holdfast/internal/proof"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 func repairCommand(p *program) *cli.Command {
@@ -224,7 +224,7 @@ func proofVerifyCommand(p *program) *cli.Command {
 				in = file
 			}
 			var report api.Proof
-			if err := json.NewDecoder(io.LimitReader(commandline.Text(in), maxProof)).Decode(&report); err != nil {
+			if err := json.NewDecoder(io.LimitReader(textfile.NewReader(in), maxProof)).Decode(&report); err != nil {
 				return fmt.Errorf("%s is no report of 'cluster-ctl proof': %w", name, err)
 			}
 			proven, err := proof.Verify(report)

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // selectFlags select entries of the pinset.
@@ -18,7 +19,7 @@ func selectFlags() []cli.Flag {
 		&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name begins with `TEXT`"},
 		&cli.StringSliceFlag{Name: "meta", Usage: "only pins with this metadata, `KEY=VALUE`; may be repeated, then all must match"},
 		&cli.StringFlag{Name: "peer", Usage: "only pins that the peer with this `ID` shall hold"},
-		&cli.StringFlag{Name: "created-after", Usage: "only pins later than `TIME`, such as 2030-01-31T12:00:00Z, or unix seconds"},
+		&cli.StringFlag{Name: "created-after", Usage: "only pins later than `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z, or unix seconds"},
 		&cli.StringFlag{Name: "created-before", Usage: "only pins earlier than `TIME`"},
 		&cli.StringFlag{Name: "after", Usage: "only what follows `CID` in the list: the last of the page before"},
 		&cli.UintFlag{Name: "limit", Usage: "at most `NUMBER` results; 0: all"},
@@ -54,7 +55,7 @@ func selection(c *cli.Context) (api.PinFilter, error) {
 	return f, err
 }
 
-// moment reads a flag that is a time: RFC 3339, or unix seconds.
+// moment reads a flag that is a time.
 func moment(c *cli.Context, name string) (time.Time, error) {
 	text := c.String(name)
 	if text == "" {
@@ -136,7 +137,7 @@ func parsePath(text string) (string, error) {
 }
 
 // seconds is a flag value that reads whole seconds, as the incumbent does, or
-// a Go duration.
+// a duration.
 type seconds time.Duration
 
 // Set reads the text of the flag.
@@ -145,7 +146,7 @@ func (s *seconds) Set(text string) error {
 		*s = seconds(time.Duration(n) * time.Second)
 		return nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := syntax.Duration(text)
 	if err != nil || d < 0 {
 		return fmt.Errorf("%q is neither seconds nor a duration such as 1m30s", text)
 	}

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os"
-	"strings"
 	"sync/atomic"
 
 	"github.com/urfave/cli/v2"
@@ -17,13 +15,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
 )
 
 // fromFlags are for commands that take many CIDs at once.
 func fromFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "from", Usage: "read `FILE` (-: standard input): a CID, a path or a JSON object on each line; # begins a comment"},
+		&cli.StringFlag{Name: "from", Usage: "read `FILE` (-: standard input): CIDs, paths or gateway URLs, CSV or TSV, JSON, an export, or the output of 'ipfs pin ls'; it may be gzipped"},
+		partFlag(),
 		&cli.IntFlag{Name: "resume-from", Usage: "begin with this `LINE` of --from: the others are done"},
 		&cli.StringFlag{Name: "key", Usage: "with --resume-from: the `KEY` that was shown when it stopped; what was done then is not done twice"},
 	}
@@ -38,21 +37,19 @@ type bulkRun struct {
 	options api.PinOptions
 	first   int
 	key     string
-	in      io.Reader
-	total   int64 // bytes of the input; -1: unknown
+	in      *listFile
 
-	last    int          // the number of the last line that was read
-	readErr error        // why the input could not be read to its end
-	read    atomic.Int64 // bytes of the input
-	acked   int          // the last line with a result; before the first: the one before it
+	last    int         // the number of the last line that was read
+	readErr error       // why the input could not be read to its end
+	ended   atomic.Bool // the input was read as far as it can be
+	acked   int         // the last line with a result; before the first: the one before it
 	done    int
 	failed  int
 }
 
 // newBulkRun reads the flags of fromFlags; the caller closes what is returned.
 func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
-	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: c.String("key"), in: p.in, total: -1}
-	closer := io.NopCloser(nil)
+	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: c.String("key")}
 	switch {
 	case c.NArg() > 0:
 		return nil, nil, usagef("--from takes the place of the argument %q", c.Args().First())
@@ -64,23 +61,17 @@ func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
 	if b.key == "" {
 		b.key = rand.Text()
 	}
-	if path := c.String("from"); path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, nil, usagef("--from: %v", err)
-		}
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-			b.total = info.Size()
-		}
-		b.in, closer = file, file
+	var err error
+	if b.in, err = p.openList(c); err != nil {
+		return nil, nil, err
 	}
 	b.acked = b.first - 1
-	return b, closer, nil
+	return b, b.in, nil
 }
 
 // run sends the input and shows what comes back.
 func (b *bulkRun) run(c *cli.Context) error {
-	bar := b.Bytes("read", b.total)
+	bar := b.Bytes("read", b.in.size)
 	out := bufio.NewWriterSize(b.Out, 64<<10)
 	err := b.send(c, bar, out)
 	bar.Close()
@@ -88,7 +79,7 @@ func (b *bulkRun) run(c *cli.Context) error {
 		err = fmt.Errorf("write the results: %w", flushed)
 	}
 	if err == nil {
-		err = b.readErr
+		err = b.finishInput()
 	}
 	if err == nil && b.first > b.last+1 { // the one behind the last is what is left of a run that stopped there
 		return usagef("--resume-from %d: the input has %d lines", b.first, b.last)
@@ -101,9 +92,18 @@ func (b *bulkRun) run(c *cli.Context) error {
 		fmt.Fprintf(b.Out, "%d done, %d failed\n", b.done, b.failed)
 	}
 	if b.failed > 0 {
-		return api.Errorf(api.CodeInvalid, "%d of %d lines failed", b.failed, b.failed+b.done)
+		return api.Errorf(api.CodeInvalid, "%d of %d lines failed in %s", b.failed, b.failed+b.done, b.in.name)
 	}
 	return nil
+}
+
+// preview shows what run would unpin.
+func (b *bulkRun) preview(c *cli.Context) error {
+	err := b.previewUnpins(c.Context, b.lines(), b.force)
+	if !b.ended.Load() { // it may still be read
+		return err
+	}
+	return errors.Join(err, b.finishInput())
 }
 
 func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) error {
@@ -129,7 +129,7 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 			if b.meant == nil || len(b.meant.again) == 0 {
 				b.acked = result.Line
 			}
-			bar.Set(b.read.Load())
+			bar.Set(b.in.read.Load())
 		}
 	}
 	return nil
@@ -173,63 +173,53 @@ func failureJSON(err *api.Error) errorJSON {
 	return errorJSON{Code: err.Code.HTTPStatus(), Message: err.Message, Reason: err.Code}
 }
 
-// lines reads the input; its numbers are those of the file.
+// lines reads the input. Its numbers are those of the file, except that pins that share a
+// line count as one line each: a number identifies a pin when a run is resumed.
 func (b *bulkRun) lines() iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
-		in := bufio.NewReaderSize(commandline.Text(b.in), api.MaxBulkLine)
-		for number := 1; ; number++ {
-			data, err := in.ReadSlice('\n')
-			b.read.Add(int64(len(data)))
-			if len(data) > 0 {
-				b.last = number
-			}
-			tooLong := false
-			for errors.Is(err, bufio.ErrBufferFull) {
-				tooLong = true
-				var more []byte
-				more, err = in.ReadSlice('\n')
-				b.read.Add(int64(len(more)))
-			}
-			text := strings.TrimSpace(string(data))
-			if number >= b.first && text != "" && !strings.HasPrefix(text, "#") {
-				line := b.line(text, tooLong)
-				line.Line = number
-				if !yield(line) {
-					return
-				}
-			}
+		for {
+			record, err := b.in.pins.Next()
 			if err != nil {
-				if !errors.Is(err, io.EOF) {
-					b.readErr = fmt.Errorf("read line %d of the input: %w", number, err)
+				if b.last = max(b.last, b.in.pins.Lines()); !errors.Is(err, io.EOF) {
+					b.readErr = fmt.Errorf("%s: %w", b.in.name, err)
 				}
+				b.ended.Store(true)
+				return
+			}
+			if b.last = max(record.Line, b.last+1); b.last < b.first {
+				continue
+			}
+			line := b.line(&record)
+			if line.Line = b.last; !yield(line) {
 				return
 			}
 		}
 	}
 }
 
-// line reads one line. What a line does not say is what the flags say.
-func (b *bulkRun) line(text string, tooLong bool) api.BulkLine {
-	if tooLong {
-		return api.BulkLine{Err: api.Errorf(api.CodeTooLarge, "the line has more than %d bytes", api.MaxBulkLine)}
-	}
-	if !strings.HasPrefix(text, "{") {
-		text, _, _ = strings.Cut(text, " #")
-		line, err := api.ParseBulkText(strings.TrimSpace(text), b.unpin, b.options)
-		line.Err, line.Force = api.AsError(err), b.force
-		return line
-	}
-	line := api.BulkLine{}
-	if err := line.UnmarshalJSON([]byte(text)); err != nil && !(b.unpin && line.Cid.Defined()) {
+// finishInput prints the reader's warnings and returns why the input ended early, if it did.
+// Call it after all lines were taken.
+func (b *bulkRun) finishInput() error {
+	b.in.warn(b.Err)
+	return b.readErr
+}
+
+// line parses one record. What a record does not say is what the flags say.
+func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
+	line, err := record.BulkLine()
+	if err != nil && !(b.unpin && line.Cid.Defined()) {
 		return api.BulkLine{Err: api.AsError(err)}
 	}
+	line.Force = line.Force || b.force
 	switch {
 	case b.unpin: // of a pin as the listings show it, only the CID counts
-		line.Unpin, line.Force, line.Options = true, line.Force || b.force, api.PinOptions{}
+		line.Unpin, line.Options = true, api.PinOptions{}
 	case line.Unpin:
 		line.Err = api.Errorf(api.CodeInvalid, `the line says "unpin"; give it to 'cluster-ctl pin rm --from'`)
+	case record.Bare:
+		line.Options = b.options
 	default:
-		line.Options, line.Force = b.options.Under(line.Options), line.Force || b.force
+		line.Options = b.options.Under(line.Options)
 	}
 	return line
 }

@@ -15,7 +15,7 @@ func pinAddCommand(p *program) *cli.Command {
 		ArgsUsage: "CID|PATH",
 		Description: "Returns when a majority of the peers has written the pin down. The peers that hold it\n" +
 			"then fetch the content; --wait returns when they have it. Pinning a CID again changes\n" +
-			"its options. With --from, each line of a file is a pin; an object such as\n" +
+			"its options. With --from, each line of a file is a pin; a CSV row, or an object such as\n" +
 			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2, \"metadata\": {…}} has options of\n" +
 			"its own, and the flags say the others.",
 		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "take the protection off a pin that has one, unless --protect is there, too, and let it end earlier or keep less"}}, pinFlags(), waitFlags(), fromFlags()),
@@ -48,7 +48,7 @@ func (p *program) pinFrom(c *cli.Context) error {
 	}
 	defer input.Close()
 	run.force = c.Bool("force")
-	if run.options = options; !c.IsSet("mode") {
+	if run.options = options; !c.IsSet("mode") && !c.IsSet("max-depth") {
 		run.options.Mode = "" // a line may say another
 	}
 	return run.run(c)

@@ -36,7 +36,7 @@ func pinRmCommand(p *program) *cli.Command {
 				defer input.Close()
 				run.unpin, run.force = true, c.Bool("force")
 				if c.Bool("dry-run") {
-					return errors.Join(p.previewUnpins(c.Context, run.lines(), run.force), run.readErr)
+					return run.preview(c)
 				}
 				run.meant = &confirming{ask: p.asking(c)}
 				return run.run(c)

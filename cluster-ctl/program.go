@@ -83,6 +83,7 @@ func (p *program) app() *cli.App {
 	for _, c := range app.Commands {
 		finish(c)
 	}
+	commandline.ExtendDurations(app)
 	commandline.Explain(app, usagef)
 	return app
 }

@@ -34,7 +34,8 @@ func stateImportCommand(p program) *cli.Command {
 		Name:      "import",
 		Usage:     "store the pins of an export",
 		ArgsUsage: "FILE",
-		Description: "FILE is an export of this program or of ipfs-cluster-service, compressed or not; - is standard input.\n" +
+		Description: "FILE is an export of this program or of ipfs-cluster-service, or a list of CIDs in any form that\n" +
+			"'cluster-ctl pin add --from' reads, compressed or not; - is standard input.\n" +
 			"The whole input is read and checked before anything is changed. Pins that are there already stay as they\n" +
 			"are, so an import that was interrupted is finished by the same command. Peers that the file names and the\n" +
 			"cluster does not have are replaced by others.\n" +
@@ -77,7 +78,7 @@ func (p program) stateImport(c *cli.Context) (err error) {
 	defer remove()
 	i := importer{streams: p.streams, in: in, rules: rules, replaces: c.Bool("replace"), aside: c.String("skip-bad"), named: map[[16]byte]int{}}
 	if err := i.checkAside(); err != nil {
-		return err
+		return fmt.Errorf("%s: %w", inputName(c.Args().First()), err)
 	}
 	if i.pinset, err = p.pinset(c); err != nil {
 		return err
@@ -135,6 +136,14 @@ func importRules(c *cli.Context) (backup.Rules, error) {
 		}
 	}
 	return rules, nil
+}
+
+// inputName is how errors refer to the input.
+func inputName(path string) string {
+	if path == "-" {
+		return "standard input"
+	}
+	return path
 }
 
 // importFile opens the input so that it can be read twice. What comes from

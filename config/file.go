@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -60,8 +61,8 @@ func checkJSON(text string) error {
 		offset := max(int(invalid.Offset)-1, 0)
 		before, rest := strings.TrimSpace(text[:offset]), text[offset:]
 		_, cause, _ := strings.Cut(invalid.Error(), "' ") // without the character
-		switch {
-		case !strings.HasPrefix(invalid.Error(), "invalid character"):
+		switch err := json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)); {
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			cause = "the file is empty or truncated"
 		case strings.HasSuffix(before, ",") && strings.IndexAny(rest, "}]") == 0:
 			offset, cause = strings.LastIndexByte(text[:offset], ','), "JSON allows no comma before "+rest[:1]

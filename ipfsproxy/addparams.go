@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // maxInline is how many bytes Kubo lets a CID hold itself.
@@ -31,7 +32,7 @@ func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, erro
 	}
 	params.PinOptions = options
 	if c.text("expire-at") == "" {
-		params.ExpireIn, _ = time.ParseDuration(c.text("expire-in")) // it was checked
+		params.ExpireIn, _ = syntax.Duration(c.text("expire-in")) // it was checked
 	}
 	mode, err := c.fileMode(&params)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // query is a parsed query string. Its methods read one parameter each; an
@@ -149,7 +150,7 @@ func (q *query) duration(name string) time.Duration {
 	if text == "" {
 		return 0
 	}
-	d, err := time.ParseDuration(text)
+	d, err := syntax.Duration(text)
 	if err != nil || d <= 0 {
 		q.reject(name, "a duration, such as 2h")
 	}

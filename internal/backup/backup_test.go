@@ -185,6 +185,25 @@ func TestBadLinesAreAllNamed(t *testing.T) {
 	}
 }
 
+func TestOtherListsAreImported(t *testing.T) {
+	one, two := testCid(1).String(), testCid(2).String()
+	for _, text := range []string{
+		"Our pins\r\nname;CID\r\nCaf\xe9;" + one + "\r\n;" + two + "\r\n",
+		one + " recursive Café\n" + two + "\n",
+		`{"cid":"` + one + "\",\"name\":\"Caf\xe9\"}\r" + `{"cid":"` + two + `","expire_at":"2030-01-31","metadata":{"year":2024}}`,
+	} {
+		pins, _, err := read([]byte(text), backup.Rules{Now: epoch})
+		if err != nil || len(pins) != 2 || pins[0].Name != "Café" || pins[0].Mode != api.ModeRecursive || pins[1].Cid != testCid(2) {
+			t.Errorf("%q: %+v, %v", text, pins, err)
+		}
+	}
+	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: the key", "/ipns/example.com": "line 1: it is a path"} {
+		if _, _, err := read([]byte(text), backup.Rules{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestLaterVersionsAreReadAsFarAsKnown(t *testing.T) {
 	line := `{"cid":"` + testCid(1).String() + `","colour":"red","max_depth":3}`
 	pins, summary, err := read([]byte(line+"\n"+strings.Replace(line, testCid(1).String(), testCid(2).String(), 1)), backup.Rules{})

@@ -2,12 +2,14 @@ package backup
 
 import (
 	"encoding/json"
-	"errors"
+	"fmt"
 	"iter"
 	"runtime"
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 )
 
 // What is parsed by one goroutine at a time; the first that is reached ends it.
@@ -21,7 +23,8 @@ type entry struct {
 	text   []byte
 	number int
 	line   int
-	err    error // of cutting it out; the last entry has one always
+	err    error // why it cannot be read
+	end    error // in the last entry, which has nothing else: io.EOF, or why the input ends
 
 	known    bool // it was plain the last time, and is not parsed again
 	plain    bool // it is a pin that has nothing unusual, and given is empty
@@ -32,25 +35,24 @@ type entry struct {
 }
 
 func (e *entry) parse(pins *api.PinReader) {
-	if e.err != nil {
+	if e.err != nil || e.end != nil {
 		return
 	}
 	if e.plain = pins.ReadPlain(e.text, &e.pin); e.plain {
 		return
 	}
-	if e.givenErr = json.Unmarshal(e.text, &e.given); e.givenErr == nil {
-		e.pinErr = json.Unmarshal(e.text, &e.pin)
+	if e.givenErr = json.Unmarshal(e.text, &e.given); e.givenErr != nil {
+		return
 	}
-}
-
-// ends says that nothing comes behind the entry.
-func (e *entry) ends() bool {
-	return e.err != nil && !errors.Is(e.err, errLongLine) && !errors.Is(e.err, errOpenArray)
+	e.pinErr = e.pin.UnmarshalJSON(e.text)
+	if key, _, twice := syntax.DuplicateKey(e.text); twice {
+		e.pinErr = fmt.Errorf("the key %q occurs twice", key)
+	}
 }
 
 // entries yields the entries in order, parsed on all processors: that is nearly all of
 // the work. Each is valid until the next. Nobody reads the input any more when it returns.
-func entries(cut *cutter, memory *Memory) iter.Seq[*entry] {
+func entries(list *pinlist.Reader, memory *Memory) iter.Seq[*entry] {
 	again := memory != nil && memory.whole
 	return func(yield func(*entry) bool) {
 		parts := make(chan chan []entry, runtime.GOMAXPROCS(0))
@@ -61,14 +63,15 @@ func entries(cut *cutter, memory *Memory) iter.Seq[*entry] {
 		defer close(stop)
 		running.Go(func() {
 			defer close(parts)
-			for ended := false; !ended; {
+			for ended, number := false, 0; !ended; {
 				var part []entry
 				select {
 				case part = <-spare:
 				default:
 					part = make([]entry, 0, partEntries)
 				}
-				part, ended = cut.part(part)
+				part, ended = readPart(list, part, number)
+				number += len(part)
 				parsed := make(chan []entry, 1)
 				select {
 				case parts <- parsed:
@@ -79,7 +82,7 @@ func entries(cut *cutter, memory *Memory) iter.Seq[*entry] {
 					var pins api.PinReader
 					for i := range part {
 						e := &part[i]
-						if e.known = again && e.err == nil && memory.has(e.number, e.text, true); !e.known {
+						if e.known = again && e.text != nil && memory.has(e.number, e.text, true); !e.known {
 							e.parse(&pins)
 						}
 					}
@@ -102,13 +105,15 @@ func entries(cut *cutter, memory *Memory) iter.Seq[*entry] {
 	}
 }
 
-// part appends the next entries, until there are enough.
-func (c *cutter) part(part []entry) (_ []entry, ended bool) {
+// readPart appends the next entries, numbered from first, until there are enough.
+func readPart(list *pinlist.Reader, part []entry, first int) (_ []entry, ended bool) {
 	for size := 0; len(part) < partEntries && size < partBytes && !ended; {
-		var e entry
-		e.text, e.line, e.err = c.next()
-		e.number, c.cut = c.cut, c.cut+1
-		part, size, ended = append(part, e), size+len(e.text), e.ends()
+		record, end := list.Next()
+		e := entry{number: first + len(part), line: record.Line, end: end}
+		if ended = end != nil; !ended {
+			e.text, e.err = record.Object()
+		}
+		part, size = append(part, e), size+len(e.text)
 	}
 	return part, ended
 }

@@ -1,9 +1,6 @@
 package backup
 
 import (
-	"bufio"
-	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,18 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
 )
 
-const (
-	// maxLine bounds a line: the largest pin that is accepted has some 30 KiB.
-	maxLine = 1 << 20
-	// maxProblems is how many bad lines are told of one by one.
-	maxProblems = 20
-)
+// maxProblems is how many bad lines are told of one by one.
+const maxProblems = 20
 
 // Rules say how lines become pins.
 type Rules struct {
@@ -66,34 +57,31 @@ type Entry struct {
 	Known bool
 }
 
-// Read calls each with the pins of an export, gzipped or not. An export is any stream of JSON objects: one a
-// line, printed over several lines, or one array of them. It reads to the end
-// also when lines are bad, or when the export states its end and that is missing,
-// and then returns an error with code invalid that names them, up to a limit. An
-// error of each ends it at once. Memory is constant.
+// Read calls each with the pins of an export, or of any other list that package pinlist
+// reads. It reads to the end also when lines are bad, or when the export states its end and
+// that is missing, and then returns an error with code invalid that names them, up to a
+// limit. An error of each ends it at once. Memory is constant.
 func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 	r := reader{rules: rules}
 	if rules.Memory != nil && !rules.Memory.whole {
 		rules.Memory.texts = nil // of a Read that failed
 	}
-	plain, err := unpack(in)
-	if err != nil {
-		return r.summary, err
-	}
-	for e := range entries(newCutter(bufio.NewReaderSize(plain, 64<<10)), rules.Memory) {
+	list := pinlist.NewReader(in, pinlist.Options{Part: rules.Part, Now: rules.Now})
+	for e := range entries(list, rules.Memory) {
 		r.line = e.line
 		switch {
-		case errors.Is(e.err, io.EOF):
-			r.checkEnd()
+		case errors.Is(e.end, io.EOF):
+			r.summary.Warnings = append(r.summary.Warnings, list.Warnings()...)
 			err := r.refusal()
 			if rules.Memory != nil && err == nil {
 				rules.Memory.whole = true
 			}
 			return r.summary, err
-		case e.ends():
-			return r.summary, damaged(e.line, e.err)
+		case e.end != nil:
+			return r.summary, e.end
+		case !errors.Is(e.err, pinlist.ErrIncomplete):
+			r.values++
 		}
-		r.values++
 		if e.err != nil {
 			r.problem(e.err)
 		} else if err := r.take(e, each); err != nil {
@@ -103,40 +91,6 @@ func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 	return r.summary, nil // not reached: the last entry ends it
 }
 
-// unpack looks whether the input is compressed.
-func unpack(in io.Reader) (io.Reader, error) {
-	buffered := bufio.NewReaderSize(in, 64<<10)
-	magic, err := buffered.Peek(3)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("read the export: %w", err)
-	}
-	if marked(magic) {
-		return transform.NewReader(buffered, unicode.BOMOverride(transform.Nop)), nil // as Windows writes texts
-	}
-	if !bytes.HasPrefix(magic, []byte{0x1f, 0x8b}) {
-		return buffered, nil
-	}
-	packed, err := gzip.NewReader(buffered)
-	if err != nil {
-		return nil, damaged(1, err)
-	}
-	return packed, nil
-}
-
-// marked says whether a text begins with a mark of the order of its bytes.
-func marked(text []byte) bool {
-	return slices.ContainsFunc([]string{"\xef\xbb\xbf", "\xfe\xff", "\xff\xfe"}, func(mark string) bool { return bytes.HasPrefix(text, []byte(mark)) })
-}
-
-func damaged(line int, err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, gzip.ErrHeader) {
-		return api.Errorf(api.CodeInvalid, "the compressed file is damaged or cut off at line %d: %w", line, err)
-	}
-	return fmt.Errorf("read the export at line %d: %w", line, err)
-}
-
-var errLongLine = fmt.Errorf("it has more than %d bytes", maxLine)
-
 // reader is the state of one Read.
 type reader struct {
 	rules    Rules
@@ -145,42 +99,6 @@ type reader struct {
 	summary  Summary
 	problems []string
 	bad      int
-	begun    int // the entry in which an export began that states its end; 0: none is open
-}
-
-// follow notes where exports that state their end begin and end. Several may
-// stand one behind the other.
-func (r *reader) follow(given map[string]json.RawMessage) {
-	if _, ok := given[fieldBegins]; ok {
-		r.checkEnd()
-		r.begun = r.values
-	}
-	var pins int
-	if raw, ok := given[fieldEnds]; ok && r.begun > 0 {
-		if has := r.values - r.begun + 1; json.Unmarshal(raw, &pins) != nil || pins != has {
-			r.incomplete(fmt.Errorf("the export had %s pins when it was written, and here are %d", raw, has))
-		}
-		r.begun = 0
-	}
-}
-
-// checkEnd looks whether an export that states its end is open.
-func (r *reader) checkEnd() {
-	if r.begun > 0 {
-		r.incomplete(errors.New("the export does not end as it says that it will"))
-	}
-}
-
-func (r *reader) incomplete(err error) {
-	if !r.rules.Part {
-		r.problem(fmt.Errorf("%w: it was cut off, or lines were taken out; if that is meant, give --part", err))
-	}
-}
-
-// mark is the last line of a list of the REST API, if its client asked for one.
-type mark struct {
-	End   bool
-	Error *struct{ Message string }
 }
 
 func (r *reader) problem(err error) {
@@ -218,15 +136,6 @@ func (r *reader) take(e *entry, each func(Entry) error) error {
 	}
 	if e.givenErr != nil {
 		r.problem(fmt.Errorf("it is no JSON object: %w", e.givenErr))
-		return nil
-	}
-	r.follow(e.given)
-	var end mark
-	if _, pin := e.given["cid"]; !pin && !e.plain && json.Unmarshal(e.text, &end) == nil && end.End {
-		r.values--
-		if end.Error != nil {
-			r.problem(fmt.Errorf("the peer could not give the whole list: %s", end.Error.Message))
-		}
 		return nil
 	}
 	pin, err := r.decode(e)
@@ -277,7 +186,7 @@ func (r *reader) remember(e *entry) error {
 
 // fields are those that a line may have besides options; further ones are passed
 // over, with a warning, as those of a later version.
-var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision", fieldBegins, fieldEnds}
+var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision", pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
 func knows(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })
@@ -293,6 +202,9 @@ func (r *reader) decode(e *entry) (api.Pin, error) {
 	pin := e.pin
 	if e.pinErr != nil {
 		return pin, e.pinErr
+	}
+	if !pin.Cid.Defined() && e.given["path"] != nil {
+		return pin, errors.New("it is a path, which an import cannot resolve; give the CID, or use 'cluster-ctl pin add --from'")
 	}
 	if !pin.Cid.Defined() {
 		return pin, errors.New(`it has no "cid"`)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
 )
 
 // Writer writes pins, one JSON object a line: what the incumbent's
@@ -25,12 +26,6 @@ type Writer struct {
 	last []byte // the newest pin, which waits until it is known whether it is the last
 	Pins uint64 // so far
 }
-
-// Fields of the first and the last pin of an export.
-const (
-	fieldBegins = "export_begins" // true
-	fieldEnds   = "export_ends"   // how many pins the export has
-)
 
 // NewWriter writes to out. The user must call End after the last pin.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
@@ -52,13 +47,13 @@ func (w *Writer) Write(pin api.Pin) error {
 	}
 	w.Pins++
 	if w.last = bytes.TrimSuffix(bytes.TrimSpace(line.Bytes()), []byte("}")); w.Pins == 1 {
-		w.last = fmt.Appendf(w.last, ",%q:true", fieldBegins)
+		w.last = fmt.Appendf(w.last, ",%q:true", pinlist.KeyExportBegins)
 	}
 	return nil
 }
 
 // End writes what waits.
-func (w *Writer) End() error { return w.flush(fmt.Sprintf(",%q:%d", fieldEnds, w.Pins)) }
+func (w *Writer) End() error { return w.flush(fmt.Sprintf(",%q:%d", pinlist.KeyExportEnds, w.Pins)) }
 
 func (w *Writer) flush(more string) error {
 	if w.last == nil {

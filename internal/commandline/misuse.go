@@ -42,8 +42,6 @@ func readable(err error, flags []cli.Flag) string {
 			continue
 		}
 		switch f.(type) {
-		case *cli.DurationFlag:
-			return text + ": it is a time such as 90s or 48h"
 		case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag, *cli.Uint64Flag:
 			return text + ": it is a whole number"
 		case *cli.BoolFlag:

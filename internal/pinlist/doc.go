@@ -1,0 +1,2 @@
+// Package pinlist reads lists of pins as a stream: CIDs, paths and gateway URLs, CSV and TSV, JSON in any layout, our exports, and the output of 'ipfs pin ls'.
+package pinlist

@@ -1,0 +1,130 @@
+package pinlist
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Keys of the first and the last pin of an export.
+const (
+	KeyExportBegins = "export_begins" // true
+	KeyExportEnds   = "export_ends"   // the number of pins
+)
+
+// ErrIncomplete is wrapped by the error of a record that reports missing lines of an export.
+// Such a record is not an entry of the list.
+var ErrIncomplete = errors.New("it was cut off, or lines were taken out; if that is meant, give --part")
+
+// readValue returns the next JSON value as UTF-8, or nil if it queued an error for it.
+func (r *Reader) readValue() ([]byte, error) {
+	line := r.line
+	text, err := r.value()
+	if err != nil {
+		return nil, err
+	}
+	if text == nil {
+		err = tooLong()
+	} else {
+		text, err = r.toUTF8(line, text)
+	}
+	if err != nil {
+		r.countExported(line, nil)
+		r.fail(line, err)
+	}
+	return text, nil
+}
+
+func (r *Reader) readObject() error {
+	if n := r.lookingAt("{", `"Keys"`, ":", "{"); n > 0 {
+		r.inKeys = true
+		return r.discard(n)
+	}
+	line := r.line
+	text, err := r.readValue()
+	if text == nil {
+		return err
+	}
+	if !r.takeOtherObject(line, text) {
+		r.countExported(line, text)
+		r.queue(Record{Line: line, JSON: text})
+	}
+	return nil
+}
+
+// takeOtherObject handles an object that is not one of our pins: the last line of a REST
+// listing, or a line of 'ipfs pin ls --stream --enc=json'.
+func (r *Reader) takeOtherObject(line int, text []byte) bool {
+	switch first := bytes.TrimSpace(text[1:]); {
+	case bytes.HasPrefix(first, []byte(`"end"`)), bytes.HasPrefix(first, []byte(`"error"`)):
+		var mark struct {
+			End   bool
+			Cid   json.RawMessage
+			Error *struct{ Message string }
+		}
+		if json.Unmarshal(text, &mark) != nil || !mark.End || mark.Cid != nil {
+			return false
+		}
+		if mark.Error != nil {
+			r.fail(line, fmt.Errorf("the peer could not give the whole list: %s", mark.Error.Message))
+		}
+		return true
+	case bytes.HasPrefix(first, []byte(`"Cid"`)), bytes.HasPrefix(first, []byte(`"Name"`)), bytes.HasPrefix(first, []byte(`"Type"`)):
+		var pin kuboPin
+		return json.Unmarshal(text, &pin) == nil && r.takeKuboPin(line, pin)
+	}
+	return false
+}
+
+// readArrayString reads a CID or a path in a JSON array.
+func (r *Reader) readArrayString() error {
+	line := r.line
+	quoted, err := r.readValue()
+	if quoted == nil {
+		return err
+	}
+	var text string
+	var pin api.BulkLine
+	if err = json.Unmarshal(quoted, &text); err == nil {
+		pin, err = parseReference(text)
+	}
+	r.queue(Record{Line: line, pin: pin, Err: invalid(err)})
+	return nil
+}
+
+// countExported counts an object and follows the marks of exports, of which several may be concatenated.
+func (r *Reader) countExported(line int, text []byte) {
+	var marks map[string]json.RawMessage
+	if bytes.Contains(text, []byte("xport_")) { // x is rare, which makes the search fast
+		_ = json.Unmarshal(text, &marks) // the caller reports invalid JSON
+	}
+	if _, ok := marks[KeyExportBegins]; ok {
+		r.endExport(line)
+		r.exported = 1
+	} else if r.exported > 0 {
+		r.exported++
+	}
+	if stated, ok := marks[KeyExportEnds]; ok && r.exported > 0 {
+		var pins int
+		if json.Unmarshal(stated, &pins) != nil || pins != r.exported {
+			r.incomplete(line, fmt.Sprintf("the export had %s pins when it was written, and here are %d", stated, r.exported))
+		}
+		r.exported = 0
+	}
+}
+
+// endExport reports an export that is still open.
+func (r *Reader) endExport(line int) {
+	if r.exported > 0 {
+		r.incomplete(line, "the export does not end as it says that it will")
+	}
+}
+
+func (r *Reader) incomplete(line int, cause string) {
+	if !r.options.Part {
+		r.fail(line, fmt.Errorf("%s: %w", cause, ErrIncomplete))
+	}
+}

@@ -1,0 +1,80 @@
+package pinlist
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// kuboPin is a pin as 'ipfs pin ls' prints it.
+type kuboPin struct{ Cid, Type, Name string }
+
+// takeKuboPin queues or skips a pin. It returns false if the type is not one of Kubo's.
+func (r *Reader) takeKuboPin(line int, kubo kuboPin) bool {
+	mode := api.PinMode(kubo.Type)
+	indirect := kubo.Type == "indirect" || strings.HasPrefix(kubo.Type, "indirect through ")
+	if !indirect && mode != api.ModeRecursive && mode != api.ModeDirect {
+		return false
+	}
+	id, err := api.DecodeCid(kubo.Cid)
+	switch {
+	case err != nil:
+		r.fail(line, err)
+	case indirect:
+		r.skipIndirect()
+	case api.IsNote(kubo.Name):
+		r.warn("pins that a peer keeps in its IPFS node for its own use are skipped")
+	default:
+		r.queuePin(line, api.BulkLine{Cid: id, Options: api.PinOptions{Mode: mode, Name: kubo.Name}})
+	}
+	return true
+}
+
+func (r *Reader) skipIndirect() {
+	r.warn("indirect pins are skipped: they are blocks of recursive pins")
+}
+
+// takeKuboLine handles "CID TYPE [NAME]". It returns false for any other text.
+func (r *Reader) takeKuboLine(line int, text string) bool {
+	id, rest, _ := strings.Cut(text, " ")
+	kind, name, _ := strings.Cut(strings.TrimSpace(rest), " ")
+	return isCid(id) && r.takeKuboPin(line, kuboPin{Cid: id, Type: kind, Name: strings.TrimSpace(name)})
+}
+
+// readKuboKey reads one member of {"Keys": {CID: {"Type": …, "Name": …}, …}}, or its end.
+// The object can have millions of members in one line.
+func (r *Reader) readKuboKey(first byte) error {
+	line := r.line
+	if first == ',' {
+		return r.discard(1)
+	}
+	if n := r.lookingAt("}", "}"); n > 0 {
+		r.inKeys = false
+		return r.discard(n)
+	}
+	malformed := func() error {
+		return api.Errorf(api.CodeInvalid, "line %d: the output of 'ipfs pin ls --enc=json' is malformed or cut off", r.line)
+	}
+	if first != '"' {
+		return malformed()
+	}
+	key, err := r.value()
+	if err != nil {
+		return err
+	}
+	var pin kuboPin
+	n := r.lookingAt(":", "{")
+	if n == 0 || json.Unmarshal(key, &pin.Cid) != nil {
+		return malformed()
+	}
+	if err := r.discard(n - 1); err != nil {
+		return err
+	}
+	object, err := r.readValue()
+	if object != nil && (json.Unmarshal(object, &pin) != nil || !r.takeKuboPin(line, pin)) {
+		r.fail(line, errors.New(`a pin of 'ipfs pin ls --enc=json' has no valid "Type"`))
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package pinlist
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// readText reads a line that is not JSON.
+func (r *Reader) readText() error {
+	line := r.line
+	raw, err := r.restOfLine()
+	if err != nil {
+		return err
+	}
+	if raw == nil {
+		r.fail(line, tooLong())
+		return nil
+	}
+	trimmed := bytes.TrimSpace(raw)
+	if len(bytes.Trim(trimmed, delimiters+`" `)) == 0 {
+		return nil // a blank line, or a row of empty cells
+	}
+	if trimmed[0] == '#' {
+		return r.takeComment(line, string(raw))
+	}
+	if r.table == nil && r.takeReference(line, string(trimmed)) {
+		return nil
+	}
+	if raw, err = r.toUTF8(line, raw); err != nil {
+		r.failUnlessTitle(line, err)
+		return nil
+	}
+	if r.table != nil {
+		return r.takeRow(line, string(raw))
+	}
+	return r.takeOtherLine(line, string(raw))
+}
+
+// takeReference handles a CID or a path with an optional comment. A path may contain commas and spaces.
+func (r *Reader) takeReference(line int, text string) bool {
+	text, _, _ = strings.Cut(text, " #")
+	text, _, _ = strings.Cut(text, "\t# ")
+	text = strings.TrimSpace(text)
+	pin, err := api.ParseBulkText(text, false, api.PinOptions{})
+	if err != nil || strings.Contains(text, "\t") || !utf8.ValidString(text) {
+		return false
+	}
+	r.queue(Record{Line: line, Bare: true, pin: pin})
+	return true
+}
+
+// takeComment skips a line that begins with #, unless it is a header with a column "#" or could be a row.
+func (r *Reader) takeComment(line int, text string) error {
+	if r.table == nil && strings.IndexAny(text, delimiters) == 1 && text[0] == '#' {
+		_, err := r.takeHeader(line, text)
+		return err
+	}
+	if r.table != nil && r.table.reference > 0 {
+		cells, _ := r.cells.split(text, r.table.delimiter, nil)
+		if _, err := r.table.parseReference(cells); err == nil {
+			r.fail(line, errors.New("the line begins with # and could be a comment or a row; remove it, or put its first cell in quotes"))
+		}
+	}
+	return nil
+}
+
+// takeOtherLine handles a line that is more than a CID or a path when no header was read.
+func (r *Reader) takeOtherLine(line int, raw string) error {
+	text := strings.TrimSpace(raw)
+	if r.takeKuboLine(line, text) || len(text) == len("sep=;") && strings.HasPrefix(text, "sep=") {
+		return nil
+	}
+	if taken, err := r.takeRowWithoutHeader(line, text); taken || err != nil {
+		return err
+	}
+	if taken, err := r.takeHeader(line, raw); taken || err != nil {
+		return err
+	}
+	text, _, _ = strings.Cut(text, " #")
+	pin, err := parseReference(strings.TrimSpace(text))
+	if err == nil {
+		r.queuePin(line, pin)
+		return nil
+	}
+	words := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(delimiters+`" `, c) })
+	switch at := slices.IndexFunc(words, isCid); {
+	case at == 0 && strings.Contains(text, " | "):
+		r.fail(line, errors.New("this is the text output of cluster-ctl; list the pins with --enc json"))
+	case at == 0 && len(words) > 1:
+		r.fail(line, errors.New("text follows the CID; put a comma or a tab before a name, or # before a comment"))
+	case at > 0:
+		r.failUnlessTitle(line, errors.New("the line does not begin with its CID; a table needs a header with a column named cid"))
+	default:
+		r.failUnlessTitle(line, err)
+	}
+	return nil
+}
+
+// takeRowWithoutHeader handles a CID and an optional name, separated as in CSV.
+func (r *Reader) takeRowWithoutHeader(line int, text string) (taken bool, _ error) {
+	first, delimiter := text, byte(',')
+	if at := strings.IndexAny(text, delimiters); at >= 0 {
+		first, delimiter = text[:at], text[at]
+	}
+	if quoted, ok := strings.CutPrefix(text, `"`); ok {
+		var rest string
+		first, rest, _ = strings.Cut(quoted, `"`)
+		if at := strings.IndexAny(rest, delimiters); at >= 0 {
+			delimiter = rest[at]
+		}
+	}
+	pin, err := parseReference(strings.TrimSpace(first))
+	if err != nil || pin.Path != "" && delimiter != '\t' && text[0] != '"' { // the comma may be part of the path
+		return false, nil
+	}
+	cells, err := r.splitRow(line, text, delimiter)
+	if len(cells) > 1 {
+		pin.Options.Name = cells[1]
+	}
+	switch name := pin.Options.Name; {
+	case cells == nil:
+	case len(cells) > 2:
+		r.fail(line, fmt.Errorf("the row has %d cells and there is no header; add one such as cid,name, or put a name that contains %q in quotes", len(cells), delimiter))
+	case isCid(name) && name != cells[0]:
+		r.fail(line, errors.New("the line has two CIDs; give each its own line, or add the header cid,name if the second is a name"))
+	default:
+		r.queuePin(line, pin)
+	}
+	return true, err
+}
+
+// queuePin validates the options of a pin and queues it.
+func (r *Reader) queuePin(line int, pin api.BulkLine) {
+	r.queue(Record{Line: line, pin: pin, Err: pin.Options.Validate()})
+}
+
+func isCid(text string) bool {
+	_, err := api.DecodeCid(text)
+	return err == nil
+}
+
+// parseReference parses a CID, a path, or the URL of a path or subdomain gateway.
+func parseReference(text string) (api.BulkLine, error) {
+	if lower := strings.ToLower(text); strings.HasPrefix(lower, "http://") || strings.HasPrefix(lower, "https://") {
+		var err error
+		if text, err = gatewayPath(text); err != nil {
+			return api.BulkLine{}, err
+		}
+	}
+	return api.ParseBulkText(text, false, api.PinOptions{})
+}
+
+// gatewayPath returns the content path of a gateway URL. Its error does not quote the URL,
+// which may contain a password or a token.
+func gatewayPath(text string) (string, error) {
+	if at, err := url.Parse(text); err == nil {
+		labels := strings.Split(at.Hostname(), ".")
+		switch {
+		case len(labels) > 2 && labels[1] == "ipfs" && isCid(labels[0]):
+			return "/ipfs/" + labels[0] + at.Path, nil
+		case len(labels) > 2 && labels[1] == "ipns":
+			// A DNSLink name is inlined: - stands for a dot, and -- for a hyphen.
+			return "/ipns/" + strings.NewReplacer("--", "-", "-", ".").Replace(labels[0]) + at.Path, nil
+		case strings.HasPrefix(at.Path, "/ipfs/"), strings.HasPrefix(at.Path, "/ipns/"):
+			return at.Path, nil
+		}
+	}
+	return "", errors.New("the URL is not a gateway's; it has the form https://HOST/ipfs/CID or https://CID.ipfs.HOST")
+}
