@@ -29,7 +29,8 @@ func importPinsCommand(p *program) *cli.Command {
 			"Names and metadata are kept; the flags say the rest. What the cluster keeps already stays as it is, so an\n" +
 			"import that was interrupted is finished by the same command.",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "from", Usage: "`URL` of the RPC API of a Kubo, such as http://127.0.0.1:5001, or of a pinning service"},
+			&cli.StringFlag{Name: "from", Usage: "`URL` of the RPC API of a Kubo, such as http://127.0.0.1:5001, or of a pinning service; or a file as for 'pin add --from'"},
+			partFlag(),
 			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for it"},
 			&cli.BoolFlag{Name: "include-failed", Usage: "also import the pins that a pinning service calls failed"},
 			&cli.BoolFlag{Name: "from-node", Usage: "the pins of the asked peer's own IPFS node"},
@@ -52,6 +53,8 @@ func importPinsCommand(p *program) *cli.Command {
 				return usagef("--from-node is about the node of one peer; name that one alone with --host")
 			case c.Bool("from-node"):
 				err = run.fromNode(c)
+			case isListFile(c.String("from")):
+				return run.runFromFile(c)
 			default:
 				err = run.fromURL(c)
 			}

@@ -3,14 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 // environment has the variables of the process, some of which are settings.
@@ -21,13 +20,9 @@ type environment struct {
 
 // settings reads file, environment and --set.
 func (e environment) settings(c *cli.Context) (config.Effective, error) {
-	flags := map[string]string{}
-	for _, text := range c.StringSlice("set") {
-		key, value, ok := strings.Cut(text, "=")
-		if !ok {
-			return config.Effective{}, fmt.Errorf("--set %q: give it as key=value", text)
-		}
-		flags[key] = value
+	flags, err := config.ParseAssignments(c.StringSlice("set"))
+	if err != nil {
+		return config.Effective{}, fmt.Errorf("--set: %w", err)
 	}
 	return folder.LoadSettings(c.String("dir"), e.lookup, flags)
 }
@@ -55,11 +50,11 @@ func (e environment) deploymentSecret() (join.Secret, error) {
 	if !ok {
 		return join.Secret{}, errors.New("--init needs the secret that the peers of the deployment share: set CLUSTER_SECRET_FILE to its file, or CLUSTER_SECRET; 'cluster-service secret create' makes one")
 	}
-	data, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return join.Secret{}, fmt.Errorf("CLUSTER_SECRET_FILE: %w", err)
 	}
-	secret, err := join.ParseSecret(string(data))
+	secret, err := join.ParseSecret(text)
 	if err != nil {
 		return secret, fmt.Errorf("CLUSTER_SECRET_FILE %s: %w", path, err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
@@ -56,6 +57,7 @@ func (p program) app() *cli.App {
 			c.Action = unknownOfGroup
 		}
 	}
+	commandline.ExtendDurations(app)
 	commandline.Explain(app, fmt.Errorf)
 	return app
 }
@@ -89,8 +91,11 @@ func (p program) endAtHangup(c *cli.Context) error {
 
 // noArguments refuses arguments that a command would not look at.
 func noArguments(c *cli.Context) error {
+	if c.Args().Present() && c.IsSet("set") { // the argument may be a part of a password
+		return fmt.Errorf("%s takes no argument; quote a value of --set that has spaces", c.Command.FullName())
+	}
 	if c.Args().Present() {
-		return fmt.Errorf("%s takes no argument, got %q", c.Command.FullName(), c.Args().First())
+		return fmt.Errorf("%s takes no argument, got %q", c.Command.FullName(), syntax.Redact(c.Args().First()))
 	}
 	return nil
 }
@@ -101,7 +106,7 @@ func dirFlag() *cli.StringFlag {
 }
 
 func setFlag() *cli.StringSliceFlag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "set one setting for this run, as `KEY=VALUE` ('config show' lists them); may be repeated"}
+	return &cli.StringSliceFlag{Name: "set", Usage: "set one setting for this run, as `KEY=VALUE` ('config show' lists them); may be repeated", Action: checkAssignments}
 }
 
 func apiVersion() api.Version {

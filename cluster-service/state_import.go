@@ -36,9 +36,9 @@ func stateImportCommand(p program) *cli.Command {
 		ArgsUsage: "FILE",
 		Description: "FILE is an export of this program or of ipfs-cluster-service, or a list of CIDs in any form that\n" +
 			"'cluster-ctl pin add --from' reads, compressed or not; - is standard input.\n" +
-			"The whole input is read and checked before anything is changed. Pins that are there already stay as they\n" +
-			"are, so an import that was interrupted is finished by the same command. Peers that the file names and the\n" +
-			"cluster does not have are replaced by others.\n" +
+			"The whole input is read and checked before anything is changed. A pin that is there already keeps its\n" +
+			"holders and gets the options of its JSON object; other lists leave it unchanged. The same command finishes an\n" +
+			"interrupted import. Peers that the file names and the cluster does not have are replaced by others.\n" +
 			"A running peer imports into its whole cluster. A stopped one can import only while it is alone: a new one\n" +
 			"that 'init' made, or the only peer of its cluster.",
 		Flags: []cli.Flag{dirFlag(), setFlag(),
@@ -84,8 +84,8 @@ func (p program) stateImport(c *cli.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, i.pinset.Close()) }()
-	if i.replaces {
-		if err := i.findOthers(c.Context); err != nil {
+	if i.replaces || len(i.listed) > 0 {
+		if err := i.compare(c.Context); err != nil {
 			return err
 		}
 		if len(i.others) > 0 && !c.Bool("yes") {
@@ -176,10 +176,11 @@ type importer struct {
 	replaces  bool
 	aside     string // the file for what cannot be a pin; "": there must be none
 	pinset    admin.Pinset
-	named     map[[16]byte]int // the line of each pin by a hash of its CID, so that a long file fits into memory
-	others    []api.Pin        // CIDs and revisions of what is to be removed
-	protected int              // of these
-	total     uint64           // pins in the input
+	named     map[[16]byte]int  // the line of each pin by a hash of its CID, so that a long file fits into memory
+	listed    map[[16]byte]bool // the pins that are backup.Entry.Listed; true: the cluster has it
+	others    []api.Pin         // CIDs and revisions of what is to be removed
+	protected int               // of these
+	total     uint64            // pins in the input
 }
 
 func cidKey(c api.Cid) [16]byte {
@@ -214,12 +215,16 @@ func (i *importer) checkAside() error {
 // check reads everything before anything is changed.
 func (i *importer) check() error {
 	var twice []string
+	i.listed = map[[16]byte]bool{}
 	summary, err := i.read(func(e backup.Entry) error {
 		key := cidKey(e.Pin.Cid)
 		if first, known := i.named[key]; known && len(twice) < 20 {
 			twice = append(twice, fmt.Sprintf("line %d: %s stands in line %d, too", e.Line, e.Pin.Cid, first))
 		}
 		i.named[key] = e.Line
+		if e.Listed {
+			i.listed[key] = false
+		}
 		return nil
 	})
 	for _, warning := range summary.Warnings {
@@ -257,10 +262,14 @@ func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	return backup.Read(i.in, i.rules, each)
 }
 
-// findOthers looks for pins that the file does not name.
-func (i *importer) findOthers(ctx context.Context) error {
+// compare finds the listed pins that the cluster has, and with --replace the pins that the file does not name.
+func (i *importer) compare(ctx context.Context) error {
 	_, err := i.pinset.Dump(ctx, func(uint64) error { return nil }, func(pin api.Pin) error {
-		if _, named := i.named[cidKey(pin.Cid)]; !named {
+		key := cidKey(pin.Cid)
+		if _, listed := i.listed[key]; listed {
+			i.listed[key] = true
+		}
+		if _, named := i.named[key]; !named && i.replaces {
 			i.others = append(i.others, api.Pin{Cid: pin.Cid, Revision: pin.Revision})
 			if pin.Protect {
 				i.protected++
@@ -293,6 +302,12 @@ func (i *importer) store(ctx context.Context) error {
 		batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // as many as the last time, most likely
 	}
 	summary, err := i.read(func(e backup.Entry) error {
+		if e.Listed && i.listed[cidKey(e.Pin.Cid)] { // storing it would erase the options that the list lacks
+			mu.Lock()
+			defer mu.Unlock()
+			sum.Unchanged++
+			return nil
+		}
 		if e.Known {
 			batch.AddText(e.Text)
 		} else if err := batch.Add(e.Pin); err != nil {

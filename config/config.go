@@ -102,6 +102,8 @@ type Config struct {
 	Tags      map[string]string
 	LogLevel  string
 	LogFormat string
+
+	ambiguities []string // warnings about values that Load could read in two ways
 }
 
 // secret is a text that is not shown.

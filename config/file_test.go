@@ -32,10 +32,10 @@ func TestFileErrorsNameTheLine(t *testing.T) {
 }
 
 func TestValuesAsPeopleWriteThem(t *testing.T) {
-	path := writeConfig(t, `{"ipfs": {"storage_max": "1,5TB"}, "backup": {"interval": "1d"}, "tags": {"rack": 1}, "allocator": {"require": ["zone:a", "disk=ssd"]}}`)
+	path := writeConfig(t, `{"ipfs": {"storage_max": "1,5TB"}, "backup": {"interval": "1d"}, "tags": {"rack": 1, "zone": " a "}, "allocator": {"require": ["zone:a", "disk=ssd"]}}`)
 	e, err := Load(path, env(map[string]string{"CLUSTER_REPLICATION_MAX": "3\r"}), nil)
 	if err != nil || e.IPFSStorageMax != 1.5e12 || e.BackupInterval != 24*time.Hour || e.ReplicationMax != 3 || len(e.Warnings()) > 0 ||
-		!maps.Equal(e.Tags, map[string]string{"rack": "1"}) || !slices.Equal(e.Require, []string{"zone=a", "disk=ssd"}) {
+		!maps.Equal(e.Tags, map[string]string{"rack": "1", "zone": "a"}) || !slices.Equal(e.Require, []string{"zone=a", "disk=ssd"}) {
 		t.Errorf("got %+v, %v", e.Config, err)
 	}
 }

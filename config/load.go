@@ -142,7 +142,13 @@ func decode(raw json.RawMessage, into any) error {
 		*field = list
 		return err
 	case *map[string]string:
-		into = (*syntax.JSONStrings)(field)
+		if decoder.Decode((*syntax.JSONStrings)(field)) != nil {
+			return fmt.Errorf("%s is expected", shape(into))
+		}
+		for name, value := range *field {
+			(*field)[name] = strings.TrimSpace(value)
+		}
+		return nil
 	}
 	if decoder.Decode(into) != nil {
 		return fmt.Errorf("%s is expected", shape(into))
@@ -161,7 +167,7 @@ func shape(into any) string {
 		return `a size such as "500GB"`
 	case *[]string:
 		return `a list of texts, such as ["a", "b"],`
-	case *syntax.JSONStrings:
+	case *map[string]string:
 		return `an object of texts, such as {"zone": "eu-1"},`
 	}
 	return `a text, such as "a",`

@@ -94,7 +94,7 @@ func (c Config) nodeElsewhere() []error {
 	switch {
 	case err != nil || unread != nil || (at.Scheme != "http" && at.Scheme != "https" || at.Host == "") && (at.Scheme != "unix" || at.Path == ""):
 		problems = append(problems, errors.New("ipfs.node: give an address such as http://127.0.0.1:5001, https://ipfs.example or unix:///run/ipfs/api.sock"))
-	case at.User != nil:
+	case at.User != nil || at.Scheme != "unix" && strings.Contains(text, "@"):
 		problems = append(problems, errors.New("ipfs.node: an address is shown to others, so no password may be in it; set ipfs.node_auth"))
 	case at.Path != "" && at.Path != "/" && at.Scheme != "unix":
 		problems = append(problems, fmt.Errorf("ipfs.node: give the address without %s", at.Path))
@@ -276,7 +276,7 @@ func (c Config) httpListeners() []listener {
 
 // Warnings are what is allowed and yet worth a word at every start.
 func (c Config) Warnings() []string {
-	var out []string
+	out := slices.Clone(c.ambiguities)
 	for _, l := range c.httpListeners() {
 		for _, text := range l.addrs {
 			switch {

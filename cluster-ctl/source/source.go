@@ -129,11 +129,10 @@ func parse(address string) (*url.URL, error) {
 		address = "http://" + address
 	}
 	base, err := url.Parse(address)
-	if err != nil {
-		return nil, err
-	}
-	if base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
-		return nil, fmt.Errorf("%q is no address; it is a URL such as http://127.0.0.1:5001 or https://api.pinning.example/psa", address)
+	// The address is not quoted: it may contain a password, in which a slash ends what is taken for the host.
+	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" ||
+		strings.Contains(base.Host, ":") && strings.Contains(base.Path+base.RawQuery+base.Fragment, "@") {
+		return nil, errors.New("--from is no address; it is a URL such as http://127.0.0.1:5001 or https://api.pinning.example/psa, with special characters of a password percent-encoded")
 	}
 	base.Path = strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(base.Path, "/"), "/api/v0"), "/pins")
 	base.RawQuery, base.Fragment = "", ""

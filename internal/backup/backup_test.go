@@ -427,7 +427,7 @@ func TestCutExportIsRefused(t *testing.T) {
 				if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), wrong) {
 					t.Errorf("%s, part %t: %v", name, part, err)
 				}
-			} else if err != nil || len(pins) != n || len(summary.Warnings) > 0 {
+			} else if err != nil || len(pins) != n || (len(summary.Warnings) > 0) != (n == 0) {
 				t.Errorf("%s, part %t: %d pins, %v, %v", name, part, len(pins), err, summary.Warnings)
 			}
 		}

@@ -26,6 +26,7 @@ type entry struct {
 	err    error // why it cannot be read
 	end    error // in the last entry, which has nothing else: io.EOF, or why the input ends
 
+	listed   bool // it is not written as JSON
 	known    bool // it was plain the last time, and is not parsed again
 	plain    bool // it is a pin that has nothing unusual, and given is empty
 	given    map[string]json.RawMessage
@@ -82,7 +83,7 @@ func entries(list *pinlist.Reader, memory *Memory) iter.Seq[*entry] {
 					var pins api.PinReader
 					for i := range part {
 						e := &part[i]
-						if e.known = again && e.text != nil && memory.has(e.number, e.text, true); !e.known {
+						if e.known = again && e.text != nil && !e.listed && memory.has(e.number, e.text, true); !e.known {
 							e.parse(&pins)
 						}
 					}
@@ -112,6 +113,7 @@ func readPart(list *pinlist.Reader, part []entry, first int) (_ []entry, ended b
 		e := entry{number: first + len(part), line: record.Line, end: end}
 		if ended = end != nil; !ended {
 			e.text, e.err = record.Object()
+			e.listed = record.JSON == nil
 		}
 		part, size = append(part, e), size+len(e.text)
 	}

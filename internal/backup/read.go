@@ -55,6 +55,9 @@ type Entry struct {
 	// Known says that an earlier Read has checked it, and that Text stands in one line and
 	// says all that there is to say of the pin.
 	Known bool
+	// Listed says that it comes from a list of CIDs, a table or Kubo, which do not have all
+	// options of a pin as an export does. It is never Known.
+	Listed bool
 }
 
 // Read calls each with the pins of an export, or of any other list that package pinlist
@@ -167,7 +170,7 @@ func (r *reader) take(e *entry, each func(Entry) error) error {
 		return err
 	}
 	r.summary.Pins++
-	return each(Entry{Pin: pin, Line: e.line, Text: e.text})
+	return each(Entry{Pin: pin, Line: e.line, Text: e.text, Listed: e.listed})
 }
 
 // remember notes an entry, or compares it with what was noted.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -179,5 +180,17 @@ func TestFilesChange(t *testing.T) {
 	})
 	if _, err := Open([]string{filepath.Join(t.TempDir(), "nowhere")}, slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("a file that does not exist is no error")
+	}
+}
+
+func TestListsAsEditorsSaveThem(t *testing.T) {
+	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("/ipns/bad.example\r\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"# a comment\r/ipns/bad.example\r", wide} {
+		if l, _ := open(t, text); l.Path("/ipns/bad.example") == nil {
+			t.Errorf("%q denies nothing", text)
+		}
 	}
 }

@@ -1,8 +1,10 @@
 package denylist
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -18,6 +20,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
 
 const (
@@ -178,6 +181,9 @@ func (l *Lists) read() error {
 		data, err := os.ReadFile(name)
 		if err != nil {
 			return err
+		}
+		if data, err = io.ReadAll(textfile.NewReader(bytes.NewReader(data))); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 		problems, err := rules.add(name, data)
 		if err != nil {

@@ -142,7 +142,9 @@ func (r *Reader) finish(err error) {
 		if r.inArray || r.inKeys {
 			r.fail(r.line, errors.New("the JSON list does not end; the file was cut off"))
 		}
-		r.endExport(r.line)
+		if r.endExport(r.line); !r.started && len(r.ready) == 0 {
+			r.warn("the list has no pins")
+		}
 		r.err = io.EOF
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
 		r.err = api.Errorf(api.CodeInvalid, "the compressed file is damaged or cut off at line %d: %w", r.line, err)

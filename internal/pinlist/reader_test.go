@@ -54,7 +54,7 @@ func read(in io.Reader) []string {
 
 // lists maps an input to the beginnings of the lines that read returns for it.
 var lists = map[string][]string{
-	"":                                     nil,
+	"":                                     {"warning: the list has no pins"},
 	"# keep\n$A\n\n  $B  # why\n$A\t# why": {`2 {"cid":"$A"}`, `4 {"cid":"$B"}`, `5 {"cid":"$A"}`},
 	"$A\n\ufeff$B\n":                       {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
 	"/ipfs/$A/a b, c.txt\nipfs://$B\n":     {`1 {"path":"/ipfs/$A/a b, c.txt"}`, `2 {"cid":"$B"}`},
