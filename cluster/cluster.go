@@ -222,7 +222,7 @@ type Cluster struct {
 	remote    Remote
 	logger    *slog.Logger
 
-	drainWarnings func(context.Context, peer.ID) []string
+	deps *Deps
 }
 
 // New returns the use cases of one peer; it starts nothing.
@@ -247,7 +247,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 	others, clock := peers.New(known), peers.NewClock(known)
 
 	asks := asking.Config{Self: cfg.Self, Name: cfg.Name, PeerTimeout: cfg.PeerTimeout}
-	c := &Cluster{agreement: agreed, remote: deps.Remote, logger: deps.Logger, drainWarnings: deps.DrainWarnings}
+	c := &Cluster{agreement: agreed, remote: deps.Remote, logger: deps.Logger, deps: &deps}
 	c.Pinset = asking.NewPinset(deps.State, agreed, deps.Node)
 	c.Local = asking.NewLocal(asks, deps.State, deps.Tracker, deps.Node)
 	c.Statuses = asking.NewStatuses(asks, asking.Deps{State: deps.State, Local: c.Local, Remote: deps.Remote, Agreement: agreed, Peers: others, Logger: deps.Logger})
@@ -330,8 +330,8 @@ func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 // spared; unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.remote.Drain)
-	if err == nil && req.Begin && c.drainWarnings != nil {
-		drain.Warnings = c.drainWarnings(ctx, req.Peer)
+	if err == nil && req.Begin && c.deps.DrainWarnings != nil {
+		drain.Warnings = c.deps.DrainWarnings(ctx, req.Peer)
 	}
 	return drain, err
 }
