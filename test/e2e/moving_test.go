@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -39,7 +40,7 @@ func TestMovingFromIPFSCluster(t *testing.T) {
 	for name, content := range map[string]string{
 		"identity.json": string(key),
 		"service.json": `{"cluster":{"peername":"keeper","replication_factor_min":-1,"replication_factor_max":-1,"disable_repinning":false},
-			"consensus":{"raft":{}},"api":{"restapi":{},"ipfsproxy":{},"pinsvcapi":{}},"informer":{"tags":{"tags":{"zone":"eu-1"}}}}`,
+			"consensus":{"raft":{}},"api":{"restapi":{},"ipfsproxy":{},"pinsvcapi":{"ssl_cert_file":"cert.pem","ssl_key_file":"key.pem"}},"informer":{"tags":{"tags":{"zone":"eu-1"}}}}`,
 		"pins.ndjson": `{"replication_factor_min":-1,"replication_factor_max":-1,"name":"kept","mode":"recursive","shard_size":0,"user_allocations":null,
 			"expire_at":"0001-01-01T00:00:00Z","metadata":{"k":"v"},"pin_update":null,"origins":[],"cid":"` + pin.String() + `","type":"pin","allocations":[],
 			"max_depth":-1,"reference":null,"timestamp":"2026-11-20T23:35:21Z"}` + "\n",
@@ -48,6 +49,8 @@ func TestMovingFromIPFSCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
+	writeCertificate(t, filepath.Join(old, "cert.pem"), filepath.Join(old, "key.pem"), 1)
 
 	p := newPeer(t, base, "after", nil)
 	if out, err := p.service("init", "--from-ipfs-cluster", base); exitCode(err) != 1 || !strings.Contains(out, "service.json") {
@@ -59,7 +62,14 @@ func TestMovingFromIPFSCluster(t *testing.T) {
 			t.Errorf("init did not say %q:\n%s", want, out)
 		}
 	}
+	// Only the API that had the certificate speaks TLS. The certificate signs itself.
+	if !strings.Contains(out, `http.tls_except = ["restapi","ipfsproxy"]`) {
+		t.Fatalf("the certificate applies to all APIs:\n%s", out)
+	}
 	p.startReady()
+	if conn, err := tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", p.ports.pinsvc), &tls.Config{InsecureSkipVerify: true}); err != nil || conn.Close() != nil {
+		t.Errorf("TLS to the Pinning Service API: %v", err)
+	}
 	p.mustService("state", "import", filepath.Join(old, "pins.ndjson"))
 	id, err := p.rest.ID(t.Context())
 	if err != nil || id.ID.String() != identity.ID {
