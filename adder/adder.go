@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/copies"
 )
 
 // Destination takes the blocks of one add on behalf of one peer. It is used by
@@ -31,7 +32,9 @@ type Destination interface {
 	Close() (broke bool)
 }
 
-// Cluster is what an add asks of the cluster.
+// Cluster is what an add asks of the cluster. A failed destination is replaced, and its
+// replacement waited for, only if it also has the methods Allocation and Status of
+// cluster.Cluster.
 type Cluster interface {
 	// Allocate says which peers shall hold a pin with these options.
 	Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error)
@@ -102,15 +105,16 @@ func New(deps Deps, config Config) *Adder {
 }
 
 // Add reads an upload, writes its blocks where the cluster says, and pins its
-// roots. Outputs come in the order of the incumbent: files as they are read,
-// directories bottom-up, roots last. A root's output comes only after its pin
-// is committed, so whoever sees it can rely on it. emit is called by one
-// goroutine at a time and not after Add returned; its error ends the add.
+// roots. Outputs come in Kubo's order: files as they are read, directories
+// bottom-up, each root after its children. A root's output comes only after its
+// pin is committed and has enough complete copies (INV-COPIES), so the outputs
+// that follow the first root wait for that too. emit is called by one goroutine
+// at a time and not after Add returned; its error ends the add.
 //
 // When Add fails, nothing is pinned, unless the message names what is. Errors:
 // invalid (parameters, upload, CAR), too_large, no_space, unavailable,
 // not_enough_peers, whatever the cluster answers to the pin, and unknown_outcome
-// where the pin is made and no peer is known to have kept the blocks.
+// where the pin is made and too few peers are known to have the blocks.
 func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	plan, err := newPlan(params)
 	if err != nil {
@@ -137,53 +141,70 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		cancel()
 		s.letGo()
 	}()
-	roots, err := a.read(ctx, upload, plan, s, memory, emit)
-	if err != nil {
+	out := &outputs{emit: emit, memory: memory}
+	if err := a.read(ctx, upload, plan, s, out); err != nil {
 		return uploadError(ctx, err)
 	}
 	holders, err := s.finish(ctx)
 	if err != nil {
 		return err
 	}
-	err = a.pin(ctx, s, holders, roots)
-	kept := s.letGo()
+	if params.OnlyHash || params.NoPin {
+		for i := range out.roots {
+			out.roots[i].Allocations, out.roots[i].Copies = holders, len(holders)
+		}
+	} else if err := a.commit(ctx, s, holders, out.roots); err != nil {
+		return err
+	}
+	return out.release()
+}
+
+// read makes blocks of the upload and collects the outputs of its roots in out.
+func (a *Adder) read(ctx context.Context, upload *multipart.Reader, plan plan, s *sink, out *outputs) error {
+	put := func(c cid.Cid, data []byte) error { return s.put(ctx, c, data) }
+	if !plan.car {
+		im := importer{plan: plan, put: put, out: out, memory: out.memory}
+		return im.run(ctx, upload)
+	}
+	im := carImporter{plan: plan, here: func(c cid.Cid) ([]byte, error) { return a.deps.Block(ctx, c) }, put: put, emit: out.emit,
+		memory: out.memory, closure: newClosure(out.memory), byCid: make(map[cid.Cid]int)}
+	var err error
+	out.roots, err = im.run(upload)
+	return err
+}
+
+// commit pins the roots, waits for their copies, and notes in roots who holds them.
+func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
+	pinned, err := a.pin(ctx, s, holders, roots)
+	stored := s.letGo()
 	if err != nil {
 		return err
 	}
-	if !kept && len(holders) > 0 && len(roots) > 0 && !params.NoPin { // INV-KEPT
-		return api.Errorf(api.CodeUnknownOutcome, "the add is pinned (%s), but each peer that took its blocks was restarted or cut off before that, and may have lost them; add it again", roots[len(roots)-1].Cid)
-	}
-	for _, root := range roots {
-		if err := emit(root); err != nil {
+	cluster, waits := a.deps.Cluster.(copies.Cluster)
+	for i := range roots {
+		root, pin := &roots[i], pinned[roots[i].Cid.Cid].Pin
+		if !waits || s.plan.params.Local {
+			if len(stored) == 0 { // INV-KEPT
+				return api.Errorf(api.CodeUnknownOutcome, "the add is pinned (%s), but each peer that took its blocks was restarted or cut off before that, and may have lost them; add it again", roots[len(roots)-1].Cid)
+			}
+			root.Allocations, root.Copies = pin.Allocations, len(stored)
+			continue
+		}
+		result, err := copies.Await(ctx, cluster, copies.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
+		if errors.Is(err, copies.ErrUnpinned) {
 			return err
 		}
+		if err != nil {
+			return api.Errorf(api.CodeUnknownOutcome, "the add is pinned (%s), but has too few copies: %w; add it again", root.Cid, err)
+		}
+		root.Allocations, root.Copies = result.Allocations, result.Copies
 	}
 	return nil
 }
 
-// read makes blocks of the upload and returns the outputs of its roots.
-func (a *Adder) read(ctx context.Context, upload *multipart.Reader, plan plan, s *sink, memory *share, emit func(api.AddedOutput) error) ([]api.AddedOutput, error) {
-	put := func(c cid.Cid, data []byte) error { return s.put(ctx, c, data) }
-	if plan.car {
-		im := carImporter{plan: plan, here: func(c cid.Cid) ([]byte, error) { return a.deps.Block(ctx, c) }, put: put, emit: emit, memory: memory, closure: newClosure(memory), byCid: make(map[cid.Cid]int)}
-		return im.run(upload)
-	}
-	im := importer{plan: plan, put: put, emit: emit, memory: memory}
-	return im.run(ctx, upload)
-}
-
-// pin proposes every root and notes in roots who holds it.
-func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
+// pin proposes every root.
+func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) (map[cid.Cid]*api.PinResult, error) {
 	plan := s.plan
-	if plan.params.OnlyHash {
-		return nil
-	}
-	if plan.params.NoPin {
-		for i := range roots {
-			roots[i].Allocations = holders
-		}
-		return nil
-	}
 	options := plan.options()
 	options.PinUpdate = api.Cid{}
 	pinned := make(map[cid.Cid]*api.PinResult, len(roots))
@@ -211,15 +232,9 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 	}
 	err := group.Wait()
 	if err != nil && len(pinned) > 1 {
-		return somePinned(err, pinned)
+		return nil, somePinned(err, pinned)
 	}
-	if err != nil {
-		return err
-	}
-	for i := range roots {
-		roots[i].Allocations = pinned[roots[i].Cid.Cid].Pin.Allocations
-	}
-	return nil
+	return pinned, err
 }
 
 // somePinned adds to the error of one of several roots which others stand.

@@ -15,6 +15,7 @@ const (
 	bytesPerMissing = 128 // a link of a CAR whose block has not come yet, and its CID
 	bytesPerEntry   = 320 // an entry of a folder, which may become part of a HAMT
 	bytesPerRoot    = 512 // with its output and its pin
+	bytesPerOutput  = 192 // an output that waits for the root before it
 	bytesPerSent    = 96  // a CID that was sent a short while ago
 
 	// decodeFactor is how much more memory than its block a decoded node takes.

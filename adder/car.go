@@ -92,7 +92,7 @@ func (im *carImporter) read(from io.Reader, name string) error {
 			return nil
 		}
 		if err != nil {
-			return carError("read a block of the CAR", err)
+			return carError("read a block of the CAR (2MiB at most)", err)
 		}
 		if err := im.add(block.Cid(), block.RawData()); err != nil {
 			return err

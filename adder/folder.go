@@ -91,7 +91,7 @@ func (im *importer) finishFolder(f *folder, at string) (link, error) {
 		if err := f.add(name, full, l); err != nil {
 			return link{}, err
 		}
-		if err := im.emit(im.output(full, l)); err != nil {
+		if err := im.out.entry(im.output(full, l)); err != nil {
 			return link{}, err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/ipfs/boxo/verifcid"
 	"github.com/ipfs/go-cid"
@@ -14,6 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/copies"
 )
 
 // recentBlocks is how many CIDs each of the two generations of a sink's memory
@@ -31,7 +31,8 @@ type sink struct {
 	adder    *Adder
 	plan     plan
 	placed   bool
-	minimum  int // destinations that must stand
+	minimum  int // copies that the pin needs
+	checked  int // failures that replacements were found for
 	targets  []*target
 	failures []failure
 	batch    []api.Block
@@ -150,8 +151,8 @@ func (s *sink) flush(ctx context.Context) error {
 	return s.check(ctx)
 }
 
-// check drops the destinations that have ended, and fails when fewer than the
-// minimum stand.
+// check drops the destinations that have failed, and fails when the others and
+// the peers that could replace them are fewer than the minimum.
 func (s *sink) check(ctx context.Context) error {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
 		select {
@@ -168,10 +169,39 @@ func (s *sink) check(ctx context.Context) error {
 	if len(s.targets) >= s.minimum {
 		return nil
 	}
+	if ctx.Err() == nil && s.replaceable(ctx) {
+		return nil
+	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("send blocks: %w", context.Cause(ctx))
 	}
 	return s.tooFew()
+}
+
+// replaceable says whether enough other peers can fetch the content from the remaining
+// destinations once it is pinned. A full disk is not worked around: the size of the upload is
+// unknown, and an add that fits nowhere must fail before it is pinned.
+func (s *sink) replaceable(ctx context.Context) bool {
+	cluster := s.adder.deps.Cluster
+	if _, waits := cluster.(copies.Cluster); !waits || len(s.targets) == 0 || s.plan.params.NoPin || s.diskFull() {
+		return false
+	}
+	if s.checked > 0 && s.checked == len(s.failures) {
+		return true
+	}
+	options := s.plan.options()
+	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
+	spares, _, err := copies.Spares(ctx, cluster, options, s.working(), s.failed())
+	if err != nil {
+		s.adder.deps.Logger.Warn("no replacement for a destination of an add", "error", err)
+	}
+	s.checked = len(s.failures)
+	return len(s.targets)+len(spares) >= s.minimum
+}
+
+// diskFull says whether a destination failed for lack of space.
+func (s *sink) diskFull() bool {
+	return slices.ContainsFunc(s.failures, func(f failure) bool { return api.CodeOf(f.err) == api.CodeNoSpace })
 }
 
 // tooFew tells why too few destinations stand. A full disk is the cause that
@@ -221,11 +251,15 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	if err := s.check(ctx); err != nil {
 		return nil, err
 	}
-	var holders []peer.ID
+	return s.working(), nil
+}
+
+// working are the destinations that have not failed.
+func (s *sink) working() (ids []peer.ID) {
 	for _, t := range s.targets {
-		holders = append(holders, t.peer)
+		ids = append(ids, t.peer)
 	}
-	return holders, nil
+	return ids
 }
 
 // failed are the destinations that were dropped.
@@ -236,20 +270,21 @@ func (s *sink) failed() (ids []peer.ID) {
 	return ids
 }
 
-// letGo waits until no destination is at work, closes all, and says whether one of
-// them had every block until then. finish must have succeeded, or the context that
+// letGo waits until no destination is at work, closes all, and returns those that
+// had every block until then. finish must have succeeded, or the context that
 // was given to put have ended.
-func (s *sink) letGo() bool {
+func (s *sink) letGo() (stored []peer.ID) {
 	var closing sync.WaitGroup
-	var kept atomic.Bool
-	for _, t := range s.targets {
-		closing.Go(func() {
-			if t.letGo() {
-				kept.Store(true)
-			}
-		})
+	kept := make([]bool, len(s.targets))
+	for i, t := range s.targets {
+		closing.Go(func() { kept[i] = t.letGo() })
 	}
 	closing.Wait()
+	for i, t := range s.targets {
+		if kept[i] {
+			stored = append(stored, t.peer)
+		}
+	}
 	s.targets = nil
-	return kept.Load()
+	return stored
 }

@@ -28,7 +28,7 @@ const progressBytes = 256 << 10
 type importer struct {
 	plan   plan
 	put    func(cid.Cid, []byte) error
-	emit   func(api.AddedOutput) error
+	out    *outputs
 	memory *share
 
 	mode  os.FileMode // that the client sent for the top entry at hand
@@ -41,14 +41,13 @@ type link struct {
 	size uint64 // cumulative
 }
 
-// run reads a whole upload and returns the outputs of its roots: with Wrap the
+// run reads a whole upload and collects the outputs of its roots: with Wrap the
 // one folder around everything, otherwise every entry at the top.
-func (im *importer) run(ctx context.Context, upload *multipart.Reader) ([]api.AddedOutput, error) {
+func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 	top, err := files.NewFileFromPartReader(upload, "multipart/form-data")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var roots []api.AddedOutput
 	wrapper, count := im.newFolder(top), 0
 	entries := top.Entries()
 	for entries.Next() {
@@ -58,33 +57,32 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) ([]api.Ad
 		}
 		if im.plan.params.Wrap {
 			if err := im.addChild(ctx, wrapper, "", entries.Name(), entries.Node(), 1); err != nil {
-				return nil, err
+				return err
 			}
 			continue
 		}
 		root, err := im.addRoot(ctx, entries.Name(), entries.Node())
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if err := im.memory.take(bytesPerRoot + len(root.Name)); err != nil {
-			return nil, err
+		if err := im.out.root(root); err != nil {
+			return err
 		}
-		roots = append(roots, root)
 	}
 	if err := entries.Err(); err != nil {
-		return nil, err
+		return err
 	}
 	if count == 0 {
-		return nil, api.Errorf(api.CodeInvalid, "the upload has no file; send at least one part of multipart/form-data with a file name")
+		return api.Errorf(api.CodeInvalid, "the upload has no file; send at least one part of multipart/form-data with a file name")
 	}
 	if !im.plan.params.Wrap {
-		return roots, nil
+		return nil
 	}
 	l, err := im.finishFolder(wrapper, "")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return []api.AddedOutput{im.output("", l)}, nil
+	return im.out.root(im.output("", l))
 }
 
 // addRoot adds one entry at the top of an upload without Wrap.
@@ -151,7 +149,7 @@ func (im *importer) addChild(ctx context.Context, into *folder, at, name string,
 	if err := into.add(name, full, l); err != nil {
 		return err
 	}
-	return im.emit(im.output(full, l))
+	return im.out.entry(im.output(full, l))
 }
 
 // addLeaf adds a file or a symbolic link.
@@ -168,7 +166,7 @@ func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (
 		if im.plan.params.Progress {
 			from = &progressReader{from: node, name: name, emit: func(o api.AddedOutput) error {
 				o.Mode, o.Mtime = im.mode, im.mtime
-				return im.emit(o)
+				return im.out.emit(o)
 			}}
 		}
 		return im.addFile(from, node)

@@ -71,6 +71,7 @@ type AddedOutput struct {
 	Bytes       uint64    `json:"bytes,omitempty"`
 	Size        uint64    `json:"size,omitempty"` // cumulative size of the DAG
 	Allocations []peer.ID `json:"allocations,omitempty"`
+	Copies      int       `json:"copies,omitempty"` // of a root: how many peers were known to have all of it when the add was answered
 
 	// What only Kubo's clients are told of.
 	Blocks uint64      `json:"-"` // of a CAR

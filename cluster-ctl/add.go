@@ -38,8 +38,12 @@ func addCommand(p *program) *cli.Command {
 			if err := a.measure(); err != nil {
 				return usagef("%v", err)
 			}
-			if err := a.run(c.Context, params); err != nil || !wait.wait {
+			if err := a.run(c.Context, params); err != nil {
 				return err
+			}
+			if !wait.wait {
+				a.reportCopies(a.last.Copies)
+				return nil
 			}
 			return a.waitForRoot(c.Context, wait)
 		},
@@ -154,6 +158,18 @@ func (a *adding) run(ctx context.Context, params api.AddParams) error {
 	return a.finish()
 }
 
+// reportCopies says on standard error how many complete copies of the root exist. JSON output has
+// the number in the root's object. A peer of an earlier release does not report it.
+func (a *adding) reportCopies(copies int) {
+	switch {
+	case a.quiet || a.quieter || a.JSON || a.last.Copies == 0:
+	case copies == 1:
+		fmt.Fprintln(a.Err, "1 complete copy")
+	default:
+		fmt.Fprintf(a.Err, "%d complete copies\n", copies)
+	}
+}
+
 // output shows one file that was added.
 func (a *adding) output(out api.AddedOutput) error {
 	if !out.Cid.Defined() { // only counts bytes
@@ -206,8 +222,18 @@ func (a *adding) waitForRoot(ctx context.Context, w waiting) error {
 		return err
 	}
 	info, err := a.waitFor(ctx, pin, w)
-	if err != nil && info.Cid.Defined() && !a.JSON {
-		show.Status(a.Err, info)
+	if err != nil {
+		if info.Cid.Defined() && !a.JSON {
+			show.Status(a.Err, info)
+		}
+		return err
 	}
-	return err
+	pinned := 0
+	for _, holder := range info.PeerMap {
+		if holder.Trusted() == api.StatusPinned {
+			pinned++
+		}
+	}
+	a.reportCopies(max(a.last.Copies, pinned))
+	return nil
 }

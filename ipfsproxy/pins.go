@@ -52,8 +52,7 @@ func (c *call) checkOnline() error {
 	return nil
 }
 
-// pinAdd answers when the pins are committed and as many peers have their blocks
-// as they must have replicas.
+// pinAdd answers when the pins are committed and have enough complete copies.
 func (p *proxy) pinAdd(ctx context.Context, c *call, a *answer) error {
 	if err := c.checkOnline(); err != nil {
 		return err
@@ -91,12 +90,12 @@ func (p *proxy) pinAdd(ctx context.Context, c *call, a *answer) error {
 		out.Pins = append(out.Pins, write.write(found.Cid))
 	}
 	if !c.on("progress", false) {
-		if err := p.await(ctx, changes, nil); err != nil {
+		if err := p.await(ctx, changes, true, nil); err != nil {
 			return err
 		}
 		return a.once(out)
 	}
-	if err := p.await(ctx, changes, func(now fetched) error { return a.emit(now) }); err != nil {
+	if err := p.await(ctx, changes, true, func(now fetched) error { return a.emit(now) }); err != nil {
 		return err
 	}
 	return a.emit(out)
@@ -213,10 +212,10 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool
 		return err
 	}
 	if !unpin {
-		return p.await(ctx, []change{made}, nil)
+		return p.await(ctx, []change{made}, true, nil)
 	}
 	old = p.deps.Replacements.Begin(ctx, old, to)
-	if err := p.await(ctx, []change{made}, nil); err != nil {
+	if err := p.await(ctx, []change{made}, true, nil); err != nil {
 		p.deps.Replacements.Cancel(ctx, old)
 		return err
 	}

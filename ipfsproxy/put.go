@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -27,42 +26,47 @@ const pinsAtOnce = 64
 var putOptions = []option{{"pin", "", isBool}}
 
 // put lets the node store blocks without pinning them, pins them in the
-// cluster, with this peer preferred because it has them, and only then passes
-// the node's answer on.
+// cluster, with this peer preferred because it has them, and passes the node's
+// answer on when they have enough complete copies.
 func (p *proxy) put(ctx context.Context, c *call, a *answer) error {
-	release, err := p.deps.HoldOff(ctx)
+	kept := newCapture(maxPutAnswer)
+	changes, err := p.storeAndPin(ctx, c, kept)
 	if err != nil {
 		return err
+	}
+	if err := p.await(ctx, changes, false, nil); err != nil {
+		return err
+	}
+	return a.relayPut(c, kept)
+}
+
+// storeAndPin holds garbage collection off until the pins protect the blocks. It
+// pins nothing if the node's answer, which it leaves in kept, is a failure.
+func (p *proxy) storeAndPin(ctx context.Context, c *call, kept *capture) ([]change, error) {
+	release, err := p.deps.HoldOff(ctx)
+	if err != nil {
+		return nil, err
 	}
 	defer release()
 	r := c.request.Clone(ctx)
 	c.values.Set("pin", "false")
 	c.values.Del("encoding")
 	c.values.Del("enc")
-	big := c.on("allow-big-block", false)
-	c.values.Del("allow-big-block") // the node refuses what peers do not exchange
 	r.URL.RawQuery = c.values.Encode()
 	r.RequestURI = r.URL.RequestURI()
-	kept := newCapture(maxPutAnswer)
 	p.deps.Node.ServeHTTP(kept, r)
 	kept.WriteHeader(http.StatusOK) // what a handler means that says nothing
-	text := kept.header.Get(streamError)
-	if big && (text != "" || kept.status != http.StatusOK) && strings.Contains(text+kept.body.String(), "pass --allow-big-block") {
-		return unsupported("allow-big-block", "peers cannot exchange such blocks, so only one would ever have it; put it with pin=false, or cut it into smaller ones")
+	if text := kept.header.Get(streamError); text != "" {
+		return nil, errors.New(text)
 	}
-	if text != "" {
-		return errors.New(text)
+	if kept.status != http.StatusOK {
+		return nil, nil
 	}
-	if kept.status == http.StatusOK {
-		roots, err := putCids(kept.body.Bytes())
-		if err != nil {
-			return err
-		}
-		if err := p.pinAll(ctx, roots); err != nil {
-			return err
-		}
+	roots, err := putCids(kept.body.Bytes())
+	if err != nil {
+		return nil, err
 	}
-	return a.relayPut(c, kept)
+	return p.pinAll(ctx, roots)
 }
 
 // putCids reads the CIDs of a node's answer to block/put or dag/put.
@@ -91,20 +95,23 @@ func putCids(body []byte) ([]cid.Cid, error) {
 }
 
 // pinAll pins what is in this peer's node.
-func (p *proxy) pinAll(ctx context.Context, roots []cid.Cid) error {
+func (p *proxy) pinAll(ctx context.Context, roots []cid.Cid) ([]change, error) {
 	options := api.PinOptions{Mode: api.ModeRecursive}
 	if p.self != "" {
 		options.UserAllocations = []peer.ID{p.self}
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(pinsAtOnce)
-	for _, root := range roots {
+	changes := make([]change, len(roots))
+	for i, root := range roots {
 		group.Go(func() error {
-			if _, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: api.NewCid(root), Options: options, Keep: true}); err != nil {
+			result, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: api.NewCid(root), Options: options, Keep: true})
+			if err != nil {
 				return fmt.Errorf("the block %s is stored on one peer and not pinned: %w", root, err)
 			}
+			changes[i].pin = result.Pin
 			return nil
 		})
 	}
-	return group.Wait()
+	return changes, group.Wait()
 }

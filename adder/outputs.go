@@ -1,0 +1,49 @@
+package adder
+
+import "github.com/holdfast-ipfs/holdfast/api"
+
+// outputs keeps the outputs of an add in order. The output of a root waits until the add is
+// acknowledged, so the entries of later roots wait behind it. Progress is emitted at once.
+type outputs struct {
+	emit   func(api.AddedOutput) error
+	memory *share
+	roots  []api.AddedOutput
+	held   []heldOutput
+}
+
+// heldOutput is an entry that follows a number of roots.
+type heldOutput struct {
+	api.AddedOutput
+	roots int
+}
+
+// root adds the output of a root.
+func (o *outputs) root(root api.AddedOutput) error {
+	o.roots = append(o.roots, root)
+	return o.memory.take(bytesPerRoot + len(root.Name))
+}
+
+// entry emits the output of a file or directory below a root, or holds it.
+func (o *outputs) entry(entry api.AddedOutput) error {
+	if len(o.roots) == 0 {
+		return o.emit(entry)
+	}
+	o.held = append(o.held, heldOutput{entry, len(o.roots)})
+	return o.memory.take(bytesPerOutput + len(entry.Name))
+}
+
+// release emits each root after its entries.
+func (o *outputs) release() error {
+	held := o.held
+	for i, root := range o.roots {
+		for ; len(held) > 0 && held[0].roots == i; held = held[1:] {
+			if err := o.emit(held[0].AddedOutput); err != nil {
+				return err
+			}
+		}
+		if err := o.emit(root); err != nil {
+			return err
+		}
+	}
+	return nil
+}
