@@ -212,7 +212,7 @@ var settings = []setting{
 	{"restapi.origins", "web pages that may use the REST API besides those of its own address, such as https://console.example; they do what their user's credentials allow", func(c *Config) any { return &c.RESTOrigins }},
 	{"ipfsproxy.listen", "multiaddrs of the IPFS API proxy; an empty list turns it off", func(c *Config) any { return &c.ProxyListen }},
 	{"ipfsproxy.origins", "web pages that may use the IPFS API proxy besides those of its own port on this machine and IPFS Companion, such as https://webui.ipfs.io; * for all pages, which then do what programs may", func(c *Config) any { return &c.ProxyOrigins }},
-	{"ipfsproxy.quick_pins", "answer ipfs pin add and pin update when the pin is written; false: when as many peers as the pin must have replicas on have its blocks, as ipfs does", func(c *Config) any { return &c.QuickPins }},
+	{"ipfsproxy.quick_pins", "answer ipfs pin add, pin update, block put --pin and dag put --pin when the pin is written; false: when two peers have all its blocks, or replication.min if that is more", func(c *Config) any { return &c.QuickPins }},
 	{"pinsvc.listen", "multiaddrs of the Pinning Service API; an empty list turns it off", func(c *Config) any { return &c.PinsvcListen }},
 	{"pinsvc.origins", "web pages that may use the Pinning Service API besides those of its own address", func(c *Config) any { return &c.PinsvcOrigins }},
 	{"http.users", "who may use the HTTP APIs: user to password (a password also works as a bearer token). A file has one user:password a line, or a JSON object", func(c *Config) any { return &c.Users }},

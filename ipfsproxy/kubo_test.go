@@ -362,7 +362,7 @@ func one(text string) func() files.Directory {
 }
 
 // TestBigBlocks: a block that peers do not exchange would have one replica for
-// ever, so it is pinned nowhere.
+// ever, so it is not stored.
 func TestBigBlocks(t *testing.T) {
 	behind, cluster := newKubo(t), newCluster()
 	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler, HoldOff: cluster.lease}, Config{}))
@@ -376,7 +376,7 @@ func TestBigBlocks(t *testing.T) {
 		{"block/put?pin=true&allow-big-block=true", big, 400, 1},
 		{"block/put?pin=true", big, 500, 1},
 		{"dag/put?pin=true&allow-big-block=true", `"` + big + `"`, 400, 1},
-		{"block/put?pin=false&allow-big-block=true", big, 200, 1},
+		{"block/put?pin=false&allow-big-block=true", big, 400, 1},
 	} {
 		got := ask(t, server, http.MethodPost, "/api/v0/"+c.target, nil, one(c.text))
 		if got.status != c.status || len(cluster.pins) != c.pins || c.status == 400 && !strings.Contains(got.body, "peers cannot exchange") {

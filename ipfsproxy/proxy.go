@@ -132,6 +132,7 @@ func New(deps Deps, config Config) http.Handler {
 	if deps.HoldOff == nil {
 		deps.HoldOff = func(context.Context) (func(), error) { return func() {}, nil }
 	}
+	deps.Node = limitBlocks(deps.Node)
 	return drain.Handler(&proxy{deps: deps, self: config.Self, quick: config.QuickPins, verdict: make(map[visitor]verdict)})
 }
 

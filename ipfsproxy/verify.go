@@ -69,7 +69,7 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *answer) error {
 		if err != nil {
 			return err
 		}
-		out := verified{Cid: write.write(info.Cid.Cid), Ok: lookAt(&pin, info).pinned >= pin.Needed(), quiet: quiet}
+		out := verified{Cid: write.write(info.Cid.Cid), Ok: countPinned(info) >= pin.Needed(), quiet: quiet}
 		if out.Ok && !verbose {
 			continue
 		}
@@ -81,6 +81,15 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *answer) error {
 		}
 	}
 	return nil
+}
+
+func countPinned(info api.GlobalPinInfo) (pinned int) {
+	for _, peer := range info.PeerMap {
+		if peer.Status == api.StatusPinned {
+			pinned++
+		}
+	}
+	return pinned
 }
 
 // lacking says of each peer that shall hold a pin and has not all of it why.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/holdfast-ipfs/holdfast/adder"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
@@ -19,6 +20,9 @@ import (
 // Cluster answers requests to this peer without a network between. It may be
 // called once Ready is closed.
 func (d *Daemon) Cluster() *cluster.Cluster { return d.cluster }
+
+// Adder adds content through this peer. Valid once Ready is closed.
+func (d *Daemon) Adder() *adder.Adder { return d.adder }
 
 // Pinset is this peer's own copy of all pins. It may be asked once Ready is closed.
 func (d *Daemon) Pinset() *state.Pinset { return d.state }
