@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -45,13 +46,15 @@ func (r *Runner) Run(ctx context.Context) error {
 		}
 		d.logger.Warn("restarting to replace the pinset")
 		opts := r.opts
-		opts.Config = d.settings.inUse()
+		var sources map[string]string
+		opts.Config, sources = d.settings.inUse()
 		if opts.Folder, err = folder.Load(opts.Dir); err != nil {
 			return err
 		}
 		if d, err = New(opts); err != nil {
 			return err
 		}
+		d.settings.sources = sources
 		r.current.Store(d)
 	}
 }
@@ -73,11 +76,11 @@ func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
 	return d.Run(ctx)
 }
 
-// inUse returns the settings including those that were reloaded.
-func (r *reloading) inUse() config.Config {
+// inUse returns the settings, including those that were reloaded, and their sources.
+func (r *reloading) inUse() (config.Config, map[string]string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.current
+	return r.current, maps.Clone(r.sources)
 }
 
 // Ready is closed when the peer answers requests for the first time.
@@ -88,6 +91,9 @@ func (r *Runner) Readiness(ctx context.Context) api.Readiness { return r.current
 
 // Reload is Daemon.Reload.
 func (r *Runner) Reload(load func() (config.Config, error)) { r.current.Load().Reload(load) }
+
+// RecordSources is Daemon.RecordSources.
+func (r *Runner) RecordSources(loaded config.Effective) { r.current.Load().RecordSources(loaded) }
 
 // CreateToken is Daemon.CreateToken.
 func (r *Runner) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
