@@ -74,7 +74,8 @@ type Checker struct {
 	comparing sync.Mutex // serializes Compare and guards the fields below
 	suspect   uint64     // the pinset's index at suspectAt, which the cluster's log must reach
 	suspectAt time.Time
-	ahead     bool // the cluster's log ended before suspect
+	ahead     bool   // the cluster's log ended before suspect
+	logEnd    uint64 // where it ended
 }
 
 // NewChecker returns a Checker. The replica must be open.
@@ -179,7 +180,7 @@ func (c *Checker) Compare(ctx context.Context) error {
 	found := voters.judge(slices.Concat(own, slices.Concat(c.reported...)))
 	c.mu.Unlock()
 	if found.outcome != diverged && c.isAhead(ctx, own[0].First, voters) {
-		found = voters.judgeAhead()
+		found = voters.judgeAhead(c.logEnd)
 	}
 	switch found.outcome {
 	case diverged:
@@ -212,7 +213,7 @@ func (c *Checker) isAhead(ctx context.Context, applied uint64, voters electorate
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 		if end, err := c.deps.ReadIndex(ctx); err == nil {
-			c.ahead = end < c.suspect
+			c.ahead, c.logEnd = end < c.suspect, end
 		}
 	}
 	c.suspect, c.suspectAt = applied, time.Now()

@@ -103,13 +103,15 @@ func (e electorate) judge(own history) verdict {
 	return verdict{disputed, differing}
 }
 
-// judgeAhead is the verdict on a replica that contains log indexes that the cluster has not reached.
-func (e electorate) judgeAhead() verdict {
+// judgeAhead is the verdict on a replica that contains log indexes beyond end, where the
+// cluster's log ended. Voters that are beyond it too cannot outvote it, or all of them might resync.
+func (e electorate) judgeAhead(end uint64) verdict {
+	within := slices.DeleteFunc(slices.Clone(e.others), func(v voter) bool { return v.digests.last() > end })
 	newest := func(index, _ uint64) bool {
-		return slices.ContainsFunc(e.others, func(v voter) bool { return v.digests.last() == index })
+		return slices.ContainsFunc(within, func(v voter) bool { return v.digests.last() == index })
 	}
-	if e.anyMajority(e.others, newest, nil) {
-		return verdict{diverged, e.others}
+	if e.anyMajority(within, newest, nil) {
+		return verdict{diverged, within}
 	}
 	return verdict{disputed, e.others}
 }

@@ -117,6 +117,7 @@ func TestCompare(t *testing.T) {
 		"ahead of old reports":       {others: []member{{"", during(5, 6, 2)}, {"", during(5, 6, 2)}}, logEnd: 13, want: fine},
 		"ahead of the log":           {others: []member{{"", during(5, 6, 2)}, {"", during(5, 6, 2)}}, logEnd: 7, want: resync},
 		"ahead, without a majority":  {others: []member{{"", during(5, 6, 2)}, {"down", during(5, 6, 2)}}, logEnd: 7, want: dispute},
+		"ahead, as is another":       {others: []member{{"", during(5, 6, 2)}, {"", append(during(9, 9, 4), during(6, 6, 2)...)}}, logEnd: 7, want: dispute},
 		"ahead of an earlier leader": {others: []member{{"old", nil}, {"old", nil}}, logEnd: 7, want: fine},
 	} {
 		t.Run(name, func(t *testing.T) {
