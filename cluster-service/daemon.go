@@ -74,7 +74,7 @@ func daemonCommand(p program) *cli.Command {
 }
 
 // reload has a running peer read its settings again.
-func (p program) reload(c *cli.Context, d *daemon.Daemon) {
+func (p program) reload(c *cli.Context, d *daemon.Runner) {
 	settings, err := p.settings(c)
 	d.Reload(func() (config.Config, error) { return settings.Config, err })
 	if err == nil {

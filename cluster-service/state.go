@@ -57,7 +57,7 @@ func (p program) pinset(c *cli.Context) (admin.Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax})
+	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion})
 }
 
 // onPinset opens the pinset for a command that takes no arguments.

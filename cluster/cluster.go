@@ -95,6 +95,9 @@ type Config struct {
 	// member; zero: never.
 	Recovered time.Time
 
+	// HoldVersion keeps the cluster at its current version of commands, so that peers can be rolled back.
+	HoldVersion bool
+
 	// NoLevels says that the IPFS node keeps whole DAGs or single blocks, and nothing between.
 	NoLevels bool
 
@@ -241,7 +244,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Log
 		Membership
 	}{deps.Log, deps.Membership}
-	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger, LeaderWait: cfg.LeaderWait})
+	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 	known := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses, Connected: deps.Connected,
 		Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
 	others, clock := peers.New(known), peers.NewClock(known)

@@ -20,6 +20,7 @@ type Config struct {
 	PeerAddresses   []string // of other peers' cluster swarms, tried while members are missing
 	ClusterAnnounce []string // what others shall dial instead, such as /dns4/peer0/tcp/9096
 	Voters          int
+	HoldVersion     bool // keep the cluster version from being raised
 
 	RESTListen    []string // multiaddrs; none: off
 	RESTLibp2p    []string // multiaddrs where it is served through libp2p
@@ -205,6 +206,7 @@ var settings = []setting{
 	{"cluster.listen", "multiaddrs of the cluster swarm; other machines need one that they can reach", func(c *Config) any { return &c.ClusterListen }},
 	{"cluster.announce", "multiaddrs that other peers shall dial, such as /dns4/peer0/tcp/9096; default: the listen addresses", func(c *Config) any { return &c.ClusterAnnounce }},
 	{"cluster.voters", "how many peers vote; further ones replicate only", func(c *Config) any { return &c.Voters }},
+	{"cluster.hold_version", "keep the cluster at its current version, so that upgraded peers can still be rolled back; one peer with it is enough", func(c *Config) any { return &c.HoldVersion }},
 	{"cluster.peer_addresses", "multiaddrs of other peers' cluster swarms, tried while members are not reached at the addresses that the cluster knows", func(c *Config) any { return &c.PeerAddresses }},
 	{"restapi.listen", "multiaddrs of the REST API; an empty list turns it off", func(c *Config) any { return &c.RESTListen }},
 	{"restapi.libp2p_listen", "multiaddrs where the REST API is served through libp2p as well, such as /ip4/0.0.0.0/tcp/9098: encrypted, and without a certificate, because clients name the peer by its ID (cluster-ctl --host /ip4/…/tcp/9098/p2p/ID); default: off", func(c *Config) any { return &c.RESTLibp2p }},

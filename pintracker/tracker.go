@@ -28,7 +28,10 @@ type Config struct {
 	CacheBytes int64         // of the status store; 16 MiB
 	ScrubEvery time.Duration // all blocks of all pins are read once in this time; 30 days. Negative: only when somebody wants it
 	ScrubBytes int           // in a second that a scrub reads at most; 32 MiB
-	Rand       *rand.Rand    // for jitter; nil: seeded by the system. Used by this tracker alone
+	// KeepLayout leaves a status store of the first release in its layout until UpgradeLayout.
+	// Until then, groups of pins do not take turns.
+	KeepLayout bool
+	Rand       *rand.Rand // for jitter; nil: seeded by the system. Used by this tracker alone
 }
 
 // What is not worth a knob.
@@ -82,10 +85,15 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !cfg.KeepLayout {
+		if err := records.Upgrade(); err != nil {
+			return nil, errors.Join(err, records.Close())
+		}
+	}
 	l := &ledger{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
 		outcomes: newOutcomes(cfg.Self, deps.Events), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toKeep: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
-			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPin, Rand: cfg.Rand, Self: cfg.Self},
+			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPin, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout},
 		ops: map[string]*op{}}
 	pinned := claims{ledger: l, logger: deps.Logger}
 	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)

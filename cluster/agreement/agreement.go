@@ -34,18 +34,21 @@ type Deps struct {
 	Logger *slog.Logger
 	// LeaderWait is how long a request waits for a leader, through an election.
 	LeaderWait time.Duration
+	// HoldVersion keeps the cluster at its current version of commands.
+	HoldVersion bool
 }
 
 // Agreement is this peer's part in what the peers agree on.
 type Agreement struct {
-	self       peer.ID
-	state      *state.Pinset
-	log        Log
-	remote     Remote
-	logger     *slog.Logger
-	leaderWait time.Duration
-	leading    *confirmations // for refusals: this peer leads
-	standing   *confirmations // for strangers: what a majority knows
+	self        peer.ID
+	state       *state.Pinset
+	log         Log
+	remote      Remote
+	logger      *slog.Logger
+	leaderWait  time.Duration
+	holdVersion bool
+	leading     *confirmations // for refusals: this peer leads
+	standing    *confirmations // for strangers: what a majority knows
 
 	// written is the highest index that a write through this peer was told,
 	// so that its next reads here can wait for it (read your writes).
@@ -54,7 +57,7 @@ type Agreement struct {
 
 // New returns the agreement of one peer; it starts nothing.
 func New(deps Deps) *Agreement {
-	c := &Agreement{self: deps.Self, state: deps.State, log: deps.Log, remote: deps.Remote, logger: deps.Logger, leaderWait: deps.LeaderWait}
+	c := &Agreement{self: deps.Self, state: deps.State, log: deps.Log, remote: deps.Remote, logger: deps.Logger, leaderWait: deps.LeaderWait, holdVersion: deps.HoldVersion}
 	c.leading, c.standing = newConfirmations(c.log.ReadIndex), newConfirmations(c.ReadIndex)
 	return c
 }

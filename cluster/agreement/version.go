@@ -24,7 +24,7 @@ func (c *Agreement) allows(version uint32) error {
 	if version <= c.state.Version() {
 		return nil
 	}
-	return api.Errorf(api.CodeUnsupported, "this needs commands of version %d, and the cluster uses version %d until every peer runs a program that knows the newer; upgrade all peers", version, c.state.Version())
+	return api.Errorf(api.CodeUnsupported, "this needs commands of version %d, and the cluster uses version %d until every peer runs a program that knows the newer; upgrade all peers, and turn cluster.hold_version off on all of them", version, c.state.Version())
 }
 
 // AllowsOptions refuses options that the cluster has not agreed on yet. The peer
@@ -41,13 +41,22 @@ func (c *Agreement) AllowsOptions(ctx context.Context, options api.PinOptions) e
 	return c.allows(version)
 }
 
-// MinVersion is the highest version of commands that all members know.
+// Offered is the highest version of commands that this peer lets the cluster use. A peer that holds
+// the version announces the current one, so that a leader of any release does not raise it.
+func (c *Agreement) Offered() uint32 {
+	if c.holdVersion {
+		return c.state.Version()
+	}
+	return c.state.Known()
+}
+
+// MinVersion is the highest version of commands that all members offer.
 func (c *Agreement) MinVersion() (uint32, error) {
 	members, err := c.state.Members()
 	if err != nil || len(members) == 0 {
 		return 1, err
 	}
-	lowest := c.state.Known()
+	lowest := c.Offered()
 	for _, m := range members {
 		lowest = min(lowest, max(1, m.CommandVersion))
 	}

@@ -118,7 +118,7 @@ func (c *Members) Announce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	present := api.Member{ID: c.cfg.Self, Name: c.cfg.Name, Addresses: c.peers.Announced(), CommandVersion: c.state.Known()}
+	present := api.Member{ID: c.cfg.Self, Name: c.cfg.Name, Addresses: c.peers.Announced(), CommandVersion: c.agreement.Offered()}
 	if !exists || known.Name == present.Name && known.CommandVersion == present.CommandVersion && sameAddresses(known, present) {
 		return nil
 	}

@@ -87,7 +87,11 @@ func OpenPinset(ctx context.Context, of folder.Folder, defaults Replication) (Pi
 }
 
 // Replication is how many replicas a pin has that does not say.
-type Replication struct{ Min, Max int }
+type Replication struct {
+	Min, Max int
+	// HoldVersion keeps an import from raising the cluster version.
+	HoldVersion bool
+}
 
 // checkPinset compares what is derived from the pins with the pins.
 func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckAnswer, error) {

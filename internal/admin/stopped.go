@@ -167,7 +167,7 @@ func startSolo(ctx context.Context, of folder.Folder, pinset *state.Pinset, asid
 		err = s.found(self)
 	}
 	if err == nil {
-		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max},
+		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion},
 			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self}})
 	}
 	if err != nil {
@@ -177,7 +177,7 @@ func startSolo(ctx context.Context, of folder.Folder, pinset *state.Pinset, asid
 	s.cancel = cancel
 	go func() { s.done <- s.log.Run(run) }()
 	err = s.wait(ctx, self)
-	if err == nil {
+	if err == nil && !defaults.HoldVersion {
 		err = s.upgrade(ctx, pinset, self)
 	}
 	if err != nil {

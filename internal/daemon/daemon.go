@@ -320,7 +320,7 @@ func (d *Daemon) openLog(s *stages) error {
 func (d *Daemon) openTracker(s *stages) error {
 	d.declines = newDeclines(d)
 	most := min(uint64(debug.SetMemoryLimit(-1)), memory.TotalMemory()) // of the process; this sets nothing
-	c := pintracker.Config{Self: d.ID(), Workers: d.opts.Config.ConcurrentPins, Memory: int64(most), PinMost: uint64(d.opts.Config.PinMost), ScrubEvery: d.opts.Config.ScrubInterval, ScrubBytes: int(d.opts.Config.ScrubBytes)}
+	c := pintracker.Config{Self: d.ID(), KeepLayout: d.keepsFormats(), Workers: d.opts.Config.ConcurrentPins, Memory: int64(most), PinMost: uint64(d.opts.Config.PinMost), ScrubEvery: d.opts.Config.ScrubInterval, ScrubBytes: int(d.opts.Config.ScrubBytes)}
 	if c.Workers == 0 && d.opts.Config.IPFSNode != "" {
 		c.Workers = 32 // how much such a node has to do nobody knows
 	}
@@ -346,13 +346,17 @@ func (d *Daemon) openTracker(s *stages) error {
 	}
 	d.tell = append(d.tell, d.tracker.Conditions)
 	s.atStop("tracker store", d.tracker.Close)
+	if err := d.applyBlockFormat(); err != nil {
+		return err
+	}
+	s.start("disk formats", d.upgradeFormats)
 	return nil
 }
 
 func (d *Daemon) openCluster() error {
 	c := d.opts.Config
 	var err error
-	d.clusterCfg = cluster.Config{Self: d.ID(), Name: c.PeerName, Version: d.opts.Version, Tags: c.Tags, PinMost: uint64(c.PinMost), Voters: c.Voters,
+	d.clusterCfg = cluster.Config{Self: d.ID(), Name: c.PeerName, Version: d.opts.Version, Tags: c.Tags, PinMost: uint64(c.PinMost), Voters: c.Voters, HoldVersion: c.HoldVersion,
 		DefaultMin: c.ReplicationMin, DefaultMax: c.ReplicationMax, SpreadBy: c.SpreadBy, Require: c.Require, Avoid: c.Avoid, Recovered: d.opts.Cluster.Recovered, KeepsWanted: c.IPFSNode == "", NoLevels: c.IPFSNode != "", BelowMinGrace: c.BelowMinGrace, BelowMaxGrace: c.BelowMaxGrace, RepairRate: c.RepairRate, RepairBytes: uint64(c.RepairBytes), RebalanceAbove: float64(c.RebalanceAbove) / 100,
 		Unpins: cluster.UnpinGuard{Percent: c.UnpinPercent, Free: c.UnpinFree, Window: c.UnpinWindow}}
 	if d.opts.Cluster.Founder {

@@ -33,7 +33,7 @@ func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	}
 	if !isBlock(key) {
 		b.speaks = true
-	} else if len(value) >= largeBytes {
+	} else if len(value) >= largeBytes && b.store.usesPacks() {
 		if !b.deletes && b.store.hasElsewhere(ctx, key, value) {
 			return nil
 		}

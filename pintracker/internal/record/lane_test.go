@@ -28,3 +28,13 @@ func TestLaneOf(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLane(t *testing.T) {
+	for _, one := range []bool{true, false} {
+		policy := Policy{OneLane: func() bool { return one }}
+		pin := api.Pin{PinOptions: api.PinOptions{Name: "customer/file"}}
+		if rec, _ := policy.Converge(Record{}, false, pin, true, 1); (rec.Lane == 0) != one {
+			t.Errorf("OneLane %t: the pin waits in lane %d", one, rec.Lane)
+		}
+	}
+}

@@ -22,6 +22,15 @@ type Policy struct {
 	YoungFor  time.Duration // pins that are younger go before a backlog
 	Rand      *rand.Rand    // for jitter
 	Self      peer.ID       // whose records they are
+	OneLane   func() bool   // reports whether all pins must wait in lane 0; nil: never
+}
+
+// lane is the lane in which a pin waits while it is fresh.
+func (p *Policy) lane(pin api.Pin) uint8 {
+	if p.OneLane != nil && p.OneLane() {
+		return 0
+	}
+	return laneOf(pin)
 }
 
 // Converge decides what a record must become, given what the pinset asks of
@@ -40,7 +49,7 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	old := rec
 	rec = rightClock(rec, now)
 	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // an earlier release kept no part
-		if rec.heard(pin, part); rec.Lane != old.Lane && rec.Class == Fresh {
+		if rec.heard(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
 			rec.Due = now // a queue does not look behind what it has given out
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
@@ -111,7 +120,7 @@ func rightClock(rec Record, now int64) Record {
 func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock}
-	rec.heard(pin, partOf(pin, p.Self))
+	rec.heard(pin, partOf(pin, p.Self), p.lane(pin))
 	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {
 		rec.rank = rankYoung
 	}

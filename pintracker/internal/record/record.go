@@ -40,8 +40,8 @@ type Record struct {
 }
 
 // heard notes what a pin asks for.
-func (r *Record) heard(pin api.Pin, part Part) {
-	r.Revision, r.Name, r.Part, r.Lane = pin.Revision, pin.Name, part, laneOf(pin)
+func (r *Record) heard(pin api.Pin, part Part, lane uint8) {
+	r.Revision, r.Name, r.Part, r.Lane = pin.Revision, pin.Name, part, lane
 	r.Asked, r.Wishes = pin.Timestamp.Unix(), wishesOf(pin)
 }
 

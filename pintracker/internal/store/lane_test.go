@@ -95,6 +95,12 @@ func TestQueueOfFormerRelease(t *testing.T) {
 	if got := take(t, s, NewQueue(record.Fresh), 100, nil); len(got) != 10 {
 		t.Errorf("%d of 10 places are found", len(got))
 	}
+	if version, err := s.number(keyVersion); version != 1 || err != nil || !s.OldLayout() {
+		t.Errorf("Open changed the layout to %d, %v", version, err)
+	}
+	if err := s.Upgrade(); err != nil || s.OldLayout() {
+		t.Fatalf("Upgrade: %v", err)
+	}
 	if version, err := s.number(keyVersion); version != layoutVersion || err != nil {
 		t.Errorf("the layout is %d, %v", version, err)
 	}

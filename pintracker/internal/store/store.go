@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -64,6 +65,8 @@ type Store struct {
 	// disk knows the first write that failed, after which nothing more is
 	// written and every change is refused.
 	disk *fencefs.Fence
+
+	old atomic.Bool // see OldLayout
 
 	life   sync.RWMutex // held for reading while db is used
 	closed bool
@@ -131,12 +134,12 @@ func (s *Store) load() error {
 	if version > layoutVersion {
 		return api.Errorf(api.CodeInvalid, "the status store has layout %d; this release knows %d: use a newer release", version, layoutVersion)
 	}
-	if version < layoutVersion { // durable before the first write that an earlier release would not find
-		err := s.db.Set(keyVersion, binary.BigEndian.AppendUint64(nil, layoutVersion), pebble.Sync)
-		if err != nil {
-			return fmt.Errorf("write layout version: %w", err)
+	if version == 0 {
+		if err := s.writeVersion(); err != nil {
+			return err
 		}
 	}
+	s.old.Store(version > 0 && version < layoutVersion)
 	if s.index, err = s.number(keyIndex); err != nil {
 		return err
 	}
