@@ -54,7 +54,7 @@ func TestImportPins(t *testing.T) {
 			with := []string{"import-pins", "--from", url, "--from-token", "secret", "--replication", "2"}
 			code, out, problems := ctl(t, cluster, append(with, "--dry-run", "--enc", "json")...)
 			var line api.BulkLine
-			first, _, _ := strings.Cut(out, "\n")
+			first, _, _ := strings.Cut(out[max(0, strings.Index(out, `{"cid":"`+a.String())):], "\n")
 			if err := json.Unmarshal([]byte(first), &line); err != nil || code != exitOK || line.Options.Name != "first" || line.Options.ReplicationFactorMin != 2 || len(cluster.pins) != 0 {
 				t.Errorf("a dry run: exit code %d, %v, %d pins\n%s%s", code, err, len(cluster.pins), out, problems)
 			}

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/multiformats/go-multiaddr"
 
@@ -67,10 +69,12 @@ func (k kubo) pins(ctx context.Context) iter.Seq2[Pin, error] {
 }
 
 func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name string) bool) (more bool, err error) {
+	// The list is one JSON document: a stream has no final record, and behind a proxy that drops
+	// trailers a failed one would pass for complete.
 	var response *http.Response
 	// Kubo answers 500 to every command that fails, which a retry does not change.
 	err = k.retry(ctx, func(err error) bool { return transient(err) && statusOf(err) != http.StatusInternalServerError }, func() (err error) {
-		response, err = k.ask(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}, "stream": {"true"}})
+		response, err = k.ask(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}})
 		return err
 	})
 	if err != nil {
@@ -78,9 +82,9 @@ func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name s
 	}
 	defer response.Body.Close()
 	decoder := json.NewDecoder(response.Body)
-	for {
+	for first := true; ; first = false {
 		var line kuboPin
-		if err := decoder.Decode(&line); errors.Is(err, io.EOF) {
+		if err := decoder.Decode(&line); errors.Is(err, io.EOF) && !first {
 			break
 		} else if err != nil {
 			return false, fmt.Errorf("the list breaks off: %w", err)
@@ -91,8 +95,8 @@ func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name s
 		if line.Cid != "" && !each(line.Cid, line.Name) {
 			return false, nil
 		}
-		for text, pin := range line.Keys {
-			if !each(text, pin.Name) {
+		for _, text := range slices.Sorted(maps.Keys(line.Keys)) {
+			if !each(text, line.Keys[text].Name) {
 				return false, nil
 			}
 		}

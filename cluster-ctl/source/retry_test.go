@@ -96,3 +96,32 @@ func TestKuboErrorInTheStream(t *testing.T) {
 		t.Errorf("the list ended with %v", err)
 	}
 }
+
+// A list of pins that a proxy has cut and ended cleanly is an error, not a shorter list.
+func TestKuboListTruncated(t *testing.T) {
+	for _, cut := range []struct{ stream, document string }{
+		{`{"Cid":"bafkqaaa","Type":"recursive"}`, `{"Keys":{"bafkqaaa":{"Type":"recursive"}`},
+		{"", ""},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path != "/api/v0/pin/ls":
+				fmt.Fprint(w, `{"Version":"0.43.0"}`)
+			case r.URL.Query().Get("stream") == "true":
+				fmt.Fprint(w, cut.stream)
+			default:
+				fmt.Fprint(w, cut.document)
+			}
+		}))
+		defer server.Close()
+		s, err := Open(t.Context(), server.URL, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, err = range s.Pins {
+		}
+		if err == nil {
+			t.Errorf("%q passes for a complete list", cut.document)
+		}
+	}
+}

@@ -52,11 +52,13 @@ func Kubo(t *testing.T, token string, pins []Pin) string {
 		write(w, map[string]any{"ID": Node, "Addresses": []string{Address, "/ip4/127.0.0.1/tcp/4002/ws" + Address[len("/ip4/127.0.0.1/tcp/4001"):]}})
 	})
 	mux.HandleFunc("POST /api/v0/pin/ls", func(w http.ResponseWriter, r *http.Request) {
+		keys := map[string]map[string]string{}
 		for _, pin := range pins {
 			if pin.Direct == (r.URL.Query().Get("type") == "direct") {
-				write(w, map[string]string{"Cid": pin.Cid, "Type": r.URL.Query().Get("type"), "Name": pin.Name})
+				keys[pin.Cid] = map[string]string{"Type": r.URL.Query().Get("type"), "Name": pin.Name}
 			}
 		}
+		write(w, map[string]any{"Keys": keys})
 	})
 	return guarded(t, token, mux)
 }
