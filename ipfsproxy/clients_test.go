@@ -139,7 +139,7 @@ func TestTimeoutIsNamed(t *testing.T) {
 			"pin/add?timeout=1s", "pin/ls?timeout=1s", "pin/verify?timeout=1s"} {
 			w := httptest.NewRecorder()
 			proxy.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v0/"+target+"&arg="+emptyFile, nil))
-			if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "the request timed out: context deadline exceeded") {
+			if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "context deadline exceeded (timed out after ") {
 				t.Errorf("%s: %d %s", target, w.Code, w.Body)
 			}
 		}

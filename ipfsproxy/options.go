@@ -184,15 +184,13 @@ func (c *call) deadline(ctx context.Context) (context.Context, context.CancelFun
 // explainTimeout says so if a command failed because the request's timeout passed. The text
 // includes Kubo's "context deadline exceeded", by which its clients recognize a timeout.
 func (c *call) explainTimeout(ctx context.Context, err error) error {
-	kubo := context.DeadlineExceeded
-	if !errors.Is(ctx.Err(), kubo) && !(c.given("timeout") && errors.Is(err, kubo)) {
+	switch {
+	case !c.given("timeout"):
 		return err
-	}
-	if !strings.Contains(err.Error(), kubo.Error()) {
-		err = fmt.Errorf("%w: %w", kubo, err)
-	}
-	if !strings.Contains(err.Error(), "timed out") {
-		err = fmt.Errorf("the request timed out: %w", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w (timed out after %s)", err, c.text("timeout"))
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("%w (timed out after %s): %w", ctx.Err(), c.text("timeout"), err)
 	}
 	return err
 }
