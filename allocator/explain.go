@@ -121,6 +121,9 @@ func (s *placement) sharedWith(i int) string {
 func (s *placement) verdict(c choice) string {
 	switch c.why {
 	case keptLive:
+		if holder := &s.all[c.peer]; !holder.Usable && holder.Why != "" {
+			return "kept: it was chosen before, and stays a holder for now although " + holder.Why
+		}
 		return "kept: it was chosen before, and is up"
 	case keptAbsent:
 		return "kept: it is not live, but nobody can take its place"

@@ -38,10 +38,10 @@ const UsageNote = "a block that several pins need counts for each of them, and a
 
 // Usage is how much the cluster keeps, as far as it is pinned. See UsageNote.
 type Usage struct {
-	// Content is each pin once, whatever its replicas: as its first holder has it.
+	// Content is each pin once, whatever its replicas: as one of its holders has it.
 	Content Amount `json:"content"`
-	// PinsLeftOut are the pins that are not in Content: their first holder has not
-	// pinned them yet, or is not heard of.
+	// PinsLeftOut are the pins that are not in Content: no holder that answers has pinned them
+	// yet, or there were too many to ask about.
 	PinsLeftOut uint64 `json:"pins_left_out"`
 	// Copies are the replicas of all peers together.
 	Copies Amount      `json:"copies"`

@@ -27,6 +27,8 @@ const (
 	StatusUnpinQueued
 	StatusSharded
 	StatusUnexpectedlyUnpinned // should be pinned, is not, and nothing is under way
+	// StatusStuck is only a filter. It selects the pins for which GlobalPinInfo.Stuck is true.
+	StatusStuck
 
 	StatusUndefined TrackerStatus = 0
 	StatusError                   = StatusClusterError | StatusPinError | StatusUnpinError
@@ -52,6 +54,7 @@ var statusNames = []struct {
 	{StatusQueued, "queued"},
 	{StatusSharded, "sharded"},
 	{StatusUnexpectedlyUnpinned, "unexpectedly_unpinned"},
+	{StatusStuck, "stuck"},
 }
 
 // String returns the name of a status, or of an or of several, joined by commas.
@@ -208,6 +211,25 @@ func (g *GlobalPinInfo) UnmarshalJSON(data []byte) error {
 	addrs, err := parseAddrs(aux.Origins)
 	g.Origins = addrs
 	return err
+}
+
+// receivingTime is how recent a holder's last block must be for its retry to count as progress.
+const receivingTime = 10 * time.Second
+
+// Stuck reports whether a pin has no reachable complete copy and no holder is making progress:
+// each one has failed, finds no provider, is down, or was removed. PeerMap must be unfiltered.
+func (g GlobalPinInfo) Stuck(now time.Time) bool {
+	for _, short := range g.PeerMap {
+		switch short.Trusted() {
+		case StatusPinned:
+			return false
+		case StatusPinQueued, StatusPinning:
+			if short.Reason == "" || short.LastBlockAt != nil && now.Sub(*short.LastBlockAt) < receivingTime {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // StatusQuery selects statuses. Results come in the order of their CIDs' bytes.

@@ -10,7 +10,8 @@ func changesCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "changes",
 		Usage: "show what changed in the pinset since a log index",
-		Description: "Writes a line for each change: its index, the CID, and whether it is pinned now. The feed\n" +
+		Description: "Writes a line for each change: its index, the CID, and whether it is in the pinset now (ADDED)\n" +
+			"or not (REMOVED); 'cluster-ctl status' shows whether peers have the content. The feed\n" +
 			"reaches back some 100,000 changes; the answer to an older index says how to go on. To resume,\n" +
 			"give the last index of which a later one was shown, since one index may have many changes.",
 		Flags: []cli.Flag{

@@ -16,7 +16,8 @@ func statusCommand(p *program) *cli.Command {
 		Usage:     "show how far the peers got with their pins",
 		ArgsUsage: "[CID...]",
 		Description: "Without a CID, every pin. A pin is PINNED on a peer when every block of it is in that\n" +
-			"peer's own store. A pin that failed says why, how often, and when it is tried next.",
+			"peer's own store. A pin that failed says why, how often, and when it is tried next.\n" +
+			"--filter stuck lists the pins that have no reachable complete copy and make no progress.",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "filter", Usage: "only these `STATUSES`, joined by commas: " + api.StatusNames()},
 			localFlag("show only what the asked peer holds"),

@@ -74,3 +74,18 @@ func TestExplainModes(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainHolderThatIsDown(t *testing.T) {
+	f := newFetching(t, 3, 0, nil)
+	f.have(1, factors(1, 2), 1, 2)
+	f.down(1)
+	explanation, err := f.cluster.Explain(t.Context(), testCid(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range explanation.Peers {
+		if up, down := strings.Contains(p.Why, "is up"), strings.Contains(p.Why, "is down"); up != (p.Peer == testPeer(2)) || down != (p.Peer == testPeer(1)) {
+			t.Errorf("%s: %s", p.PeerName, p.Why)
+		}
+	}
+}

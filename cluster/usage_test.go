@@ -5,8 +5,12 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 func amount(pins uint64) api.Amount {
@@ -192,5 +196,29 @@ func TestScrubOfPeers(t *testing.T) {
 	}
 	if _, err := w.cluster.Scrub(t.Context(), api.ScrubRequest{Start: true, Pause: true}); api.CodeOf(err) != api.CodeInvalid {
 		t.Errorf("of nonsense: %v", err)
+	}
+}
+
+// A pin counts if any holder has it, also when its first holder is down, removed or still fetching.
+func TestUsageWithoutFirstHolder(t *testing.T) {
+	f := newFetching(t, 5, time.Hour, nil)
+	for i := 1; i <= 3; i++ {
+		f.have(i, factors(1, 2), i, 4)
+		pin := f.get(testCid(i))
+		pin.Allocations = []peer.ID{testPeer(i), testPeer(4)}
+		f.propose(state.PinCommand{Pin: pin, Expect: pin.Revision}.Encode())
+	}
+	f.have(4, factors(1, 1), 1) // its only holder is down
+	delete(f.since[testPeer(3)], testCid(3).KeyString())
+	for i := range 5 {
+		f.change(i, func(view *api.PeerView) { view.Report.Version, view.Report.Held = "1", &api.Held{} })
+	}
+	f.down(1)
+	if err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(2), Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	usage, err := f.cluster.Usage(t.Context(), api.PinFilter{})
+	if want := (api.Amount{Pins: 3, Bytes: 3000}); err != nil || usage.Content != want || usage.PinsLeftOut != 1 {
+		t.Errorf("%+v, %v; want %+v", usage, err, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -143,6 +144,9 @@ func (l *ledger) observe(key string, rec *record.Record) {
 		return
 	}
 	o.observe(rec)
+	if o.fetch != nil && rec.Reason == "" && rec.Blocks == 0 && o.fetch.silent(time.Now()) >= parkAfter {
+		rec.Reason = api.ReasonNoProviders // so far; the attempt goes on
+	}
 	if o.fetch != nil && o.fetch.is(waiting) {
 		rec.ErrText = strings.TrimPrefix(rec.ErrText+"; it waits until other pins are fetched (pins.concurrent)", "; ")
 	}

@@ -107,7 +107,7 @@ func Usage(w io.Writer, u api.Usage) {
 		}
 	}
 	if u.PinsLeftOut > 0 {
-		fmt.Fprintf(w, "    > %s not pinned yet by the first holder, or that is not heard of\n", are(u.PinsLeftOut))
+		fmt.Fprintf(w, "    > %s not counted: no holder that answers has reported a complete copy\n", are(u.PinsLeftOut))
 	}
 	if u.Note != "" {
 		fmt.Fprintf(w, "    > %s\n", Sentence(u.Note))

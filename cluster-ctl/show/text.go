@@ -175,13 +175,13 @@ func Pin(w io.Writer, pin api.Pin) {
 	fmt.Fprintln(w)
 }
 
-// Change writes one line about a change of the pinset.
+// Change writes one line about a change of the pinset. It does not say whether a peer has the content.
 func Change(w io.Writer, c api.PinChange) {
 	if c.Pin == nil {
 		fmt.Fprintf(w, "%d | %s | REMOVED\n", c.Index, c.Cid)
 		return
 	}
-	fmt.Fprintf(w, "%d | %s | PINNED | %s\n", c.Index, c.Cid, Name(c.Pin.Name))
+	fmt.Fprintf(w, "%d | %s | ADDED | %s\n", c.Index, c.Cid, Name(c.Pin.Name))
 }
 
 // AlertHistory writes a line about each alert that there was.

@@ -16,8 +16,23 @@ const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError 
 // LastCopies lists the pins of some peers, which cannot be asked, that no other
 // living peer has whole, each once: what these peers have of them may be all there
 // is. It reads the list of their pins, and what the others have not pinned yet, so it
-// costs little when a million pins have other copies.
+// costs little when a million pins have other copies. A pin of which these peers are
+// known to have no block is left out.
 func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
+	return func(yield func(api.Pin, error) bool) {
+		for pin, err := range c.withoutLiveCopy(ctx, of) {
+			if err == nil && !slices.ContainsFunc(of, func(id peer.ID) bool { return c.peers.MayHave(id, pin) }) {
+				continue
+			}
+			if !yield(pin, err) {
+				return
+			}
+		}
+	}
+}
+
+// withoutLiveCopy lists the pins allocated to some peers of which no other live peer has a complete copy.
+func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
 	members := c.peers.Members()
 	living := slices.DeleteFunc(slices.Clone(members), func(id peer.ID) bool {
 		view, known := c.peers.View(id)

@@ -182,6 +182,9 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 // StatusAll streams the statuses of many pins in the order of their CIDs'
 // bytes, merged from the peers' own ordered lists in constant memory.
 func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	if q.Filter&api.StatusStuck != 0 {
+		return c.statusStuck(ctx, q)
+	}
 	if len(q.Cids) > 0 {
 		return c.statusEach(ctx, q)
 	}

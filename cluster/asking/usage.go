@@ -3,6 +3,7 @@ package asking
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,10 +17,12 @@ const sizeBatch = 1024
 
 // Usage tells how much the peers keep. Of all pins they have told it with their last
 // reports, so it costs nothing and is some seconds old; of some, the peers are asked
-// about each of these.
+// about each of these, and about pins whose first holder does not report them.
 func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
 	if filter.SelectsAll() {
-		return c.usageOfAll(), nil
+		usage := c.usageOfAll()
+		c.addLeftOut(ctx, &usage)
+		return usage, ctx.Err()
 	}
 	return c.usageOfSome(ctx, filter)
 }
@@ -33,6 +36,8 @@ func (c *Statuses) usageOfAll() api.Usage {
 		switch held := view.Report.Held; {
 		case known && view.State == api.PeerDown:
 			one.Error = "it is down since " + view.Since.UTC().Format(time.RFC3339)
+		case known && view.State == api.PeerNodeDown:
+			one.Error = "its IPFS node is down since " + view.Since.UTC().Format(time.RFC3339)
 		case !known || view.Report.Version == "":
 			one.Error = "it has not reported yet"
 		case held == nil:
@@ -50,6 +55,67 @@ func (c *Statuses) usageOfAll() api.Usage {
 	pins := c.state.Stats().Pins
 	out.PinsLeftOut = pins - min(pins, out.Content.Pins)
 	return out
+}
+
+// Bounds on asking about pins that their first holders do not report. The rest stays left out.
+const (
+	leftOutTime       = 20 * time.Second
+	leftOutUnfinished = 10_000 // per peer; a bulk write may have queued millions
+)
+
+// addLeftOut adds the pins that their first holder does not report and that another holder has.
+func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
+	if usage.PinsLeftOut == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leftOutTime)
+	defer cancel()
+	var batch []api.Pin
+	add := func() {
+		for _, size := range c.sizesOf(ctx, batch) {
+			if size.Pins > 0 && usage.PinsLeftOut > 0 { // the reports are older than these answers
+				usage.Content = usage.Content.Plus(size)
+				usage.PinsLeftOut--
+			}
+		}
+		batch = batch[:0]
+	}
+	for first := range c.state.Stats().Peers {
+		reports := slices.ContainsFunc(usage.Peers, func(p api.PeerUsage) bool { return p.Peer == first && p.Error == "" })
+		for pin, err := range c.unreported(ctx, first, reports) {
+			if err != nil || ctx.Err() != nil {
+				break // PinsLeftOut still counts them
+			}
+			if len(pin.Allocations) == 0 || pin.Allocations[0] != first {
+				continue
+			}
+			if batch = append(batch, pin); len(batch) == sizeBatch {
+				add()
+			}
+		}
+	}
+	add()
+}
+
+// unreported lists the pins of a peer that are missing from the sums: its unfinished pins if it
+// reports, and all of its pins otherwise.
+func (c *Statuses) unreported(ctx context.Context, id peer.ID, reports bool) iter.Seq2[api.Pin, error] {
+	if !reports {
+		return c.state.Select(ctx, api.PinFilter{Peer: id})
+	}
+	return func(yield func(api.Pin, error) bool) {
+		ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+		defer cancel()
+		for info, err := range c.StatusesAt(ctx, id, api.StatusQuery{Filter: unfinished, Limit: leftOutUnfinished, SignedOnce: true}) {
+			if err != nil {
+				yield(api.Pin{}, err)
+				return
+			}
+			if pin, exists := c.pinOf(info.Cid); exists && !yield(pin, nil) {
+				return
+			}
+		}
+	}
 }
 
 // usageOfSome costs what the filter selects.

@@ -141,8 +141,10 @@ func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)
 		moved := err == nil || errors.Is(err, agreement.ErrNothingToDo)
 		d.c.drains.update(d.ids, func(s *drainState) { s.tried(task.Pin, moved) })
 	}()
-	for begun := time.Now(); ; {
-		pin, err := d.share(ctx, task.Pin, spend)
+	empty := map[peer.ID]time.Time{}
+	for begun, pin := time.Now(), task.Pin; ; {
+		d.noteEmpty(empty, pin)
+		pin, err = d.share(ctx, task.Pin, spend)
 		if err != nil {
 			return d.problem(task.Pin, err)
 		}
@@ -150,7 +152,7 @@ func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)
 		if err != nil {
 			return err
 		}
-		switch verdict, why := d.compare(pin, info); {
+		switch verdict, why := d.compare(pin, withEmpty(info, pin, empty)); {
 		case verdict == stuck:
 			return d.problem(pin, errors.New(why))
 		case verdict == underWay:
@@ -166,6 +168,30 @@ func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)
 			}
 		}
 	}
+}
+
+// noteEmpty records the drained peers that have no block of a pin, with the time of the pin's last
+// request. Call it before the pin gets new holders: that queues it again on every holder, and the
+// status of a queued pin does not say whether the peer has its blocks.
+func (d *draining) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
+	for _, id := range d.holding(pin) {
+		if !d.c.peers.MayHave(id, pin) {
+			empty[id] = pin.Timestamp
+		}
+	}
+}
+
+// withEmpty shows the peers that noteEmpty recorded as failed, so the drain does not wait for
+// another attempt, unless they got a block or the pin was requested again since.
+func withEmpty(info api.GlobalPinInfo, pin api.Pin, empty map[peer.ID]time.Time) api.GlobalPinInfo {
+	for id, requested := range empty {
+		short := info.PeerMap[id.String()]
+		if requested.Equal(pin.Timestamp) && short.Blocks == 0 && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
+			short.Status = api.StatusPinError
+			info.PeerMap[id.String()] = short
+		}
+	}
+	return info
 }
 
 // problem remembers why a pin stays, if it does.

@@ -125,6 +125,7 @@ type Duties struct {
 	adopted   mover.Totals // of pins that follow new defaults
 	adoptions adoptions
 	last      lastCopies
+	stuck     stuckPins
 }
 
 // New returns the duties of one peer; it starts nothing.

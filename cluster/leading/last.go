@@ -52,7 +52,7 @@ func (c *Duties) LookForLastCopies(ctx context.Context) {
 				some = append(some, pin.Cid)
 			}
 			for _, id := range of {
-				at[id] = at[id] || pin.AllocatedTo(id)
+				at[id] = at[id] || c.peers.MayHave(id, pin)
 			}
 		}
 	}

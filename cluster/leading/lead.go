@@ -43,6 +43,7 @@ func (c *Duties) Lead(ctx context.Context) {
 			pause.Every(ctx, expiryInterval, func() { c.Expire(ctx) })
 		}
 	})
+	loops.Go(func() { c.watchStuck(ctx) })
 	loops.Go(func() {
 		defer c.last.forget()
 		pause.Every(ctx, lookInterval, func() { c.LookForLastCopies(ctx) })

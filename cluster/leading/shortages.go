@@ -92,5 +92,6 @@ func (c *Duties) Conditions() []api.Condition {
 			"pins that have fewer copies on live peers than their minimum, and that no other peer can take: %d. Bring back the peers that are away, make room on full ones, or add peers; copies are made by themselves then. The first of them: %s", worst.pins, worst.why)})
 	}
 	out = append(out, c.forgotten()...)
+	out = append(out, c.stuck.conditions()...)
 	return append(out, c.lastCondition()...)
 }

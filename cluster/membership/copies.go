@@ -55,12 +55,14 @@ func (c *Seats) copiesWithout(ctx context.Context, id peer.ID) error {
 		if ctx.Err() != nil {
 			return false // nobody could answer
 		}
-		for _, info := range infos {
+		for i, info := range infos {
 			if info.PeerMap[id.String()].Status == api.StatusClusterError {
 				silent = true
 				return false
 			}
-			if missed(info, id) {
+			own := info.PeerMap[id.String()]
+			searching := own.Status == api.StatusPinning && own.Blocks == 0 && !c.peers.MayHave(id, pins[i])
+			if !searching && missed(info, id) {
 				only = append(only, info.Cid.String())
 			}
 		}

@@ -45,6 +45,8 @@ type Peers struct {
 	silences silences
 	doubts   atomic.Pointer[[]api.Doubt]
 	suspects atomic.Pointer[[]api.Doubt]
+
+	unfetched unfetchedByPeer
 }
 
 // New returns what one peer knows of the others; it starts nothing.

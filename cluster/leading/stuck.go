@@ -1,0 +1,101 @@
+package leading
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
+)
+
+const (
+	stuckInterval = 15 * time.Second // between two counts, at least
+	// stuckAge is how old a pin must be to raise the alert. Finding a provider can take that long.
+	stuckAge = time.Minute
+)
+
+// stuckPins is the leader's latest count of pins that no holder can fetch.
+type stuckPins struct {
+	alert atomic.Pointer[api.Condition] // nil: there are none
+}
+
+func (s *stuckPins) conditions() []api.Condition {
+	if alert := s.alert.Load(); alert != nil {
+		return []api.Condition{*alert}
+	}
+	return nil
+}
+
+// watchStuck keeps the alert about stuck pins up to date until ctx ends.
+func (c *Duties) watchStuck(ctx context.Context) {
+	defer c.stuck.alert.Store(nil)
+	for rest := stuckInterval; pause.For(ctx, rest); {
+		begun := time.Now()
+		if pins, some, err := c.countStuck(ctx); err != nil {
+			c.logger.Debug("stuck pins not counted", "err", err) // the last count stands
+		} else {
+			c.stuck.alert.Store(stuckAlert(pins, some))
+		}
+		rest = max(stuckInterval, lastShare*time.Since(begun))
+	}
+}
+
+func stuckAlert(pins int, some []string) *api.Condition {
+	if pins == 0 {
+		return nil
+	}
+	return &api.Condition{Name: api.AlertStuck, Message: fmt.Sprintf(
+		"pins that have no complete copy and that no holder can fetch: %d (%s%s). 'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
+		pins, strings.Join(some, ", "), more(pins-len(some)))}
+}
+
+// countStuck counts stuck pins and names the first ones. It reads only the pins that some peer has
+// trouble with, so its cost does not grow with the pinset.
+func (c *Duties) countStuck(ctx context.Context) (pins int, some []string, err error) {
+	failing, err := c.failingPins(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	for cids := range slices.Chunk(failing, lookBatch) {
+		batch := make([]api.Pin, 0, len(cids))
+		for _, id := range cids {
+			pin, exists, err := c.state.Get(id.Cid)
+			if err != nil {
+				return 0, nil, err
+			}
+			if exists && c.wall().Sub(pin.Timestamp) >= stuckAge {
+				batch = append(batch, pin)
+			}
+		}
+		for _, info := range c.statuses.StatusOf(ctx, batch, api.StatusQuery{}) {
+			if !info.Stuck(c.wall()) {
+				continue
+			}
+			if pins++; len(some) < problemsKept {
+				some = append(some, info.Cid.String())
+			}
+		}
+	}
+	return pins, some, ctx.Err()
+}
+
+// failingPins returns the pins that some reachable peer has tried to fetch in vain, each once.
+func (c *Duties) failingPins(ctx context.Context) ([]api.Cid, error) {
+	var failing []api.Cid
+	for _, member := range c.peers.Members() {
+		for info, err := range c.statuses.StatusesAt(ctx, member, api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, SignedOnce: true}) {
+			if err != nil {
+				break // a peer that does not answer has its own alert
+			}
+			if info.Status == api.StatusPinError || info.Reason != "" {
+				failing = append(failing, info.Cid)
+			}
+		}
+	}
+	slices.SortFunc(failing, func(a, b api.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+	return slices.Compact(failing), ctx.Err()
+}

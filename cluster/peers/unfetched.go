@@ -1,0 +1,62 @@
+package peers
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Unfetched is a set of pins of which one peer has no block. The zero value is empty.
+type Unfetched map[string]int64 // by CID: the time of the request that made the pin
+
+// Add adds a pin to the set.
+func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.Timestamp.UnixNano() }
+
+// has is false for a pin that was requested again since Add: an add may have brought its blocks.
+func (u Unfetched) has(pin api.Pin) bool {
+	requested, ok := u[pin.Cid.KeyString()]
+	return ok && requested == pin.Timestamp.UnixNano()
+}
+
+// unfetchedByPeer holds the latest set of each peer, and keeps it while that peer is down.
+type unfetchedByPeer struct {
+	mu   sync.Mutex
+	sets map[peer.ID]Unfetched
+}
+
+// SetUnfetched replaces the set of pins of which a peer has no block.
+func (c *Peers) SetUnfetched(id peer.ID, pins Unfetched) {
+	u := &c.unfetched
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.sets == nil {
+		u.sets = map[peer.ID]Unfetched{}
+	}
+	u.sets[id] = pins
+}
+
+// ForgetUnfetched drops the sets of the peers that gone selects.
+func (c *Peers) ForgetUnfetched(gone func(peer.ID) bool) {
+	u := &c.unfetched
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.sets, func(id peer.ID, _ Unfetched) bool { return gone(id) })
+}
+
+// MayHave reports whether a peer may have blocks of a pin that is allocated to it. It is false
+// only if the peer, when it last answered, had searched for the pin without finding a block.
+func (c *Peers) MayHave(id peer.ID, pin api.Pin) bool {
+	u := &c.unfetched
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return pin.AllocatedTo(id) && !u.sets[id].has(pin)
+}
+
+// Votes reports whether this peer is a voter, and so may become the leader.
+func (c *Peers) Votes() bool {
+	return slices.ContainsFunc(c.deps.Raft.Members(), func(m api.RaftMember) bool { return m.ID == c.deps.Self && m.Voter })
+}
