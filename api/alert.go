@@ -37,7 +37,7 @@ type AlertRecord struct {
 // RaisedByLeader says whether alerts of a name are about the cluster: whoever leads
 // raises them.
 func RaisedByLeader(name string) bool {
-	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertElections, AlertUnpins}, name)
+	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins}, name)
 }
 
 // Condition is something that is wrong with a peer now, and that the peer knows
@@ -90,6 +90,7 @@ const (
 	AlertReplicas    = "replicas"      // it leads, and pins have too few copies for want of peers
 	AlertPlacement   = "placement"     // it leads, and pins are on peers that they do not want
 	AlertLastCopy    = "last_copy"     // it leads, and no live peer has some pins whole
+	AlertStuck       = "stuck"         // it leads, and some pins have no complete copy and cannot be fetched
 	AlertMaintenance = "maintenance"   // it leads, and a maintenance may have been forgotten
 	AlertIsolated    = "node_isolated" // its IPFS node reaches that of no other peer
 	AlertDamage      = "damage"        // blocks on its disk are damaged

@@ -305,6 +305,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.Health.Run(ctx) })
 	loops.Go(func() { c.Prover.Run(ctx) })
+	loops.Go(func() { c.WatchUnfetched(ctx) })
 	loops.Go(func() {
 		pause.Every(ctx, announceInterval, func() {
 			if err := c.Announce(ctx); err != nil {

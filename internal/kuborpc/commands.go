@@ -35,8 +35,8 @@ func Names() []string { return slices.Sorted(maps.Keys(commands)) }
 // Reasons, each with what to do instead.
 const (
 	noConfig    = "the peer writes its node's config from its own settings; 'cluster-service config show' lists them"
-	noBootstrap = "the peer writes its node's bootstrap list; 'ipfs swarm connect' connects until the next restart"
-	noSwarm     = "the cluster decides which peers its nodes stay connected to; 'ipfs swarm connect' connects until the next restart"
+	noBootstrap = "the bootstrap list is the setting ipfs.bootstrap in service.json; 'ipfs swarm connect' connects until the next restart"
+	noSwarm     = "the nodes to stay connected to are the setting ipfs.peering in service.json; 'ipfs swarm connect' connects until the next restart"
 	noFilters   = "a filter could cut this node off from its cluster; use a firewall, or the settings ipfs.public and ipfs.admit"
 	noP2P       = "a tunnel would let any node of the swarm reach this machine's ports; use a reverse proxy or a VPN, or the setting ipfs.gateway_listen to serve content"
 	noUpdate    = "the node is part of this program; install a newer release instead ('cluster-service version' shows this one)"

@@ -15,17 +15,22 @@ var settings = []struct{ key, setting string }{
 	{"API.Authorizations", "http.users"},
 	{"API.HTTPHeaders", "ipfsproxy.origins"},
 	{"AutoNAT", "ipfs.public"},
+	{"Bootstrap", "ipfs.bootstrap"},
 	{"Datastore.StorageMax", "ipfs.storage_max"},
 	{"Discovery", "ipfs.public"},
+	{"DNS.Resolvers", "ipfs.dns_resolvers"},
 	{"Gateway.NoFetch", "ipfs.gateway_fetch"},
 	{"Gateway.PublicGateways", "ipfs.gateway_domains"},
+	{"HTTPRetrieval.Enabled", "ipfs.http_retrieval"},
 	{"Mounts.FuseAllowOther", "ipfs.mount_allow_other"},
 	{"Mounts", "ipfs.mount"},
+	{"Peering", "ipfs.peering"},
 	{"Provide.DHT.Interval", "ipfs.provide_interval"},
 	{"Provide.Enabled", "ipfs.provide"},
 	{"Provide.Strategy", "ipfs.provide"},
 	{"Reprovider.Interval", "ipfs.provide_interval"},
 	{"Reprovider.Strategy", "ipfs.provide"},
+	{"Routing.DelegatedRouters", "ipfs.delegated_routers"},
 	{"Routing", "ipfs.public"},
 	{"Swarm.RelayClient", "ipfs.public"},
 }
@@ -36,22 +41,17 @@ var fromFile = []string{"Import", "Swarm.AddrFilters", "Swarm.ConnMgr"}
 // within reports whether key is section or a key below it.
 func within(key, section string) bool { return key == section || strings.HasPrefix(key, section+".") }
 
-// useSetting is the remedy that names a peer setting.
-func useSetting(name string) string {
-	return "change the setting " + name + " in service.json and restart the peer"
-}
-
 // howToSet says what to do instead of setting a key of Kubo's config.
 func howToSet(key string) string {
 	refusal := strconv.Quote(key) + " cannot be set through a cluster peer; "
 	for _, s := range settings {
 		if within(key, s.key) {
-			return refusal + useSetting(s.setting)
+			return refusal + "change the setting " + s.setting + " in service.json and restart the peer"
 		}
 	}
 	for _, section := range fromFile {
 		if within(key, section) {
-			return refusal + "stop the peer and run the same 'ipfs config' command with IPFS_PATH set to its repository" +
+			return refusal + "stop the peer and set it in the file named config in its IPFS repository" +
 				" (ipfs/ in the data directory, or the setting ipfs.repo)"
 		}
 	}
