@@ -1890,7 +1890,7 @@ paths:
     get:
       operationId: getPins
       parameters:
-        - description: 'statuses that a peer of it has: cluster_error, pin_error, unpin_error, error, pinned, pinning, unpinning, unpinned, remote, pin_queued, unpin_queued, queued, sharded, unexpectedly_unpinned'
+        - description: 'statuses that a peer of it has: cluster_error, pin_error, unpin_error, error, pinned, pinning, unpinning, unpinned, remote, pin_queued, unpin_queued, queued, sharded, unexpectedly_unpinned, stuck'
           in: query
           name: filter
           schema:
@@ -3882,6 +3882,9 @@ components:
           type:
             - string
             - "null"
+        copies:
+          description: 'of a root: how many peers were known to have all of it when the add was answered'
+          type: integer
         name:
           type: string
         size:
@@ -4198,6 +4201,11 @@ components:
           description: 'some of the pins that are left, and why: others are still fetching them, or they could not be moved at the last try. They are tried again'
           items:
             $ref: '#/components/schemas/DrainProblem'
+          type: array
+        warnings:
+          description: 'Warnings name what a drain does not move, and what leaves with the peer: pins of its IPFS node that the cluster does not keep, and IPNS keys. Only a request that begins a drain gets them'
+          items:
+            type: string
           type: array
       required:
         - draining
@@ -5431,7 +5439,7 @@ components:
       properties:
         content:
           $ref: '#/components/schemas/Amount'
-          description: 'each pin once, whatever its replicas: as its first holder has it'
+          description: 'each pin once, whatever its replicas: as one of its holders has it'
         copies:
           $ref: '#/components/schemas/Amount'
           description: the replicas of all peers together
@@ -5443,7 +5451,7 @@ components:
             $ref: '#/components/schemas/PeerUsage'
           type: array
         pins_left_out:
-          description: 'the pins that are not in Content: their first holder has not pinned them yet, or is not heard of'
+          description: 'the pins that are not in Content: no holder that answers has pinned them yet, or there were too many to ask about'
           minimum: 0
           type: integer
       required:
