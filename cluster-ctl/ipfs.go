@@ -15,7 +15,10 @@ func ipfsGCCommand(p *program) *cli.Command {
 		Description: "They do it one after the other, and the error stream tells how it goes. With ^C the peer at\n" +
 			"work stops, too, and those after it do not begin; what was removed is gone. The exit code is\n" +
 			"2 when any of the peers could not. That takes a leader, which confirms what is pinned. What the\n" +
-			"holders of a pin have yet to fetch from a peer stays there.",
+			"holders of a pin have yet to fetch from a peer stays there.\n\n" +
+			"A pin that is still being fetched may link to unpinned content, so each peer first waits up to\n" +
+			"20 seconds for such pins. If one is still pending then, the peer keeps that content, names the\n" +
+			"pin, and the exit code is 2. Run the command again when the pin is complete or has failed.",
 		Usage: "remove blocks that nothing keeps from the peers' IPFS repositories",
 		Flags: []cli.Flag{localFlag("only on the asked peer")},
 		Action: func(c *cli.Context) error {

@@ -361,6 +361,7 @@ type rig struct {
 	events Events
 	// released answers for pins that moved away; nil: they may go.
 	released  Released
+	needed    func(context.Context, []cid.Cid) []bool
 	current   func(context.Context) error
 	elsewhere bool // the node is not the peer's own
 	updater   Updater
@@ -384,7 +385,7 @@ func (r *rig) open() *Tracker {
 	if r.elsewhere {
 		strays = nil
 	}
-	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Held: r.held, Wall: r.wall})
+	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Needed: r.needed, Held: r.held, Wall: r.wall})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package collecting
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -33,6 +34,13 @@ type Monitor interface {
 	View() []api.PeerView
 }
 
+// Guard delays GC while pending pins may need unpinned blocks.
+type Guard interface {
+	// Await precedes a GC. The error says why garbage is kept, and proceed whether the GC
+	// should run nevertheless, because it can remove some.
+	Await(ctx context.Context) (proceed bool, err error)
+}
+
 // Deps are what a Collector works with.
 type Deps struct {
 	Self    peer.ID
@@ -42,6 +50,7 @@ type Deps struct {
 	Monitor Monitor
 	Peers   *peers.Peers
 	Logger  *slog.Logger
+	Guard   Guard // nil: GC never waits
 }
 
 // Collector collects the garbage of this peer, and has others collect theirs.
@@ -131,10 +140,15 @@ func (c *Collector) collectAt(ctx context.Context, member peer.ID, removed func(
 	return c.deps.Remote.CollectGarbage(ctx, member, removed)
 }
 
-// CollectGarbage collects garbage on this peer, and tells of each block as it goes.
+// CollectGarbage collects garbage on this peer, and tells of each block as it goes. The error
+// is unavailable if garbage was kept for pending pins.
 func (c *Collector) CollectGarbage(ctx context.Context, removed func(api.RepoGCKey)) error {
+	proceed, kept := c.await(ctx)
+	if !proceed {
+		return kept
+	}
 	end := c.own.begin()
-	err := c.deps.Node.GC(ctx, removed)
+	err := cmp.Or(c.deps.Node.GC(ctx, removed), kept)
 	end()
 	// An add that comes right after shall not be refused for want of the space
 	// that has just become free.
@@ -142,6 +156,13 @@ func (c *Collector) CollectGarbage(ctx context.Context, removed func(api.RepoGCK
 		c.deps.Logger.Debug("the leader does not know of the free space yet", "err", unheard)
 	}
 	return err
+}
+
+func (c *Collector) await(ctx context.Context) (proceed bool, err error) {
+	if c.deps.Guard == nil {
+		return true, nil
+	}
+	return c.deps.Guard.Await(ctx)
 }
 
 // LocalRepoGC collects garbage on this peer for one of an older version, which is told when

@@ -15,7 +15,7 @@ import (
 const longest = time.Hour
 
 // Turn begins a collection of garbage by the clock, and returns what ends it; nil: another
-// peer collects or no leader answers, and this one is to try again in a minute or so. A collection
+// peer collects, no leader answers or pending pins may need the garbage, and this one is to try again in a minute or so. A collection
 // keeps the disk busy, and writers wait while it removes blocks: they shall find others. urgent:
 // this one's disk is full, which waits for no other.
 //
@@ -23,6 +23,22 @@ const longest = time.Hour
 // do so at once, the one whose report came second sees the first. One that no leader hears
 // tries again, too: its collection would be refused, and count as one that was in vain.
 func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
+	if end = c.takeTurn(ctx, urgent); end == nil {
+		return nil
+	}
+	proceed, kept := c.await(ctx)
+	if kept != nil && ctx.Err() == nil {
+		c.deps.Logger.Info("periodic garbage collection is deferred", "partly", proceed, "reason", kept)
+	}
+	if !proceed {
+		end()
+		return nil
+	}
+	return end
+}
+
+// takeTurn is Turn without the wait for pending pins.
+func (c *Collector) takeTurn(ctx context.Context, urgent bool) (end func()) {
 	other := collects(c.deps.Monitor.View(), c.deps.Self)
 	if other == "" || urgent {
 		end = c.own.begin()

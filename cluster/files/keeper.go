@@ -30,6 +30,8 @@ const (
 	// idleLook is how often a tree that was not changed is looked at: somebody may
 	// have unpinned it.
 	idleLook = 10 * time.Minute
+	// maxTrees is how many trees Register lets accumulate before it unpins superseded ones.
+	maxTrees = 8
 )
 
 // Node has the tree.
@@ -66,18 +68,19 @@ type Keeper struct {
 	node    Node
 	cluster Cluster
 	logger  *slog.Logger
-	told    map[cid.Cid]bool // of trees of other repositories
+	busy    chan struct{}    // held while the tree is compared with its pins
+	told    map[cid.Cid]bool // of trees of other repositories; guarded by busy
 }
 
 // New returns a keeper; it starts nothing.
 func New(cfg Config, node Node, cluster Cluster, logger *slog.Logger) *Keeper {
-	return &Keeper{cfg: cfg, node: node, cluster: cluster, logger: logger, told: map[cid.Cid]bool{}}
+	return &Keeper{cfg: cfg, node: node, cluster: cluster, logger: logger, busy: make(chan struct{}, 1), told: map[cid.Cid]bool{}}
 }
 
 // Run keeps the tree pinned until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
 	for wait := fetchLook; ; {
-		waiting, err := k.keep(ctx)
+		waiting, err := k.keep(ctx, 0)
 		if err != nil && ctx.Err() == nil {
 			k.logger.Info("the cluster does not keep the newest tree of files of this peer yet", "err", err)
 		}
@@ -95,6 +98,22 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 	}
 }
+
+// Register returns once the cluster has accepted a pin of the tree as it is now. From then on no GC
+// removes what the tree links to (INV-LINKED). It does nothing if the Keeper is off.
+func (k *Keeper) Register(ctx context.Context) error {
+	if k.cfg.Off {
+		return nil
+	}
+	_, err := k.keep(ctx, maxTrees)
+	if errors.As(err, &clearError{}) {
+		return nil // the tree is pinned, and Run unpins the others later
+	}
+	return err
+}
+
+// clearError is a failure to unpin former trees.
+type clearError struct{ error }
 
 // settle waits until the tree does not change for a moment.
 func (k *Keeper) settle(ctx context.Context) {
@@ -114,8 +133,14 @@ func (k *Keeper) settle(ctx context.Context) {
 }
 
 // keep pins the tree as it is now, and lets go of former ones once the holders have
-// it. It says whether that is still to be waited for.
-func (k *Keeper) keep(ctx context.Context) (waiting bool, err error) {
+// it, unless no more than spare trees are pinned. It says whether that is still to be waited for.
+func (k *Keeper) keep(ctx context.Context, spare int) (waiting bool, err error) {
+	select {
+	case k.busy <- struct{}{}:
+		defer func() { <-k.busy }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
 	repo, err := k.node.RepoID(ctx)
 	if err != nil {
 		return false, err
@@ -137,7 +162,13 @@ func (k *Keeper) keep(ctx context.Context) (waiting bool, err error) {
 		}
 		pins = append(pins, made)
 	}
-	return k.clear(ctx, root, pins)
+	if len(pins) <= spare {
+		return len(pins) > 1, nil
+	}
+	if waiting, err = k.clear(ctx, root, pins); err != nil {
+		return waiting, clearError{err}
+	}
+	return waiting, nil
 }
 
 // pins are the trees of this repository that the cluster keeps, the oldest first.

@@ -3,12 +3,16 @@ package daemon
 import (
 	"context"
 	"iter"
+	"slices"
+	"time"
 
 	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/admission"
+	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/internal/wanted"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -22,10 +26,80 @@ func (c collecting) turn(ctx context.Context, urgent bool) (end func()) {
 	return c.d.cluster.Turn(ctx, urgent)
 }
 
+// guards keep unpinned content while incomplete pins may link to it (INV-LINKED).
+type guards struct {
+	gc     *wanted.Guard
+	unpins *wanted.Guard // for an external node, whose GC respects only its own pins; else nil
+}
+
+func (d *Daemon) openGuards() {
+	deps := wanted.GuardDeps{Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, View: d.monitor.View,
+		Collecting: func() bool { return d.cluster.Collecting() > 0 }, Logger: d.logger.With("part", "gc")}
+	if d.opts.Config.IPFSNode == "" {
+		deps.Node = d.node
+	} else {
+		d.guards.unpins = wanted.NewGuard(deps)
+	}
+	d.guards.gc = wanted.NewGuard(deps)
+	d.tell = append(d.tell, d.guards.gc.Conditions)
+}
+
+func (g guards) run(ctx context.Context) error {
+	running, ctx := errgroup.WithContext(ctx)
+	running.Go(func() error { return g.gc.Run(ctx) })
+	if g.unpins != nil {
+		running.Go(func() error { return g.unpins.Run(ctx) })
+	}
+	return running.Wait()
+}
+
+// How long a GC waits for the tracker to remove the node's pins. In an external node it retries
+// a postponed unpin every ten seconds.
+const (
+	unpinWait         = 2 * time.Second
+	externalUnpinWait = 12 * time.Second
+)
+
+// Await is cluster.Deps.Guard. It also gives the tracker a moment to carry out the unpins so far,
+// so that a GC right after an unpin frees the space.
+func (c collecting) Await(ctx context.Context) (proceed bool, err error) {
+	d := c.d
+	if proceed, err = d.guards.gc.Await(ctx); !proceed {
+		return false, err
+	}
+	wait := unpinWait
+	if d.guards.unpins != nil {
+		wait = externalUnpinWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	applied := d.state.Applied()
+	unpinning := func() bool {
+		looked, counts := d.tracker.Looked(), d.tracker.Counts()
+		return looked < applied || counts[api.StatusUnpinQueued]+counts[api.StatusUnpinning] > 0
+	}
+	for unpinning() && pause.For(ctx, 10*time.Millisecond) {
+	}
+	return true, err
+}
+
+// needed is pintracker.Deps.Needed. If the Guard cannot tell, all stay pinned.
+func (c collecting) needed(ctx context.Context, cids []cid.Cid) []bool {
+	if c.d.guards.unpins == nil {
+		return make([]bool, len(cids))
+	}
+	needed, err := c.d.guards.unpins.Needed(ctx, cids)
+	if err != nil {
+		c.d.logger.Debug("unpins are postponed", "part", "gc", "err", err)
+		return slices.Repeat([]bool{true}, len(cids))
+	}
+	return needed
+}
+
 // watch is node.Config.Wanted.
 func (c collecting) watch() contract.Wanted {
 	d := c.d
-	return d.guardGC(wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node,
+	return d.guardGC(wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node, Unpins: d.guards.gc,
 		Later: c.littered, Logger: d.logger.With("part", "node")}).Each)
 }
 

@@ -1,2 +1,3 @@
-// Package wanted lists the pins of the cluster whose blocks a peer's collection of garbage must leave alone.
+// Package wanted decides what a peer's GC must keep: List names the pins whose blocks stay, and
+// Guard keeps unpinned content while an incomplete pin may link to it.
 package wanted

@@ -2,6 +2,7 @@ package wanted
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"log/slog"
 	"slices"
@@ -45,6 +46,11 @@ type Node interface {
 	Free(context.Context) (bytes uint64, err error)
 }
 
+// Unpins tells which unpinned roots pending pins may still need. Guard implements it.
+type Unpins interface {
+	Unpinned(after uint64) (roots []cid.Cid, through uint64, err error)
+}
+
 // Deps are what a List works with.
 type Deps struct {
 	Self    peer.ID
@@ -52,6 +58,7 @@ type Deps struct {
 	Tracker Tracker
 	Cluster Cluster
 	Node    Node
+	Unpins  Unpins
 	// Later is called when something is kept that becomes garbage without an unpin at this peer.
 	Later  func()
 	Logger *slog.Logger
@@ -101,13 +108,15 @@ type List struct {
 	listed bool      // all were
 	since  uint64    // the index of the pinset before that
 	left   []cid.Cid // were given up then; 'recover' takes them up again without a change of the pinset
+	unpins uint64    // the index up to which the first call listed unpinned roots
 }
 
 // New makes a List.
 func New(deps Deps) *List { return &List{deps: deps} }
 
-// Each calls keep, until that returns false, with the pins that this peer shall hold, and with
-// those of others that may need what lies here. The first call goes through all of them, and may
+// Each calls keep, until that returns false, with the pins that this peer shall hold, with
+// those of others that may need what lies here, and with what was unpinned after the horizon of
+// the Guard. The first call goes through all of them, and may
 // take long. Writers wait for later calls, so these ask nobody but the leader, and leave out what
 // the first one had and has not changed since, as long as the pinset knows which that is.
 func (l *List) Each(ctx context.Context, keep func(api.Pin) bool) error {
@@ -138,7 +147,36 @@ func (l *List) Each(ctx context.Context, keep func(api.Pin) bool) error {
 			return err
 		}
 	}
-	return others.flush(ctx)
+	if err := others.flush(ctx); err != nil {
+		return err
+	}
+	return l.unpinned(ctx, first, keep) // last, so that it covers what was unpinned during the listing
+}
+
+// unpinned keeps the DAGs that were unpinned after the horizon, if their roots are here (INV-LINKED).
+func (l *List) unpinned(ctx context.Context, first bool, keep func(api.Pin) bool) error {
+	roots, through, err := l.deps.Unpins.Unpinned(l.unpins)
+	if err != nil {
+		return err
+	}
+	if first {
+		l.unpins = through
+	}
+	for some := range slices.Chunk(roots, askAtOnce) {
+		has, err := l.deps.Node.Has(ctx, some)
+		if err != nil {
+			return fmt.Errorf("look for unpinned roots: %w", err)
+		}
+		for i, root := range some {
+			if !has[i] {
+				continue
+			}
+			if l.deps.Later(); !keep(api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}) {
+				return nil
+			}
+		}
+	}
+	return nil
 }
 
 // own keeps a pin of this peer's, and what it is an update of until it is whole: that may be unpinned

@@ -66,6 +66,7 @@ type world struct {
 	here    told
 	whole   map[string]bool // of the pins whose roots are here
 	holders map[string][]api.PinInfoShort
+	unpins  Unpins
 	barrier error
 	check   error
 	damaged []cid.Cid
@@ -81,13 +82,17 @@ func newWorld(t *testing.T) *world {
 	}
 	t.Cleanup(func() { _ = pinset.Close() })
 	w := &world{T: t, pinset: pinset, names: map[api.Cid]string{}, here: told{now: map[cid.Cid]api.PinInfoShort{}},
-		whole: map[string]bool{}, holders: map[string][]api.PinInfoShort{}}
+		whole: map[string]bool{}, holders: map[string][]api.PinInfoShort{}, unpins: noUnpins{}}
 	w.apply(state.RaiseVersionCommand{Version: state.CommandVersion}.Encode())
 	return w
 }
 
+type noUnpins struct{}
+
+func (noUnpins) Unpinned(uint64) ([]cid.Cid, uint64, error) { return nil, 0, nil }
+
 func (w *world) list() *List {
-	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Later: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
+	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Unpins: w.unpins, Later: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func (w *world) RepoSize(context.Context) (uint64, error) { return 100 << 30, nil }

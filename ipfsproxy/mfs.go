@@ -1,0 +1,131 @@
+package ipfsproxy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+)
+
+// mfsCommands is middleware before the node's RPC handler, for the MFS commands that need more
+// than Kubo does. Requests reach it in canonical form.
+type mfsCommands struct {
+	node     http.Handler
+	register func(context.Context) error // see Deps.RegisterMFS
+}
+
+// ServeHTTP passes every request to the node.
+func (m mfsCommands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	command := strings.TrimPrefix(r.URL.Path, kuborpc.Root+"/")
+	switch {
+	case r.Method != http.MethodPost:
+	case command == "files/cp" && m.register != nil && !isMFSPath(r.URL.Query().Get("arg")):
+		m.copy(w, r)
+		return
+	case command == "files/read" || command == "files/ls" || command == "files/stat":
+		if timeout, err := time.ParseDuration(r.URL.Query().Get("timeout")); err == nil {
+			m.read(w, r, timeout)
+			return
+		}
+	}
+	m.node.ServeHTTP(w, r)
+}
+
+// isMFSPath reports whether Kubo certainly takes the source of a copy from MFS.
+func isMFSPath(source string) bool {
+	namespace, _, _ := strings.Cut(strings.TrimPrefix(path.Clean(source), "/"), "/")
+	return strings.HasPrefix(source, "/") && namespace != "ipfs" && namespace != "ipns" && namespace != "ipld"
+}
+
+// copy answers 'files cp' once the cluster has accepted a pin of the new tree (INV-LINKED). Kubo
+// fetches only the root of the source, so nothing else tells the peers that have the rest to keep it.
+// No other command links content into MFS that is neither on this node nor in an earlier tree.
+func (m mfsCommands) copy(w http.ResponseWriter, r *http.Request) {
+	answer := newCapture(64 << 10)
+	m.node.ServeHTTP(answer, r)
+	if answer.WriteHeader(http.StatusOK); answer.failure() == nil {
+		if err := m.register(r.Context()); err != nil {
+			maps.Copy(w.Header(), answer.header) // for CORS
+			w.Header().Del("Content-Length")
+			writeFailure(w, http.StatusInternalServerError, fmt.Sprintf("cp: the copy is in MFS, but the cluster has not pinned it yet: %v. "+
+				"The peer keeps trying; do not unpin the source before 'cluster-ctl pin ls' shows the new tree", err))
+			return
+		}
+	}
+	answer.relay(w)
+}
+
+// read enforces the timeout of a command that only reads. Kubo ignores it while it resolves an MFS
+// path, and waits minutes for a missing block; such a call is left to finish in the background.
+func (m mfsCommands) read(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
+	r = r.Clone(r.Context())
+	r.Body, r.ContentLength = http.NoBody, 0 // it must not be read after this handler returns
+	r.Header.Del("Content-Type")
+	out := &detachable{to: w, header: w.Header().Clone()}
+	done := make(chan any, 1)
+	go func() {
+		defer func() { done <- recover() }()
+		m.node.ServeHTTP(out, r)
+	}()
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	var panicked any
+	select {
+	case panicked = <-done:
+	case <-timer.C:
+		if out.detach() {
+			writeFailure(w, http.StatusInternalServerError, context.DeadlineExceeded.Error())
+			return
+		}
+		panicked = <-done // Kubo respects the timeout once it sends data
+	}
+	if panicked != nil {
+		panic(panicked) // net/http handles it, as if the node had run in this goroutine
+	}
+	maps.Copy(w.Header(), out.header) // trailers
+}
+
+// detachable is a ResponseWriter that can be cut off from its client until the response begins.
+type detachable struct {
+	to     http.ResponseWriter
+	header http.Header
+
+	decide   sync.Once
+	detached bool
+}
+
+// detach reports whether the response had not begun. It is then discarded.
+func (d *detachable) detach() bool {
+	d.decide.Do(func() { d.detached = true })
+	return d.detached
+}
+
+// begin reports whether the response goes to the client.
+func (d *detachable) begin() bool {
+	d.decide.Do(func() { maps.Copy(d.to.Header(), d.header) })
+	return !d.detached
+}
+
+// Header implements http.ResponseWriter.
+func (d *detachable) Header() http.Header { return d.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (d *detachable) WriteHeader(status int) {
+	if d.begin() {
+		d.to.WriteHeader(status)
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (d *detachable) Write(p []byte) (int, error) {
+	if !d.begin() {
+		return 0, http.ErrHandlerTimeout
+	}
+	return d.to.Write(p)
+}
