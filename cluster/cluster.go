@@ -197,6 +197,7 @@ type Deps struct {
 	Term       func() (term, leaders uint64) // of the agreement, and how many leaders this peer has known; nil: not told
 	Backup     func() api.BackupReport       // how backups by the clock go; nil: this peer makes none
 	Conditions func() []api.Condition        // what is wrong with this peer's parts now; nil: not told
+	Guard      collecting.Guard              // delays GC for pending pins; nil: it never waits
 	Logger     *slog.Logger
 	Wall       func() time.Time // the machine's clock, for times that are stored; nil: time.Now
 	// DrainWarnings tells what the drain of a peer does not move; nil: nothing is told.
@@ -261,7 +262,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 	c.Prover = proving.New(proving.Deps{Self: cfg.Self, Key: deps.Key, State: deps.State, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote, Peers: others,
 		Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger})
 	c.Repos = asking.NewRepos(asks, deps.Node, deps.Remote, others, deps.Logger)
-	c.Collector = collecting.New(collecting.Deps{Self: cfg.Self, Name: cfg.Name, Node: deps.Node, Remote: deps.Remote, Monitor: deps.Peers, Peers: others, Logger: deps.Logger})
+	c.Collector = collecting.New(collecting.Deps{Self: cfg.Self, Name: cfg.Name, Node: deps.Node, Remote: deps.Remote, Monitor: deps.Peers, Peers: others, Logger: deps.Logger, Guard: deps.Guard})
 
 	c.Health = health.New(health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost, NoLevels: cfg.NoLevels, PeerTimeout: cfg.PeerTimeout},
 		health.Deps{State: deps.State, Log: raft, Monitor: deps.Peers, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote, Peers: others, Clock: clock,

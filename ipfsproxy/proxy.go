@@ -93,6 +93,9 @@ type Deps struct {
 	// HoldOff holds garbage collection off on this peer until release is called;
 	// nil: nothing is collected.
 	HoldOff func(ctx context.Context) (release func(), err error)
+	// RegisterMFS returns once the cluster has accepted a pin of the node's MFS tree as it is
+	// now; nil: MFS is not pinned.
+	RegisterMFS func(ctx context.Context) error
 	// Spools keep answers that cannot go to their clients yet. nil: some of them,
 	// in memory.
 	Spools *spool.Store
@@ -129,6 +132,7 @@ func New(deps Deps, config Config) http.Handler {
 	if deps.Spools == nil {
 		deps.Spools = spool.InMemory()
 	}
+	deps.Node = mfsCommands{node: deps.Node, register: deps.RegisterMFS}
 	if deps.HoldOff == nil {
 		deps.HoldOff = func(context.Context) (func(), error) { return func() {}, nil }
 	}

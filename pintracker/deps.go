@@ -104,8 +104,11 @@ type Deps struct {
 	// Released is asked before a pin that moved away is dropped here; nil: it
 	// may be dropped at once.
 	Released Released
-	Held     func() int64 // bytes of blocks that have come and are not written yet; nil: nobody knows
-	Strays   Strays       // nil: they are not looked for, and what the pinset never asked for stays
+	// Needed reports which of some CIDs, all removed from the pinset, must stay pinned in the node
+	// for now, because incomplete pins may link to them; nil: none.
+	Needed func(ctx context.Context, cids []cid.Cid) []bool
+	Held   func() int64 // bytes of blocks that have come and are not written yet; nil: nobody knows
+	Strays Strays       // nil: they are not looked for, and what the pinset never asked for stays
 	// Current returns when the pinset contains all that was acknowledged before. It is
 	// asked before strays are looked for.
 	Current func(context.Context) error

@@ -106,7 +106,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		recognition: &recognition{claims: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, known: make(chan struct{})},
 		follower:    &follower{ledger: l, source: deps.Source, logger: deps.Logger, wake: l.toDiff},
 		fetcher:     &fetcher{ledger: l, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers, pinner: pinner, absence: away, wake: l.toFetch},
-		unpinner:    &unpinner{ledger: l, node: deps.Node, strays: deps.Strays, released: deps.Released, allowed: deps.MayUnpin, absence: away, wake: l.toUnpin},
+		unpinner:    &unpinner{ledger: l, node: deps.Node, strays: deps.Strays, released: deps.Released, allowed: deps.MayUnpin, needed: deps.Needed, absence: away, wake: l.toUnpin},
 		strays:      &strays{ledger: l, node: deps.Strays, current: deps.Current, logger: deps.Logger},
 	}, nil
 }

@@ -33,7 +33,8 @@ type unpinner struct {
 	node     Node
 	strays   Strays
 	released Released
-	allowed  func(context.Context) error // Deps.MayUnpin
+	allowed  func(context.Context) error             // Deps.MayUnpin
+	needed   func(context.Context, []cid.Cid) []bool // nil: none is
 	absence  *absence
 	wake     signal
 }
@@ -102,6 +103,9 @@ func (u *unpinner) start(queue *store.Queue) (ops []*op, waited, wait time.Durat
 
 func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 	ops, err := u.free(ctx, ops)
+	if err == nil {
+		ops, err = u.unneeded(ctx, ops)
+	}
 	if err != nil || len(ops) == 0 {
 		return err
 	}

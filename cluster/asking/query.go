@@ -10,6 +10,12 @@ import (
 // query is a search as it is planned.
 type query struct{ api.PinSearch }
 
+// Selects leaves out replaced pins: the cluster keeps them only for their blocks, and the
+// Pinning Service API says that they are gone.
+func (q query) Selects(pin api.Pin) bool {
+	return pin.Metadata[api.MetaReplacedBy] == "" && q.PinSearch.Selects(pin)
+}
+
 // filter is what the pinset can look up of a query: it selects what Selects
 // does, and some more.
 func (q query) filter() api.PinFilter {

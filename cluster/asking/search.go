@@ -214,7 +214,8 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 // another status are subtracted as far as they are not too many.
 func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
 	n, err := s.count(ctx, q)
-	if err == nil && q.Name != "" && q.Match != api.MatchExact {
+	// The indexes count replaced pins, too, so a short list is counted by reading it.
+	if err == nil && (n <= few || q.Name != "" && q.Match != api.MatchExact) {
 		if n > readable {
 			return found, nil
 		}

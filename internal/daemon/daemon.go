@@ -86,6 +86,8 @@ type parts struct {
 	replacing   *replacing.List
 	rescue      *replicas.Rescue
 	checker     *replicas.Checker
+	files       *files.Keeper
+	guards      guards
 	alerts      *alertlog.History
 	trust       *swarm.Trust
 	guests      *swarm.Guests    // nil in simulation
@@ -268,8 +270,9 @@ func (d *Daemon) run(ctx context.Context, s *stages) error {
 	s.start("alerts", d.alerts.Run)
 	d.replacing = replacing.Open(waiting, d.cluster, d.logger.With("part", "replacing"))
 	s.start("replacing", d.replacing.Run)
-	keeper := files.New(files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}, d.node, d.cluster, d.logger.With("part", "files"))
-	s.start("files", func(ctx context.Context) error { return runWhen(ctx, d.node.Ready(), keeper.Run) })
+	d.files = files.New(files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}, d.node, d.cluster, d.logger.With("part", "files"))
+	s.start("files", func(ctx context.Context) error { return runWhen(ctx, d.node.Ready(), d.files.Run) })
+	s.start("GC guards", d.guards.run)
 	s.start("tracker", func(ctx context.Context) error { return runWhen(ctx, d.node.Ready(), d.tracker.Run) })
 	return nil
 }
@@ -338,6 +341,7 @@ func (d *Daemon) openTracker(s *stages) error {
 			Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
 			Held:     func() int64 { return d.node.Stats().FetchHeld },
 			MayUnpin: d.checker.MayDelete,
+			Needed:   collecting{d}.needed,
 			Strays:   strays, Current: func(ctx context.Context) error { return d.cluster.Barrier(ctx) },
 			Dir: filepath.Join(d.opts.Dir, "tracker"), Logger: d.logger.With("part", "tracker"), Wall: d.seams.Wall,
 			Events: pintracker.Events{Failed: d.declines.Note}})
@@ -379,6 +383,7 @@ func (d *Daemon) openCluster() error {
 		deps.Backup = d.keeper.Report
 	}
 	deps.Conditions, deps.DrainWarnings = d.conditions, d.drainWarnings
+	deps.Guard = collecting{d}
 	d.tell = append(d.tell, d.membership.Conditions, damage{d.seams.FS, d.remains, d.log.Damaged}.Conditions)
 	if d.opts.Config.IPFSNode == "" { // another one gets through the peers what it does not reach
 		d.tell = append(d.tell, (&isolation{self: d.ID(), view: d.monitor.View, reaches: d.node.Reaches, opened: d.node.Ready()}).Conditions)
@@ -394,6 +399,7 @@ func (d *Daemon) openCluster() error {
 	if err != nil {
 		return err
 	}
+	d.openGuards()
 	services.Cluster, services.Tracker, services.Monitor = answers{d.cluster.AsLeader(), d.cluster, func(id peer.ID) api.Member { return swarm.Whereabouts(d.host, d.trust, id) }}, d.cluster, d.monitor
 	services.Joiner = joiner{d.cluster, d.monitor.Leaderless}
 	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}

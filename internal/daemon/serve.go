@@ -122,7 +122,7 @@ const (
 func (d *Daemon) openGates() {
 	d.metrics.Show(d.picture)
 	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{Logger: d.logger.With("part", "restapi"), Stopping: d.rest.Stopping(), Spools: d.spools, Metrics: d.metrics.Handler(), Observer: d.observer(), AlertHistory: d.alerts.Records}))
-	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{Service: d.cluster, Adder: d.adder, Node: d.node.RPC(), WebUI: d.node.WebUI(), HoldOff: d.node.HoldOff,
+	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{Service: d.cluster, Adder: d.adder, Node: d.node.RPC(), WebUI: d.node.WebUI(), HoldOff: d.node.HoldOff, RegisterMFS: d.files.Register,
 		Replacements: d.replacing, Spools: d.spools, Logger: d.logger.With("part", "proxy")}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.logger.With("part", "pinsvc"), Replacements: d.replacing}))
 	d.gateway.Ready(d.node.Gateway(lenders(d).Reading))

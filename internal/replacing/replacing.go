@@ -158,6 +158,30 @@ func (l *List) Finish(ctx context.Context, old api.Pin, next api.Cid, patience t
 	return why
 }
 
+// Discard unpins the pins that next replaces, directly or through others, because next is about to
+// be unpinned itself. A pin that was requested again or protected in the meantime stays.
+func (l *List) Discard(ctx context.Context, next api.Cid) error {
+	var replaced []api.Pin
+	seen := map[api.Cid]bool{next: true}
+	for queue := []api.Cid{next}; len(queue) > 0; queue = queue[1:] {
+		for pin, err := range l.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaReplacedBy: queue[0].String()}}) {
+			if err != nil {
+				return err
+			}
+			if !seen[pin.Cid] {
+				seen[pin.Cid], replaced, queue = true, append(replaced, pin), append(queue, pin.Cid)
+			}
+		}
+	}
+	for _, pin := range slices.Backward(replaced) { // the oldest first, so that none outlives its replacement
+		_, err := l.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Revision: pin.Revision})
+		if code := api.CodeOf(err); err != nil && code != api.CodeNotFound && code != api.CodeConflict && code != api.CodeProtected {
+			return fmt.Errorf("unpin %s, which %s replaces: %w", pin.Cid, next, err)
+		}
+	}
+	return nil
+}
+
 // later has Run finish a replacement. Of several of one pin the last counts.
 func (l *List) later(old api.Cid, r replacement) error {
 	l.mu.Lock()

@@ -294,7 +294,7 @@ func TestReplaceKeepsWhatIsAskedForMeanwhile(t *testing.T) {
 		f.statuses[to] = []api.TrackerStatus{api.StatusPinning, api.StatusPinning}
 		begun := time.Now()
 		f.meantime = func() {
-			if time.Since(begun) > 2*time.Second {
+			if time.Since(begun) > 50*time.Millisecond {
 				f.pins[from] = api.Pin{Cid: from, Revision: 5}
 				delete(f.statuses, to)
 			}
@@ -303,6 +303,49 @@ func TestReplaceKeepsWhatIsAskedForMeanwhile(t *testing.T) {
 		w := do(t, f, "POST", "/pins/"+from.String(), fmt.Sprintf(`{"cid":%q}`, to), &got)
 		if w.Code != 202 || got.Status != "pinned" || f.pins[from].Revision != 5 || !strings.Contains(got.Info["status_details"], from.String()+" was changed meanwhile and stays pinned") {
 			t.Errorf("%d %s, pins %v", w.Code, w.Body, f.pins)
+		}
+	})
+}
+
+// A replaced pin is gone for the client at once, while the cluster keeps it for its blocks.
+func TestReplacedPinIsGoneAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake()
+		a, b, c := cidOf(1), cidOf(2), cidOf(3)
+		for _, id := range []api.Cid{a, b, c} {
+			f.statuses[id] = []api.TrackerStatus{api.StatusPinning, api.StatusPinning}
+		}
+		expect := func(want int, method, path string, pin api.Cid) {
+			t.Helper()
+			body := ""
+			if pin.Defined() {
+				body = fmt.Sprintf(`{"cid":%q}`, pin)
+			}
+			if w := do(t, f, method, path, body, nil); w.Code != want {
+				t.Errorf("%s %s: %d %s, want %d", method, path, w.Code, w.Body, want)
+			}
+		}
+		began := time.Now()
+		expect(202, "POST", "/pins", a)
+		expect(202, "POST", "/pins/"+a.String(), b)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the replacement took %s", took)
+		}
+		expect(404, "GET", "/pins/"+a.String(), api.Cid{})
+		expect(404, "DELETE", "/pins/"+a.String(), api.Cid{})
+		expect(404, "POST", "/pins/"+a.String(), c)
+		expect(202, "POST", "/pins/"+b.String(), c)
+		for _, query := range []string{"status=pinning", "status=queued,pinning,pinned,failed", "status=pinning&cid=" + a.String() + "," + c.String()} {
+			var list listing
+			if do(t, f, "GET", "/pins?"+query, "", &list); list.Count != 1 || len(list.Results) != 1 || list.Results[0].RequestID != c.String() {
+				t.Errorf("%s lists %+v", query, list)
+			}
+		}
+		if len(f.pins) != 3 {
+			t.Errorf("%d pins are kept while the last is incomplete", len(f.pins))
+		}
+		if expect(202, "DELETE", "/pins/"+c.String(), api.Cid{}); len(f.pins) != 0 {
+			t.Errorf("replaced pins outlive their replacement: %v", f.pins)
 		}
 	})
 }

@@ -28,7 +28,7 @@ func (s *server) operations() []operation {
 		}}, s.list},
 		{route.Route{Method: "POST", Path: "/pins", Does: "pins, with the cluster's default replication"}, s.create},
 		{route.Route{Method: "GET", Path: one, Does: "shows a pin"}, s.get},
-		{route.Route{Method: "POST", Path: one, Does: "pins another CID, and unpins this one when that is pinned"}, s.replace},
+		{route.Route{Method: "POST", Path: one, Does: "pins another CID; this request is gone at once, and its blocks are kept until the new one is pinned"}, s.replace},
 		{route.Route{Method: "DELETE", Path: one, Does: "unpins"}, s.remove},
 		{route.Route{Method: "GET", Path: "/health", Does: "says that the process serves; not part of the specification"},
 			func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }},

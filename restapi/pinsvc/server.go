@@ -27,9 +27,9 @@ const (
 	maxBody     = 256 << 10
 	maxKeyBytes = 256
 
-	// replaceWait is how long a client that replaces a pin waits for the new one:
-	// most share nearly all with the old one, and are there soon.
-	replaceWait = 10 * time.Second
+	// replaceWait is how long a replace request waits for the new pin. Most share nearly all
+	// blocks with the old one, which then need not be remembered on disk for a later unpin.
+	replaceWait = 250 * time.Millisecond
 )
 
 // Config is what New may be told; its zero value works.
@@ -123,9 +123,9 @@ func (s *server) get(w http.ResponseWriter, r *http.Request) {
 // replace pins the new CID, and lets go of the old one when that is whole: until
 // then the old pin alone keeps what both share from being collected. What takes
 // longer than replaceWait is finished later; the same request once more finishes
-// it, too, through any peer.
+// it, too, through any peer. For all other requests the old pin is gone at once.
 func (s *server) replace(w http.ResponseWriter, r *http.Request) {
-	old, err := s.find(r)
+	old, err := s.lookUp(r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -133,6 +133,10 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 	body, options, id, err := readPin(w, r)
 	if err != nil {
 		s.fail(w, r, err)
+		return
+	}
+	if next := old.Metadata[api.MetaReplacedBy]; next != "" && next != body.Cid.String() {
+		s.fail(w, r, errNoRequest(r))
 		return
 	}
 	other := !old.Cid.Equals(body.Cid.Cid) // which somebody else may have pinned already
@@ -189,6 +193,12 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	if replaced, ok := s.replacements.(discarder); ok && !pin.Protect {
+		if err := replaced.Discard(r.Context(), pin.Cid); err != nil {
+			s.fail(w, r, err)
+			return
+		}
+	}
 	if _, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: pin.Cid, RequestID: id}); err != nil {
 		s.fail(w, r, err)
 		return
@@ -203,20 +213,32 @@ func (s *server) catchUp(ctx context.Context) error {
 	return err
 }
 
-// find reads the pin that the path names. What is not a CID was never a
-// request id of ours.
+// find reads the pin that the path names. A replaced pin is not found, although the cluster
+// keeps it until its replacement is complete.
 func (s *server) find(r *http.Request) (api.Pin, error) {
-	text := mux.Vars(r)["requestid"]
-	c, err := api.DecodeCid(text)
+	pin, err := s.lookUp(r)
+	if err == nil && pin.Metadata[api.MetaReplacedBy] != "" {
+		return api.Pin{}, errNoRequest(r)
+	}
+	return pin, err
+}
+
+func errNoRequest(r *http.Request) error {
+	return api.Errorf(api.CodeNotFound, "there is no pin request %q", mux.Vars(r)["requestid"])
+}
+
+// lookUp is find, including replaced pins. What is not a CID was never a request id of ours.
+func (s *server) lookUp(r *http.Request) (api.Pin, error) {
+	c, err := api.DecodeCid(mux.Vars(r)["requestid"])
 	if err != nil {
-		return api.Pin{}, api.Errorf(api.CodeNotFound, "there is no pin request %q", text)
+		return api.Pin{}, errNoRequest(r)
 	}
 	if err := s.catchUp(r.Context()); err != nil {
 		return api.Pin{}, err
 	}
 	pin, err := s.service.Allocation(r.Context(), c)
 	if errors.Is(err, api.ErrNotFound) {
-		return api.Pin{}, api.Errorf(api.CodeNotFound, "there is no pin request %q", text)
+		return api.Pin{}, errNoRequest(r)
 	}
 	return pin, err
 }

@@ -17,6 +17,12 @@ type Replacements interface {
 	Finish(ctx context.Context, old api.Pin, next api.Cid, patience time.Duration) string
 }
 
+// discarder is implemented by Replacements that can finish a replacement early.
+type discarder interface {
+	// Discard unpins the pins that next replaces.
+	Discard(ctx context.Context, next api.Cid) error
+}
+
 // Service is what the API asks of the cluster.
 type Service interface {
 	// ReadAt returns once reads of this peer show what is asked for.
