@@ -24,7 +24,7 @@ func (r *Reader) readText() error {
 		return nil
 	}
 	trimmed := bytes.TrimSpace(raw)
-	if len(bytes.Trim(trimmed, delimiters+`" `)) == 0 {
+	if !bytes.ContainsFunc(trimmed, func(c rune) bool { return !strings.ContainsRune(delimiters+`" `, c) }) {
 		return nil // a blank line, or a row of empty cells
 	}
 	if trimmed[0] == '#' {
@@ -45,14 +45,16 @@ func (r *Reader) readText() error {
 
 // takeReference handles a CID or a path with an optional comment. A path may contain commas and spaces.
 func (r *Reader) takeReference(line int, text string) bool {
-	text, _, _ = strings.Cut(text, " #")
-	text, _, _ = strings.Cut(text, "\t# ")
-	text = strings.TrimSpace(text)
-	pin, err := api.ParseBulkText(text, false, api.PinOptions{})
-	if err != nil || strings.Contains(text, "\t") || !utf8.ValidString(text) {
+	if strings.IndexByte(text, '#') >= 0 {
+		text, _, _ = strings.Cut(text, " #")
+		text, _, _ = strings.Cut(text, "\t# ")
+		text = strings.TrimSpace(text)
+	}
+	id, path, err := api.ParsePath(text)
+	if err != nil || path != "" && (strings.Contains(text, "\t") || !utf8.ValidString(text)) {
 		return false
 	}
-	r.queue(Record{Line: line, Bare: true, pin: pin})
+	r.queue(Record{Line: line, Bare: true, pin: api.BulkLine{Cid: id, Path: path}})
 	return true
 }
 
