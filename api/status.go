@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -217,14 +218,20 @@ func (g *GlobalPinInfo) UnmarshalJSON(data []byte) error {
 const receivingTime = 10 * time.Second
 
 // Stuck reports whether a pin has no reachable complete copy and no holder is making progress:
-// each one has failed, finds no provider, is down, or was removed. PeerMap must be unfiltered.
+// each one has failed, finds no provider, is down, or was removed. If a holder is lost, a
+// replacement that has no block yet is not progress. PeerMap must be unfiltered.
 func (g GlobalPinInfo) Stuck(now time.Time) bool {
+	lost := slices.ContainsFunc(g.Allocations, func(id peer.ID) bool {
+		short, member := g.PeerMap[id.String()]
+		return !member || short.Status == StatusClusterError
+	})
 	for _, short := range g.PeerMap {
 		switch short.Trusted() {
 		case StatusPinned:
 			return false
 		case StatusPinQueued, StatusPinning:
-			if short.Reason == "" || short.LastBlockAt != nil && now.Sub(*short.LastBlockAt) < receivingTime {
+			receiving := short.LastBlockAt != nil && now.Sub(*short.LastBlockAt) < receivingTime
+			if receiving || short.Reason == "" && (!lost || short.Blocks > 0) {
 				return false
 			}
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -87,5 +88,15 @@ func TestExplainHolderThatIsDown(t *testing.T) {
 		if up, down := strings.Contains(p.Why, "is up"), strings.Contains(p.Why, "is down"); up != (p.Peer == testPeer(2)) || down != (p.Peer == testPeer(1)) {
 			t.Errorf("%s: %s", p.PeerName, p.Why)
 		}
+	}
+	if err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1), Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	if explanation, err = f.cluster.Explain(t.Context(), testCid(1)); err != nil {
+		t.Fatal(err)
+	}
+	removed := func(p api.PeerReason) bool { return p.Peer == testPeer(1) && strings.Contains(p.Does, "was removed") }
+	if !slices.ContainsFunc(explanation.Peers, removed) {
+		t.Errorf("the removed holder: %+v", explanation.Peers)
 	}
 }

@@ -137,13 +137,13 @@ func TestStuckAlert(t *testing.T) {
 
 func TestStuckFilter(t *testing.T) {
 	f := newFetching(t, 5, time.Hour, nil)
-	f.have(1, factors(1, 2), 0, 1)                                                               // nobody has it
-	f.have(2, factors(1, 1), 2)                                                                  // its holder is down
-	f.have(3, factors(1, 1), 3)                                                                  // its holder was removed, as by a quorum recovery
-	f.have(4, factors(1, 2), 1, 2)                                                               // one complete copy is left
-	if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(5), factors(5, 5))); err != nil { // being fetched
-		t.Fatal(err)
-	}
+	f.have(1, factors(1, 2), 0, 1) // nobody has it
+	f.have(2, factors(1, 1), 2)    // its holder is down
+	f.have(3, factors(1, 1), 3)    // its holder was removed, as by a quorum recovery
+	f.have(4, factors(1, 2), 1, 2) // one complete copy is left
+	f.have(5, factors(1, 1), 4)    // being fetched
+	f.have(6, factors(1, 2), 3, 4) // its holder was removed, and the replacement has no block
+	clear(f.since[testPeer(4)])
 	f.nobodyHas(1)
 	f.down(2)
 	if err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(3), Force: true}); err != nil {
@@ -157,7 +157,7 @@ func TestStuckFilter(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			for i := 1; i <= 5; i++ {
+			for i := 1; i <= 6; i++ {
 				if info.Cid == testCid(i) {
 					pins = append(pins, i)
 				}
@@ -169,7 +169,7 @@ func TestStuckFilter(t *testing.T) {
 		slices.Sort(pins)
 		return pins, nil
 	}
-	for filter, want := range map[string][]int{"stuck": {1, 2, 3}, "stuck,pinned": {1, 2, 3, 4}} {
+	for filter, want := range map[string][]int{"stuck": {1, 2, 3, 6}, "stuck,pinned": {1, 2, 3, 4, 6}} {
 		if got, err := list(filter, api.StatusQuery{}); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %v, %v; want %v", filter, got, err, want)
 		}

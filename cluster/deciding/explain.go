@@ -132,6 +132,9 @@ func doing(s api.PinInfoShort, mode api.PinMode, held bool, now time.Time) strin
 		}
 		return "has " + kept(mode)
 	case api.StatusRemote, api.StatusUnpinned, api.StatusUndefined:
+		if held && s.Status == api.StatusUndefined { // only members have a status
+			return "cannot be asked: it was removed from the cluster"
+		}
 		if held {
 			return "has not begun: it has not heard of the pin yet"
 		}
