@@ -41,7 +41,7 @@ type GuardDeps struct {
 	Node Node
 	// View is the leader's view of the members.
 	View func() []api.PeerView
-	// Collecting reports whether a GC is running on this peer.
+	// Collecting reports whether a GC that began with Await is running on this peer.
 	Collecting func() bool
 	Logger     *slog.Logger
 }
@@ -143,6 +143,17 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		g.deferral.last, g.deferral.why = time.Now(), err
 	}
 	return proceed, err
+}
+
+// Prepare calls Await for a GC that did not begin with it, or has lost the horizon since.
+func (g *Guard) Prepare(ctx context.Context) error {
+	if _, _, err := g.Unpinned(present); err == nil && g.deps.Collecting() {
+		return nil
+	}
+	if proceed, err := g.Await(ctx); !proceed {
+		return err
+	}
+	return nil
 }
 
 func (g *Guard) reached(target uint64) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,8 @@ import (
 // guarded is a world with a running Guard. Every pin has one holder, the other peer.
 type guarded struct {
 	*world
-	guard *Guard
+	guard      *Guard
+	collecting atomic.Bool
 
 	mu       sync.Mutex
 	statuses map[string]api.PinInfoShort
@@ -33,7 +35,7 @@ func withGuard(t *testing.T, test func(*guarded)) {
 		g := &guarded{world: newWorld(t), statuses: map[string]api.PinInfoShort{}, state: api.PeerUp}
 		g.free = 100 << 30
 		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view,
-			Collecting: func() bool { return false }, Logger: slog.New(slog.DiscardHandler)})
+			Collecting: g.collecting.Load, Logger: slog.New(slog.DiscardHandler)})
 		g.unpins = g.guard
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -110,6 +112,8 @@ func (g *guarded) collect(want string, kept ...string) error {
 		g.Fatalf("INV-LINKED: the GC is %s (%v), want %s", got, err, want)
 	}
 	if proceed {
+		g.collecting.Store(true)
+		defer g.collecting.Store(false)
 		g.expect(g.list(), kept...)
 	}
 	return err
@@ -238,6 +242,22 @@ func TestGuardCoversUnpinsDuringGC(t *testing.T) {
 			g.Errorf("INV-LINKED: without the change feed a GC goes on: %v", err)
 		}
 		_ = g.collect(full)
+	})
+}
+
+// A GC that is started on the node itself obeys the same rule.
+func TestGuardCoversGCWithoutAwait(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("first", api.StatusPinned)
+		g.accept("second", api.StatusPinned)
+		g.expect(g.list())
+		g.unpin("first")
+		g.expect(g.list())
+		g.accept("new", api.StatusPinning)
+		g.unpin("second")
+		if err := g.list().Each(g.Context(), func(api.Pin) bool { return true }); api.CodeOf(err) != api.CodeUnavailable {
+			g.Errorf("INV-LINKED: with a pending pin the GC goes on: %v", err)
+		}
 	})
 }
 

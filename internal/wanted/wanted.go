@@ -48,6 +48,7 @@ type Node interface {
 
 // Unpins tells which unpinned roots pending pins may still need. Guard implements it.
 type Unpins interface {
+	Prepare(context.Context) error
 	Unpinned(after uint64) (roots []cid.Cid, through uint64, err error)
 }
 
@@ -122,6 +123,11 @@ func New(deps Deps) *List { return &List{deps: deps} }
 func (l *List) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	if err := current(ctx, l.deps.Cluster); err != nil {
 		return err
+	}
+	if !l.listed {
+		if err := l.deps.Unpins.Prepare(ctx); err != nil {
+			return err
+		}
 	}
 	hopeless, err := givenUp(l.deps.Tracker)
 	if err != nil {

@@ -89,6 +89,8 @@ func newWorld(t *testing.T) *world {
 
 type noUnpins struct{}
 
+func (noUnpins) Prepare(context.Context) error { return nil }
+
 func (noUnpins) Unpinned(uint64) ([]cid.Cid, uint64, error) { return nil, 0, nil }
 
 func (w *world) list() *List {
