@@ -136,9 +136,10 @@ func TestProxyEqualsNode(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s %s of the proxy: %v", route.method, route.target, err)
 		} else if text := trailing.FindStringSubmatch(want); text != nil {
-			// Not every client sees trailers: the proxy cuts such an answer off,
-			// after the message where outputs are JSON.
-			if !strings.Contains(got, "read unexpected EOF") || strings.Contains(want, "application/json") && !strings.Contains(got, text[1]) {
+			// Not every client sees trailers: the proxy answers 500, or cuts such an
+			// answer off, after the message where outputs are JSON.
+			failed := strings.HasPrefix(got, "HTTP/1.1 500 ") || strings.Contains(got, "read unexpected EOF")
+			if !failed || strings.Contains(want, "application/json") && !strings.Contains(got, text[1]) {
 				t.Errorf("%s %s is taken for a success\n%.2000s", route.method, route.target, got)
 			}
 		} else if got != want {
