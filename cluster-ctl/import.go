@@ -246,12 +246,13 @@ func (r *importRun) store(c *cli.Context) error {
 
 // show prints what would be stored.
 func (r *importRun) show() error {
-	count := 0
+	count, failed := 0, 0
 	for line := range r.lines() {
 		count++
 		var err error
 		switch {
 		case line.Err != nil:
+			failed++
 			_, err = fmt.Fprintf(r.Err, "%s: %s\n", show.Name(r.sent[line.Line]), show.Sentence(line.Err.Message))
 		case r.JSON:
 			var data []byte
@@ -265,7 +266,10 @@ func (r *importRun) show() error {
 			return err
 		}
 	}
-	fmt.Fprintf(r.Err, "%d pins would be stored; the cluster keeps %d already\n", count, r.unchanged)
+	fmt.Fprintf(r.Err, "%d pins would be stored; the cluster keeps %d already\n", count-failed, r.unchanged)
+	if failed > 0 {
+		fmt.Fprintf(r.Err, "%d would fail\n", failed)
+	}
 	return r.unread
 }
 

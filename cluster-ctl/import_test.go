@@ -58,6 +58,9 @@ func TestImportPins(t *testing.T) {
 			if err := json.Unmarshal([]byte(first), &line); err != nil || code != exitOK || line.Options.Name != "first" || line.Options.ReplicationFactorMin != 2 || len(cluster.pins) != 0 {
 				t.Errorf("a dry run: exit code %d, %v, %d pins\n%s%s", code, err, len(cluster.pins), out, problems)
 			}
+			if !strings.Contains(problems, "3 pins would be stored") || !strings.Contains(problems, "1 would fail") {
+				t.Errorf("a dry run counts wrongly:\n%s", problems)
+			}
 			for _, want := range []string{"3 stored, 0 kept by the cluster already, 1 failed", "0 stored, 3 kept by the cluster already, 1 failed"} {
 				code, out, problems := ctl(t, cluster, with...)
 				if code != exitAnswered || !strings.Contains(out, want) || !strings.Contains(problems, "nonsense: ") {
