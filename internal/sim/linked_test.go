@@ -156,14 +156,15 @@ func TestRepublishUnderRandomGC(t *testing.T) {
 					} else {
 						s.unpin(old)
 					}
-					switch victim := c.any(dice); dice.IntN(6) {
+					victim := c.any(dice)
+					switch dice.IntN(6) {
 					case 0:
 						victim.Crash(dice.IntN(100))
 					case 1:
 						c.Isolate(victim, true)
 					}
 					time.Sleep(time.Duration(dice.IntN(90)) * time.Second)
-					c.Heal()
+					c.Isolate(victim, false) // Heal would end the slow fetches, too
 					c.Start()
 					c.WaitWhole()
 					s.expectComplete()
