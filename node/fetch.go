@@ -263,6 +263,7 @@ func (f *fetch) run(ctx context.Context) error {
 		if after > before {
 			stalls = 0
 		}
+		f.opened.bitswapPeers.restore(append(idsOf(f.holders), f.node.known()...))
 		if stalls >= f.node.config.StallLimit {
 			return api.Errorf(api.CodeUnavailable, "no peer sent block %s within %s; it is not to be had from any connected peer now%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout, f.node.unasked(f.holders)).Because(api.ReasonOfSilence(after))

@@ -77,6 +77,8 @@ type opened struct {
 
 	missingRoot *missingRoot // of MFS; nil: it was there
 
+	bitswapPeers *bitswapPeers
+
 	sections map[string]json.RawMessage // of Kubo's config, as the settings made them
 }
 
@@ -206,8 +208,9 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
-	context.AfterFunc(closing, introduce(kubo.PeerHost.Network(), kubo.Bitswap))
 	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker, missingRoot: missing}
+	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
+	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.owes.Store(!o.store.OneLog()) // our own knows what it has to give back
 	o.damage.AskOthers(n.online(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {

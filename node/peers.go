@@ -46,47 +46,6 @@ type neighbours struct {
 // moment can both fail. May be called at any time, also before Run.
 func (n *Node) Peer(infos []peer.AddrInfo) { n.neighbours.replace(infos) }
 
-// acquainted is bitswap, as far as it hears of connections.
-type acquainted interface {
-	PeerConnected(peer.ID)
-	PeerDisconnected(peer.ID)
-}
-
-// introduce tells bitswap of the nodes that are connected. It hears of connections from its
-// start on, and the DHT has some before: it would never ask these nodes for anything. Nor
-// does it hear by itself that they are gone, and would go on waiting for them; so it is told
-// that, too, until stop is called. And that they are back: of one who was away for a moment only
-// it may hear nothing, and it would never ask a node again that it was told is gone.
-func introduce(peers network.Network, bitswap acquainted) (stop func()) {
-	var mu sync.Mutex
-	told := map[peer.ID]bool{} // whether it was last told of one that it is there
-	tell := func(id peer.ID) {
-		mu.Lock()
-		defer mu.Unlock()
-		was, introduced := told[id]
-		is := peers.Connectedness(id) == network.Connected
-		if !introduced || was == is {
-			return
-		}
-		told[id] = is
-		if is {
-			bitswap.PeerConnected(id)
-		} else {
-			bitswap.PeerDisconnected(id)
-		}
-	}
-	changed := func(_ network.Network, c network.Conn) { tell(c.RemotePeer()) }
-	hears := &network.NotifyBundle{ConnectedF: changed, DisconnectedF: changed}
-	peers.Notify(hears)
-	for _, id := range peers.Peers() {
-		mu.Lock()
-		told[id] = false
-		mu.Unlock()
-		tell(id)
-	}
-	return func() { peers.StopNotify(hears) }
-}
-
 // Reaches says whether this node is connected with another. May be called at
 // any time.
 func (n *Node) Reaches(id peer.ID) bool {
