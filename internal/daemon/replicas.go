@@ -84,7 +84,7 @@ func (d *Daemon) awaitResync(ctx context.Context, s *stages) error {
 	if !d.rescue.Pending() {
 		return nil
 	}
-	d.enter("its pinset diverged from the cluster's and is being replaced, which needs a leader among the other voters")
+	d.enter("its pinset diverged from the cluster's, was saved to " + d.rescue.Saved() + " and is being replaced, which needs a majority of the voters without this peer")
 	for {
 		attempt, cancel := context.WithTimeout(ctx, resyncAttempt)
 		err := d.cluster.Barrier(attempt)

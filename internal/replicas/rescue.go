@@ -120,6 +120,12 @@ func (r *Rescue) Pending() bool {
 	return pending
 }
 
+// Saved returns the path of the file with the pinset that is being replaced.
+func (r *Rescue) Saved() string {
+	m, _ := r.current()
+	return r.path(m.Saved)
+}
+
 // Resyncing reports whether this process must discard its log and wait for a snapshot.
 func (r *Rescue) Resyncing() bool {
 	r.mu.Lock()

@@ -26,7 +26,11 @@ func TestDivergedPeerResyncs(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, nil)
 			a, onlyA, common := c.diverge(later)
-			a.start()
+			if later < len(onlyA) {
+				c.dispute(a)
+			} else {
+				a.start()
+			}
 			file := c.awaitRescue(a)
 			if got := c.samePinset(startTime); len(got) != len(common) {
 				t.Fatalf("the pinset has %d pins after the resync, want the majority's %d", len(got), len(common))
@@ -96,14 +100,39 @@ func (c *testCluster) diverge(later int) (leader *testPeer, onlyLeader, common m
 	for id := range onlyLeader {
 		waitStatus(t, a, id, api.StatusPinned)
 	}
+	stop(b) // first, so that it does not take over the leadership
 	stop(a)
-	stop(b)
 	run("rm", "-r", b.dir)
 	run("mv", b.dir+".copy", b.dir)
 	b.start()
 	third.startReady()
 	b.waitReady(startTime)
 	return a, onlyLeader, b.addNumbered("the majority has", later)
+}
+
+// dispute starts the diverged peer while only one other voter runs, checks that nothing is
+// deleted or replaced without a majority, and then starts the last voter.
+func (c *testCluster) dispute(diverged *testPeer) {
+	t := c.t
+	other, last := c.alive()[0], c.alive()[1]
+	last.kill()
+	other.kill() // so that it forgets the last one's reports
+	other.start()
+	diverged.start()
+	eventually(t, time.Minute, "an alert without a majority", func(ctx context.Context) error {
+		alert, err := divergedAlert(ctx, diverged)
+		if err == nil && !strings.Contains(alert.Message, "no majority") {
+			err = fmt.Errorf("%s shows %+v", diverged.name, alert)
+		}
+		return err
+	})
+	if out, problems, _ := diverged.ctl(time.Minute, "ipfs", "gc", "--local"); !strings.Contains(out+problems, "deletes nothing") {
+		t.Errorf("GC was not refused:\n%s%s", out, problems)
+	}
+	if _, err := os.Stat(filepath.Join(diverged.dir, "diverged")); err == nil {
+		t.Error("the pinset was replaced without a majority")
+	}
+	last.start()
 }
 
 // addNumbered adds n small files through this peer, which stores them.
