@@ -20,6 +20,7 @@ import (
 	"github.com/ipfs/kubo/fuse/mfs"
 	kubomount "github.com/ipfs/kubo/fuse/mount"
 	"github.com/ipfs/kubo/fuse/readonly"
+	kubowritable "github.com/ipfs/kubo/fuse/writable"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -162,6 +163,8 @@ func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	content, names, tree := m.options("ipfs", forever), m.options("ipns", moment), m.options("mfs", moment)
 	tree.ExtraCapabilities = kubomount.WritableMountCapabilities
 	self := m.host.Core.Identity.String()
+	inodes := &kubowritable.Config{} // numbers the entries of /ipns
+	inodes.InitInodes()
 	var places []place
 	for _, part := range []struct {
 		path    string
@@ -170,7 +173,7 @@ func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	}{
 		{at.IPFS, &guarded{fs.NewNodeFS(readonly.NewRoot(m.host.Core), content), m.host}, content},
 		{at.IPNS, &guarded{fs.NewNodeFS(&ipns.Root{Ipfs: m.host.API, IpfsRoot: at.IPFS, IpnsRoot: at.IPNS, RepoPath: m.host.Core.Repo.Path(),
-			LocalLinks: map[string]*ipns.Link{"local": {Target: self}}}, names), m.host}, names},
+			Cfg: inodes, LocalLinks: map[string]*ipns.Link{"local": {Target: self}}}, names), m.host}, names},
 		{at.MFS, newWritable(&guarded{fs.NewNodeFS(mfs.NewFileSystem(m.host.Core, config.Mounts, config.Import), tree), m.host}), tree},
 	} {
 		server, err := serve(part.path, part.files, part.options.MountOptions)
