@@ -42,8 +42,8 @@ func TestWebUI(t *testing.T) {
 		{"pin/remote/service/ls?stat=true", `"RemoteServices"`}, {"pin/remote/ls?service=none", "service not known"},
 		{"dag/get?arg=" + file, "bytes"}, {"dag/stat?arg=" + file + "&progress=false", `"Size"`}, {"block/get?arg=" + file, "imported"}, {"ls?arg=" + file, `"Objects"`},
 		{"key/list", `"self"`}, {"key/gen?arg=page", "page"}, {"name/resolve?arg=" + file + "&timeout=1s", "Message"}, {"routing/findprovs?arg=" + file + "&timeout=1s", "HTTP/1.1"},
-		{"provide/stat?all=true", "HTTP/1.1"}, {"log/ls", "200 OK"}, {"log/level?arg=all", "HTTP/1.1"}, {"log/tail", "the log is the peer's"},
-		{"config?arg=Gateway.NoFetch&arg=true&bool=true", "service.json"}, {"config/replace", "service.json"}, {"diag/sys", `"total_space"`},
+		{"provide/stat?all=true", "HTTP/1.1"}, {"log/ls", "200 OK"}, {"log/level?arg=all", "HTTP/1.1"}, {"log/tail", "log.level"},
+		{"config?arg=Gateway.NoFetch&arg=true&bool=true", "service.json"}, {"config/replace", "config show"}, {"diag/sys", `"total_space"`},
 		{"pin/verify", "200 OK"}, {"repo/verify", "200 OK"},
 	} {
 		if got := send(test.target, ""); !strings.Contains(got, test.want) {
