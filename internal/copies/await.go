@@ -116,7 +116,8 @@ type wait struct {
 	reported   time.Time         // when Progress was last called
 	holders    holders           // of the last poll
 
-	failedAt map[peer.ID]time.Time // when each peer was last seen to fail
+	failedAt map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
+	unable   map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
 	short    time.Time             // since when no holder is fetching a missing copy; zero: one is
 	retry    time.Time             // no holders are requested before then
 }
@@ -125,7 +126,7 @@ func newWait(cluster Cluster, write Write) *wait {
 	now := time.Now()
 	w := &wait{Write: write, cluster: cluster, progressed: now, reported: now,
 		result: Result{Allocations: write.Pin.Allocations, Revision: write.Pin.Revision},
-		stored: map[string]bool{}, blocks: map[string]uint64{}, failedAt: map[peer.ID]time.Time{}}
+		stored: map[string]bool{}, blocks: map[string]uint64{}, failedAt: map[peer.ID]time.Time{}, unable: map[peer.ID]bool{}}
 	w.required = write.Pin.Needed()
 	if allocator, ok := cluster.(Allocator); ok { // it can find the holders that the pin lacks
 		w.allocator, w.required = allocator, required(write.Pin.PinOptions)
@@ -165,7 +166,9 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
 	if now.fetching > 0 || now.complete == 0 {
 		w.short = time.Time{}
-	} else if !w.expectsMore(ctx) && now.complete >= w.required && ctx.Err() == nil {
+	} else if more, err := w.expectsMore(ctx); err != nil {
+		return false, err
+	} else if !more && now.complete >= w.required && ctx.Err() == nil {
 		return true, nil
 	}
 	if !w.Patient && time.Since(w.progressed) >= StallTimeout {

@@ -39,7 +39,19 @@ func fetchingFor(d time.Duration) member {
 	}
 }
 
+// until reports as first for some time, and then as second.
+func until(d time.Duration, first, second member) member {
+	return func(passed time.Duration) api.PinInfoShort {
+		if passed < d {
+			return first(passed)
+		}
+		return second(passed)
+	}
+}
+
 var (
+	full     = failing(api.CodeNoSpace)
+	broken   = failing(api.CodeInternal)
 	complete = always(api.StatusPinned)
 	dead     = always(api.StatusClusterError)
 	stuck    = always(api.StatusPinning)
@@ -50,6 +62,9 @@ type fakeCluster struct {
 	members map[peer.ID]member
 	pin     api.Pin
 	begun   time.Time
+
+	pinErr    error         // the answer of Pin
+	pinErrFor time.Duration // for so long
 }
 
 func (f *fakeCluster) usable() (ids []peer.ID) {
@@ -73,6 +88,9 @@ func (f *fakeCluster) Allocate(_ context.Context, options api.PinOptions) (api.P
 }
 
 func (f *fakeCluster) Pin(_ context.Context, request api.PinRequest) (api.PinResult, error) {
+	if time.Since(f.begun) < f.pinErrFor {
+		return api.PinResult{}, f.pinErr
+	}
 	if request.Revision != f.pin.Revision {
 		return api.PinResult{}, api.ErrConflict
 	}
@@ -112,9 +130,13 @@ func TestAwait(t *testing.T) {
 		write    Write
 		timeout  time.Duration
 
+		pinErr    api.Code // the leader's answer to a change of holders
+		pinErrFor time.Duration
+
 		copies int
 		after  ids           // the holders in the end; nil: unchanged
 		takes  time.Duration // at least, and at most a quarter more
+		slack  time.Duration // allowed on top of that
 		err    string
 	}{
 		"stored copies need no poll":     {min: 1, max: 2, holders: ids{a, b}, write: Write{Stored: ids{a, b}}, copies: 2},
@@ -137,12 +159,29 @@ func TestAwait(t *testing.T) {
 		"a deadline outlasts a stall":    {min: 1, max: 2, members: members{a: stuck, b: stuck}, holders: ids{a, b}, timeout: time.Hour, takes: time.Hour, err: "deadline exceeded (0 of 2"},
 		"invalid content":                {min: 1, max: 2, members: members{a: failing(api.CodeInvalid), b: stuck}, holders: ids{a, b}, err: "invalid"},
 		"unpinned meanwhile":             {min: 1, max: 2, members: members{a: always(api.StatusUnpinned), b: dead}, holders: ids{a, b}, err: ErrUnpinned.Error()},
+
+		"a full holder is replaced": {min: 1, max: 2, members: members{a: complete, b: full, c: complete}, holders: ids{a, b}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"also after a full disk":    {min: 1, max: 2, members: members{a: complete, b: full, c: complete}, holders: ids{a, b}, write: Write{NoRoom: true}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"a full peer is tried once": {min: 1, max: 2, members: members{a: complete, b: full, c: until(30*second, stuck, full)}, holders: ids{a, b}, copies: 1, after: ids{a, c}, takes: 30*second + declineWait},
+		"every peer, one is full":   {min: -1, max: -1, members: members{a: complete, b: full}, copies: 1, takes: declineWait},
+
+		"a failing holder is replaced": {min: 1, max: 2, members: members{a: complete, b: broken, c: complete}, holders: ids{a, b}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"a brief error is tolerated":   {min: 1, max: 2, members: members{a: complete, b: until(second, broken, complete), c: complete}, holders: ids{a, b}, copies: 2, takes: second},
+		"errors without a copy":        {min: 1, max: 2, members: members{a: broken, b: broken, c: complete}, holders: ids{a, b}, takes: StallTimeout, err: "0 of 2 copies"},
+		"a retry without a spare":      {min: 1, max: 2, members: members{a: complete, b: until(10*second, broken, complete)}, holders: ids{a, b}, copies: 2, takes: 10 * second},
+		"errors without a spare":       {min: 1, max: 2, members: members{a: complete, b: broken}, holders: ids{a, b}, copies: 1, takes: disagreementWait},
+
+		"a leader error is retried": {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: 5 * second, copies: 2, after: ids{a, c}, takes: 5 * second, slack: 2 * second},
+		"a lasting leader error":    {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: time.Hour, copies: 1, takes: disagreementWait, err: "the leader failed"},
+		"the leader finds no space": {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, pinErr: api.CodeNoSpace, pinErrFor: time.Hour, copies: 1},
+		"the leader finds no peer":  {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, pinErr: api.CodeNotEnoughPeers, pinErrFor: time.Hour, copies: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				write := test.write
 				write.Pin = api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: test.min, ReplicationFactorMax: test.max}, Allocations: test.holders, Revision: 1}
-				cluster := &fakeCluster{members: test.members, pin: write.Pin, begun: time.Now()}
+				cluster := &fakeCluster{members: test.members, pin: write.Pin, begun: time.Now(),
+					pinErr: api.Errorf(test.pinErr, "the leader failed"), pinErrFor: test.pinErrFor}
 				ctx := t.Context()
 				if test.timeout > 0 {
 					var cancel context.CancelFunc
@@ -162,7 +201,7 @@ func TestAwait(t *testing.T) {
 				if !slices.Equal(cluster.pin.Allocations, test.after) || !slices.Equal(result.Allocations, test.after) || result.Revision != cluster.pin.Revision {
 					t.Errorf("the pin is %+v and the result %+v, want holders %v", cluster.pin, result, test.after)
 				}
-				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*shortestPoll {
+				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*shortestPoll+test.slack {
 					t.Errorf("it took %s, want %s", took, test.takes)
 				}
 			})

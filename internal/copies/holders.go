@@ -12,10 +12,11 @@ import (
 
 // holders summarizes the statuses of a pin.
 type holders struct {
-	complete    int       // have every block
-	fetching    int       // are working on it, or will try again
-	refusing    int       // have no room for it
-	unreachable []peer.ID // did not answer
+	complete int       // have every block
+	fetching int       // are working on it
+	failing  int       // report an error other than a refusal, and may try again
+	refusing int       // have no room for it
+	failed   []peer.ID // are unreachable, failing or refusing
 
 	blocks, bytes uint64 // of the holder that is furthest
 	unpinned      bool   // the pin has left the pinset
@@ -26,7 +27,7 @@ type holders struct {
 // classify summarizes one poll, and records progress and failures.
 func (w *wait) classify(info api.GlobalPinInfo) holders {
 	var h holders
-	released := false
+	released, failing := false, map[string]bool{}
 	for name, holder := range info.PeerMap {
 		status := holder.Trusted()
 		if status == api.StatusClusterError || status == api.StatusPinError {
@@ -47,19 +48,28 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 		case holder.ErrorCode == api.CodeNoSpace, holder.ErrorCode == api.CodeTooLarge:
 			h.refusing++
 		default:
-			h.fetching++
+			h.failing++
+			failing[name] = true
 		}
 		if holder.Blocks > w.blocks[name] {
 			w.blocks[name], w.progressed = holder.Blocks, time.Now()
 		}
 		h.blocks, h.bytes = max(h.blocks, holder.Blocks), max(h.bytes, holder.Bytes)
 	}
-	h.unpinned = released && h.complete+h.fetching+h.refusing == 0
+	h.unpinned = released && h.complete+h.fetching+h.failing+h.refusing == 0
 	for _, id := range info.Allocations {
-		if status, member := info.PeerMap[id.String()]; !member || status.Status == api.StatusClusterError {
-			h.unreachable = append(h.unreachable, id)
+		holder, member := info.PeerMap[id.String()]
+		switch {
+		case !member || holder.Status == api.StatusClusterError:
 			w.failedAt[id] = time.Now()
+		case failing[id.String()]:
+			w.failedAt[id], w.unable[id] = time.Now(), true
+		case holder.Trusted() == api.StatusPinError:
+			w.unable[id] = true
+		default:
+			continue
 		}
+		h.failed = append(h.failed, id)
 	}
 	return h
 }

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,10 +15,11 @@ const (
 	// failureMemory is how long a peer that failed is not chosen again. The leader marks a dead
 	// peer down sooner than that.
 	failureMemory = 10 * time.Second
-	// declineWait is how long the leader has to move a replica away from a holder without room.
+	// declineWait is how long a holder may report pin_error before it is replaced. The error may be
+	// older than the write, and the leader moves a replica away from a full holder by itself.
 	declineWait = 2 * time.Second
-	// disagreementWait is how long a holder is waited for that this peer cannot reach and the
-	// leader takes for up, when no peer can replace it.
+	// disagreementWait is how long an unreachable or failing holder is waited for that the leader
+	// takes for up, when no peer can replace it. Unexpected errors of the leader are retried as long.
 	disagreementWait = 20 * time.Second
 	// retryInterval separates two requests for more holders.
 	retryInterval = 250 * time.Millisecond
@@ -30,8 +32,8 @@ type Allocator interface {
 
 // Spares returns peers that can take a pin, other than its working and its failed holders: enough
 // to reach Wanted, if there are so many. The replication factors of options must be resolved.
-// stillUp says that the leader takes one of the failed peers for up.
-func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, working, failed []peer.ID) (spares []peer.ID, stillUp bool, err error) {
+// stillUp are the failed peers that the leader takes for up.
+func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
 	missing := Wanted(options) - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0
@@ -47,11 +49,11 @@ func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, wo
 		} else if err != nil {
 			return err
 		}
-		offered, spares, stillUp = len(placement.Peers), nil, false
+		offered, spares, stillUp = len(placement.Peers), nil, nil
 		for _, id := range placement.Peers {
 			switch {
 			case slices.Contains(failed, id):
-				stillUp = true
+				stillUp = append(stillUp, id)
 			case !slices.Contains(working, id):
 				spares = append(spares, id)
 			}
@@ -74,29 +76,53 @@ func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, wo
 
 // expectsMore is called when copies are missing and no holder is fetching one. It asks the leader
 // for other holders, and says whether another copy can be expected.
-func (w *wait) expectsMore(ctx context.Context) bool {
+func (w *wait) expectsMore(ctx context.Context) (bool, error) {
 	if w.short.IsZero() {
 		w.short = time.Now()
 	}
-	if w.holders.complete+w.holders.refusing >= Wanted(w.Pin.PinOptions) {
-		return time.Since(w.short) < declineWait
-	}
-	if w.allocator == nil || w.NoRoom && len(w.holders.unreachable) == 0 {
-		return false
-	}
-	if time.Now().Before(w.retry) {
-		return true
+	switch {
+	case w.holders.refusing+w.holders.failing > 0 && time.Since(w.short) < declineWait:
+		return true, nil
+	case w.allocator == nil, w.NoRoom && len(w.holders.failed) == 0:
+		return w.holders.failing > 0, nil
+	case time.Now().Before(w.retry):
+		return true, nil
 	}
 	more, err := w.addHolders(ctx)
 	w.retry = time.Now().Add(retryInterval)
 	switch api.CodeOf(err) {
+	case "", api.CodeNotEnoughPeers, api.CodeNoSpace:
+		return more, nil
 	case api.CodeConflict, api.CodeNotFound, api.CodeNoLeader, api.CodeUnavailable, api.CodeUnknownOutcome:
-		return true // the next poll shows what became of the pin
+		return true, nil // the next poll shows what became of the pin
 	}
-	return more
+	if time.Since(w.short) < disagreementWait {
+		return true, nil
+	}
+	return false, fmt.Errorf("cannot add a holder (%s): %w", w.shortfall(), err)
 }
 
-// addHolders gives the pin to other peers in place of the unreachable ones, or in addition to too
+// failedRecently says whether a peer was unreachable or failing within failureMemory.
+func (w *wait) failedRecently(id peer.ID) bool {
+	at, failed := w.failedAt[id]
+	return failed && time.Since(at) < failureMemory
+}
+
+// excluded returns the peers, other than the working holders, that must not be given the pin.
+func (w *wait) excluded(working []peer.ID) []peer.ID {
+	var ids []peer.ID
+	for id := range w.unable {
+		ids = append(ids, id)
+	}
+	for id := range w.failedAt {
+		if w.failedRecently(id) && !w.unable[id] {
+			ids = append(ids, id)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return slices.Contains(working, id) })
+}
+
+// addHolders gives the pin to other peers in place of the failed holders, or in addition to too
 // few. A holder that no peer can replace keeps the pin.
 func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 	pin, err := w.cluster.Allocation(ctx, w.Pin.Cid)
@@ -106,13 +132,8 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 	if !pin.IsEverywhere() && !slices.Equal(pin.Allocations, w.result.Allocations) {
 		return true, nil // they have changed since the poll
 	}
-	working := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(w.holders.unreachable, id) })
-	var failed []peer.ID
-	for id, at := range w.failedAt {
-		if time.Since(at) < failureMemory && !slices.Contains(working, id) {
-			failed = append(failed, id)
-		}
-	}
+	working := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(w.holders.failed, id) })
+	failed := w.excluded(working)
 	spares, stillUp, err := Spares(ctx, w.allocator, pin.PinOptions, working, failed)
 	if err != nil {
 		return false, err
@@ -122,10 +143,10 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 		return undecided && len(spares) > w.holders.complete+w.holders.refusing, nil
 	}
 	if len(spares) == 0 {
-		return undecided && stillUp, nil
+		return undecided && slices.ContainsFunc(stillUp, w.failedRecently), nil
 	}
 	request := api.PinRequest{Cid: pin.Cid, Options: pin.PinOptions, Revision: pin.Revision}
-	if len(w.holders.unreachable) > 0 {
+	if len(w.holders.failed) > 0 {
 		request.Allocations, request.Failed, request.Written = working, failed, max(w.Bytes, w.holders.bytes)
 	}
 	changed, err := w.cluster.Pin(ctx, request)
