@@ -36,12 +36,17 @@ func (d *Daemon) openGuards() {
 	deps := wanted.GuardDeps{Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, View: d.monitor.View,
 		Collecting: func() bool { return d.cluster.Collecting() > 0 }, Logger: d.logger.With("part", "gc")}
 	if d.opts.Config.IPFSNode == "" {
-		deps.Node = d.node
+		deps.Node, deps.Completed = d.node, d.completedGCs
 	} else {
 		d.guards.unpins = wanted.NewGuard(deps)
 	}
 	d.guards.gc = wanted.NewGuard(deps)
 	d.tell = append(d.tell, d.guards.gc.Conditions)
+}
+
+func (d *Daemon) completedGCs() uint64 {
+	stats := d.node.Stats()
+	return stats.Collections - stats.CollectionsFailed
 }
 
 func (g guards) run(ctx context.Context) error {
@@ -132,7 +137,7 @@ func newDeclines(d *Daemon) *admission.Declines {
 		Status: func(c cid.Cid) (api.PinInfoShort, bool, error) { return d.tracker.Status(c) },
 		Retry:  func(c cid.Cid) (bool, error) { return d.tracker.Recover(c) },
 		GiveUp: func(c cid.Cid, why string) (bool, error) { return d.tracker.GiveUp(c, why) },
-		Free:   d.node.Free, Collections: func() uint64 { s := d.node.Stats(); return s.Collections - s.CollectionsFailed }, Littered: collecting{d}.littered,
+		Free:   d.node.Free, Collections: d.completedGCs, Littered: collecting{d}.littered,
 		Decline: func(ctx context.Context, req api.DeclineRequest) error { return d.cluster.Decline(ctx, req) },
 		Size:    func(ctx context.Context, id api.Cid) uint64 { return wholeSize(ctx, d.cluster, id) },
 	}, d.logger)

@@ -43,7 +43,9 @@ type GuardDeps struct {
 	View func() []api.PeerView
 	// Collecting reports whether a GC that began with Await is running on this peer.
 	Collecting func() bool
-	Logger     *slog.Logger
+	// Completed counts the GCs on this peer that ran to their end. If it is nil, all are taken to.
+	Completed func() uint64
+	Logger    *slog.Logger
 }
 
 // Guard keeps unpinned content for as long as an incomplete pin may link to it (INV-LINKED).
@@ -57,7 +59,9 @@ type Guard struct {
 
 	mu         sync.Mutex
 	incomplete incomplete
-	collected  uint64    // the horizon of the last GC that was allowed
+	allowed    uint64    // the horizon of the last GC that was allowed
+	completed  uint64    // GuardDeps.Completed at that time
+	collected  uint64    // the horizon of the last GC that is known to have completed
 	used       time.Time // when a caller last needed the horizon
 	deferral   deferral
 }
@@ -112,7 +116,8 @@ func (g *Guard) active() bool {
 
 // Await precedes a GC. It waits a short time for the pins accepted so far to complete or stall,
 // and returns true and nil if they do. Otherwise the error names a pin that is pending, and
-// proceed reports whether the GC should still run, to remove what an earlier one had to leave.
+// proceed reports whether the GC should still run, to remove what an earlier one had to leave
+// or because the disk is full.
 func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	deadline := time.Now().Add(patience)
 	target, err := g.refresh(ctx, present)
@@ -122,20 +127,28 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		}
 		_, err = g.refresh(ctx, target)
 	}
+	urgent := err == nil && !g.reached(target) && g.urgent(ctx)
+	var completed uint64
+	if g.deps.Completed != nil {
+		completed = g.deps.Completed()
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if completed > g.completed || g.deps.Completed == nil {
+		g.collected = g.allowed
+	}
 	horizon := g.incomplete.horizon
 	switch {
 	case err != nil:
 	case horizon >= target:
 		proceed = true
-	case horizon > g.collected:
+	case horizon > g.collected, horizon > 0 && urgent:
 		proceed, err = true, g.incomplete.explain("recently unpinned content was kept")
 	default:
 		err = g.incomplete.explain("nothing was removed")
 	}
 	if proceed {
-		g.collected, g.deferral = horizon, deferral{}
+		g.allowed, g.completed, g.deferral = horizon, completed, deferral{}
 	} else if ctx.Err() == nil {
 		if time.Since(g.deferral.last) > retryWithin {
 			g.deferral.first = time.Now()
@@ -143,6 +156,15 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		g.deferral.last, g.deferral.why = time.Now(), err
 	}
 	return proceed, err
+}
+
+// urgent reports whether the disk is so full that blocks that were never pinned are worth a GC.
+func (g *Guard) urgent(ctx context.Context) bool {
+	if g.deps.Node == nil {
+		return false
+	}
+	full, err := tight(ctx, g.deps.Node)
+	return full && err == nil
 }
 
 // Prepare calls Await for a GC that did not begin with it, or has lost the horizon since.
@@ -332,8 +354,15 @@ func (g *Guard) poll(ctx context.Context, judge *judge, cids []cid.Cid, thorough
 }
 
 // statuses asks other peers only about the pins that are not complete on this one.
+// A pin of a single block counts as complete: List keeps the root of every pin (INV-SOURCE), so it
+// needs no unpinned content. That does not hold for a node that keeps only its own pins.
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]api.GlobalPinInfo {
 	infos := map[cid.Cid]api.GlobalPinInfo{}
+	for _, pin := range pins {
+		if g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
+			infos[pin.Cid.Cid] = asComplete()
+		}
+	}
 	for _, query := range []api.StatusQuery{{Local: true}, {}} {
 		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return isComplete(infos[pin.Cid.Cid]) })
 		for _, info := range g.deps.Cluster.StatusOf(ctx, pins, query) {
@@ -354,9 +383,14 @@ func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[ci
 			continue
 		}
 		if missing, err := g.deps.Node.Check(ctx, pin, math.MaxUint64, nil); err == nil && !missing.Defined() {
-			infos[pin.Cid.Cid] = api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"": {Status: api.StatusPinned}}}
+			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
+}
+
+// asComplete is the status of a pin that needs no unpinned content from this peer.
+func asComplete() api.GlobalPinInfo {
+	return api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"": {Status: api.StatusPinned}}}
 }
 
 // sleep returns false if ctx ends first.

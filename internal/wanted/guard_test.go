@@ -24,6 +24,7 @@ type guarded struct {
 	*world
 	guard      *Guard
 	collecting atomic.Bool
+	completed  atomic.Uint64
 
 	mu       sync.Mutex
 	statuses map[string]api.PinInfoShort
@@ -35,7 +36,7 @@ func withGuard(t *testing.T, test func(*guarded)) {
 		g := &guarded{world: newWorld(t), statuses: map[string]api.PinInfoShort{}, state: api.PeerUp}
 		g.free = 100 << 30
 		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view,
-			Collecting: g.collecting.Load, Logger: slog.New(slog.DiscardHandler)})
+			Collecting: g.collecting.Load, Completed: g.completed.Load, Logger: slog.New(slog.DiscardHandler)})
 		g.unpins = g.guard
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -115,6 +116,7 @@ func (g *guarded) collect(want string, kept ...string) error {
 		g.collecting.Store(true)
 		defer g.collecting.Store(false)
 		g.expect(g.list(), kept...)
+		g.completed.Add(1)
 	}
 	return err
 }
@@ -253,6 +255,7 @@ func TestGuardCoversGCWithoutAwait(t *testing.T) {
 		g.expect(g.list())
 		g.unpin("first")
 		g.expect(g.list())
+		g.completed.Add(2)
 		g.accept("new", api.StatusPinning)
 		g.unpin("second")
 		if err := g.list().Each(g.Context(), func(api.Pin) bool { return true }); api.CodeOf(err) != api.CodeUnavailable {
@@ -329,6 +332,119 @@ func TestGuardWaitsForASilentHolderForALimitedTime(t *testing.T) {
 			_ = g.collect(full)
 		})
 	}
+}
+
+// A pin of one block does not delay GC, which keeps that block as the root of a pin.
+func TestGuardDoesNotWaitForSingleBlocks(t *testing.T) {
+	for name, kept := range map[string]string{"raw": "raw", "direct": "root of direct"} {
+		withGuard(t, func(g *guarded) {
+			g.accept("old", api.StatusPinned)
+			g.accept(name, api.StatusPinning)
+			g.unpin("old")
+			_ = g.collect(full)
+			g.whole[name] = true
+			_ = g.collect(full, kept)
+			g.accept("new", api.StatusPinning) // it may link to the block
+			g.unpin(name)
+			g.free = 0
+			_ = g.collect(partial, name)
+		})
+	}
+}
+
+// An external node does not keep the roots of other pins, so there a single block counts too.
+func TestGuardPostponesUnpinsForSingleBlocks(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		deps := g.guard.deps
+		deps.Node = nil
+		g.accept("old", api.StatusPinned)
+		g.accept("raw", api.StatusPinning)
+		g.unpin("old")
+		if needed, err := NewGuard(deps).Needed(g.Context(), []cid.Cid{cidOf("old").Cid}); err != nil || !needed[0] {
+			g.Errorf("INV-LINKED: needed is %v (%v)", needed, err)
+		}
+	})
+}
+
+func TestGuardRepeatsAPartialGCThatFailedOrIsUrgent(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("old", api.StatusPinned)
+		time.Sleep(4 * lag)
+		g.accept("huge", api.StatusPinning)
+		g.unpin("old")
+		if proceed, err := g.guard.Await(g.Context()); !proceed { // this GC does not complete
+			g.Fatal(err)
+		}
+		_ = g.collect(partial, "old")
+		_ = g.collect(deferred)
+		g.free = 0
+		_ = g.collect(partial, "old")
+		_ = g.collect(partial, "old")
+	})
+}
+
+func TestGuardDefersAnUrgentGCWithoutAHorizon(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("new", api.StatusPinning)
+		g.free = 0
+		_ = g.collect(deferred)
+	})
+}
+
+// Each pin is replaced by the next while it is pending. Only pins of which no block can be found
+// stop passing the floor on.
+func TestGuardBoundsInheritanceThroughEmptyPins(t *testing.T) {
+	for _, test := range []struct {
+		short api.PinInfoShort
+		other api.PeerState
+		ends  bool
+	}{
+		{api.PinInfoShort{Status: api.StatusPinning}, api.PeerUp, true},
+		{api.PinInfoShort{Status: api.StatusPinning}, api.PeerUnknown, false},
+		{api.PinInfoShort{Status: api.StatusPinning, Blocks: 1}, api.PeerUp, false},
+		{api.PinInfoShort{Status: api.StatusPinQueued}, api.PeerUp, false},
+	} {
+		withGuard(t, func(g *guarded) {
+			g.accept("old", api.StatusPinned)
+			_ = g.collect(full)
+			g.setState(test.other)
+			previous, began := "old", time.Now()
+			for i := 0; time.Since(began) < absentLimit+10*time.Minute; i++ {
+				name := fmt.Sprint("new", i)
+				g.accept(name, test.short.Status)
+				test.short.Timestamp = time.Now()
+				g.set(name, test.short)
+				g.unpin(previous)
+				previous = name
+				if proceed, _ := g.guard.Await(g.Context()); proceed && time.Since(began) < absentLimit {
+					g.Fatalf("INV-LINKED: %+v: a GC runs after %s", test, time.Since(began))
+				}
+				time.Sleep(time.Minute - patience)
+			}
+			roots, _, err := g.guard.Unpinned(0)
+			if kept := slices.Contains(roots, cidOf("old").Cid); err != nil || kept == test.ends {
+				g.Errorf("%+v: the first pin is kept: %v (%v)", test, kept, err)
+			}
+		})
+	}
+}
+
+// A pin that failed before this peer started is pending until its retry, which may be an hour away.
+func TestGuardNamesRecoverForAFailedPin(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		failure := notFound(8)
+		failure.Timestamp = time.Now().Add(-10 * time.Minute)
+		g.accept("new", api.StatusPinning)
+		if err := g.collect(deferred); strings.Contains(err.Error(), "recover") {
+			g.Errorf("the remedy for a running attempt: %v", err)
+		}
+		g.set("new", failure)
+		if err := g.collect(deferred); !strings.Contains(err.Error(), "'cluster-ctl recover "+cidOf("new").String()+"'") {
+			g.Errorf("the remedy for a failed attempt: %v", err)
+		}
+		g.set("new", notFound(9))
+		_ = g.collect(full)
+	})
 }
 
 func TestStalledOn(t *testing.T) {

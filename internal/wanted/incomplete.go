@@ -34,9 +34,11 @@ type incomplete struct {
 
 // entry is an incomplete pin. It is pending unless it has stalled.
 type entry struct {
+	floors
 	revision uint64
-	floor    uint64 // the pin may depend on anything that was unpinned after this index
 	stalled  bool
+	empty    bool      // a holder is fetching it while all members are up, and none has got a block
+	failed   bool      // it is pending only on holders where it waits for a retry
 	blocks   uint64    // the most that a holder had when the pin was last polled
 	unknown  time.Time // since when it is pending only because holders do not answer
 	why      string    // it is pending
@@ -47,7 +49,7 @@ func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
 // follow accounts for the changes of the pinset since the last call. It resets the state if the
 // change feed no longer has them.
 func (in *incomplete) follow() error {
-	inherited := uint64(math.MaxUint64)
+	inherited := floorsAt(math.MaxUint64)
 	// A pin that is found missing may have been unpinned after the changes that were read, so
 	// these are read again: the pins accepted in between inherit its floor, too.
 	for again := in.seen > 0; again; {
@@ -59,20 +61,21 @@ func (in *incomplete) follow() error {
 		}
 		again = false
 		for _, change := range changes {
-			floor, dropped, err := in.apply(change)
+			passed, dropped, err := in.apply(change)
 			if err != nil {
 				in.reset()
 				return fmt.Errorf("read the pinset: %w", err)
 			}
 			if applied = max(applied, change.Index); dropped {
-				inherited, again = min(inherited, floor), true
+				inherited.inherit(passed)
+				again = true
 			}
 		}
 		in.seen = applied
 	}
-	if inherited < math.MaxUint64 {
+	if inherited.floor < math.MaxUint64 {
 		for _, e := range in.pins {
-			e.floor = min(e.floor, inherited)
+			e.inherit(inherited)
 		}
 	}
 	return nil
@@ -80,25 +83,28 @@ func (in *incomplete) follow() error {
 
 // apply accounts for one change. dropped reports that a pending pin was unpinned: later pins may
 // link through it to whatever it depended on, so they inherit its floor.
-func (in *incomplete) apply(change api.Change) (floor uint64, dropped bool, err error) {
+func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err error) {
 	c := change.Cid.Cid
 	pin, exists, err := in.pinset.Get(c)
 	if err != nil {
-		return 0, false, err
+		return floors{}, false, err
 	}
-	before, floor := in.pins[c], in.target
+	before, own := in.pins[c], floorsAt(in.target)
 	if before != nil {
-		floor = before.floor
+		own = before.floors
 		in.forget(c)
 	}
 	if exists {
-		in.pins[c] = &entry{revision: pin.Revision, floor: floor}
+		in.pins[c] = &entry{revision: pin.Revision, floors: own}
 	}
 	if exists && pin.Mode.MaxDepth() < 0 {
-		return 0, false, nil
+		return floors{}, false, nil
 	}
 	in.unpinned[c] = change.Index // a pin that is not recursive may have been before
-	return floor, before != nil && !before.stalled, nil
+	if before == nil || before.stalled {
+		return floors{}, false, nil
+	}
+	return own.passedOn(before.empty), true, nil
 }
 
 func (in *incomplete) forget(c cid.Cid) {
@@ -177,6 +183,9 @@ func (in *incomplete) explain(outcome string) error {
 	}
 	if others := len(in.pins) - in.stalled - 1; others > 0 {
 		which += fmt.Sprintf(" and %d more", others)
+	}
+	if oldest.failed {
+		return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks when it is retried; retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", outcome, which, example)
 	}
 	return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks; run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
 }

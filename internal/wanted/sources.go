@@ -123,7 +123,7 @@ func (s *sources) needed(ctx context.Context, some []source) (out []source, err 
 	for _, info := range s.deps.Cluster.StatusOf(ctx, pins, api.StatusQuery{}) {
 		infos[info.Cid.Cid] = info
 	}
-	tight, err := s.tight(ctx)
+	tight, err := tight(ctx, s.deps.Node)
 	if err != nil {
 		return nil, fmt.Errorf("ask for room: %w", err)
 	}
@@ -148,12 +148,12 @@ func (s *sources) needed(ctx context.Context, some []source) (out []source, err 
 }
 
 // tight says that the repository is all but full: collections by the clock begin long before that.
-func (s *sources) tight(ctx context.Context) (bool, error) {
-	used, err := s.deps.Node.RepoSize(ctx)
+func tight(ctx context.Context, node Node) (bool, error) {
+	used, err := node.RepoSize(ctx)
 	if err != nil {
 		return false, err
 	}
-	free, err := s.deps.Node.Free(ctx)
+	free, err := node.Free(ctx)
 	return free < max(used/50, leastFree), err
 }
 

@@ -101,6 +101,8 @@ func (j *judge) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
 	var working, unknown string
 	var blocks uint64
 	holders := 0
+	e.empty, e.failed = false, false
+	searching, active := false, false
 	for _, name := range slices.Sorted(maps.Keys(info.PeerMap)) {
 		short, view := info.PeerMap[name], j.views[name]
 		if short.Status.Match(api.StatusRemote | api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError | api.StatusUnpinned) {
@@ -117,6 +119,8 @@ func (j *judge) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
 			}
 		case !j.stalledOn(view, short, e):
 			working = short.Status.String() + " on " + short.PeerName
+			active = active || short.Status != api.StatusPinError
+			searching = searching || j.searching(view, short)
 		}
 	}
 	if holders == 0 {
@@ -131,15 +135,13 @@ func (j *judge) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
 		e.why = unknown
 	}
 	e.stalled, e.blocks = e.why == "", max(e.blocks, blocks)
+	e.empty, e.failed = searching && unknown == "" && e.blocks == 0, working != "" && !active
 }
 
 // stalledOn reports whether a pin has stalled on one holder. It has not while it waits for its
 // first attempt or that attempt runs, however slowly, unless the disk is full.
 func (j *judge) stalledOn(holder api.PeerView, short api.PinInfoShort, before *entry) bool {
-	age := time.Since(short.Timestamp) // of the status
-	if wall := holder.Report.Wall; !wall.IsZero() {
-		age = wall.Add(holder.Silent).Sub(short.Timestamp) // both by the holder's clock
-	}
+	age := ageOf(holder, short)
 	failed := short.Status == api.StatusPinError
 	switch {
 	case failed && short.NextAttempt == nil: // the holder has given up
@@ -157,6 +159,19 @@ func (j *judge) stalledOn(holder api.PeerView, short api.PinInfoShort, before *e
 	case failed:
 		return max(age, 0)+fairAttempt <= j.allUp
 	}
+	return j.searching(holder, short)
+}
+
+// searching reports whether a running attempt has not got a block although all members are up.
+func (j *judge) searching(holder api.PeerView, short api.PinInfoShort) bool {
 	received := short.LastBlockAt != nil && !short.LastBlockAt.Before(short.Timestamp)
-	return short.Status == api.StatusPinning && !received && age >= briefly && j.allUp >= fairAttempt
+	return short.Status == api.StatusPinning && !received && ageOf(holder, short) >= briefly && j.allUp >= fairAttempt
+}
+
+// ageOf is the age of a status.
+func ageOf(holder api.PeerView, short api.PinInfoShort) time.Duration {
+	if wall := holder.Report.Wall; !wall.IsZero() {
+		return wall.Add(holder.Silent).Sub(short.Timestamp) // both by the holder's clock
+	}
+	return time.Since(short.Timestamp)
 }

@@ -52,7 +52,13 @@ func hash(text string) multihash.Multihash {
 	return sum
 }
 
-func cidOf(name string) api.Cid { return api.NewCid(cid.NewCidV1(cid.Raw, hash(name))) }
+// cidOf is the root of a DAG, or a raw block for a name that begins with "raw".
+func cidOf(name string) api.Cid {
+	if strings.HasPrefix(name, "raw") {
+		return api.NewCid(cid.NewCidV1(cid.Raw, hash(name)))
+	}
+	return api.NewCid(cid.NewCidV1(cid.DagProtobuf, hash(name)))
+}
 
 func self() peer.ID  { return peer.ID(hash("self")) }
 func other() peer.ID { return peer.ID(hash("other")) }
@@ -142,6 +148,9 @@ func (w *world) pin(name string, on ...peer.ID) { w.pinWith(api.PinOptions{Name:
 func (w *world) pinWith(options api.PinOptions, on ...peer.ID) {
 	w.Helper()
 	options.Mode, options.ReplicationFactorMin, options.ReplicationFactorMax = api.ModeRecursive, len(on), len(on)
+	if options.Name == "direct" {
+		options.Mode = api.ModeDirect
+	}
 	if len(on) == 0 {
 		options.ReplicationFactorMin, options.ReplicationFactorMax = api.Everywhere, api.Everywhere
 	}
