@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator/forecast"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/commandline"
 	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
@@ -197,7 +197,7 @@ func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 // lines reads the words of each line of a file but for empty ones and comments.
 func lines(name string, in io.Reader, read func(words []string) error) error {
 	if name != "-" || in == nil {
-		file, err := os.Open(name)
+		file, err := commandline.Open(name)
 		if err != nil {
 			return usagef("%v", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/commandline"
 	"github.com/holdfast-ipfs/holdfast/internal/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/textfile"
 )
@@ -216,7 +216,7 @@ func proofVerifyCommand(p *program) *cli.Command {
 			}
 			in := p.in
 			if name != "-" {
-				file, err := os.Open(name)
+				file, err := commandline.Open(name)
 				if err != nil {
 					return err
 				}

@@ -75,7 +75,7 @@ func (p *program) report(err error) {
 	if err == nil {
 		return
 	}
-	out := errorJSON{Message: err.Error(), Reason: reasonOf(err)}
+	out := errorJSON{Message: hidePassword(p.args, err.Error()), Reason: reasonOf(err)}
 	if answered(err) {
 		out.Code = out.Reason.HTTPStatus()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/source"
+	"github.com/holdfast-ipfs/holdfast/internal/commandline"
 	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
 )
 
@@ -36,7 +37,10 @@ type listFile struct {
 func (p *program) openList(c *cli.Context) (*listFile, error) {
 	f := &listFile{ReadCloser: io.NopCloser(p.in), name: "standard input", size: -1}
 	if path := c.String("from"); path != "-" {
-		file, err := os.Open(path)
+		file, err := commandline.Open(path)
+		if errors.Is(err, commandline.ErrURL) {
+			return nil, usagef("--from takes a file, not a URL; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo")
+		}
 		if err != nil {
 			return nil, usagef("--from: %v", err)
 		}

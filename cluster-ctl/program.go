@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
@@ -18,6 +19,7 @@ import (
 // flags said.
 type program struct {
 	show.Screen
+	args    []string // the command line
 	in      io.Reader
 	asks    bool           // in is a terminal: somebody can be asked
 	compat  bool           // answers what scripts for ipfs-cluster-ctl expect
@@ -26,6 +28,7 @@ type program struct {
 
 // run runs one command line and returns the exit code of the process.
 func (p *program) run(ctx context.Context, args []string) int {
+	p.args = args
 	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
 	app := p.app()
 	// While it completes, the parser must bear with half a flag, and cannot when
@@ -110,5 +113,5 @@ func unknownCommand(c *cli.Context) error {
 	if c.Command != nil && c.Command.HelpName != "" {
 		name = c.Command.HelpName
 	}
-	return &unknownCommandError{fmt.Sprintf("unknown command %q; '%s --help' lists the commands", c.Args().First(), name)}
+	return &unknownCommandError{fmt.Sprintf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), name)}
 }

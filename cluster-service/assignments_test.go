@@ -11,6 +11,7 @@ func TestMistypedPasswordIsNotPrinted(t *testing.T) {
 		"config show --set http.users ann:s3cr3t", "config show --set ann:s3cr3t", "config show --set http.users:ann:s3cr3t==",
 		"config show --set ipfs.node_auth= s3cr3t", "state import --set http.users ann:s3cr3t", "config show http.users=ann:s3cr3t",
 		"config show --set ipfs.node=http://ann:1/s3cr3t@localhost",
+		"ann:s3cr3t", "state ann:s3cr3t", "state import https://ann:s3cr3t@127.0.0.1:1/x",
 	} {
 		if out, err := runWith(t, append(strings.Fields(line), "--dir", dir)...); err == nil || strings.Contains(out+err.Error(), "s3cr3t") {
 			t.Errorf("%s: %v; printed %q", line, err, out)

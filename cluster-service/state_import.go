@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/commandline"
 	"github.com/holdfast-ipfs/holdfast/internal/pause"
 )
 
@@ -150,7 +151,10 @@ func inputName(path string) string {
 // standard input is kept in a temporary file until remove is called.
 func (s streams) importFile(path string) (file *os.File, remove func(), err error) {
 	if path != "-" {
-		file, err := os.Open(path)
+		file, err := commandline.Open(path)
+		if errors.Is(err, commandline.ErrURL) {
+			return nil, nil, fmt.Errorf("%w; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo", err)
+		}
 		if err != nil {
 			return nil, nil, err
 		}

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+func TestMisplacedPasswordIsNotPrinted(t *testing.T) {
+	const url = "https://ann:s3cr3t@127.0.0.1:1/x"
+	for _, test := range []struct {
+		line, want string
+		code       int
+	}{
+		{"--basic-auth ann s3cr3t id", "USER:PASSWORD", exitUnknown},
+		{"--basic-auth=ann: s3cr3t id", "USER:PASSWORD", exitUnknown},
+		{"--enc json pin --basic-auth ann s3cr3t ls", "USER:PASSWORD", exitUnknown},
+		{"id --basic-auth ann s3cr3t", "", exitHere},
+		{"status --basic-auth ann s3cr3t", "", exitHere},
+		{"ann:s3cr3t id", "unknown command", exitUnknown},
+		{"--basic-auth ann:s3cr3t staus", `"staus"`, exitUnknown},
+		{"pin add --from " + url, "import-pins", exitHere},
+		{"pin rm --from " + url, "import-pins", exitHere},
+		{"pin add --from ann:s3cr3t@127.0.0.1:1", "no such file", exitHere},
+		{"pin add --from pins-12:00.csv", "pins-12:00.csv", exitHere},
+	} {
+		var out bytes.Buffer
+		p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: &out, Err: &out}}
+		code := p.run(t.Context(), strings.Fields("cluster-ctl --host 127.0.0.1:1 "+test.line))
+		if code != test.code || strings.Contains(out.String(), "s3cr3t") || !strings.Contains(out.String(), test.want) {
+			t.Errorf("%s: exit %d: %s", test.line, code, &out)
+		}
+	}
+}
