@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/boxo/blockstore"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/boxo/path/resolver"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -22,20 +23,11 @@ import (
 // filter ends requests that meet what is denied.
 type filter struct{ denied *denylist.Lists }
 
-// path checks what a path shows. That of a folder, with a slash, shows its index.html.
-func (f filter) path(ctx context.Context, p string) error {
-	err := f.denied.Path(p)
-	if err == nil && strings.HasSuffix(p, "/") {
-		err = f.denied.Path(p + "index.html")
-	}
-	return from(ctx).deny(err)
-}
-
 // before checks what is asked for: nothing may be read for it, and answers such as
 // "not modified" would read nothing.
-func (f filter) before(next http.Handler) http.Handler {
+func (b filteredBackend) before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if f.path(r.Context(), r.URL.Path) != nil {
+		if b.path(r.Context(), r.URL.Path) != nil {
 			w.WriteHeader(http.StatusGone)
 			return
 		}
@@ -80,6 +72,51 @@ type filteredBackend struct {
 	plain *plainHosts
 }
 
+// path checks a requested path. With a trailing slash, a directory shows its index.html.
+func (b filteredBackend) path(ctx context.Context, p string) error {
+	err := b.denied.Path(p)
+	if err == nil && strings.HasSuffix(p, "/") {
+		err = b.index(ctx, p+"index.html")
+	}
+	return from(ctx).deny(err)
+}
+
+// read checks a path that boxo reads. Before it lists a directory, boxo tries its index.html.
+func (b filteredBackend) read(ctx context.Context, p string) error {
+	if strings.HasSuffix(p, "/index.html") {
+		return from(ctx).deny(b.index(ctx, p))
+	}
+	return b.path(ctx, p)
+}
+
+// index returns the denial of an index.html unless the file is known not to exist, so that
+// a rule for all files of a directory does not deny its listing.
+func (b filteredBackend) index(ctx context.Context, p string) error {
+	denial := b.denied.Path(p)
+	if denial == nil || b.absent(ctx, p) {
+		return nil
+	}
+	return denial
+}
+
+// absent reports whether a directory on the path was read and lacks the next name.
+func (b filteredBackend) absent(ctx context.Context, p string) bool {
+	ctx, cancel := context.WithTimeout(ctx, boxo.DefaultRetrievalTimeout)
+	defer cancel()
+	parsed, err := path.NewPath(p)
+	if err != nil {
+		return false
+	}
+	immutable, err := path.NewImmutablePath(parsed)
+	if parsed.Mutable() {
+		immutable, _, _, err = b.BlocksBackend.ResolveMutable(ctx, parsed)
+	}
+	if err == nil {
+		_, err = b.ResolvePath(ctx, immutable)
+	}
+	return errors.Is(err, &resolver.ErrNoLink{})
+}
+
 func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.ImmutablePath, time.Duration, time.Time, error) {
 	to, ttl, changed, err := b.BlocksBackend.ResolveMutable(ctx, p)
 	if err == nil {
@@ -89,14 +126,14 @@ func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.
 }
 
 func (b filteredBackend) Get(ctx context.Context, p path.ImmutablePath, ranges ...boxo.ByteRange) (boxo.ContentPathMetadata, *boxo.GetResponse, error) {
-	if err := b.path(ctx, p.String()); err != nil {
+	if err := b.read(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
 	return b.BlocksBackend.Get(ctx, p, ranges...)
 }
 
 func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, *boxo.HeadResponse, error) {
-	if err := b.path(ctx, p.String()); err != nil {
+	if err := b.read(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
 	return b.BlocksBackend.Head(ctx, p)

@@ -58,7 +58,7 @@ func New(c Config) (http.Handler, error) {
 	for _, domain := range append([]string{"localhost"}, c.Domains...) {
 		config.PublicGateways[domain] = &boxo.PublicGateway{Paths: []string{"/ipfs", "/ipns"}, UseSubdomains: true, InlineDNSLink: true, DeserializedResponses: true}
 	}
-	paths, handler := http.NewServeMux(), filter.before(boxo.NewHandler(config, backend))
+	paths, handler := http.NewServeMux(), backend.before(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)
 	paths.Handle("/ipns/", handler)
 	return asProxy(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
