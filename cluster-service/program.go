@@ -65,7 +65,7 @@ func (p program) app() *cli.App {
 // unknownOfGroup is the action of a command that only holds others.
 func unknownOfGroup(c *cli.Context) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; '%s --help' lists the commands", c.Args().First(), c.Command.HelpName)
+		return fmt.Errorf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), c.Command.HelpName)
 	}
 	return cli.ShowSubcommandHelp(c)
 }
@@ -73,7 +73,7 @@ func unknownOfGroup(c *cli.Context) error {
 // unknown is the action without a command.
 func (p program) unknown(c *cli.Context) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; 'cluster-service help' lists them", c.Args().First())
+		return fmt.Errorf("unknown command %q; 'cluster-service help' lists them", syntax.Redact(c.Args().First()))
 	}
 	return errors.Join(cli.ShowAppHelp(c), errors.New("give a command"))
 }

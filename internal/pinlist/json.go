@@ -56,7 +56,7 @@ func (r *Reader) readObject() error {
 }
 
 // takeOtherObject handles an object that is not one of our pins: the last line of a REST
-// listing, or a line of 'ipfs pin ls --stream --enc=json'.
+// listing, a line of 'ipfs pin ls --stream --enc=json', or a page of a pinning service.
 func (r *Reader) takeOtherObject(line int, text []byte) bool {
 	switch first := bytes.TrimSpace(text[1:]); {
 	case bytes.HasPrefix(first, []byte(`"end"`)), bytes.HasPrefix(first, []byte(`"error"`)):
@@ -75,6 +75,14 @@ func (r *Reader) takeOtherObject(line int, text []byte) bool {
 	case bytes.HasPrefix(first, []byte(`"Cid"`)), bytes.HasPrefix(first, []byte(`"Name"`)), bytes.HasPrefix(first, []byte(`"Type"`)):
 		var pin kuboPin
 		return json.Unmarshal(text, &pin) == nil && r.takeKuboPin(line, pin)
+	case bytes.HasPrefix(first, []byte(`"count"`)), bytes.HasPrefix(first, []byte(`"results"`)), bytes.HasPrefix(first, []byte(`"rows"`)):
+		var page struct{ Cid, Results, Rows json.RawMessage }
+		if json.Unmarshal(text, &page) != nil || page.Cid != nil || page.Results == nil && page.Rows == nil {
+			return false
+		}
+		r.fail(line, errors.New("this is one page of a pinning service's listing, which may not have all pins; "+
+			"run 'cluster-ctl import-pins --from URL' with the service's Pinning Service API endpoint"))
+		return true
 	}
 	return false
 }

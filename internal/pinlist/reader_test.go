@@ -82,6 +82,10 @@ var lists = map[string][]string{
 	`{"Keys":{"$A":{"Type":"direct"}`:                                                                     {`1 {"cid":"$A","mode":"direct"}`, "1 error: the JSON list does not end"},
 	`{"Cid":"$A","Type":"recursive","Name":"a"}`:                                                          {`1 {"cid":"$A","name":"a","mode":"recursive"}`},
 
+	`{"count":1,"results":[{"requestid":"x","status":"pinned","pin":{"cid":"$A","name":"n"}}]}`: {"1 error: this is one page of a pinning service"},
+	`{"count":1,"rows":[{"ipfs_pin_hash":"$A","metadata":{"name":"n"}}]}`:                       {"1 error: this is one page of a pinning service"},
+	"{\n \"results\": [],\n \"count\": 0\n}\n$A":                                                {"1 error: this is one page of a pinning service", `5 {"cid":"$A"}`},
+
 	"[\"$A\",\n {\n  \"cid\": \"$B\"\n }\n]\n":                                      {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
 	"{\"cid\":\"$A\"\n$B\n{\"cid\":\"\n$A":                                          {"1 error: the line is not a JSON object", `2 {"cid":"$B"}`, "3 error: the line is not a JSON object", `4 {"cid":"$A"}`},
 	"{\"cid\":\"$A\"}\n{\"end\":true}\n":                                            {`1 {"cid":"$A"}`},
