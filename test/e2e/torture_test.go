@@ -59,7 +59,13 @@ func TestTorture(t *testing.T) {
 		t.Logf("round %d: %s", round, strings.Join(deeds, ", "))
 		c.waitWhole()
 		pinset := c.samePinset(time.Minute)
-		c.collect()
+		// An interrupted add can leave a pending pin, for which a peer defers its GC.
+		if out, told, err := c.peers[0].ctl(3*time.Minute, "ipfs", "gc"); err != nil {
+			if failed := strings.Count(out, "ERROR: "); failed == 0 || failed != strings.Count(out, "may still need") {
+				t.Fatalf("cluster-ctl ipfs gc: %v\n%s%s", err, out, told)
+			}
+			t.Logf("GC was deferred:\n%s", out)
+		}
 		load.check(pinset)
 		files.check(pinset)
 		lap("the checks")
