@@ -55,8 +55,14 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 		}
 		return err
 	})
+	underWay := 0 // the cancel may call these off, too
+	for _, holders := range c.allocations(c.leader()) {
+		if len(holders) > 2 {
+			underWay++
+		}
+	}
 	c.peers[0].mustCtl(time.Minute, "rebalance", "cancel") // it would wait for a place for the last ones
-	if moved := w.end(lastMoves); moved < evenedPins/4 {
+	if moved := w.end(lastMoves + underWay); moved < evenedPins/4 {
 		t.Errorf("%d pins moved to a peer that was empty", moved)
 	}
 
