@@ -375,6 +375,8 @@ type fakeTracker struct {
 	signed atomic.Int64
 	scrubs []api.ScrubRequest
 	mode   api.PinMode // as which it knows all pins; "": it does not tell
+
+	infosMu sync.Mutex // guards infos where set runs beside the cluster's loops
 }
 
 var errSilent = api.Errorf(api.CodeUnavailable, "it does not answer")
@@ -382,8 +384,16 @@ var errSilent = api.Errorf(api.CodeUnavailable, "it does not answer")
 func newFakeTracker() *fakeTracker { return &fakeTracker{} }
 
 func (f *fakeTracker) set(c api.Cid, s api.TrackerStatus) {
+	f.infosMu.Lock()
+	defer f.infosMu.Unlock()
 	f.infos = append(f.infos, api.PinInfo{Cid: c, PinInfoShort: api.PinInfoShort{Status: s}})
 	slices.SortFunc(f.infos, func(a, b api.PinInfo) int { return slices.Compare(a.Cid.Bytes(), b.Cid.Bytes()) })
+}
+
+func (f *fakeTracker) current() []api.PinInfo {
+	f.infosMu.Lock()
+	defer f.infosMu.Unlock()
+	return f.infos
 }
 
 func (f *fakeTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
@@ -391,7 +401,7 @@ func (f *fakeTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 		short, known := f.tell(api.NewCid(c))
 		return short, known, nil
 	}
-	for _, info := range f.infos {
+	for _, info := range f.current() {
 		if info.Cid.Cid == c {
 			return info.PinInfoShort, true, nil
 		}
@@ -409,14 +419,15 @@ func (f *fakeTracker) one(c api.Cid) (api.PinInfo, bool, error) {
 			return api.PinInfo{Cid: c, PinInfoShort: short}, true, nil
 		}
 	}
-	i, known := slices.BinarySearchFunc(f.infos, c, func(info api.PinInfo, c api.Cid) int { return slices.Compare(info.Cid.Bytes(), c.Bytes()) })
+	infos := f.current()
+	i, known := slices.BinarySearchFunc(infos, c, func(info api.PinInfo, c api.Cid) int { return slices.Compare(info.Cid.Bytes(), c.Bytes()) })
 	switch {
 	case f.err != nil && i >= f.after:
 		return api.PinInfo{}, false, f.err
 	case !known:
 		return api.PinInfo{}, false, nil
 	}
-	return f.infos[i], true, nil
+	return infos[i], true, nil
 }
 
 func (f *fakeTracker) StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
@@ -431,7 +442,7 @@ func (f *fakeTracker) StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 
 func (f *fakeTracker) statusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
-		infos := f.infos
+		infos := f.current()
 		if f.held != nil && len(q.Cids) == 0 {
 			infos = f.withHeld()
 		}
