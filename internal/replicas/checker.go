@@ -71,8 +71,10 @@ type Checker struct {
 	reported []history // this peer's last reports
 	dispute  string    // the alert's message; empty when there is no dispute
 
-	comparing sync.Mutex // serializes Compare and guards the fields below
-	suspect   uint64     // the pinset's index at suspectAt, which the cluster's log must reach
+	// comparing serializes Compare and guards the fields below. It is a channel because its
+	// holder waits for the leader, and other callers must be able to give up.
+	comparing chan struct{}
+	suspect   uint64 // the pinset's index at suspectAt, which the cluster's log must reach
 	suspectAt time.Time
 	ahead     bool   // the cluster's log ended before suspect
 	logEnd    uint64 // where it ended
@@ -80,7 +82,7 @@ type Checker struct {
 
 // NewChecker returns a Checker. The replica must be open.
 func NewChecker(deps Deps) *Checker {
-	c := &Checker{deps: deps}
+	c := &Checker{deps: deps, comparing: make(chan struct{}, 1)}
 	if digests := deps.Replica.Digests(); len(digests) > 0 {
 		c.suspect = digests[0].First
 	}
@@ -124,7 +126,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		c.repeat(ctx, "a peer that resyncs has no snapshot yet", func(context.Context) error { return c.offerSnapshot(offered) })
 	})
 	for {
-		if err := c.Compare(ctx); err != nil {
+		if err := c.Compare(ctx); err != nil && !errors.Is(err, ctx.Err()) {
 			return err
 		}
 		if !pause.For(ctx, compareInterval) {
@@ -166,8 +168,12 @@ func (c *Checker) offerSnapshot(offered map[peer.ID]uint64) error {
 // Compare compares the pinset with the latest reports. It returns ErrDiverged when the peer must
 // restart, and by then has recorded that on disk.
 func (c *Checker) Compare(ctx context.Context) error {
-	c.comparing.Lock()
-	defer c.comparing.Unlock()
+	select {
+	case c.comparing <- struct{}{}:
+		defer func() { <-c.comparing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if c.deps.Rescue.restartDue() {
 		return ErrDiverged
 	}
