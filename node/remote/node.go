@@ -208,9 +208,11 @@ func (l *link) inspect(ctx context.Context, id peer.ID, state *heard) error {
 // unlessBusy runs request for at most wait. A timeout is no error if the node still looks up
 // blocks, which takes no lock.
 func (l *link) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
-	short, cancel := context.WithTimeout(ctx, wait)
+	deadline := time.Now().Add(wait)
+	short, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if err := request(short); err == nil || short.Err() == nil {
+	// The clock decides: a timeout inside request may fire at the same instant, before this one.
+	if err := request(short); err == nil || time.Now().Before(deadline) {
 		return false, err
 	}
 	// A random CID is in no cache, so the node has to ask its disk.
