@@ -67,7 +67,7 @@ busy: ## three real peers and all cores at full load for D; tells how often the 
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e
 
 sim: ## N simulated clusters, beginning with seed SEED
-	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/sim
+	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/testing/sim
 
 fuzz: ## each fuzzer for T
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -n 1 dirname | sort -u | while read -r dir; do \
@@ -85,7 +85,7 @@ cover:
 	go tool cover -func coverage.out | tail -n 1
 
 lint:
-	go test -count 1 ./internal/lint
+	go test -count 1 ./internal/testing/lint
 
 references: ## the pages that are made from the code's tables
 	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./config ./restapi/... ./rpc ./state ./internal/telemetry

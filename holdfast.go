@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
@@ -54,7 +54,7 @@ func New(opts Options) (*Peer, error) {
 	if opts.Dir == "" {
 		return nil, api.Errorf(api.CodeInvalid, "a peer needs a folder: set Options.Dir")
 	}
-	settings, err := folder.LoadSettings(opts.Dir, func(string) (string, bool) { return "", false }, opts.Settings)
+	settings, err := datadir.LoadSettings(opts.Dir, func(string) (string, bool) { return "", false }, opts.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -121,29 +121,29 @@ func (p *Peer) run(ctx context.Context) error {
 }
 
 // enter returns the peer of the folder, and makes one if there is none.
-func (p *Peer) enter(ctx context.Context) (folder.Folder, error) {
-	own, err := folder.Load(p.opts.Dir)
+func (p *Peer) enter(ctx context.Context) (datadir.Folder, error) {
+	own, err := datadir.Load(p.opts.Dir)
 	if api.CodeOf(err) != api.CodeNotFound {
 		return own, err
 	}
 	if p.opts.Join == "" {
-		return folder.Found(p.opts.Dir)
+		return datadir.Found(p.opts.Dir)
 	}
 	token, err := join.ParseToken(p.opts.Join)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
-	if err := folder.MayJoin(p.opts.Dir); err != nil {
-		return folder.Folder{}, err
+	if err := datadir.MayJoin(p.opts.Dir); err != nil {
+		return datadir.Folder{}, err
 	}
-	identity, err := folder.EnsureIdentity(p.opts.Dir)
+	identity, err := datadir.EnsureIdentity(p.opts.Dir)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
 	if err := join.ByToken(ctx, p.opts.Dir, token, identity, p.config, api.Version{Version: version.Version}); err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
-	return folder.Load(p.opts.Dir)
+	return datadir.Load(p.opts.Dir)
 }
 
 // Ready waits until the peer answers requests. The error says why it never will:

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // Destination takes the blocks of one add on behalf of one peer. It is used by
@@ -180,7 +180,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	if err != nil {
 		return err
 	}
-	cluster, waits := a.deps.Cluster.(copies.Cluster)
+	cluster, waits := a.deps.Cluster.(writeack.Cluster)
 	for i := range roots {
 		root, pin := &roots[i], pinned[roots[i].Cid.Cid].Pin
 		if !waits || s.plan.params.Local {
@@ -190,8 +190,8 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations, root.Copies = pin.Allocations, len(stored)
 			continue
 		}
-		result, err := copies.Await(ctx, cluster, copies.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
-		if errors.Is(err, copies.ErrUnpinned) {
+		result, err := writeack.Await(ctx, cluster, writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
+		if errors.Is(err, writeack.ErrUnpinned) {
 			return err
 		}
 		if err != nil {

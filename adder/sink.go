@@ -13,7 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // recentBlocks is how many CIDs each of the two generations of a sink's memory
@@ -183,7 +183,7 @@ func (s *sink) check(ctx context.Context) error {
 // unknown, and an add that fits nowhere must fail before it is pinned.
 func (s *sink) replaceable(ctx context.Context) bool {
 	cluster := s.adder.deps.Cluster
-	if _, waits := cluster.(copies.Cluster); !waits || len(s.targets) == 0 || s.plan.params.NoPin || s.diskFull() {
+	if _, waits := cluster.(writeack.Cluster); !waits || len(s.targets) == 0 || s.plan.params.NoPin || s.diskFull() {
 		return false
 	}
 	if s.checked > 0 && s.checked == len(s.failures) {
@@ -191,7 +191,7 @@ func (s *sink) replaceable(ctx context.Context) bool {
 	}
 	options := s.plan.options()
 	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
-	spares, _, err := copies.Spares(ctx, cluster, options, s.working(), s.failed())
+	spares, _, err := writeack.Spares(ctx, cluster, options, s.working(), s.failed())
 	if err != nil {
 		s.adder.deps.Logger.Warn("no replacement for a destination of an add", "error", err)
 	}

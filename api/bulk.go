@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // Limits of bulk writes.

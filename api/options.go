@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // Limits on what a stranger may store with a pin.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // PinMode says how much of a DAG a pin keeps: recursive, direct, or recursive-N, which is

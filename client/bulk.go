@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // BulkResult is what a peer answered to one line of a bulk write.
@@ -92,7 +92,7 @@ type bulkSending struct {
 func (b *bulkSending) run(ctx context.Context) error {
 	policy := b.client.retry
 	at := int(b.client.last.Load())
-	again := pause.Between(policy.first, policy.most)
+	again := backoff.Between(policy.first, policy.most)
 	for attempt, since := 1, time.Now(); b.window.waits(); attempt++ {
 		before := b.done
 		target := b.client.targets[at%len(b.client.targets)]

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // unreachableGrace is how long a wait bears with peers that do not answer,
@@ -54,7 +54,7 @@ func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStat
 			return status, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", id, target, strings.Join(v.reasons, "; "))
 		}
 		failedBefore = v.failed
-		if !pause.For(ctx, interval) {
+		if !backoff.For(ctx, interval) {
 			return last, waitEnded(ctx, id, target, last)
 		}
 	}

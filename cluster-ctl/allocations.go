@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator/forecast"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func allocationsCommand(p *program) *cli.Command {
@@ -197,7 +197,7 @@ func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 // lines reads the words of each line of a file but for empty ones and comments.
 func lines(name string, in io.Reader, read func(words []string) error) error {
 	if name != "-" || in == nil {
-		file, err := commandline.Open(name)
+		file, err := cliutil.Open(name)
 		if err != nil {
 			return usagef("%v", err)
 		}

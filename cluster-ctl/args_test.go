@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
@@ -39,7 +39,7 @@ func TestArrange(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			app := (&program{}).app()
-			if got := strings.Join(commandline.Arrange(app, strings.Fields(tt.in)), " "); got != tt.want {
+			if got := strings.Join(cliutil.Arrange(app, strings.Fields(tt.in)), " "); got != tt.want {
 				t.Errorf("arrange(%q) = %q, want %q", tt.in, got, tt.want)
 			}
 		})

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 func globalFlags() []cli.Flag {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/proof"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func repairCommand(p *program) *cli.Command {
@@ -216,7 +216,7 @@ func proofVerifyCommand(p *program) *cli.Command {
 			}
 			in := p.in
 			if name != "-" {
-				file, err := commandline.Open(name)
+				file, err := cliutil.Open(name)
 				if err != nil {
 					return err
 				}

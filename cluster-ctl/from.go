@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 )
 
 // fromFlags are for commands that take many CIDs at once.

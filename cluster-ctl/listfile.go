@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/source"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
-	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func partFlag() cli.Flag {
@@ -37,8 +37,8 @@ type listFile struct {
 func (p *program) openList(c *cli.Context) (*listFile, error) {
 	f := &listFile{ReadCloser: io.NopCloser(p.in), name: "standard input", size: -1}
 	if path := c.String("from"); path != "-" {
-		file, err := commandline.Open(path)
-		if errors.Is(err, commandline.ErrURL) {
+		file, err := cliutil.Open(path)
+		if errors.Is(err, cliutil.ErrURL) {
 			return nil, usagef("--from takes a file, not a URL; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo")
 		}
 		if err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
@@ -33,8 +33,8 @@ func (p *program) run(ctx context.Context, args []string) int {
 	app := p.app()
 	// While it completes, the parser must bear with half a flag, and cannot when
 	// it also splits short ones.
-	app.UseShortOptionHandling = !commandline.Completing(args)
-	err := app.RunContext(ctx, commandline.Arrange(app, args))
+	app.UseShortOptionHandling = !cliutil.Completing(args)
+	err := app.RunContext(ctx, cliutil.Arrange(app, args))
 	p.report(err)
 	return exitCode(ctx, err)
 }
@@ -79,15 +79,15 @@ func (p *program) app() *cli.App {
 		benchCommand(p),
 		versionCommand(p),
 		healthCommand(p),
-		commandline.Completion("cluster-ctl", usagef),
+		cliutil.Completion("cluster-ctl", usagef),
 		commandsCommand(),
-		commandline.Manual(1),
+		cliutil.Manual(1),
 	}
 	for _, c := range app.Commands {
 		finish(c)
 	}
-	commandline.ExtendDurations(app)
-	commandline.Explain(app, usagef)
+	cliutil.ExtendDurations(app)
+	cliutil.Explain(app, usagef)
 	return app
 }
 

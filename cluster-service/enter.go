@@ -7,8 +7,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // enterFlags are those of `daemon --init`.
@@ -35,15 +35,15 @@ func joinAddresses(c *cli.Context) (all []string) {
 
 // folder returns the files of the peer; with --init it makes them first. The
 // secret is nil without --init.
-func (p program) folder(c *cli.Context, cfg config.Config, logger *slog.Logger) (folder.Folder, *join.Secret, error) {
+func (p program) folder(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Folder, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {
-		loaded, err := folder.Load(dir)
+		loaded, err := datadir.Load(dir)
 		return loaded, nil, err
 	}
 	secret, err := p.deploymentSecret()
 	if err != nil {
-		return folder.Folder{}, nil, err
+		return datadir.Folder{}, nil, err
 	}
 	deployment := join.Deployment{Secret: secret, Founder: c.String("founder"), Join: joinAddresses(c)}
 	entered, err := join.Enter(c.Context, dir, deployment, cfg, apiVersion(), logger)

@@ -7,9 +7,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // environment has the variables of the process, some of which are settings.
@@ -24,7 +24,7 @@ func (e environment) settings(c *cli.Context) (config.Effective, error) {
 	if err != nil {
 		return config.Effective{}, fmt.Errorf("--set: %w", err)
 	}
-	return folder.LoadSettings(c.String("dir"), e.lookup, flags)
+	return datadir.LoadSettings(c.String("dir"), e.lookup, flags)
 }
 
 // checkVariables refuses variables that were meant to protect a peer and do

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 func initCommand(p program) *cli.Command {
@@ -34,7 +34,7 @@ func initCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			founded, err := folder.Found(c.String("dir"))
+			founded, err := datadir.Found(c.String("dir"))
 			if err != nil {
 				return err
 			}
@@ -64,7 +64,7 @@ func (p program) tellCramped(c *cli.Context, settings config.Config) {
 // unless there is one.
 func writeSettings(c *cli.Context, taken map[string]any) error {
 	dir := c.String("dir")
-	if _, err := os.Stat(filepath.Join(dir, folder.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, datadir.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	settings := map[string]any{}
@@ -75,7 +75,7 @@ func writeSettings(c *cli.Context, taken map[string]any) error {
 	if c.Bool("private") {
 		settings["ipfs.public"] = false // it listens all the same: the nodes of other machines' peers dial it
 	}
-	return folder.WriteSettings(dir, settings)
+	return datadir.WriteSettings(dir, settings)
 }
 
 // dirHint repeats --dir in a command that is suggested.

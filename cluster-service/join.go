@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 func joinCommand(p program) *cli.Command {
@@ -49,14 +49,14 @@ func joinCommand(p program) *cli.Command {
 
 func (p program) join(c *cli.Context, token join.Token) error {
 	dir := c.String("dir")
-	if err := folder.MayJoin(dir); err != nil {
+	if err := datadir.MayJoin(dir); err != nil {
 		return err
 	}
 	taken, err := p.takeOver(c)
 	if err != nil {
 		return err
 	}
-	identity, err := folder.EnsureIdentity(dir)
+	identity, err := datadir.EnsureIdentity(dir)
 	if err != nil {
 		return err
 	}

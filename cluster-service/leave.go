@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/pod"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 )
 
 func leaveCommand(p program) *cli.Command {
@@ -29,13 +29,13 @@ func leaveCommand(p program) *cli.Command {
 			dirFlag(),
 			&cli.DurationFlag{Name: "timeout", Usage: "how much `TIME` to wait (0: for ever); the peer goes on giving its pins away"},
 			&cli.BoolFlag{Name: "if-scaled-down", Usage: "stay unless this is a pod whose StatefulSet was scaled down"},
-			&cli.StringFlag{Name: "service-account", Usage: "`FOLDER` of the pod's token, namespace and ca.crt", Value: pod.Account},
+			&cli.StringFlag{Name: "service-account", Usage: "`FOLDER` of the pod's token, namespace and ca.crt", Value: kube.Account},
 		},
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {
 				return err
 			}
-			var in *pod.Pod
+			var in *kube.Pod
 			if c.Bool("if-scaled-down") {
 				in = p.pod(c.String("service-account"))
 			}
@@ -45,9 +45,9 @@ func leaveCommand(p program) *cli.Command {
 }
 
 // pod is the one that this process runs in.
-func (e environment) pod(account string) *pod.Pod {
+func (e environment) pod(account string) *kube.Pod {
 	name, _ := e.lookup("POD_NAME")
-	out := &pod.Pod{Name: name, Account: account}
+	out := &kube.Pod{Name: name, Account: account}
 	host, _ := e.lookup("KUBERNETES_SERVICE_HOST")
 	if port, ok := e.lookup("KUBERNETES_SERVICE_PORT"); ok && host != "" {
 		out.API = net.JoinHostPort(host, port)
@@ -55,7 +55,7 @@ func (e environment) pod(account string) *pod.Pod {
 	return out
 }
 
-func (p program) leave(c *cli.Context, in *pod.Pod) error {
+func (p program) leave(c *cli.Context, in *kube.Pod) error {
 	ctx := c.Context
 	if limit := c.Duration("timeout"); limit > 0 {
 		limited, cancel := context.WithTimeout(ctx, limit)

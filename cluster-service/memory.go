@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-ipfs/holdfast/internal/heap"
+	"github.com/holdfast-ipfs/holdfast/internal/util/heaptuner"
 )
 
 // limitMemory makes Go's runtime keep within the memory limit of the container
@@ -32,7 +32,7 @@ func (e environment) collectLate(peers int) (stop func()) {
 	if _, given := e.lookup("GOGC"); given {
 		return func() {}
 	}
-	return heap.Room(uint64(peers) * heap.Peer)
+	return heaptuner.Room(uint64(peers) * heaptuner.Peer)
 }
 
 // cgroupMemory is the limit, in bytes, of the control group of this process:

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 const nodeFlag = "node"
@@ -31,7 +31,7 @@ func (p program) reachNode(c *cli.Context) (map[string]any, error) {
 		return nil, err
 	}
 	var owner peer.ID // that of a peer whose making was interrupted
-	if identity, err := folder.LoadIdentity(dir); err == nil {
+	if identity, err := datadir.LoadIdentity(dir); err == nil {
 		owner = identity.ID
 	}
 	settings, err := config.Load("", p.lookup, map[string]string{"ipfs.node": at})
@@ -52,7 +52,7 @@ func (p program) reachNode(c *cli.Context) (map[string]any, error) {
 
 // unsettled is an error if a folder has settings: nothing is added to them.
 func unsettled(dir, key string) error {
-	file := filepath.Join(dir, folder.ConfigFile)
+	file := filepath.Join(dir, datadir.ConfigFile)
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 		return errors.Join(fmt.Errorf("%s is there already: name what is to be used in it, as %s, or choose another folder with --dir", file, key), err)
 	}

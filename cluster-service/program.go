@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
@@ -24,7 +24,7 @@ type program struct {
 // run runs one command line.
 func (p program) run(ctx context.Context, args []string) error {
 	app := p.app()
-	err := app.RunContext(ctx, commandline.Arrange(app, args))
+	err := app.RunContext(ctx, cliutil.Arrange(app, args))
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); in a container, mount a volume there", err)
 	}
@@ -50,15 +50,15 @@ func (p program) app() *cli.App {
 		Action:                    p.unknown,
 		ExitErrHandler:            func(*cli.Context, error) {}, // main prints it, once
 		Commands: []*cli.Command{initCommand(p), daemonCommand(p), joinCommand(p), leaveCommand(p), tokenCommand(p), secretCommand(p), stateCommand(p), recoverCommand(p), devCommand(p), configCommand(p), healthCommand(p), mountCommand(p), unmountCommand(p), versionCommand(p),
-			commandline.Completion("cluster-service", fmt.Errorf), commandline.Manual(8)},
+			cliutil.Completion("cluster-service", fmt.Errorf), cliutil.Manual(8)},
 	}
 	for _, c := range app.Commands {
 		if len(c.Subcommands) > 0 && c.Action == nil {
 			c.Action = unknownOfGroup
 		}
 	}
-	commandline.ExtendDurations(app)
-	commandline.Explain(app, fmt.Errorf)
+	cliutil.ExtendDurations(app)
+	cliutil.Explain(app, fmt.Errorf)
 	return app
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func TestFlagsMayFollowArguments(t *testing.T) {
@@ -24,7 +24,7 @@ func TestFlagsMayFollowArguments(t *testing.T) {
 		"s state hsah --dir d":                       "s state -- hsah --dir d",
 		"s":                                          "s",
 	} {
-		if got := strings.Join(commandline.Arrange(program{}.app(), strings.Fields(in)), " "); got != want {
+		if got := strings.Join(cliutil.Arrange(program{}.app(), strings.Fields(in)), " "); got != want {
 			t.Errorf("%s: got %s, want %s", in, got, want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // Names of the files of a deployment's secrets.
@@ -67,7 +67,7 @@ func (p program) createSecrets(dir string) error {
 		{secretFile, join.NewSecret().String()},
 		{usersFile, "admin:" + hex.EncodeToString(password)},
 	} {
-		made, err := durable.CreatePrivate(filepath.Join(dir, secret.name), []byte(secret.text+"\n"))
+		made, err := atomicfile.CreatePrivate(filepath.Join(dir, secret.name), []byte(secret.text+"\n"))
 		if err != nil {
 			return fmt.Errorf("make the secret %s: %w", secret.name, err)
 		}

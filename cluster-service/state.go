@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 func stateCommand(p program) *cli.Command {
@@ -53,7 +53,7 @@ func (p program) pinset(c *cli.Context) (admin.Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	loaded, err := folder.Load(c.String("dir"))
+	loaded, err := datadir.Load(c.String("dir"))
 	if err != nil {
 		return nil, err
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/commandline"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 const (
@@ -151,8 +151,8 @@ func inputName(path string) string {
 // standard input is kept in a temporary file until remove is called.
 func (s streams) importFile(path string) (file *os.File, remove func(), err error) {
 	if path != "-" {
-		file, err := commandline.Open(path)
-		if errors.Is(err, commandline.ErrURL) {
+		file, err := cliutil.Open(path)
+		if errors.Is(err, cliutil.ErrURL) {
 			return nil, nil, fmt.Errorf("%w; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo", err)
 		}
 		if err != nil {
@@ -389,7 +389,7 @@ func (i *importer) settle(ctx context.Context, batch *admin.Lines, do func(conte
 		if try == importRetries {
 			return sum, err
 		}
-		if !pause.For(ctx, time.Duration(try)*time.Second) {
+		if !backoff.For(ctx, time.Duration(try)*time.Second) {
 			return sum, context.Cause(ctx)
 		}
 	}

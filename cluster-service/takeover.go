@@ -16,7 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 const takeOverFlag = "from-ipfs-cluster"
@@ -59,9 +59,9 @@ func (p program) besideKubo(c *cli.Context, taken *config.TakenOver) {
 }
 
 // oldIdentity returns the old peer's key: that of its variables, which override identity.json.
-func (p program) oldIdentity(from string) (identity folder.Identity, err error) {
+func (p program) oldIdentity(from string) (identity datadir.Identity, err error) {
 	if text, _ := p.lookup("CLUSTER_PRIVATEKEY"); text == "" {
-		identity, err = folder.LoadIdentity(from)
+		identity, err = datadir.LoadIdentity(from)
 	} else if identity, err = parseIdentity(text); err != nil {
 		err = fmt.Errorf("CLUSTER_PRIVATEKEY is not a private key as identity.json has it: %w", err)
 	}
@@ -71,17 +71,17 @@ func (p program) oldIdentity(from string) (identity folder.Identity, err error) 
 	return identity, err
 }
 
-func parseIdentity(privateKey string) (folder.Identity, error) {
+func parseIdentity(privateKey string) (datadir.Identity, error) {
 	raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(privateKey))
 	if err != nil {
-		return folder.Identity{}, err
+		return datadir.Identity{}, err
 	}
 	key, err := crypto.UnmarshalPrivateKey(raw)
 	if err != nil {
-		return folder.Identity{}, err
+		return datadir.Identity{}, err
 	}
 	id, err := peer.IDFromPrivateKey(key)
-	return folder.Identity{ID: id, Key: key}, err
+	return datadir.Identity{ID: id, Key: key}, err
 }
 
 // takeOverPeer reads the folder of a peer of IPFS Cluster, if there is one to take
@@ -91,7 +91,7 @@ func (p program) takeOverPeer(c *cli.Context) (config.TakenOver, error) {
 	if from == "" {
 		return config.TakenOver{}, nil
 	}
-	if _, err := os.Stat(filepath.Join(dir, folder.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, datadir.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
 		return config.TakenOver{}, errors.Join(fmt.Errorf("%s has settings already. If they were taken over before, go on without --from-ipfs-cluster; else take over into a new folder (--dir)", dir), err)
 	}
 	taken, err := config.FromIPFSCluster(from, p.lookup)
@@ -112,10 +112,10 @@ func (p program) takeOverPeer(c *cli.Context) (config.TakenOver, error) {
 		taken.Notes = append(taken.Notes, "identity.json: the key is of an old kind, so the peer has a new one")
 		return taken, nil
 	}
-	if _, err := folder.LoadIdentity(dir); !errors.Is(err, os.ErrNotExist) {
+	if _, err := datadir.LoadIdentity(dir); !errors.Is(err, os.ErrNotExist) {
 		return taken, errors.Join(fmt.Errorf("%s has a peer already; take over into a new folder (--dir)", dir), err)
 	}
-	if err := folder.EnsureDir(dir); err != nil {
+	if err := datadir.EnsureDir(dir); err != nil {
 		return taken, err
 	}
 	return taken, identity.Save(dir)

@@ -10,12 +10,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // A peer in a container has its key in variables, and its Kubo keeps port 4001.
 func TestTakeOverFromVariables(t *testing.T) {
-	identity, err := folder.NewIdentity()
+	identity, err := datadir.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestTakeOverFromVariables(t *testing.T) {
 			if text := out.String(); err != nil || !strings.Contains(text, "peer "+id) || !strings.Contains(text, "CLUSTER_MONITORPINGINTERVAL") || strings.Contains(text, key) {
 				t.Errorf("%v\n%s", err, text)
 			}
-			settings, err := config.Load(filepath.Join(dir, folder.ConfigFile), os.LookupEnv, nil)
+			settings, err := config.Load(filepath.Join(dir, datadir.ConfigFile), os.LookupEnv, nil)
 			if err != nil || strings.Contains(strings.Join(settings.IPFSSwarm, ","), "/4001") {
 				t.Errorf("the IPFS node listens on %v (%v)", settings.IPFSSwarm, err)
 			}

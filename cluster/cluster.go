@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/cluster/proving"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -308,7 +308,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	loops.Go(func() { c.Prover.Run(ctx) })
 	loops.Go(func() { c.WatchUnfetched(ctx) })
 	loops.Go(func() {
-		pause.Every(ctx, announceInterval, func() {
+		backoff.Every(ctx, announceInterval, func() {
 			if err := c.Announce(ctx); err != nil {
 				c.logger.Debug("own addresses not announced yet", "err", err)
 			}

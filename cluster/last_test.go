@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replacing"
+	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 )
 
 // A copy that its peer could not show is not the one that makes another peer dispensable.
@@ -168,7 +168,7 @@ func TestSuccessorOfALastCopy(t *testing.T) {
 					}
 				}
 				old := f.get(testCid(1))
-				list := replacing.Open("", f.cluster, slog.New(slog.DiscardHandler))
+				list := pinupdate.Open("", f.cluster, slog.New(slog.DiscardHandler))
 				if marked := list.Begin(t.Context(), old, testCid(2)); marked.Revision == old.Revision || !slices.Equal(marked.Allocations, old.Allocations) {
 					t.Errorf("marked, the pin is on %v, before on %v", marked.Allocations, old.Allocations)
 				}

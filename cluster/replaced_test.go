@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replacing"
+	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 )
 
 // TestAskedForWhileReplaced: whoever asks for a pin that another replaces changes it,
@@ -37,7 +37,7 @@ func TestAskedForWhileReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			bulkAll(t, w.cluster, []api.BulkLine{{Line: 1, Cid: testCid(3), Unpin: true, RequestID: "u"}})
-			marked := replacing.Open("", w.cluster, slog.New(slog.DiscardHandler)).Begin(t.Context(), first.Pin, testCid(2))
+			marked := pinupdate.Open("", w.cluster, slog.New(slog.DiscardHandler)).Begin(t.Context(), first.Pin, testCid(2))
 			if marked.Metadata[api.MetaReplacedBy] != testCid(2).String() || !slices.Equal(marked.Allocations, first.Pin.Allocations) {
 				t.Fatalf("marked: %+v", marked)
 			}

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // settingsFile is service.json while it is read.

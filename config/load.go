@@ -13,8 +13,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // Effective is a Config with the source of each value.

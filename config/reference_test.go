@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
 // TestPage holds docs/settings.md to the table of settings.
@@ -26,5 +26,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + line.Key + "`", "`" + Variable(line.Key) + "`", value, line.Help})
 	}
-	reference.Table(t, "../docs/settings.md", []string{"setting", "variable", "default", "means"}, rows)
+	refdoc.Table(t, "../docs/settings.md", []string{"setting", "variable", "default", "means"}, rows)
 }

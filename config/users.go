@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // users are names with their passwords. No error names a password, nor a name,

@@ -21,7 +21,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // fakeMachine remembers every command. Its memory stands for its disk: a
@@ -84,10 +84,10 @@ func (m *fakeMachine) Checkpoint(dir string) error {
 	below := m.fs.PathJoin(dir, "sub")
 	return errors.Join(
 		m.fs.MkdirAll(below, 0o700),
-		durable.Create(m.fs, m.fs.PathJoin(dir, "commands"), seal.Add(data)),
-		durable.Create(m.fs, m.fs.PathJoin(dir, "empty"), nil),
-		durable.Create(m.fs, m.fs.PathJoin(below, "padding"), bytes.Repeat([]byte("x"), 70_000)),
-		durable.SyncDir(m.fs, below), durable.SyncDir(m.fs, dir))
+		atomicfile.Create(m.fs, m.fs.PathJoin(dir, "commands"), seal.Add(data)),
+		atomicfile.Create(m.fs, m.fs.PathJoin(dir, "empty"), nil),
+		atomicfile.Create(m.fs, m.fs.PathJoin(below, "padding"), bytes.Repeat([]byte("x"), 70_000)),
+		atomicfile.SyncDir(m.fs, below), atomicfile.SyncDir(m.fs, dir))
 }
 
 func (m *fakeMachine) Restore(dir string) error {

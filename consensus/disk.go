@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 // disk is what this peer keeps between two runs: log, term and vote, snapshots, and

@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // leadership is one time of leading.
@@ -103,7 +103,7 @@ func (l *leading) reachBarrier(ctx context.Context, current *leadership) {
 		}
 		// While leadership is being handed over, raft refuses; the transfer may
 		// fail and leave it here.
-		if !pause.For(ctx, barrierRetry) {
+		if !backoff.For(ctx, barrierRetry) {
 			return
 		}
 	}

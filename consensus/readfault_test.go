@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
 // A vote that cannot be read is an error: never another vote, and never none.
@@ -51,7 +51,7 @@ func TestStableReadFaults(t *testing.T) {
 	for i := range len(data) * 8 {
 		wrong := bytes.Clone(data)
 		wrong[i/8] ^= 1 << (i % 8)
-		if err := durable.Create(mem, "/data/other", wrong); err != nil {
+		if err := atomicfile.Create(mem, "/data/other", wrong); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := NewStable(mem, "/data/other"); err == nil && !right(got) {
@@ -63,7 +63,7 @@ func TestStableReadFaults(t *testing.T) {
 // A vote of earlier versions, without a checksum, is read.
 func TestStableWithoutChecksum(t *testing.T) {
 	fs := crashableDir(t)
-	if err := durable.Create(fs, "/data/vote", []byte(`{"version":1,"numbers":{"LastVoteTerm":5},"bytes":{"LastVoteCand":"YQ=="}}`)); err != nil {
+	if err := atomicfile.Create(fs, "/data/vote", []byte(`{"version":1,"numbers":{"LastVoteTerm":5},"bytes":{"LastVoteCand":"YQ=="}}`)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := NewStable(fs, "/data/vote")
@@ -187,7 +187,7 @@ func TestDamagedSnapshotIsState(t *testing.T) {
 	p := c.peers[0]
 	c.build(p)
 	snapshot := p.fs.PathJoin("/data", "snapshots", "0000000000000028-00000000")
-	if err := errors.Join(p.fs.MkdirAll(snapshot, 0o700), durable.Create(p.fs, p.fs.PathJoin(snapshot, "meta.json"), []byte("{"))); err != nil {
+	if err := errors.Join(p.fs.MkdirAll(snapshot, 0o700), atomicfile.Create(p.fs, p.fs.PathJoin(snapshot, "meta.json"), []byte("{"))); err != nil {
 		t.Fatal(err)
 	}
 	if has, err := p.log.HasState(); err != nil || !has {
@@ -275,10 +275,10 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			state := p.log.store.State(newest.ID)
-			if err := durable.Create(p.fs, p.fs.PathJoin(state, "sub", "padding"), make([]byte, 70_000)[:69_999]); err != nil {
+			if err := atomicfile.Create(p.fs, p.fs.PathJoin(state, "sub", "padding"), make([]byte, 70_000)[:69_999]); err != nil {
 				t.Fatal(err)
 			}
-			if err := durable.Create(p.fs, p.fs.PathJoin(state, "commands"), []byte("{")); err != nil {
+			if err := atomicfile.Create(p.fs, p.fs.PathJoin(state, "commands"), []byte("{")); err != nil {
 				t.Fatal(err)
 			}
 			// The meta file agrees with what is there: only a restore can tell.
@@ -300,7 +300,7 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 				}
 				text += fmt.Sprintf(`{"name":%q,"size":%d}`, file.Name, info.Size())
 			}
-			if err := durable.Create(p.fs, p.fs.PathJoin(p.fs.PathDir(state), "meta.json"), []byte(text+"]}")); err != nil {
+			if err := atomicfile.Create(p.fs, p.fs.PathJoin(p.fs.PathDir(state), "meta.json"), []byte(text+"]}")); err != nil {
 				t.Fatal(err)
 			}
 			c.start(p)

@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
 // sendAsLeader gives a peer a message as if the leader had sent it.

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 const (
@@ -133,7 +133,7 @@ func (s *Stable) replace(next stableState) error {
 	if err != nil {
 		return fmt.Errorf("encode term and vote: %w", err)
 	}
-	if err := durable.Replace(s.fs, s.path, seal.Add(data)); err != nil {
+	if err := atomicfile.Replace(s.fs, s.path, seal.Add(data)); err != nil {
 		return fmt.Errorf("write term and vote: %w", err)
 	}
 	s.state = next

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // vote writes a vote as raft.persistVote does.
@@ -34,7 +34,7 @@ func wantVote(t *testing.T, s raft.StableStore, term uint64, candidate string) {
 func crashableDir(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
-	if err := errors.Join(fs.MkdirAll("/data", 0o700), durable.SyncDir(fs, "/")); err != nil {
+	if err := errors.Join(fs.MkdirAll("/data", 0o700), atomicfile.SyncDir(fs, "/")); err != nil {
 		t.Fatal(err)
 	}
 	return fs
@@ -128,7 +128,7 @@ func TestStableRefusesDamage(t *testing.T) {
 		"missing fields": `{"version":1}`,
 	} {
 		fs := crashableDir(t)
-		if err := durable.Create(fs, "/data/vote", []byte(content)); err != nil {
+		if err := atomicfile.Create(fs, "/data/vote", []byte(content)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := NewStable(fs, "/data/vote"); err == nil {
@@ -136,7 +136,7 @@ func TestStableRefusesDamage(t *testing.T) {
 		}
 	}
 	fs := crashableDir(t)
-	if err := durable.Create(fs, "/data/vote", []byte(`{"version":1,"numbers":{"CurrentTerm":7,"LastVoteTerm":7},"bytes":{"LastVoteCand":"YWI="}}`)); err != nil {
+	if err := atomicfile.Create(fs, "/data/vote", []byte(`{"version":1,"numbers":{"CurrentTerm":7,"LastVoteTerm":7},"bytes":{"LastVoteCand":"YWI="}}`)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := NewStable(fs, "/data/vote")

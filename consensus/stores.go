@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 // OpenStores opens the log and the term-and-vote file below dir, which is

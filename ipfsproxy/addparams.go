@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // maxInline is how many bytes Kubo lets a CID hold itself.

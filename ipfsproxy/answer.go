@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 )
 
 // streamError is the trailer that tells of an error after the first output.

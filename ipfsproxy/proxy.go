@@ -13,10 +13,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/drain"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
-	httproute "github.com/holdfast-ipfs/holdfast/internal/route"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 // Pinset is what the proxy asks of the cluster's pins.
@@ -137,7 +137,7 @@ func New(deps Deps, config Config) http.Handler {
 		deps.HoldOff = func(context.Context) (func(), error) { return func() {}, nil }
 	}
 	deps.Node = limitBlocks(deps.Node)
-	return drain.Handler(&proxy{deps: deps, self: config.Self, quick: config.QuickPins, verdict: make(map[visitor]verdict)})
+	return bodydrain.Handler(&proxy{deps: deps, self: config.Self, quick: config.QuickPins, verdict: make(map[visitor]verdict)})
 }
 
 // route is one command that the cluster answers.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 )
 
 // wordy emits so many outputs, before it has read the upload, and does then what after says.

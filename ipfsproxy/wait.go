@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // lastWord is how long before its time is over a wait ends, or a tenth of it: the
@@ -48,16 +48,16 @@ func (p *proxy) await(ctx context.Context, changes []change, patient bool, tell 
 	}
 	var all fetched
 	for _, made := range changes {
-		write := copies.Write{Pin: made.pin, Patient: patient}
+		write := writeack.Write{Pin: made.pin, Patient: patient}
 		if tell != nil {
 			write.Progress = func(blocks, bytes uint64) error { return tell(all.plus(blocks, bytes)) }
 		}
-		result, err := copies.Await(ctx, p.deps.Service, write)
+		result, err := writeack.Await(ctx, p.deps.Service, write)
 		made.pin.Revision = result.Revision
 		switch {
 		case err == nil:
 			all = all.plus(result.Blocks, result.Bytes)
-		case errors.Is(err, copies.ErrUnpinned):
+		case errors.Is(err, writeack.ErrUnpinned):
 			return err
 		case p.undo(ctx, made):
 			return fmt.Errorf("%w: %s is pinned directly, as before, for the blocks below it did not come", err, made.pin.Cid)

@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // A pin that turns out to be larger than is fetched for one stops there, says so, and costs
@@ -58,7 +58,7 @@ func TestLargePinsAreMended(t *testing.T) {
 		if err := b.Pin(ctx, []api.Pin{was.pin}); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.open.store.Delete(ctx, disk.Key(leaf)); err != nil {
+		if err := b.open.store.Delete(ctx, blockrepo.Key(leaf)); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.Fetch(ctx, pin, []peer.AddrInfo{info(a)}, nil, nil); err == nil != (was.want == "") || err != nil && api.CodeOf(err) != was.want {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // looking at what lies here, which changes nothing and asks nobody else.
@@ -109,7 +109,7 @@ func (o *opened) lackMore(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.C
 func (o *opened) lacks(ctx context.Context, pin api.Pin, c cid.Cid) error {
 	kept, err := o.keeps(ctx, pin.Cid.Cid, pin.Mode)
 	if err == nil && kept {
-		err = o.damage.Hole(ctx, disk.Key(c))
+		err = o.damage.Hole(ctx, blockrepo.Key(c))
 	}
 	if err != nil {
 		return ended(ctx, err)
@@ -198,8 +198,8 @@ func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
 	if b, ok := dag.Identity(c); ok {
 		return len(b.RawData()), nil
 	}
-	size, err := o.store.GetSize(ctx, disk.Key(c))
-	if disk.IsMissing(err) {
+	size, err := o.store.GetSize(ctx, blockrepo.Key(c))
+	if blockrepo.IsMissing(err) {
 		return -1, nil
 	}
 	return size, err
@@ -208,7 +208,7 @@ func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
 // readLocal is read that returns nil for a block that is not here.
 func (o *opened) readLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	b, err := o.read(ctx, c)
-	if disk.IsMissing(err) {
+	if blockrepo.IsMissing(err) {
 		return nil, nil
 	}
 	return b, err

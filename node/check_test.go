@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // dyingDisk takes its time for each block that it reads.
@@ -47,18 +47,18 @@ func TestMissingIsToldSoon(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i > 0 {
-				put(disk.Key(leaf.Cid()), leaf.RawData())
+				put(blockrepo.Key(leaf.Cid()), leaf.RawData())
 			}
 		}
 		pin := dataPin(top.Cid())
-		put(disk.Key(top.Cid()), top.RawData())
+		put(blockrepo.Key(top.Cid()), top.RawData())
 		put(ownKey(top.Cid()), []byte{0xff})
-		damage, err := disk.OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+		damage, err := blockrepo.OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
 		n := newLooking(&operations{running: map[uint64]operation{}, open: &opened{core: &core.IpfsNode{Repo: &repo.Mock{D: store}},
-			store: disk.Guard(store, nil, damage, false), damage: damage}})
+			store: blockrepo.Guard(store, nil, damage, false), damage: damage}})
 		began := time.Now()
 		missing, err := n.Check(t.Context(), pin, 0, nil)
 		if err != nil || missing != top.Links()[0].Cid || len(damage.List()) != 1 {

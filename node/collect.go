@@ -16,9 +16,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
-	"github.com/holdfast-ipfs/holdfast/node/internal/mark"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -54,7 +54,7 @@ func (s markedStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) 
 }
 
 func (s markedStore) DataAlone(ctx context.Context, c cid.Cid) bool {
-	return s.store.DataAlone(ctx, disk.Key(c))
+	return s.store.DataAlone(ctx, blockrepo.Key(c))
 }
 
 // run marks from some roots.
@@ -98,7 +98,7 @@ func (g *collection) find(ctx context.Context) (f findings, err error) {
 func (g *collection) told(ctx context.Context, err error) error {
 	var hole *mark.HoleError
 	if errors.As(err, &hole) {
-		err = errors.Join(err, g.opened.damage.Hole(ctx, disk.Key(hole.Cid)))
+		err = errors.Join(err, g.opened.damage.Hole(ctx, blockrepo.Key(hole.Cid)))
 	}
 	if err != nil {
 		return fmt.Errorf("nothing more is removed, as it is not known what must be kept: %w", err)
@@ -143,7 +143,7 @@ func (g *collection) sweep(ctx context.Context) (removed, total int, err error) 
 		begun := time.Now()
 		n, err := g.clear(ctx, found, garbage)
 		removed, garbage = removed+n, nil
-		if err = errors.Join(err, gate.Sleep(ctx, time.Since(begun))); err != nil {
+		if err = errors.Join(err, gclock.Sleep(ctx, time.Since(begun))); err != nil {
 			return removed, total, err
 		}
 	}
@@ -187,7 +187,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 		if ctx.Err() != nil {
 			break
 		}
-		size, _ := o.store.Datastore.GetSize(ctx, disk.Key(c)) // a damaged one may have none
+		size, _ := o.store.Datastore.GetSize(ctx, blockrepo.Key(c)) // a damaged one may have none
 		if failed := o.remove(ctx, c); failed != nil {
 			err = fmt.Errorf("remove block %s: %w", c, failed)
 			gone = append(gone, api.RepoGCKey{Key: api.NewCid(c), Error: failed.Error()})
@@ -199,7 +199,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 	}
 	for _, c := range o.damage.List() { // what is not even listed
 		if !kept.Keeps(c) && !g.node.written.Has(dag.Key(c)) {
-			err = errors.Join(err, o.store.Delete(ctx, disk.Key(c)))
+			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
 		}
 	}
 	return removed, errors.Join(err, ctx.Err())
@@ -230,8 +230,8 @@ func (o *opened) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 // remove deletes a block, also one that counts as missing already.
 func (o *opened) remove(ctx context.Context, c cid.Cid) error {
 	err := o.core.Blockstore.DeleteBlock(ctx, c)
-	if err == nil && o.damage.Known(disk.Key(c)) != nil {
-		err = o.store.Delete(ctx, disk.Key(c))
+	if err == nil && o.damage.Known(blockrepo.Key(c)) != nil {
+		err = o.store.Delete(ctx, blockrepo.Key(c))
 	}
 	return err
 }

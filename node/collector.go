@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 const (
@@ -34,8 +34,8 @@ type collector struct {
 	unpinned atomic.Bool                       // something was, since the last collection began
 
 	mu     sync.Mutex
-	failed error            // of the last time
-	table  *disk.TableError // what any collection met since the last that ended well; nil: none
+	failed error                 // of the last time
+	table  *blockrepo.TableError // what any collection met since the last that ended well; nil: none
 }
 
 func newCollector(n *Node) *collector {
@@ -125,7 +125,7 @@ func (c *collector) run(ctx context.Context) {
 	}
 	var last collected
 	ended, pause := time.Now(), min(lookEvery, period)
-	for gate.Sleep(ctx, pause+c.draw(pause)) == nil {
+	for gclock.Sleep(ctx, pause+c.draw(pause)) == nil {
 		now, err := c.look(ctx)
 		switch {
 		case err != nil:

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/conformance"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // folder is the repository of one embedded node.
@@ -67,8 +67,8 @@ func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.Pi
 func (f folder) Damage(t *testing.T, n conformance.Node, c cid.Cid) {
 	t.Helper()
 	o := n.(*Node).open
-	bare := o.core.Repo.Datastore().(*disk.Store).Datastore
-	if err := bare.Put(t.Context(), disk.Key(c), []byte("other bytes")); err != nil {
+	bare := o.core.Repo.Datastore().(*blockrepo.Store).Datastore
+	if err := bare.Put(t.Context(), blockrepo.Key(c), []byte("other bytes")); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := o.core.Blockstore.Get(t.Context(), c); err == nil {

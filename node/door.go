@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/upgrader"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/muxer"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 )
 
 // closed says that the swarm admits those it knows only: it is not open to the

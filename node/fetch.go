@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/budget"
+	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
 
 const (
@@ -143,7 +143,7 @@ type fetch struct {
 	holders  []peer.AddrInfo
 	progress func(blocks, bytes uint64)
 	more     func(context.Context) error // nil: it may get all
-	purse    *budget.Purse
+	purse    *ratelimit.Purse
 	held     *holding
 	former   *former // nil: all of it is looked at
 	stalled  bool    // bitswap has brought nothing for a while

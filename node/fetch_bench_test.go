@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // BenchmarkAddAndFetch adds a file of 512 MiB to one node through Kubo's RPC,
@@ -74,7 +74,7 @@ func BenchmarkFetch(b *testing.B) {
 		host := sink.current().core.PeerHost
 		ctx := testContext(b)
 		for err := host.Connect(ctx, info(source)); err != nil; err = host.Connect(ctx, info(source)) {
-			if !pause.For(ctx, 100*time.Millisecond) { // both may have dialled at the same instant
+			if !backoff.For(ctx, 100*time.Millisecond) { // both may have dialled at the same instant
 				b.Fatal(err)
 			}
 		}

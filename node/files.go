@@ -8,19 +8,19 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
-	"github.com/holdfast-ipfs/holdfast/node/internal/mounts"
-	"github.com/holdfast-ipfs/holdfast/node/internal/within"
+	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
 // fileTree is the node's tree of files (MFS) as others see it.
 type fileTree struct {
 	*operations
-	gate    *gate.Gate
+	gate    *gclock.Gate
 	changed chan struct{} // has room for one
 }
 
-func newFileTree(at *operations, between *gate.Gate) fileTree {
+func newFileTree(at *operations, between *gclock.Gate) fileTree {
 	return fileTree{operations: at, gate: between, changed: make(chan struct{}, 1)}
 }
 
@@ -68,9 +68,9 @@ func (m *mounting) Unmount(ctx context.Context) error {
 }
 
 // mountsOf are the mounts of an open node.
-func (n *Node) mountsOf(o *opened) *mounts.Mounts {
+func (n *Node) mountsOf(o *opened) *fusemount.Mounts {
 	const little = 4 << 20 // less than the kernel writes at once, twice
-	return mounts.New(mounts.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, MakeRoom: func() func() { return o.space.Clear() },
+	return fusemount.New(fusemount.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, MakeRoom: func() func() { return o.space.Clear() },
 		Begin: func() (context.Context, func(), error) {
 			_, ctx, done, err := n.begin(context.Background(), "a request for what is mounted")
 			return ctx, done, err
@@ -114,5 +114,5 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 	if err != nil {
 		return cid.Undef, fmt.Errorf("measure the tree of files: %w", err)
 	}
-	return within.Folder(o.core.Identity.String(), top.Cid(), size)
+	return inlinecid.Folder(o.core.Identity.String(), top.Cid(), size)
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // filesRootRetry is the pause between two attempts to fetch the root block of MFS.
@@ -34,7 +34,7 @@ type missingRoot struct {
 
 // hideMissingRoot checks the root block of MFS before Kubo starts. If the block is missing, it
 // records the damage and hides the root CID from Kubo.
-func hideMissingRoot(ctx context.Context, store *disk.Store, patience time.Duration) (*missingRoot, error) {
+func hideMissingRoot(ctx context.Context, store *blockrepo.Store, patience time.Duration) (*missingRoot, error) {
 	value, err := store.Get(ctx, kubonode.FilesRootDatastoreKey)
 	if errors.Is(err, ds.ErrNotFound) {
 		return nil, nil
@@ -49,11 +49,11 @@ func hideMissingRoot(ctx context.Context, store *disk.Store, patience time.Durat
 	if _, inline := dag.Identity(root); inline {
 		return nil, nil
 	}
-	if _, err = store.Get(ctx, disk.Key(root)); err == nil {
+	if _, err = store.Get(ctx, blockrepo.Key(root)); err == nil {
 		return nil, nil
 	}
-	if disk.IsMissing(err) {
-		err = store.Damage().Hole(ctx, disk.Key(root))
+	if blockrepo.IsMissing(err) {
+		err = store.Damage().Hole(ctx, blockrepo.Key(root))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the root block %s of MFS: %w", root, err)
@@ -106,7 +106,7 @@ func (n *Node) restoreFilesRoot(ctx context.Context, o *opened) bool {
 	n.logger.Error("the root block of MFS is missing; it is fetched from other peers", "cid", m.cid)
 	for err := o.loadFilesRoot(ctx, m.cid); err != nil; err = o.loadFilesRoot(ctx, m.cid) {
 		n.logger.Debug("the root block of MFS was not fetched", "cid", m.cid, "err", err)
-		if gate.Sleep(ctx, filesRootRetry) != nil {
+		if gclock.Sleep(ctx, filesRootRetry) != nil {
 			return false
 		}
 	}
@@ -140,7 +140,7 @@ func (o *opened) loadFilesRoot(ctx context.Context, c cid.Cid) error {
 		if err := o.store.Sync(ctx, blockstore.BlockPrefix); err != nil {
 			return err
 		}
-		return disk.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
+		return blockrepo.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
 	}
 	defer o.space.Clear()() // both roots write their block
 	root, err := mfs.NewRoot(o.core.Context(), o.core.DAG, top, publish, nil, options...)

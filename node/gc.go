@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/mark"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 )
 
 const (
@@ -70,7 +70,7 @@ type collection struct {
 	node   *Node
 	opened *opened
 	report func(api.RepoGCKey)
-	pins   *disk.PinList
+	pins   *blockrepo.PinList
 	wanted contract.Wanted // see Config.Wanted; nil: nothing is
 }
 
@@ -83,7 +83,7 @@ func (o *opened) compact(ctx context.Context, many bool) error {
 		return nil
 	}
 	if many {
-		ctx = disk.AfterMany(ctx)
+		ctx = blockrepo.AfterMany(ctx)
 	}
 	return o.damage.Unreadable(ctx, c.CollectGarbage(ctx))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // sender is a fetcher that has all blocks at once.
@@ -58,7 +58,7 @@ func TestNothingIsHeldAfterFetches(t *testing.T) {
 		data := random(t, end.size)
 		pin := dataPin(add(t, a, data, "pin=false"))
 		if end.after > 0 { // it never comes to its end
-			if err := a.open.store.Delete(ctx, disk.Key(rawBlock(t, data[:256<<10]).Cid())); err != nil {
+			if err := a.open.store.Delete(ctx, blockrepo.Key(rawBlock(t, data[:256<<10]).Cid())); err != nil {
 				t.Fatal(err)
 			}
 		}

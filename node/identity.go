@@ -18,7 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -86,8 +86,8 @@ func (g *ground) look() *api.Error {
 // apart from the metadata a block bears the name too, since either can be lost
 // without the other; marker is its CID then. Only what is not there makes another
 // name: what cannot be read is an error, as all pins would be fetched again.
-func openRepoID(ctx context.Context, store *disk.Store) (id string, marker cid.Cid, err error) {
-	raw, err := store.Get(ctx, disk.RepoIDKey)
+func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker cid.Cid, err error) {
+	raw, err := store.Get(ctx, blockrepo.RepoIDKey)
 	switch {
 	case errors.Is(err, ds.ErrNotFound):
 		return newRepoID(ctx, store)
@@ -116,8 +116,8 @@ var errNoMarker = errors.New("the repository's ID is not among the blocks")
 
 // checkMarker looks for the block that bears the repository's name. One with
 // other bytes is written anew: it is there, and what was in it is known.
-func checkMarker(ctx context.Context, store *disk.Store, mark blocks.Block) error {
-	key := disk.Key(mark.Cid())
+func checkMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block) error {
+	key := blockrepo.Key(mark.Cid())
 	// Of the store itself: what is known to be damaged may be gone by now.
 	data, err := store.Datastore.Get(ctx, key)
 	switch {
@@ -135,7 +135,7 @@ func checkMarker(ctx context.Context, store *disk.Store, mark blocks.Block) erro
 // repoIDForm is what rand.Text makes.
 var repoIDForm = regexp.MustCompile(`^[A-Z2-7]{26}$`)
 
-func newRepoID(ctx context.Context, store *disk.Store) (id string, marker cid.Cid, err error) {
+func newRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker cid.Cid, err error) {
 	id = rand.Text()
 	if !store.OneLog() {
 		mark, err := repoMarker(id)
@@ -147,14 +147,14 @@ func newRepoID(ctx context.Context, store *disk.Store) (id string, marker cid.Ci
 		}
 		marker = mark.Cid()
 	}
-	if err := disk.WriteSynced(ctx, store, disk.RepoIDKey, []byte(id)); err != nil {
+	if err := blockrepo.WriteSynced(ctx, store, blockrepo.RepoIDKey, []byte(id)); err != nil {
 		return "", cid.Undef, fmt.Errorf("write the repository's ID: %w", err)
 	}
 	return id, marker, nil
 }
 
-func writeMarker(ctx context.Context, store *disk.Store, mark blocks.Block) error {
-	if err := disk.WriteSynced(ctx, store, disk.Key(mark.Cid()), mark.RawData()); err != nil {
+func writeMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block) error {
+	if err := blockrepo.WriteSynced(ctx, store, blockrepo.Key(mark.Cid()), mark.RawData()); err != nil {
 		return fmt.Errorf("write the repository's ID among the blocks: %w", err)
 	}
 	return nil

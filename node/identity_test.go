@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // markerFile is where a repository with blocks in files has that of its name.
@@ -23,7 +23,7 @@ func markerFile(t *testing.T, dir, id string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := filepath.Glob(filepath.Join(dir, "blocks", "*", disk.Key(mark.Cid()).BaseNamespace()+".data"))
+	found, err := filepath.Glob(filepath.Join(dir, "blocks", "*", blockrepo.Key(mark.Cid()).BaseNamespace()+".data"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("the repository's ID is in %v, %v", found, err)
 	}
@@ -88,7 +88,7 @@ func TestRepoIDGoneAfterDamage(t *testing.T) {
 	n, stop := startStoppable(t, c)
 	was := n.open.repoID
 	path := markerFile(t, c.Dir, was)
-	_ = n.open.damage.Add(t.Context(), disk.Key(n.open.marker), "it is said to be")
+	_ = n.open.damage.Add(t.Context(), blockrepo.Key(n.open.marker), "it is said to be")
 	stop()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
@@ -104,11 +104,11 @@ func TestRepoIDOfOtherBytes(t *testing.T) {
 		c := testConfig(t)
 		_, stop := startStoppable(t, c)
 		stop()
-		store, err := disk.OpenPebble(filepath.Join(c.Dir, "pebbleds"), 0, new(atomic.Bool))
+		store, err := blockrepo.OpenPebble(filepath.Join(c.Dir, "pebbleds"), 0, new(atomic.Bool))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(disk.WriteSynced(t.Context(), store, disk.RepoIDKey, []byte(data)), store.Close()); err != nil {
+		if err := errors.Join(blockrepo.WriteSynced(t.Context(), store, blockrepo.RepoIDKey, []byte(data)), store.Close()); err != nil {
 			t.Fatal(err)
 		}
 		mustNotOpen(t, c, "ID is damaged")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // fetchedGrace is how long what was fetched is kept without a pin.
@@ -18,9 +18,9 @@ const fetchedGrace = time.Hour
 // keeping knows what a collection must leave alone though nothing has pinned it yet.
 type keeping struct {
 	running *operations
-	gate    *gate.Gate
-	written *gate.Written // by adds
-	linger  time.Duration // see Config.LeaseLinger
+	gate    *gclock.Gate
+	written *gclock.Written // by adds
+	linger  time.Duration   // see Config.LeaseLinger
 
 	keepMu   sync.Mutex
 	fetching map[cid.Cid]int       // roots that are being fetched

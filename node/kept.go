@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // Kept says of each CID whether the node has a pin of ours for it. It reads no blocks, and is cheap.
@@ -53,7 +53,7 @@ func (o *opened) kept(ctx context.Context, c cid.Cid) (recorded, kept bool, err 
 		if _, inline := dag.Identity(c); inline || dag.Nothing(c) {
 			return true, true, nil
 		}
-		has, err := o.store.Datastore.Has(ctx, disk.Key(c))
+		has, err := o.store.Datastore.Has(ctx, blockrepo.Key(c))
 		return true, has || err != nil, nil // a root that cannot be read is for Check to report
 	}
 	kept, err = o.pinnedAs(ctx, c, pinner.Recursive)

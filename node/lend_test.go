@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // lending is a way to ask a node that this one has no other connection with. It breaks off after
@@ -84,7 +84,7 @@ func TestFetchFromSlowMember(t *testing.T) {
 	c.Lend = func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
 			for b, err := range lend(ctx, of, wanted) {
-				if !pause.For(ctx, 50*time.Millisecond) || !yield(b, err) {
+				if !backoff.For(ctx, 50*time.Millisecond) || !yield(b, err) {
 					return
 				}
 			}

@@ -23,7 +23,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/within"
+	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
 // publicConfig is a public node that knows no node of the public network.
@@ -220,7 +220,7 @@ func (p *recordingProvider) StartProviding(_ bool, keys ...multihash.Multihash) 
 // The CID of the pin of MFS contains the link to all of a node's files.
 func TestMFSPinIsNotAnnounced(t *testing.T) {
 	file := rawBlock(t, []byte("a file")).Cid()
-	files, err := within.Folder("node", file, 6)
+	files, err := inlinecid.Folder("node", file, 6)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,12 +22,12 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/budget"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
-	"github.com/holdfast-ipfs/holdfast/node/internal/lent"
-	"github.com/holdfast-ipfs/holdfast/node/internal/mounts"
-	"github.com/holdfast-ipfs/holdfast/node/internal/names"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
+	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
+	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
 
 // Node is an IPFS node in this process. Its methods may be called by anybody
@@ -43,10 +43,10 @@ type Node struct {
 	mounting
 	config    Config
 	logger    *slog.Logger
-	gate      *gate.Gate
+	gate      *gclock.Gate
 	roots     *rootBatcher
-	members   *lent.Members
-	budget    *budget.Budget
+	members   *peerfetch.Members
+	budget    *ratelimit.Budget
 	collector *collector
 	release   func() // of the peer around this node; see released
 	ready     chan struct{}
@@ -61,10 +61,10 @@ type Node struct {
 type opened struct {
 	core    *core.IpfsNode
 	api     coreiface.CoreAPI
-	gate    *gate.Gate
-	space   *disk.Space
-	store   *disk.Store
-	damage  *disk.Damage
+	gate    *gclock.Gate
+	space   *blockrepo.Space
+	store   *blockrepo.Store
+	damage  *blockrepo.Damage
 	repoID  string
 	marker  cid.Cid // see openRepoID; undefined: there is none
 	ground  *ground
@@ -73,7 +73,7 @@ type opened struct {
 	rpc     http.Handler
 	gateway http.Handler
 	webui   http.Handler
-	mounts  *mounts.Mounts
+	mounts  *fusemount.Mounts
 
 	missingRoot *missingRoot // of MFS; nil: it was there
 
@@ -95,11 +95,11 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		return nil, err
 	}
 	c, release := c.withDefaults().released()
-	between := gate.New()
-	n := &Node{config: c, logger: logger, gate: between, roots: newRootBatcher(), members: lent.NewMembers(c.Lend), budget: budget.New(c.FetchRate), release: release, ready: make(chan struct{}), damageFound: make(chan struct{}, 1),
+	between := gclock.New()
+	n := &Node{config: c, logger: logger, gate: between, roots: newRootBatcher(), members: peerfetch.NewMembers(c.Lend), budget: ratelimit.New(c.FetchRate), release: release, ready: make(chan struct{}), damageFound: make(chan struct{}, 1),
 		operations: operations{running: map[uint64]operation{}},
 		neighbours: neighbours{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
-		keeping:    keeping{gate: between, written: gate.NewWritten(c.LeaseLinger), linger: c.LeaseLinger, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}}}
+		keeping:    keeping{gate: between, written: gclock.NewWritten(c.LeaseLinger), linger: c.LeaseLinger, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}}}
 	n.looking, n.fileTree = newLooking(&n.operations), newFileTree(&n.operations, between)
 	n.collector, n.userPins.node, n.reads.running, n.keeping.running, n.mounting = newCollector(n), n, &n.operations, &n.operations, mounting{&n.operations, c.Mount}
 	return n, nil
@@ -250,7 +250,7 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	case RoutingAuto:
 		return libp2p.ConstructDefaultRouting(k, libp2p.DHTOption)
 	default:
-		return names.Option(n.cluster())
+		return ipnssync.Option(n.cluster())
 	}
 }
 

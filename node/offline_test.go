@@ -17,8 +17,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // These tests change a repository while its node is stopped.
@@ -125,7 +125,7 @@ func TestFilesRootMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	files, err := filepath.Glob(filepath.Join(c.Dir, "blocks", "*", disk.Key(top.Cid()).BaseNamespace()+".data"))
+	files, err := filepath.Glob(filepath.Join(c.Dir, "blocks", "*", blockrepo.Key(top.Cid()).BaseNamespace()+".data"))
 	if err != nil || len(files) != 1 || os.Remove(files[0]) != nil {
 		t.Fatalf("the root block is in %v, %v", files, err)
 	}

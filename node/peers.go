@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multiaddr"
 
-	"github.com/holdfast-ipfs/holdfast/node/internal/names"
+	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
 
 const (
@@ -302,8 +302,8 @@ func (n *neighbours) awaitConnection(ctx context.Context, o *opened, id peer.ID)
 }
 
 // cluster is what the node's routing knows of the others.
-func (n *Node) cluster() names.Cluster {
-	return names.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
+func (n *Node) cluster() ipnssync.Cluster {
+	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
 		_, ok := n.peerSet()[id]
 		return ok
 	}, Begin: func() (context.Context, func(), error) {

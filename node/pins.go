@@ -16,8 +16,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // ownName is the name of Kubo pins that are ours. A pin of another name is the
@@ -84,7 +84,7 @@ type pinBatch struct {
 	store   ds.Batching
 	pinner  pinner.Pinner
 	records ds.Batch
-	fresh   *disk.NewPins // into records
+	fresh   *blockrepo.NewPins // into records
 }
 
 // withPins runs change as one batch and makes it durable.
@@ -109,23 +109,23 @@ func withPins(ctx context.Context, n *Node, what string, change func(context.Con
 	if auto, ok := o.core.Pinning.(interface{ SetAutosync(bool) bool }); ok {
 		defer auto.SetAutosync(auto.SetAutosync(false))
 	}
-	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, fresh: disk.PinsInto(records, ownName)}
+	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, fresh: blockrepo.PinsInto(records, ownName)}
 	if err := change(ctx, b); err != nil {
 		// Pins that were made without a record are found again by their name.
 		return fmt.Errorf("%s: %w", what, errors.Join(ended(ctx, err), b.pinner.Flush(ctx)))
 	}
 	// Blocks first, where they are apart: the pinner's own flush does not sync them.
-	if g, ok := store.(*disk.Store); !ok || !g.OneLog() {
+	if g, ok := store.(*blockrepo.Store); !ok || !g.OneLog() {
 		if err := store.Sync(ctx, blockstore.BlockPrefix); err != nil {
 			return fmt.Errorf("%s: sync blocks: %w", what, ended(ctx, err))
 		}
 	}
 	if err := records.Commit(ctx); err != nil {
-		return fmt.Errorf("%s: write records: %w", what, ended(ctx, disk.Full(err)))
+		return fmt.Errorf("%s: write records: %w", what, ended(ctx, blockrepo.Full(err)))
 	}
 	// The flush syncs the datastore that holds the records too.
 	if err := b.pinner.Flush(ctx); err != nil {
-		return fmt.Errorf("%s: flush: %w", what, ended(ctx, disk.Full(err)))
+		return fmt.Errorf("%s: flush: %w", what, ended(ctx, blockrepo.Full(err)))
 	}
 	return nil
 }
@@ -387,12 +387,12 @@ func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 }
 
 // knowPins has the store remember which CIDs are pinned, and forget those that were, once a day.
-func knowPins(ctx context.Context, store *disk.Store, logger *slog.Logger) {
+func knowPins(ctx context.Context, store *blockrepo.Store, logger *slog.Logger) {
 	for {
 		if err := store.KnowPins(ctx); err != nil && ctx.Err() == nil {
 			logger.Warn("pinning takes longer than it need", "error", err)
 		}
-		if gate.Sleep(ctx, 24*time.Hour) != nil {
+		if gclock.Sleep(ctx, 24*time.Hour) != nil {
 			return
 		}
 	}

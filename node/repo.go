@@ -23,8 +23,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // registerDatastores tells Kubo of the datastores that we use. Its registry is
@@ -41,13 +41,13 @@ var registerDatastores = sync.OnceValue(func() error {
 		}
 		parse := store.DatastoreConfigParser()
 		if store.DatastoreTypeName() == "levelds" {
-			parse = disk.ParseLevelDB(parse)
+			parse = blockrepo.ParseLevelDB(parse)
 		}
 		if err := fsrepo.AddDatastoreConfigHandler(store.DatastoreTypeName(), parse); err != nil {
 			return err
 		}
 	}
-	return fsrepo.AddDatastoreConfigHandler("pebbleds", disk.ParsePebble)
+	return fsrepo.AddDatastoreConfigHandler("pebbleds", blockrepo.ParsePebble)
 })
 
 // Init makes the repository, with a new identity, unless there is one.
@@ -103,7 +103,7 @@ func (c Config) writeSwarmKey() error {
 	case len(present) > 0:
 		return nil
 	}
-	if err := durable.ReplacePrivate(path, c.SwarmKey); err != nil {
+	if err := atomicfile.ReplacePrivate(path, c.SwarmKey); err != nil {
 		return fmt.Errorf("write swarm key: %w", err)
 	}
 	return nil
@@ -114,7 +114,7 @@ func (c Config) writeSwarmKey() error {
 type overlaidRepo struct {
 	repo.Repo
 	config *kubo.Config
-	store  *disk.Store
+	store  *blockrepo.Store
 }
 
 func (r *overlaidRepo) Config() (*kubo.Config, error) { return r.config, nil }
@@ -139,7 +139,7 @@ func lockRepo(dir string) (*flock.Flock, error) {
 }
 
 // openRepo opens the repository and lays the config over it. The caller closes it.
-func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *slog.Logger) (*overlaidRepo, *disk.Space, error) {
+func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *slog.Logger) (*overlaidRepo, *blockrepo.Space, error) {
 	if err := checkVersion(c.Dir); err != nil {
 		return nil, nil, err
 	}
@@ -164,19 +164,19 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 		return nil, nil, errors.Join(fmt.Errorf("copy config of %s: %w", c.Dir, err), r.Close())
 	}
 	c.overlay(k)
-	sp := disk.NewSpace(c.Dir, c.StorageMax, c.Reserve, c.Aside, r.GetStorageUsage)
-	damage, err := disk.OpenDamage(ctx, r.Datastore(), damageFound, logger)
+	sp := blockrepo.NewSpace(c.Dir, c.StorageMax, c.Reserve, c.Aside, r.GetStorageUsage)
+	damage, err := blockrepo.OpenDamage(ctx, r.Datastore(), damageFound, logger)
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepo), r.Close())
 	}
-	store := disk.Guard(r.Datastore(), sp, damage, inOneLog(k.Datastore.Spec))
+	store := blockrepo.Guard(r.Datastore(), sp, damage, inOneLog(k.Datastore.Spec))
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
 }
 
 // DataDirs returns the directories in which the repository in dir keeps its blocks and its
 // database. They can be on other disks than dir.
 func DataDirs(dir string) (blocks, database string) {
-	layout := disk.LayoutOf(dir)
+	layout := blockrepo.LayoutOf(dir)
 	return layout.Blocks, layout.Database
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // askAgain is after how long the members are asked again for what comes over bitswap.
@@ -191,7 +191,7 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 		return nil
 	}
 	delete(f.repeats, dag.Key(c))
-	size, err := f.opened.store.GetSize(ctx, disk.Key(c))
+	size, err := f.opened.store.GetSize(ctx, blockrepo.Key(c))
 	if err != nil {
 		return fmt.Errorf("look for block %s: %w", c, err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // TestFullDisk has a reserve larger than the disk: nothing can be written by
@@ -284,9 +284,9 @@ func TestFullDiskIsMended(t *testing.T) {
 						}
 						return nil
 					},
-					"put": func(b blocks.Block) error { return n.open.store.Put(ctx, disk.Key(b.Cid()), b.RawData()) },
+					"put": func(b blocks.Block) error { return n.open.store.Put(ctx, blockrepo.Key(b.Cid()), b.RawData()) },
 				} {
-					_ = n.open.damage.Add(ctx, disk.Key(leaf), "it is said to be")
+					_ = n.open.damage.Add(ctx, blockrepo.Key(leaf), "it is said to be")
 					if err := put(rawBlock(t, leafOf(data))); err != nil || len(n.Damaged()) > 0 {
 						t.Errorf("%s: %v, damaged are %v", name, err, n.Damaged())
 					}
@@ -304,7 +304,7 @@ func TestMendingKeepsTheReserve(t *testing.T) {
 	c.Reserve = 1 << 60
 	n := start(t, c)
 	b := rawBlock(t, []byte("damaged"))
-	_ = n.open.damage.Add(ctx, disk.Key(b.Cid()), "it is said to be")
+	_ = n.open.damage.Add(ctx, blockrepo.Key(b.Cid()), "it is said to be")
 	if err := n.PutBlocks(ctx, []blocks.Block{b}); api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "replace damaged") {
 		t.Errorf("got %v", err)
 	}
@@ -313,11 +313,11 @@ func TestMendingKeepsTheReserve(t *testing.T) {
 // drop takes a block out of a repository that nobody has open.
 func drop(t *testing.T, dir string, c cid.Cid) {
 	t.Helper()
-	store, err := disk.OpenPebble(filepath.Join(dir, "pebbleds"), 0, new(atomic.Bool))
+	store, err := blockrepo.OpenPebble(filepath.Join(dir, "pebbleds"), 0, new(atomic.Bool))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(store.Delete(t.Context(), disk.Key(c)), store.Sync(t.Context(), disk.Key(c)), store.Close()); err != nil {
+	if err := errors.Join(store.Delete(t.Context(), blockrepo.Key(c)), store.Sync(t.Context(), blockrepo.Key(c)), store.Close()); err != nil {
 		t.Fatal(err)
 	}
 }

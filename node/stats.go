@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/announcing"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
 // counters are behind Stats.
@@ -89,7 +89,7 @@ func (n *Node) Stats() contract.Stats {
 // Announcing asks Kubo how far it is with announcing the roots of pins.
 func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 	if o := w.current(); o != nil {
-		return announcing.Of(ctx, o.core.Provider)
+		return announce.Of(ctx, o.core.Provider)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 func (o *opened) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
-		if announcing.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
+		if announce.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
 			roots = append(roots, p.Cid.Hash())
 		}
 	}
@@ -110,7 +110,7 @@ func (o *opened) announce(pins []api.Pin, what Provide) error {
 	return o.core.Provider.StartProviding(false, roots...)
 }
 
-func init() { announcing.Again(levelRoots) }
+func init() { announce.Again(levelRoots) }
 
 // levelRoots are the roots of pins of some levels, which Kubo does not find in its own pins.
 func levelRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // PutBlocks writes blocks whose content the caller has verified against their
@@ -46,7 +46,7 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 	defer done()
 	if err := o.core.Repo.Datastore().Sync(ctx, blockstore.BlockPrefix); err != nil {
-		return ended(ctx, fmt.Errorf("sync blocks: %w", disk.Full(err)))
+		return ended(ctx, fmt.Errorf("sync blocks: %w", blockrepo.Full(err)))
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ type reads struct{ running *operations }
 // LocalBlock reads one block of this node alone. The error is not_found when it is
 // not here, or damaged.
 func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
-	return r.local(ctx, c, (*disk.Store).Get)
+	return r.local(ctx, c, (*blockrepo.Store).Get)
 }
 
 // LentBlocks yields those of some blocks that this node has, in their order, for another peer.
@@ -69,22 +69,22 @@ func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 // time of a fetch. Who gets other bytes asks for LocalBlock. The bytes are the caller's.
 func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
-		ctx, end := disk.InSeries(ctx, wanted)
+		ctx, end := blockrepo.InSeries(ctx, wanted)
 		defer end()
 		contract.EachBlock(ctx, wanted, func(ctx context.Context, c cid.Cid) ([]byte, error) {
-			return r.local(ctx, c, (*disk.Store).Uncompared)
+			return r.local(ctx, c, (*blockrepo.Store).Uncompared)
 		})(yield)
 	}
 }
 
-func (r reads) local(ctx context.Context, c cid.Cid, read func(*disk.Store, context.Context, ds.Key) ([]byte, error)) ([]byte, error) {
+func (r reads) local(ctx context.Context, c cid.Cid, read func(*blockrepo.Store, context.Context, ds.Key) ([]byte, error)) ([]byte, error) {
 	o, ctx, done, err := r.running.begin(ctx, "read "+c.String())
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	data, err := read(o.store, ctx, disk.Key(c))
-	if disk.IsMissing(err) {
+	data, err := read(o.store, ctx, blockrepo.Key(c))
+	if blockrepo.IsMissing(err) {
 		return nil, api.Errorf(api.CodeNotFound, "block %s is not here", c)
 	}
 	if err != nil {
@@ -150,7 +150,7 @@ func (o *opened) write(ctx context.Context, bs []blocks.Block) error {
 	}
 	defer release()
 	if err := o.core.Blockstore.PutMany(ctx, bs); err != nil {
-		return fmt.Errorf("write %d blocks: %w", len(bs), disk.Full(err))
+		return fmt.Errorf("write %d blocks: %w", len(bs), blockrepo.Full(err))
 	}
 	o.leaves.add(bs)
 	if err := o.core.Bitswap.NotifyNewBlocks(ctx, bs...); err != nil {
@@ -166,8 +166,8 @@ func (o *opened) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 		return true, w.Visit(b)
 	}
 	if !w.NeedsContent(c) || o.leaves.has(c) {
-		size, err := o.store.GetSize(ctx, disk.Key(c))
-		if disk.IsMissing(err) {
+		size, err := o.store.GetSize(ctx, blockrepo.Key(c))
+		if blockrepo.IsMissing(err) {
 			return false, nil
 		}
 		if err != nil {
@@ -186,7 +186,7 @@ func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 		return true, w.Visit(b)
 	}
 	b, err := o.read(ctx, c)
-	if disk.IsMissing(err) {
+	if blockrepo.IsMissing(err) {
 		return false, nil
 	}
 	if err != nil {
@@ -197,7 +197,7 @@ func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 
 // read reads a block from the disk and checks it.
 func (o *opened) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	data, err := o.store.Get(ctx, disk.Key(c))
+	data, err := o.store.Get(ctx, blockrepo.Key(c))
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // TestTorture lets adds, fetches, pins, unpins and collections of two nodes run
@@ -72,7 +72,7 @@ func TestTorture(t *testing.T) {
 				if err := n.GC(ctx, nil); err != nil && !errors.Is(err, api.ErrUnavailable) {
 					return fmt.Errorf("collection %d of node %d: %w", rounds[4+i], i, err)
 				}
-				if err := gate.Sleep(ctx, 50*time.Millisecond); err != nil {
+				if err := gclock.Sleep(ctx, 50*time.Millisecond); err != nil {
 					return err
 				}
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/disk"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // BenchmarkUpdate pins a DAG of a million small blocks (DAG_BLOCKS), and then one of which a
@@ -126,7 +126,7 @@ func TestUpdateOfHurt(t *testing.T) {
 			return errors.Join(n.Unpin(t.Context(), []cid.Cid{before}), remove(n))
 		},
 		"damaged": func(n *Node, _, _ cid.Cid) error {
-			_ = n.current().damage.Add(t.Context(), disk.Key(leaf), "a test")
+			_ = n.current().damage.Add(t.Context(), blockrepo.Key(leaf), "a test")
 			return nil
 		},
 		"missing": func(n *Node, before, _ cid.Cid) error { return lose(n, before) },

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -69,7 +69,7 @@ func (a *absence) explains(ctx context.Context, failure error) bool {
 			a.why.Store(api.AsError(err))
 			return true
 		}
-		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= awayNotice || !pause.For(ctx, awayLook) {
+		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= awayNotice || !backoff.For(ctx, awayLook) {
 			return false
 		}
 	}

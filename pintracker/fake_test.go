@@ -19,7 +19,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -344,7 +344,7 @@ func (n *fakeNode) fetches(c cid.Cid) int {
 
 // takeTime lets fake time pass.
 func takeTime(ctx context.Context, d time.Duration) error {
-	if d == 0 || pause.For(ctx, d) {
+	if d == 0 || backoff.For(ctx, d) {
 		return nil
 	}
 	return ctx.Err()

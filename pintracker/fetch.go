@@ -10,7 +10,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -75,9 +75,9 @@ func (f *fetcher) run(ctx context.Context) error {
 		timer.Reset(wait)
 		f.ledger.outcomes.queue(f.ledger.queued())
 		if len(started) >= crowd {
-			pause.For(ctx, longBreath)
+			backoff.For(ctx, longBreath)
 		} else if len(started) > 0 {
-			pause.For(ctx, breath)
+			backoff.For(ctx, breath)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (f *fetcher) more(ctx context.Context, one *fetch) error {
 	}
 	for f.absence.noticed() { // it would only find out, too
 		one.progress(0, 0) // it keeps its worker, or all would have one when the node is back
-		if !pause.For(ctx, awayLook) {
+		if !backoff.For(ctx, awayLook) {
 			return ctx.Err()
 		}
 	}

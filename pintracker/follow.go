@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // follower finds out which CIDs the ledger must look at: those that changed, and
@@ -105,7 +105,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		case <-ctx.Done():
 		}
 		if early := gather - time.Since(began); early > 0 {
-			pause.For(ctx, early)
+			backoff.For(ctx, early)
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -98,7 +98,7 @@ func (l *ledger) keep(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if !pause.For(ctx, keepWithin) {
+		if !backoff.For(ctx, keepWithin) {
 			return nil
 		}
 		if err := l.store.Sync(l.latest(), l.latest); err != nil {

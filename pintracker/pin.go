@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -74,9 +74,9 @@ func (p *pinner) run(ctx context.Context) error {
 			return err
 		}
 		if count += len(ops); count < manyPins {
-			pause.For(ctx, breath)
+			backoff.For(ctx, breath)
 		} else if p.waiting() < batchSize {
-			pause.For(ctx, pinEvery)
+			backoff.For(ctx, pinEvery)
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -58,7 +58,7 @@ func (r *recognition) recognize(ctx context.Context) (rest *string, err error) {
 	id, err := r.node.RepoID(ctx)
 	for ; err != nil; id, err = r.node.RepoID(ctx) {
 		r.logger.Warn("the IPFS repository cannot be asked for its ID", "err", err, "next_try", lookAgain)
-		if !pause.For(ctx, lookAgain) {
+		if !backoff.For(ctx, lookAgain) {
 			return nil, nil
 		}
 	}
@@ -99,7 +99,7 @@ func (r *recognition) exchanged(ctx context.Context, was, is string) error {
 // happens to a node that runs elsewhere.
 func (r *recognition) watch(ctx context.Context) error {
 	records := r.claims.store
-	for pause.For(ctx, lookAgain) {
+	for backoff.For(ctx, lookAgain) {
 		id, err := r.node.RepoID(ctx)
 		if err != nil {
 			continue // it is away, or closes

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -37,7 +37,7 @@ func (s *strays) run(ctx context.Context) error {
 	}
 	// A new peer knows no pins yet, and everything would look like a stray.
 	for err := s.current(ctx); err != nil; err = s.current(ctx) {
-		if !pause.For(ctx, lookAgain) {
+		if !backoff.For(ctx, lookAgain) {
 			return nil
 		}
 	}
@@ -48,7 +48,7 @@ func (s *strays) run(ctx context.Context) error {
 			return err
 		case failed != nil:
 			s.logger.Warn("the pins of the IPFS node cannot be listed", "err", failed, "next_try", lookAgain)
-			if !pause.For(ctx, lookAgain) {
+			if !backoff.For(ctx, lookAgain) {
 				return nil
 			}
 			continue

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -45,7 +45,7 @@ func (u *unpinner) run(ctx context.Context) error {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		if u.absence.lasts(ctx) {
-			pause.For(ctx, awayLook)
+			backoff.For(ctx, awayLook)
 			continue
 		}
 		ops, waited, wait, err := u.start(queue)
@@ -58,7 +58,7 @@ func (u *unpinner) run(ctx context.Context) error {
 				return err
 			}
 			if took := time.Since(begun); waited < unpinLate && u.ledger.newPinSince(begun) {
-				pause.For(ctx, min(unpinRest*took, unpinRestMost))
+				backoff.For(ctx, min(unpinRest*took, unpinRestMost))
 			}
 			continue
 		}

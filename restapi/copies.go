@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // copies tells how copies move between peers, how much they are and whether they are

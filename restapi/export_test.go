@@ -3,7 +3,7 @@ package restapi
 import (
 	"net/http"
 
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // ErrorBody is the JSON of an error.

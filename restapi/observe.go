@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // observed serves what an Observer tells, under the paths and in the shapes of

@@ -2,7 +2,7 @@ package restapi
 
 import (
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // pinParams are the options of a pin, for every route that makes one.

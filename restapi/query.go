@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // query is a parsed query string. Its methods read one parameter each; an

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // read makes what an operation answers show what the request asks for with

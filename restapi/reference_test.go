@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
@@ -92,7 +92,7 @@ func TestPage(t *testing.T) {
 	}
 	// Those who know the passwords answer this one before it is here.
 	examples["POST /token"] = answered{http.StatusOK, "application/json", `{"token":"YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ","expires_at":"2033-05-18T03:33:20Z"}` + "\n"}
-	reference.File(t, openAPIFile, openAPI(t, routes, examples))
+	refdoc.File(t, openAPIFile, openAPI(t, routes, examples))
 	src, err := os.ReadFile(restPage)
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestPage(t *testing.T) {
 	if !found {
 		t.Fatalf("%s has no heading %q", restPage, begin)
 	}
-	reference.File(t, restPage, head+begin+page(t, routes, examples))
+	refdoc.File(t, restPage, head+begin+page(t, routes, examples))
 
 	doc := loadOpenAPI(t, openAPIFile)
 	for _, r := range routes {
@@ -229,7 +229,7 @@ func page(t *testing.T, routes []route.Route, examples map[string]answered) stri
 			}
 			rows = append(rows, []string{label, kind, f.means})
 		}
-		out.WriteString("\n### " + s.order[i] + "\n\n" + reference.Markdown([]string{"field", "is", "means"}, rows))
+		out.WriteString("\n### " + s.order[i] + "\n\n" + refdoc.Markdown([]string{"field", "is", "means"}, rows))
 	}
 	return out.String()
 }
@@ -239,7 +239,7 @@ func parameters(list []route.Param) string {
 	for _, p := range list {
 		rows = append(rows, []string{"`" + p.Name + "`", string(p.Kind), p.Means})
 	}
-	return reference.Markdown([]string{"parameter", "is", "means"}, rows)
+	return refdoc.Markdown([]string{"parameter", "is", "means"}, rows)
 }
 
 // anchor is the link to a heading of the page.
@@ -290,7 +290,7 @@ func curl(r route.Route) string {
 
 // TestPageOfCodes holds the table of codes to those that there are.
 func TestPageOfCodes(t *testing.T) {
-	comments := reference.Comments(t, "../api")
+	comments := refdoc.Comments(t, "../api")
 	everywhere := []api.Code{api.CodeInvalid, api.CodeUnauthorized, api.CodeForbidden, api.CodeRateLimited, api.CodeUnavailable, api.CodeInternal}
 	var rows [][]string
 	for _, code := range api.Codes() {
@@ -307,5 +307,5 @@ func TestPageOfCodes(t *testing.T) {
 		}
 		rows = append(rows, []string{label, fmt.Sprint(code.HTTPStatus()), comments[constant]})
 	}
-	reference.Table(t, restPage, []string{"code", "status", "means"}, rows)
+	refdoc.Table(t, restPage, []string{"code", "status", "means"}, rows)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // An operation is a line of the one table of routes: the router serves it, and

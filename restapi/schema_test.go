@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
@@ -39,8 +39,8 @@ type shapes struct {
 }
 
 func newShapes(t *testing.T) *shapes {
-	comments := reference.Comments(t, "../api")
-	maps.Copy(comments, reference.Comments(t, "."))
+	comments := refdoc.Comments(t, "../api")
+	maps.Copy(comments, refdoc.Comments(t, "."))
 	return &shapes{comments: comments, all: map[string]shape{}}
 }
 

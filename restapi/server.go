@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/drain"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
-	"github.com/holdfast-ipfs/holdfast/internal/seen"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 
 	"github.com/gorilla/mux"
 )
@@ -65,7 +65,7 @@ func New(service Service, adder Adder, config Config) http.Handler {
 		observed: observed{a, config.Observer},
 	}
 	s.register(s.operations())
-	return drain.Handler(http.HandlerFunc(s.serve))
+	return bodydrain.Handler(http.HandlerFunc(s.serve))
 }
 
 // register makes the router serve the operations of the table.
@@ -99,7 +99,7 @@ func nameRoute(next http.Handler) http.Handler {
 // without, and routes the rest.
 func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	answer := &seen.Answer{ResponseWriter: w}
+	answer := &recorder.Answer{ResponseWriter: w}
 	id := traceID(r)
 	answer.Header().Set(headerRequestID, id)
 	answer.Header().Set("Content-Type", "application/json")

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/crowd"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
 )
 
 // The protocol of those who are no members: one question and one answer, each
@@ -56,7 +56,7 @@ type door struct {
 	joiner  *joinerService
 	refused func() // is told of those who ask too much
 	all     *rate.Limiter
-	reading *crowd.Crowd[network.Stream]
+	reading *iplimit.Crowd[network.Stream]
 
 	mu        sync.Mutex
 	asked     int
@@ -67,7 +67,7 @@ type door struct {
 
 func newDoor(services Services) *door {
 	return &door{joiner: &joinerService{joiner: services.Joiner}, refused: services.Events.refused, all: rate.NewLimiter(doorPerSecond, doorBurst),
-		reading: crowd.New[network.Stream](readAtOnce, readAtOncePerAddress, nil),
+		reading: iplimit.New[network.Stream](readAtOnce, readAtOncePerAddress, nil),
 		peers:   map[peer.ID]int{}, addresses: map[netip.Prefix]int{}, hosts: map[netip.Prefix]*rate.Limiter{}}
 }
 
@@ -89,7 +89,7 @@ func (d *door) open(h host.Host) {
 
 // hear reads a question, and answers it when there is a place for it.
 func (d *door) hear(s network.Stream) answer {
-	caller, at := s.Conn().RemotePeer(), crowd.AddressOf(s.Conn().RemoteMultiaddr())
+	caller, at := s.Conn().RemotePeer(), iplimit.AddressOf(s.Conn().RemoteMultiaddr())
 	if !d.mayAsk(at) {
 		return d.turnAway()
 	}

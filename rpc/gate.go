@@ -16,7 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/ugorji/go/codec"
 
-	"github.com/holdfast-ipfs/holdfast/internal/msgpack"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/msgpack"
 )
 
 // What one message may be. Members are believed in what they say, but none of

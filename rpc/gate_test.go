@@ -19,7 +19,7 @@ import (
 	"github.com/ugorji/go/codec"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 func encoded(t testing.TB, values ...any) []byte {
@@ -251,7 +251,7 @@ func TestOlderMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	for told := []protocol.ID(nil); len(told) == 0; { // libp2p tells others of new protocols a moment later
-		pause.For(t.Context(), time.Millisecond)
+		backoff.For(t.Context(), time.Millisecond)
 		told, _ = caller.Peerstore().SupportsProtocols(callee.ID(), api.RPCProtocol)
 	}
 	if _, err := c.AskToJoin(t.Context(), callee.ID(), api.JoinRequest{Member: api.Member{ID: caller.ID()}}); err != nil {

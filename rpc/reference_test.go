@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
 // TestPage holds the methods of docs/protocols.md to the table of who may call
@@ -31,5 +31,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + method + "`", who, rule.does})
 	}
-	reference.Table(t, "../docs/protocols.md", []string{"method", "who may call it", "does"}, rows)
+	refdoc.Table(t, "../docs/protocols.md", []string{"method", "who may call it", "does"}, rows)
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/database"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/state/internal/audit"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
@@ -142,7 +142,7 @@ type tx struct {
 	hasher   audit.PinHasher
 
 	before, now layout.IndexKeys // of one pin; kept for their memory
-	indexes     database.Runs
+	indexes     pebbledb.Runs
 	gone        []departure
 }
 
@@ -155,7 +155,7 @@ func newTx(g *generation, index uint64, limits limits, known uint32) *tx {
 		orders:   g.orders,
 		tokens:   tokenBook{batch: batch, limit: limits.tokens, all: g.tokens},
 		requests: requestMemory{g: g, batch: batch, meta: meta, index: index, limit: limits.requests},
-		indexes:  database.NewRuns(g.db, batch),
+		indexes:  pebbledb.NewRuns(g.db, batch),
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/database"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
 // ErrDamaged is what Open says of a database whose bytes are not what was written
 // to it. Other errors of a disk may pass; this one does not.
-var ErrDamaged = database.ErrDamaged
+var ErrDamaged = pebbledb.ErrDamaged
 
 // StartOver makes an empty pinset of one that Open calls damaged, for a peer that
 // makes it anew from its snapshots and its log. What was there is kept in another
@@ -42,13 +42,13 @@ func StartOver(fs vfs.FS, dir string) (kept string, err error) {
 	if err := makeEmpty(fs, fs.PathJoin(dir, name)); err != nil {
 		return "", err
 	}
-	if err := durable.SyncDir(fs, dir); err != nil {
+	if err := atomicfile.SyncDir(fs, dir); err != nil {
 		return "", err
 	}
 	if err := writeCurrent(fs, dir, name); err != nil {
 		return "", err
 	}
-	return kept, errors.Join(fs.Rename(fs.PathJoin(dir, current), kept), durable.SyncDir(fs, dir))
+	return kept, errors.Join(fs.Rename(fs.PathJoin(dir, current), kept), atomicfile.SyncDir(fs, dir))
 }
 
 // makeEmpty makes a database without pins.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // The folder of a pinset holds CURRENT, a file with the name of the folder of
@@ -26,7 +26,7 @@ const (
 // openFolder returns the name of the database's folder, and of what an
 // interrupted restore left behind.
 func openFolder(fs vfs.FS, dir string) (current string, remains []string, err error) {
-	if err := durable.MakeDir(fs, dir); err != nil {
+	if err := atomicfile.MakeDir(fs, dir); err != nil {
 		return "", nil, fmt.Errorf("create folder of the pinset: %w", err)
 	}
 	names, err := fs.List(dir)
@@ -90,7 +90,7 @@ func readCurrent(fsys vfs.FS, dir string) (string, error) {
 // writeCurrent changes CURRENT in one step that is on disk on return. After an
 // error it may say either.
 func writeCurrent(fs vfs.FS, dir, name string) error {
-	if err := durable.Replace(fs, fs.PathJoin(dir, currentFile), []byte(name+"\n")); err != nil {
+	if err := atomicfile.Replace(fs, fs.PathJoin(dir, currentFile), []byte(name+"\n")); err != nil {
 		return fmt.Errorf("write %s: %w", currentFile, err)
 	}
 	return nil

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/database"
-	"github.com/holdfast-ipfs/holdfast/internal/fencefs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -36,7 +36,7 @@ type generation struct {
 	// fence knows the first failure, after which the database must not be written.
 	fence *fencefs.Fence
 
-	bursts *database.Bursts // is told of new pins
+	bursts *pebbledb.Bursts // is told of new pins
 
 	// peers is the peer table: peer number n is at n-1. It only grows.
 	peers atomic.Pointer[[]peer.ID]
@@ -74,14 +74,14 @@ type token struct {
 
 // memTableBytes is what the cache gives to each memtable. Twice that waits at worst
 // while one is written.
-const memTableBytes = database.MemTableBytes
+const memTableBytes = pebbledb.MemTableBytes
 
 // databaseConfig tunes Pebble for a peer that has other things to do with its memory.
 // The pinset is written in batches of up to a thousand small values in random
 // order of keys, read mostly by single keys that are absent (is this CID
 // pinned? was this request seen?) and listed now and then.
-func databaseConfig(fs vfs.FS, cache *pebble.Cache) database.Config {
-	return database.Config{
+func databaseConfig(fs vfs.FS, cache *pebble.Cache) pebbledb.Config {
+	return pebbledb.Config{
 		FS: fs, Name: "pinset",
 		// Shared by the old and the new database during a restore.
 		Cache: cache,
@@ -108,18 +108,18 @@ func databaseConfig(fs vfs.FS, cache *pebble.Cache) database.Config {
 // openGeneration opens the database in dir. With create, one that is empty or
 // missing becomes a new pinset; without, that is an error.
 func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, known uint32) (*generation, error) {
-	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: database.NewBursts()}
+	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: pebbledb.NewBursts()}
 	c := databaseConfig(fs, cache)
 	c.Existing, c.Bursts = !create, g.bursts
 	var err error
-	if g.db, g.fence, err = database.Open(dir, c); err != nil {
+	if g.db, g.fence, err = pebbledb.Open(dir, c); err != nil {
 		return nil, err
 	}
 	if err := g.checkFormat(create); err != nil {
 		return nil, errors.Join(err, g.db.Close())
 	}
 	if err := g.load(); err != nil {
-		return nil, errors.Join(database.Damage(fmt.Errorf("read pinset database %s: %w", dir, err)), g.db.Close())
+		return nil, errors.Join(pebbledb.Damage(fmt.Errorf("read pinset database %s: %w", dir, err)), g.db.Close())
 	}
 	if used := g.meta.CommandVersion; used > known {
 		return nil, errors.Join(api.Errorf(api.CodeInvalid, "the cluster of the pinset in %s uses commands of version %d, and this program knows them up to version %d; install the version that the other peers run", dir, used, known), g.db.Close())
@@ -130,7 +130,7 @@ func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, kno
 func (g *generation) checkFormat(create bool) error {
 	value, found, err := layout.Get(g.db, layout.KeyFormat)
 	if err != nil {
-		return database.Damage(fmt.Errorf("read format of the pinset: %w", err))
+		return pebbledb.Damage(fmt.Errorf("read format of the pinset: %w", err))
 	}
 	if found {
 		if len(value) != 4 {
@@ -163,10 +163,10 @@ func (g *generation) checkFormat(create bool) error {
 func (g *generation) empty() (bool, error) {
 	it, err := g.db.NewIter(nil)
 	if err != nil {
-		return false, database.Damage(fmt.Errorf("read pinset: %w", err))
+		return false, pebbledb.Damage(fmt.Errorf("read pinset: %w", err))
 	}
 	empty := !it.First()
-	return empty, database.Damage(errors.Join(it.Error(), it.Close()))
+	return empty, pebbledb.Damage(errors.Join(it.Error(), it.Close()))
 }
 
 // load reads what is held in memory: a few values, and one per peer and token.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/holdfast-ipfs/holdfast/internal/presence"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
@@ -17,7 +17,7 @@ import (
 // keys have to be read first, which Survey does once it pays.
 type present struct {
 	mu  sync.RWMutex
-	set presence.Set
+	set bloom.Set
 
 	missed atomic.Uint64 // CIDs that were looked up and not found while the set was not whole
 }

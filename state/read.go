@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/database"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -30,7 +30,7 @@ func (r *reader) DiskBytes() uint64 {
 		return 0
 	}
 	defer r.databases.release(g)
-	return database.Bytes(g.db)
+	return pebbledb.Bytes(g.db)
 }
 
 // Get returns the pin of a CID, if there is one.

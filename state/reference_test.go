@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // TestPage holds the commands of docs/protocols.md to those that the log can
 // hold.
 func TestPage(t *testing.T) {
-	commands, messages := reference.Comments(t, "."), reference.Comments(t, "statepb")
+	commands, messages := refdoc.Comments(t, "."), refdoc.Comments(t, "statepb")
 	var rows [][]string
 	ops := (&statepb.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("op").Fields()
 	for i := range ops.Len() {
@@ -32,5 +32,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + string(op.Name()) + "`", fmt.Sprint(op.Number()), strings.Join(holds, ", "), strings.TrimSuffix(does, ".")})
 	}
-	reference.Table(t, "../docs/protocols.md", []string{"command", "number", "holds", "does"}, rows)
+	refdoc.Table(t, "../docs/protocols.md", []string{"command", "number", "holds", "does"}, rows)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/database"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/fencefs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
 // Checkpoint writes the pinset into dir, which must not exist, with hard links
@@ -99,11 +99,11 @@ func (p *Pinset) prepare(dir, target string) (*generation, error) {
 	if err := copyCheckpoint(p.fs, dir, target); err != nil {
 		return nil, err
 	}
-	if err := durable.SyncDir(p.fs, p.dir); err != nil {
+	if err := atomicfile.SyncDir(p.fs, p.dir); err != nil {
 		return nil, err
 	}
 	// Before it is opened: then it may write tables of its own.
-	if err := database.CheckTables(p.fs, target); err != nil {
+	if err := pebbledb.CheckTables(p.fs, target); err != nil {
 		return nil, err
 	}
 	g, err := openGeneration(p.fs, target, p.cache, false, p.known)
@@ -135,7 +135,7 @@ func copyCheckpoint(fs vfs.FS, from, to string) error {
 			return fmt.Errorf("copy %s: %w", name, err)
 		}
 	}
-	return durable.SyncDir(fs, to)
+	return atomicfile.SyncDir(fs, to)
 }
 
 func copyFile(fs vfs.FS, from, to string) error {

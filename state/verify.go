@@ -9,8 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/database"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
@@ -21,7 +21,7 @@ import (
 const indexFile = "APPLIED"
 
 func writeIndex(fsys vfs.FS, dir string, index uint64) error {
-	if err := durable.Replace(fsys, fsys.PathJoin(dir, indexFile), []byte(indexText(index))); err != nil {
+	if err := atomicfile.Replace(fsys, fsys.PathJoin(dir, indexFile), []byte(indexText(index))); err != nil {
 		return fmt.Errorf("write %s of a checkpoint: %w", indexFile, err)
 	}
 	return nil
@@ -75,7 +75,7 @@ func (p *Pinset) Verify(dir string, tables bool) (applied uint64, err error) {
 	}
 	c := databaseConfig(p.fs, nil)
 	c.Name, c.ReadOnly, c.Existing = "checkpoint", true, true
-	db, fence, err := database.Open(dir, c)
+	db, fence, err := pebbledb.Open(dir, c)
 	if err != nil {
 		return 0, fmt.Errorf("verify checkpoint %s: %w", dir, err)
 	}
@@ -85,7 +85,7 @@ func (p *Pinset) Verify(dir string, tables bool) (applied uint64, err error) {
 		err = fmt.Errorf("it contains entry %d, and only %d of them can be read", index, meta.Applied)
 	}
 	if err == nil && tables {
-		err = database.CheckTables(p.fs, dir)
+		err = pebbledb.CheckTables(p.fs, dir)
 	}
 	// The lock is no part of a checkpoint.
 	if err = errors.Join(err, p.fs.Remove(p.fs.PathJoin(dir, "LOCK"))); err != nil {

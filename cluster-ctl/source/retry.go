@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -77,7 +77,7 @@ func parseRetryAfter(header http.Header) time.Duration {
 // retry calls attempt until it succeeds, with exponential backoff and no sooner than
 // Retry-After allows. It gives up at an error that is not retryable.
 func (s server) retry(ctx context.Context, retryable func(error) bool, attempt func() error) error {
-	for n, backoff := 1, minBackoff; ; n, backoff = n+1, min(2*backoff, maxBackoff) {
+	for n, delay := 1, minBackoff; ; n, delay = n+1, min(2*delay, maxBackoff) {
 		err := attempt()
 		if err == nil || ctx.Err() != nil || !retryable(err) {
 			return err
@@ -89,9 +89,9 @@ func (s server) retry(ctx context.Context, retryable func(error) bool, attempt f
 		case n == maxAttempts:
 			return fmt.Errorf("%w (tried %d times)", err, n)
 		}
-		wait := max(backoff, status.retryAfter)
+		wait := max(delay, status.retryAfter)
 		s.notify(fmt.Sprintf("%v; trying again in %s", err, wait))
-		if !pause.For(ctx, wait) {
+		if !backoff.For(ctx, wait) {
 			return ctx.Err()
 		}
 	}

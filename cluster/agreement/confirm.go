@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // confirmPause is the least time between two confirmations. Each is an entry of
@@ -79,7 +79,7 @@ func (c *confirmations) run(ctx context.Context, mine *confirmation) {
 	if begun() {
 		return
 	}
-	if wait := confirmPause - time.Since(c.last); wait > 0 && !pause.For(ctx, wait) {
+	if wait := confirmPause - time.Since(c.last); wait > 0 && !backoff.For(ctx, wait) {
 		return
 	}
 	c.mu.Lock()

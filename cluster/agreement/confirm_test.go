@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // One that was begun before a question came does not answer it, and one who gives
@@ -21,7 +21,7 @@ func TestConfirmations(t *testing.T) {
 		c := newConfirmations(func(ctx context.Context) (uint64, error) {
 			begun++
 			index := begun
-			if !pause.For(ctx, time.Second) {
+			if !backoff.For(ctx, time.Second) {
 				return 0, api.Errorf(api.CodeUnavailable, "called off: %w", ctx.Err())
 			}
 			return index, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Ask has a request carried out by the leader: here if that is this peer, and
@@ -38,7 +38,7 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 	var err error
 	ambiguous := false
 	patience := time.Now().Add(c.leaderWait)
-	for again := pause.Between(20*time.Millisecond, 500*time.Millisecond); ; {
+	for again := backoff.Between(20*time.Millisecond, 500*time.Millisecond); ; {
 		leader, known := c.log.Leader()
 		switch {
 		case !known:
@@ -105,7 +105,7 @@ func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there fun
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for pause.For(ctx, leaderPoll) {
+		for backoff.For(ctx, leaderPoll) {
 			if now, known := c.log.Leader(); known && now != leader {
 				cancel()
 			}

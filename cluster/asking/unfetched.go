@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -32,7 +32,7 @@ type poll struct{ answered, next time.Time }
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
 	settled := uint64(0) // the pinset's index one round ago
-	pause.Every(ctx, unfetchedInterval, func() {
+	backoff.Every(ctx, unfetchedInterval, func() {
 		applied, members, held, votes := c.state.Applied(), c.peers.Members(), c.state.Stats().Peers, c.peers.Votes()
 		c.peers.ForgetUnfetched(func(id peer.ID) bool { return !votes || held[id] == 0 && !slices.Contains(members, id) })
 		before := polls

@@ -16,7 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 func TestWhoIsWaitedFor(t *testing.T) {
@@ -94,7 +94,7 @@ func TestOneCollectsAtATime(t *testing.T) {
 		var all sync.WaitGroup
 		for id := range 10 {
 			s, c := newSeat(b, id)
-			go pause.Every(ctx, 2*time.Second, func() { _ = s.Report(ctx) })
+			go backoff.Every(ctx, 2*time.Second, func() { _ = s.Report(ctx) })
 			chance := rand.New(rand.NewPCG(11, uint64(id)))
 			all.Go(func() {
 				end := c.Turn(t.Context(), false)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -91,7 +91,7 @@ func (f *following) without() (time.Duration, time.Time) {
 // Run looks for the leader until ctx ends. While raft reads its log, as it does
 // for long after a crash, nobody is known and nobody is missing.
 func (c *Health) Run(ctx context.Context) {
-	pause.Every(ctx, leaderLook, func() {
+	backoff.Every(ctx, leaderLook, func() {
 		reading := len(c.log.Members()) == 0
 		c.following.note(reading || c.leaderless() == "", c.wall())
 		if c.term != nil {

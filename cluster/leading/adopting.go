@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -78,7 +78,7 @@ func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *roun
 				}
 			}
 			if len(page) == heldPage {
-				pause.For(ctx, excessPause)
+				backoff.For(ctx, excessPause)
 			}
 		}
 	}

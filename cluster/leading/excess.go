@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -113,7 +113,7 @@ func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 					}
 				}
 				if len(page) == heldPage {
-					pause.For(ctx, excessPause)
+					backoff.For(ctx, excessPause)
 				}
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -35,18 +35,18 @@ func (c *Duties) Lead(ctx context.Context) {
 	led := time.Now()
 	c.seats.Begin()
 	var loops sync.WaitGroup
-	loops.Go(func() { pause.Every(ctx, balanceInterval, func() { c.seats.Balance(ctx, led) }) })
-	loops.Go(func() { pause.Every(ctx, versionInterval, func() { c.agreement.RaiseVersion(ctx) }) })
+	loops.Go(func() { backoff.Every(ctx, balanceInterval, func() { c.seats.Balance(ctx, led) }) })
+	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.agreement.RaiseVersion(ctx) }) })
 	loops.Go(func() {
 		defer c.clock.NoteExpiry("")
-		if pause.For(ctx, firstReports) {
-			pause.Every(ctx, expiryInterval, func() { c.Expire(ctx) })
+		if backoff.For(ctx, firstReports) {
+			backoff.Every(ctx, expiryInterval, func() { c.Expire(ctx) })
 		}
 	})
 	loops.Go(func() { c.watchStuck(ctx) })
 	loops.Go(func() {
 		defer c.last.forget()
-		pause.Every(ctx, lookInterval, func() { c.LookForLastCopies(ctx) })
+		backoff.Every(ctx, lookInterval, func() { c.LookForLastCopies(ctx) })
 	})
 	loops.Go(func() {
 		defer c.repairs.see(nil)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // lookPause is how long the peers are not asked after somebody has begun to wait
@@ -38,7 +38,7 @@ type look struct {
 // a pin then. Errors: that of ctx, which all who look share; unavailable, when
 // nobody can be asked.
 func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.GlobalPinInfo, error) {
-	if !pause.For(ctx, min(wait, lookLatest)) {
+	if !backoff.For(ctx, min(wait, lookLatest)) {
 		return api.GlobalPinInfo{}, ctx.Err()
 	}
 	l.mu.Lock()
@@ -52,7 +52,7 @@ func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.Gl
 	mine.pins = append(mine.pins, pin)
 	l.mu.Unlock()
 	if first {
-		pause.For(ctx, lookPause) // others join
+		backoff.For(ctx, lookPause) // others join
 		l.mu.Lock()
 		l.next = nil
 		l.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -82,7 +82,7 @@ func (m *misplaced) tasks(ctx context.Context, unmet *shortage) iter.Seq2[mover.
 				}
 			}
 			if len(page) == heldPage {
-				pause.For(ctx, excessPause)
+				backoff.For(ctx, excessPause)
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // caughtUp is how far behind a learner may be and still get a vote: reports
@@ -63,7 +63,7 @@ const lookAgain = 100 * time.Millisecond
 func (p *progress) patiently(ctx context.Context, try func() error) error {
 	for {
 		err := try()
-		if !errors.Is(err, api.ErrConflict) || !p.young() || !pause.For(ctx, lookAgain) {
+		if !errors.Is(err, api.ErrConflict) || !p.young() || !backoff.For(ctx, lookAgain) {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -31,7 +31,7 @@ func New(budget Budget, logger *slog.Logger, sources ...Source) *Mover {
 
 // Run moves what is due until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
-	m.each(ctx, func(s Source) { pause.Every(ctx, lookInterval, func() { m.serve(ctx, s) }) })
+	m.each(ctx, func(s Source) { backoff.Every(ctx, lookInterval, func() { m.serve(ctx, s) }) })
 }
 
 // Round moves what is due now, and returns when all of it was tried, or does not
@@ -115,7 +115,7 @@ func (m *Mover) do(ctx context.Context, work *Work) (whole bool) {
 
 // watch returns when the work does not stand any more, or with ctx.
 func (m *Mover) watch(ctx context.Context, work *Work, total *tally) {
-	for told := time.Now(); pause.For(ctx, glanceInterval); {
+	for told := time.Now(); backoff.For(ctx, glanceInterval); {
 		if !work.Stands() {
 			return
 		}

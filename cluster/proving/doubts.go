@@ -10,7 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // How the leader comes to doubt a copy. See docs/design/0020-proofs.md.
@@ -55,7 +55,7 @@ func (p *Prover) Examine(ctx context.Context) {
 		e.suspects = append(e.suspects, &suspect{Doubt: doubt, least: -doubtFrom, told: time.Now()})
 	}
 	e.tell()
-	for pause.For(ctx, examineInterval) {
+	for backoff.For(ctx, examineInterval) {
 		e.next(ctx)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
 	"github.com/holdfast-ipfs/holdfast/internal/proof"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // lowerTime is for how long a block to begin at is looked for: that may take thousands of
@@ -68,7 +68,7 @@ func (p *Prover) otherwise(ctx context.Context, pin api.Pin, shown api.Proof, on
 
 // remains says whether a pin is the same still after this peer has had time to hear of a change.
 func (p *Prover) remains(ctx context.Context, pin api.Pin) bool {
-	if !pause.For(ctx, hearTime) {
+	if !backoff.For(ctx, hearTime) {
 		return false
 	}
 	now, exists, err := p.deps.State.Get(pin.Cid.Cid)

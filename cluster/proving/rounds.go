@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // interval is between two questions of a peer: it costs each side a few blocks.
@@ -17,7 +17,7 @@ const interval = time.Minute
 // Run asks other peers about pins that this one has, too, one after the other, until ctx
 // ends.
 func (p *Prover) Run(ctx context.Context) {
-	for pause.For(ctx, interval/2+rand.N(interval)) {
+	for backoff.For(ctx, interval/2+rand.N(interval)) {
 		if err := p.round(ctx); err != nil && ctx.Err() == nil {
 			p.deps.Logger.Debug("no peer was asked to show a pin", "err", err)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ugorji/go/codec"
 
-	"github.com/holdfast-ipfs/holdfast/internal/msgpack"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/msgpack"
 )
 
 // What a message of raft may be: as many entries of the log as are sent at once,

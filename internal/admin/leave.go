@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/pod"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 )
 
 // leaveQuery asks a peer to leave its cluster.
 type leaveQuery struct {
-	Pod *pod.Pod `json:"pod,omitempty"` // it is to leave only if that was scaled down
+	Pod *kube.Pod `json:"pod,omitempty"` // it is to leave only if that was scaled down
 }
 
 // leaveLine is what it answers, line by line: how far it is, and how it ended.
@@ -31,7 +31,7 @@ type leaveLine struct {
 // AskLeave has the running peer of a folder leave its cluster: when others have all that
 // it holds. With a pod it leaves only if that was scaled down. tell is called with how far
 // it is. stays is why the peer stays; "": it has left.
-func AskLeave(ctx context.Context, dir string, in *pod.Pod, tell func(api.Drain)) (stays string, err error) {
+func AskLeave(ctx context.Context, dir string, in *kube.Pod, tell func(api.Drain)) (stays string, err error) {
 	body, err := json.Marshal(leaveQuery{Pod: in})
 	if err != nil {
 		return "", err
@@ -71,7 +71,7 @@ func AskLeave(ctx context.Context, dir string, in *pod.Pod, tell func(api.Drain)
 // so for ever, and a pod that hangs could not be restarted.
 func awaitSilence(ctx context.Context, alive func(context.Context) error) error {
 	for failed := 0; failed < 3; failed++ {
-		if !pause.For(ctx, silence) {
+		if !backoff.For(ctx, silence) {
 			return nil
 		}
 		bounded, cancel := context.WithTimeout(ctx, silence)
@@ -90,7 +90,7 @@ const silence = 10 * time.Second
 func (s server) serveLeave(w http.ResponseWriter, r *http.Request) {
 	var query leaveQuery
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
-		front.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
+		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
 		return
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())

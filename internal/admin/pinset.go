@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -69,9 +69,9 @@ func (a *CheckAnswer) report(problem string) {
 
 // OpenPinset opens the pinset of a folder; the caller closes it. Errors:
 // not_found, the folder holds no peer.
-func OpenPinset(ctx context.Context, of folder.Folder, defaults Replication) (Pinset, error) {
-	unlock, err := folder.Lock(of.Dir)
-	if errors.Is(err, folder.ErrLocked) {
+func OpenPinset(ctx context.Context, of datadir.Folder, defaults Replication) (Pinset, error) {
+	unlock, err := datadir.Lock(of.Dir)
+	if errors.Is(err, datadir.ErrLocked) {
 		running := runningPinset{dir: of.Dir}
 		return running, AskAlive(ctx, of.Dir)
 	}

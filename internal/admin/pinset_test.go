@@ -14,7 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 func importedPins(t *testing.T, n int) []api.Pin {
@@ -43,7 +43,7 @@ func linesOf(t *testing.T, pins ...api.Pin) *Lines {
 	return lines
 }
 
-func openPinset(t *testing.T, peer folder.Folder) Pinset {
+func openPinset(t *testing.T, peer datadir.Folder) Pinset {
 	t.Helper()
 	p, err := OpenPinset(t.Context(), peer, Replication{Min: 1, Max: 2})
 	if err != nil {
@@ -67,7 +67,7 @@ func dump(t *testing.T, p Pinset) (pins []api.Pin, index uint64) {
 // A peer that has never run takes pins in through its own log, and has them
 // when its files are opened again.
 func TestStoppedPeerTakesPinsIn(t *testing.T) {
-	peer, err := folder.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestStoppedPeerTakesPinsIn(t *testing.T) {
 
 // A peer with others must not have another pinset than they.
 func TestStoppedPeerWithOthersTakesNoPinsIn(t *testing.T) {
-	peer, err := folder.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,13 +132,13 @@ func TestStoppedPeerWithOthersTakesNoPinsIn(t *testing.T) {
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := folder.MayJoin(peer.Dir); err != nil {
+	if err := datadir.MayJoin(peer.Dir); err != nil {
 		t.Errorf("the refusal made a log: %v", err)
 	}
 }
 
 func TestCheckOfStoppedPeerFindsDamage(t *testing.T) {
-	peer, err := folder.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func TestLongReportsAreCutShort(t *testing.T) {
 // Whatever becomes of some pins, the others are dealt with, and what somebody
 // else has changed meanwhile is not removed.
 func TestEachPinCounts(t *testing.T) {
-	peer, err := folder.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,15 +12,15 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Recovery is the folder of a stopped peer that shall go on alone, because the
 // majority of its cluster's voters is lost for good. Close it.
 type Recovery struct {
-	Folder folder.Folder
+	Folder datadir.Folder
 	// Lost are the other members. They are members no more once Recover has
 	// been called, and have to join again.
 	Lost []api.Member
@@ -41,13 +41,13 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 			err = errors.Join(err, r.Close())
 		}
 	}()
-	if r.Folder, err = folder.Load(dir); err != nil {
+	if r.Folder, err = datadir.Load(dir); err != nil {
 		return nil, err
 	}
 	if r.Folder.Cluster.Removed {
-		return nil, folder.Removed(dir)
+		return nil, datadir.Removed(dir)
 	}
-	unlock, err := folder.Lock(dir)
+	unlock, err := datadir.Lock(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 // leftAside is what the peer had set aside on its disk, for the work on its files while it
 // does not run: the folder is locked, and the disk may be full. It makes it anew at its start.
 func leftAside(dir string) *reserve.Reserve {
-	aside := reserve.Left(filepath.Join(dir, folder.ReserveFile), slog.New(slog.DiscardHandler))
+	aside := reserve.Left(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
 	aside.Look()
 	return aside
 }

@@ -14,9 +14,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/pod"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -34,7 +34,7 @@ type Peer interface {
 	Unmount(ctx context.Context) error
 	// Leave takes the peer out of its cluster when others have all that it holds; with a
 	// pod, only if that was scaled down. stays is why it stays.
-	Leave(ctx context.Context, in *pod.Pod, tell func(api.Drain)) (stays string, err error)
+	Leave(ctx context.Context, in *kube.Pod, tell func(api.Drain)) (stays string, err error)
 }
 
 // Serve serves the admin socket of a peer's folder until ctx ends.
@@ -47,12 +47,12 @@ func serve(ctx context.Context, dir string, handler http.Handler) error {
 	if err != nil {
 		return err
 	}
-	l, err := front.ListenUnix(path, 0o600)
+	l, err := httpserver.ListenUnix(path, 0o600)
 	if err != nil {
 		return errors.Join(fmt.Errorf("listen on the admin socket: %w", err), closePath())
 	}
 	// The path must be there until the end, when the socket's file is removed.
-	return errors.Join(front.ServeOwner(ctx, l, handler), closePath())
+	return errors.Join(httpserver.ServeOwner(ctx, l, handler), closePath())
 }
 
 // server answers on the admin socket.
@@ -63,15 +63,15 @@ func (s server) handler() http.Handler {
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
 		var query tokenQuery
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
-			front.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
+			httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
 			return
 		}
 		answer, err := s.CreateToken(r.Context(), query.TTL)
 		if err != nil {
-			front.DenyREST(w, api.AsError(err))
+			httpserver.DenyREST(w, api.AsError(err))
 			return
 		}
-		front.WriteBody(w, http.StatusOK, answer)
+		httpserver.WriteBody(w, http.StatusOK, answer)
 	})
 	mux.Handle("/health", restapi.NewHealth(s))
 	mux.Handle("/health/", restapi.NewHealth(s))
@@ -117,17 +117,17 @@ func (s server) whenReady(next http.HandlerFunc) http.HandlerFunc {
 		case <-s.Ready():
 			next(w, r)
 		default:
-			front.DenyREST(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
+			httpserver.DenyREST(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
 		}
 	}
 }
 
 func answerAdmin(w http.ResponseWriter, answer any, err error) {
 	if err != nil {
-		front.DenyREST(w, api.AsError(err))
+		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
-	front.WriteBody(w, http.StatusOK, answer)
+	httpserver.WriteBody(w, http.StatusOK, answer)
 }
 
 // barrier waits until this peer has what was acknowledged so far.
@@ -161,7 +161,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 		return r.Context().Err()
 	})
 	if err != nil && !begun {
-		front.DenyREST(w, api.AsError(err))
+		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
 	if err = errors.Join(err, out.Flush()); err != nil {
@@ -176,12 +176,12 @@ func (s server) serveChange(w http.ResponseWriter, r *http.Request, toLine func(
 	// All of them are read before the first is decided: a client that waits holds up nobody.
 	body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxImportBytes)+bytes.MinRead))
 	if _, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, maxImportBytes)); err != nil {
-		front.DenyREST(w, api.Errorf(api.CodeInvalid, "read the pins: %w", err))
+		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the pins: %w", err))
 		return
 	}
 	before, err := s.Cluster().ReadAt(r.Context(), api.ReadPoint{Consistent: true})
 	if err != nil {
-		front.DenyREST(w, api.AsError(err))
+		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
 	answer, err := changeAll(r.Context(), s.Cluster(), before, &Lines{text: body.Bytes()}, toLine)

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // The admin socket has mode 0600, so only the peer's user and root can connect. It serves
@@ -36,7 +36,7 @@ func openSocket(dir string) (path string, closePath func() error, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	path = filepath.Join(absolute, folder.SocketFile)
+	path = filepath.Join(absolute, datadir.SocketFile)
 	if len(path) <= longestSocket {
 		return path, func() error { return nil }, nil
 	}
@@ -44,9 +44,9 @@ func openSocket(dir string) (path string, closePath func() error, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	path = fmt.Sprintf("/proc/self/fd/%d/%s", opened.Fd(), folder.SocketFile)
+	path = fmt.Sprintf("/proc/self/fd/%d/%s", opened.Fd(), datadir.SocketFile)
 	if _, err := os.Stat(filepath.Dir(path)); err != nil {
-		return "", nil, errors.Join(api.Errorf(api.CodeInvalid, "the path of the peer's folder is too long for its socket (%d bytes; %d are possible): choose a shorter --dir", len(absolute), longestSocket-len(folder.SocketFile)-1), opened.Close())
+		return "", nil, errors.Join(api.Errorf(api.CodeInvalid, "the path of the peer's folder is too long for its socket (%d bytes; %d are possible): choose a shorter --dir", len(absolute), longestSocket-len(datadir.SocketFile)-1), opened.Close())
 	}
 	return path, opened.Close, nil
 }
@@ -158,7 +158,7 @@ func sendAdmin(ctx context.Context, dir, method, path string, body io.Reader) (*
 	if api.CodeOf(err) == api.CodeForbidden {
 		return nil, err
 	}
-	if end, ok := folder.LastEnd(dir); err != nil && ok {
+	if end, ok := datadir.LastEnd(dir); err != nil && ok {
 		return nil, api.Errorf(api.CodeUnavailable, "no peer is running in %s: the last one ended by itself at %s: %s", dir, end.At.Format(time.RFC3339), end.Reason)
 	}
 	if err != nil {

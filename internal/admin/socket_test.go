@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // The admin socket lies in the peer's folder, however long its path is.
@@ -39,7 +39,7 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 		if err != nil {
 			t.Errorf("%d: %v", length, err)
 		}
-		info, err := os.Lstat(filepath.Join(dir, folder.SocketFile))
+		info, err := os.Lstat(filepath.Join(dir, datadir.SocketFile))
 		if err != nil || info.Mode() != os.ModeSocket|0o600 {
 			t.Errorf("%d: %v, %v", length, info, err)
 		}
@@ -47,7 +47,7 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		if _, err := os.Lstat(filepath.Join(dir, folder.SocketFile)); !os.IsNotExist(err) {
+		if _, err := os.Lstat(filepath.Join(dir, datadir.SocketFile)); !os.IsNotExist(err) {
 			t.Errorf("%d: the socket is left: %v", length, err)
 		}
 		if err := AskAlive(t.Context(), dir); api.CodeOf(err) != api.CodeUnavailable {

@@ -16,15 +16,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // stoppedPinset is the pinset of a peer that does not run.
 type stoppedPinset struct {
-	folder   folder.Folder
+	folder   datadir.Folder
 	defaults Replication
 	state    *state.Pinset
 	aside    *reserve.Reserve // of the disk; nil: none
@@ -35,7 +35,7 @@ type stoppedPinset struct {
 
 // openStopped opens the pinset in a folder whose lock is held. It makes a new
 // one for a peer that has never run.
-func openStopped(of folder.Folder, defaults Replication) (*stoppedPinset, error) {
+func openStopped(of datadir.Folder, defaults Replication) (*stoppedPinset, error) {
 	aside := leftAside(of.Dir)
 	pinset, err := state.Open(aside.On(vfs.Default), filepath.Join(of.Dir, "state"))
 	if err != nil {
@@ -153,7 +153,7 @@ type soloLog struct {
 
 const soloTimeout = time.Minute // to lead; it takes a second
 
-func startSolo(ctx context.Context, of folder.Folder, pinset *state.Pinset, aside *reserve.Reserve, defaults Replication) (*soloLog, error) {
+func startSolo(ctx context.Context, of datadir.Folder, pinset *state.Pinset, aside *reserve.Reserve, defaults Replication) (*soloLog, error) {
 	dir, self := filepath.Join(of.Dir, "raft"), of.Identity.ID
 	logs, stable, closeStores, err := consensus.OpenStores(dir, aside)
 	if err != nil {
@@ -237,7 +237,7 @@ func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 			return api.Errorf(api.CodeConflict, "the log of this peer names other members, so it cannot take in pins alone: start it and import again while it runs")
 		}
 	}
-	for again := pause.Between(10*time.Millisecond, 200*time.Millisecond); ; {
+	for again := backoff.Between(10*time.Millisecond, 200*time.Millisecond); ; {
 		index, err := s.log.ReadIndex(ctx)
 		if err == nil {
 			return s.log.WaitApplied(ctx, index)

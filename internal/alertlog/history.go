@@ -14,8 +14,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -92,7 +92,7 @@ func (h *History) Run(ctx context.Context) error {
 			return nil
 		}
 	}
-	pause.Every(ctx, lookEvery, h.look)
+	backoff.Every(ctx, lookEvery, h.look)
 	return nil
 }
 
@@ -181,7 +181,7 @@ func (h *History) write() {
 	}
 	data, err := json.Marshal(stored)
 	if err == nil {
-		err = durable.ReplacePrivate(h.path, data)
+		err = atomicfile.ReplacePrivate(h.path, data)
 	}
 	if err != nil {
 		h.deps.Logger.Warn("the history of alerts is not written", "file", h.path, "err", err)

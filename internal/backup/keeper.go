@@ -17,8 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Source is the pinset that is backed up.
@@ -96,7 +96,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			k.logger.Error("no backup of the pinset was made", "folder", k.config.Folder, "err", err, "next_try", wait)
 		}
 		k.begin(time.Time{})
-		if !pause.For(ctx, wait) {
+		if !backoff.For(ctx, wait) {
 			return nil
 		}
 	}
@@ -185,7 +185,7 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (file, error) {
 	if err := k.fs.Rename(path, k.fs.PathJoin(k.config.Folder, out.name)); err != nil {
 		return out, fmt.Errorf("name the backup: %w", err)
 	}
-	return out, durable.SyncDir(k.fs, k.config.Folder)
+	return out, atomicfile.SyncDir(k.fs, k.config.Folder)
 }
 
 // unnamed is where a backup is written.

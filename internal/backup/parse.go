@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
-	"github.com/holdfast-ipfs/holdfast/internal/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // What is parsed by one goroutine at a time; the first that is reached ends it.

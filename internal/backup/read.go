@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 )
 
 // maxProblems is how many bad lines are told of one by one.

@@ -13,8 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // Writer writes pins, one JSON object a line: what the incumbent's
@@ -68,7 +68,7 @@ func (w *Writer) flush(more string) error {
 // crash: under a temporary name, synced, and renamed. Bytes are compressed when
 // the name ends in .gz. A file of that name is replaced.
 func WriteFile(fs vfs.FS, path string, write func(io.Writer) error) error {
-	err := durable.ReplaceWith(fs, path, func(file io.Writer) error {
+	err := atomicfile.ReplaceWith(fs, path, func(file io.Writer) error {
 		buffered := bufio.NewWriterSize(file, 256<<10)
 		if err := writeBody(buffered, path, write); err != nil {
 			return err

@@ -18,8 +18,8 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -68,10 +68,10 @@ func aborted(listener, path string, seed uint64, size int) error {
 // that a collection does not remove.
 func TestAbortedUploads(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
-	if _, err := folder.Found(dir); err != nil {
+	if _, err := datadir.Found(dir); err != nil {
 		t.Fatal(err)
 	}
-	embedded := func(_ folder.Folder, wanted contract.Wanted) (Node, error) {
+	embedded := func(_ datadir.Folder, wanted contract.Wanted) (Node, error) {
 		return node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Wanted: func() contract.Wanted { return wanted }, LeaseLinger: time.Millisecond}, nil)
 	}
 	if err := runWith(t, dir, embedded, func(d *Daemon) error { return abortUploads(t, d) }); err != nil {
@@ -118,7 +118,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 		return ""
 	}
 	for tries := 0; left() != ""; tries++ {
-		if tries == 1000 || !pause.For(t.Context(), 20*time.Millisecond) {
+		if tries == 1000 || !backoff.For(t.Context(), 20*time.Millisecond) {
 			buf := make([]byte, 1<<20)
 			t.Fatalf("%s are left\n%s", left(), buf[:runtime.Stack(buf, true)])
 		}

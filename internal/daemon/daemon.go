@@ -21,18 +21,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/admission"
 	"github.com/holdfast-ipfs/holdfast/internal/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/borrow"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/divergence"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/replacing"
-	"github.com/holdfast-ipfs/holdfast/internal/replicas"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
@@ -42,8 +42,8 @@ import (
 
 // Options say which peer to build.
 type Options struct {
-	folder.Folder // the peer's; must exist
-	Config        config.Config
+	datadir.Folder // the peer's; must exist
+	Config         config.Config
 	// Deployment, when set, is the secret by which the founder's cluster admits
 	// further peers.
 	Deployment *join.Secret
@@ -76,16 +76,16 @@ type parts struct {
 	state       *state.Pinset
 	log         *consensus.Log
 	tracker     *pintracker.Tracker
-	declines    *admission.Declines
+	declines    *capacity.Declines
 	monitor     *monitor.Monitor
 	cluster     *cluster.Cluster
 	node        Node
 	remote      *rpc.Client
 	adder       *adder.Adder
 	keeper      *backup.Keeper // nil: no backups by the clock
-	replacing   *replacing.List
-	rescue      *replicas.Rescue
-	checker     *replicas.Checker
+	replacing   *pinupdate.List
+	rescue      *divergence.Rescue
+	checker     *divergence.Checker
 	files       *files.Keeper
 	guards      guards
 	alerts      *alertlog.History
@@ -94,10 +94,10 @@ type parts struct {
 	vacancies   *swarm.Vacancies // nil in simulation
 	traffic     swarm.Traffic    // of the cluster swarm
 	disks       *disks           // nil in simulation
-	rest        *front.Front
-	proxy       *front.Front
-	pinsvc      *front.Front
-	gateway     *front.Front
+	rest        *httpserver.Front
+	proxy       *httpserver.Front
+	pinsvc      *httpserver.Front
+	gateway     *httpserver.Front
 	spools      *spool.Store // of answers that wait; nil in simulation
 	descriptors descriptors
 	clusterCfg  cluster.Config
@@ -121,7 +121,7 @@ func New(opts Options) (*Daemon, error) {
 	}
 	logger := opts.Logger.With("peer", opts.Config.PeerName)
 	if !opts.Seams.simulated() {
-		opts.reserve = reserve.New(filepath.Join(opts.Dir, folder.ReserveFile), opts.aside(), logger)
+		opts.reserve = reserve.New(filepath.Join(opts.Dir, datadir.ReserveFile), opts.aside(), logger)
 	}
 	return &Daemon{opts: opts, logger: logger, ready: make(chan struct{}), metrics: telemetry.New(),
 		membership: join.NewMembership(opts.Folder, !opts.Seams.simulated(), logger),
@@ -140,7 +140,7 @@ func (d *Daemon) ID() peer.ID { return d.opts.Identity.ID }
 // right ends it (INV-ALIVE).
 func (d *Daemon) Run(ctx context.Context) (err error) {
 	if !d.opts.Seams.simulated() {
-		unlock, locked := folder.Await(ctx, d.opts.Dir, d.logger)
+		unlock, locked := datadir.Await(ctx, d.opts.Dir, d.logger)
 		if locked != nil {
 			return locked
 		}
@@ -166,7 +166,7 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 
 // noteEnd has the folder tell those who ask for the peer why there is none.
 func noteEnd(dir string, why error, logger *slog.Logger) {
-	if err := folder.NoteEnd(dir, why); err != nil {
+	if err := datadir.NoteEnd(dir, why); err != nil {
 		logger.Warn("the folder cannot remember how its peer ends", "err", err)
 	}
 }
@@ -186,7 +186,7 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		s.atStop("cluster swarm", h.Close)
 	}
 	collects := collecting{d}
-	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() borrow.Lenders { return lenders(d) }, collects)
+	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() blocktransfer.Lenders { return lenders(d) }, collects)
 	var err error
 	d.enter("the pinset opens")
 	if d.state, err = d.openPinset(); err != nil {
@@ -264,11 +264,11 @@ func (d *Daemon) run(ctx context.Context, s *stages) error {
 	}
 	waiting, alerts := "", "" // in memory only
 	if !d.opts.Seams.simulated() {
-		waiting, alerts = filepath.Join(d.opts.Dir, folder.ReplacingFile), filepath.Join(d.opts.Dir, folder.AlertsFile)
+		waiting, alerts = filepath.Join(d.opts.Dir, datadir.ReplacingFile), filepath.Join(d.opts.Dir, datadir.AlertsFile)
 	}
 	d.alerts = alertlog.Open(alerts, alertlog.Deps{Self: d.ID(), Alerts: d.cluster.Alerts, Opened: d.node.Ready(), Wall: d.seams.Wall, Logger: d.logger.With("part", "alerts")})
 	s.start("alerts", d.alerts.Run)
-	d.replacing = replacing.Open(waiting, d.cluster, d.logger.With("part", "replacing"))
+	d.replacing = pinupdate.Open(waiting, d.cluster, d.logger.With("part", "replacing"))
 	s.start("replacing", d.replacing.Run)
 	d.files = files.New(files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}, d.node, d.cluster, d.logger.With("part", "files"))
 	s.start("files", func(ctx context.Context) error { return runWhen(ctx, d.node.Ready(), d.files.Run) })

@@ -14,9 +14,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
@@ -75,7 +75,7 @@ func (o Options) aside() uint64 {
 // Cramped says where a peer that is yet to start would have so little space that it took no blocks, or
 // stopped soon.
 func Cramped(c config.Config, dir string) []string {
-	return cramped(Options{Folder: folder.Folder{Dir: dir}, Config: c}, reserve.Room)
+	return cramped(Options{Folder: datadir.Folder{Dir: dir}, Config: c}, reserve.Room)
 }
 
 func cramped(o Options, room func(path string) (free, total uint64, err error)) (out []string) {
@@ -99,7 +99,7 @@ func (o Options) setAside(logger *slog.Logger) {
 	if o.reserve != nil {
 		return
 	}
-	if err := reserve.Drop(filepath.Join(o.Dir, folder.ReserveFile)); err != nil {
+	if err := reserve.Drop(filepath.Join(o.Dir, datadir.ReserveFile)); err != nil {
 		logger.Warn("the disk has less room than it could", "err", err)
 	}
 }
@@ -109,7 +109,7 @@ func (k *disks) Run(ctx context.Context) error {
 	for {
 		found := k.look(ctx)
 		k.found.Store(&found)
-		if !pause.For(ctx, diskInterval) {
+		if !backoff.For(ctx, diskInterval) {
 			return nil
 		}
 	}

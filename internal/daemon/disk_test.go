@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 // A full disk, a limit that is reached and a folder that cannot be written are
@@ -70,8 +70,8 @@ func TestDisks(t *testing.T) {
 
 // Who wants nothing set aside gets back what was.
 func TestNothingSetAside(t *testing.T) {
-	o := Options{Folder: folder.Folder{Dir: t.TempDir()}}
-	path := filepath.Join(o.Dir, folder.ReserveFile)
+	o := Options{Folder: datadir.Folder{Dir: t.TempDir()}}
+	path := filepath.Join(o.Dir, datadir.ReserveFile)
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestSetAsideInMemory(t *testing.T) {
 	if err != nil || !strings.Contains(string(mounts), " /dev/shm tmpfs ") {
 		t.Skip("no tmpfs is known here")
 	}
-	o := Options{Folder: folder.Folder{Dir: "/dev/shm"}, Config: config.New()}
+	o := Options{Folder: datadir.Folder{Dir: "/dev/shm"}, Config: config.New()}
 	if got := o.aside(); got != 0 {
 		t.Errorf("%d bytes of memory are set aside", got)
 	}
@@ -130,7 +130,7 @@ func TestCramped(t *testing.T) {
 		{name: "blocks have a disk of their own", repo: "/blocks", peer: 400 * mib, blocks: 500 * mib, want: []string{"peer has 400 MiB"}},
 		{name: "blocks are elsewhere", repo: "/blocks", node: "http://node", peer: 500 * mib},
 	} {
-		o := Options{Folder: folder.Folder{Dir: "peer"}, Config: config.New()}
+		o := Options{Folder: datadir.Folder{Dir: "peer"}, Config: config.New()}
 		o.Config.IPFSRepo, o.Config.IPFSNode = c.repo, c.node
 		got := cramped(o, func(path string) (free, total uint64, err error) {
 			if path == "peer" {

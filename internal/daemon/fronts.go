@@ -10,15 +10,15 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
 // openFronts opens the HTTP listeners and the admin socket.
 func (d *Daemon) openFronts(s *stages) error {
-	d.rest, d.proxy, d.pinsvc, d.gateway = &front.Front{}, &front.Front{}, &front.Front{}, &front.Front{}
+	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}
 	if d.opts.Seams.simulated() {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (d *Daemon) openFronts(s *stages) error {
 	if d.descriptors.scarce {
 		d.logger.Warn("the limit of open files is low: clients get few connections, and a large pinset may need more; set 65536 (LimitNOFILE of systemd, ulimit -n, --ulimit nofile of a container)")
 	}
-	for _, text := range append(c.Warnings(), folder.UpgradeWarnings(d.opts.Dir, c)...) {
+	for _, text := range append(c.Warnings(), datadir.UpgradeWarnings(d.opts.Dir, c)...) {
 		d.logger.Warn(text)
 	}
 	d.tell = append(d.tell, d.settings.Conditions)
@@ -41,10 +41,10 @@ func (d *Daemon) openFronts(s *stages) error {
 	if err != nil {
 		return err
 	}
-	shared := front.Shared{Guard: front.NewGuard(who, d.logger.With("part", "http")), Outside: d.membership.Outside, Events: httpEvents(d.metrics), Logger: d.logger,
-		Limits: front.Limits{Connections: d.descriptors.perAPI}, Timeouts: front.Timeouts{Pause: c.UploadPause}}
+	shared := httpserver.Shared{Guard: httpserver.NewGuard(who, d.logger.With("part", "http")), Outside: d.membership.Outside, Events: httpEvents(d.metrics), Logger: d.logger,
+		Limits: httpserver.Limits{Connections: d.descriptors.perAPI}, Timeouts: httpserver.Timeouts{Pause: c.UploadPause}}
 	if c.TLSCert != "" {
-		certificate, err := front.LoadCertificate(c.TLSCert, c.TLSKey, d.logger.With("part", "http"))
+		certificate, err := httpserver.LoadCertificate(c.TLSCert, c.TLSKey, d.logger.With("part", "http"))
 		if err != nil {
 			return err
 		}
@@ -60,22 +60,22 @@ func (d *Daemon) openFronts(s *stages) error {
 }
 
 // openAPIs opens the listeners. Until the peer is ready they tell how it is.
-func (d *Daemon) openAPIs(s *stages, shared front.Shared) error {
+func (d *Daemon) openAPIs(s *stages, shared httpserver.Shared) error {
 	c := d.opts.Config
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
 	restricted := c.GatewayDefault == config.GatewayRestricted
 	open := []struct {
-		into *(*front.Front)
-		api  front.API
+		into *(*httpserver.Front)
+		api  httpserver.API
 	}{
 		// Bulk writes hold nothing for a client that thinks.
-		{&d.rest, front.API{Name: "restapi", Listen: c.RESTListen, Libp2p: front.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()}, Tokens: true, Pages: c.RESTOrigins, Deny: front.DenyREST, Open: func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
+		{&d.rest, httpserver.API{Name: "restapi", Listen: c.RESTListen, Libp2p: httpserver.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()}, Tokens: true, Pages: c.RESTOrigins, Deny: httpserver.DenyREST, Open: func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
 			Health: restapi.NewHealth(d), Public: public, Tells: func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
 			Patient: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }}},
-		{&d.proxy, front.API{Name: "ipfsproxy", Listen: c.ProxyListen, Pages: c.ProxyOrigins, Deny: front.DenyKubo, Open: health, Public: public, ChecksPages: true}},
-		{&d.pinsvc, front.API{Name: "pinsvc", Listen: c.PinsvcListen, Tokens: true, Pages: c.PinsvcOrigins, Deny: front.DenyPinning, Open: health, Public: public}},
-		{&d.gateway, front.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: front.DenyREST, Everybody: !c.GatewayAuth && !restricted, ChecksPages: !restricted, PerClient: c.GatewayPerClient, AtOnce: gatewayRequests(debug.SetMemoryLimit(-1))}},
+		{&d.proxy, httpserver.API{Name: "ipfsproxy", Listen: c.ProxyListen, Pages: c.ProxyOrigins, Deny: httpserver.DenyKubo, Open: health, Public: public, ChecksPages: true}},
+		{&d.pinsvc, httpserver.API{Name: "pinsvc", Listen: c.PinsvcListen, Tokens: true, Pages: c.PinsvcOrigins, Deny: httpserver.DenyPinning, Open: health, Public: public}},
+		{&d.gateway, httpserver.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: httpserver.DenyREST, Everybody: !c.GatewayAuth && !restricted, ChecksPages: !restricted, PerClient: c.GatewayPerClient, AtOnce: gatewayRequests(debug.SetMemoryLimit(-1))}},
 	}
 	for _, o := range open {
 		o.api.Hint = "; is another peer running? Choose another with " + config.Variable(o.api.Name+".listen")
@@ -86,7 +86,7 @@ func (d *Daemon) openAPIs(s *stages, shared front.Shared) error {
 		if !c.ServesTLS(o.api.Name) {
 			shared.Certificate = nil
 		}
-		f, err := front.Open(o.api, shared)
+		f, err := httpserver.Open(o.api, shared)
 		if err != nil {
 			return err
 		}
@@ -106,11 +106,11 @@ func gatewayRequests(limit int64) int { return int(max(16, min(2<<30, limit/4)/(
 
 // access is who may use the HTTP APIs by the settings. The members' secret makes
 // tokens count on every peer.
-func access(c config.Config, secret []byte) (front.Access, error) {
-	a := front.Access{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
+func access(c config.Config, secret []byte) (httpserver.Access, error) {
+	a := httpserver.Access{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
 	if c.ClientCA != "" {
 		var err error
-		if a.Clients, err = front.LoadAuthorities(c.ClientCA); err != nil {
+		if a.Clients, err = httpserver.LoadAuthorities(c.ClientCA); err != nil {
 			return a, fmt.Errorf("http.client_ca: %w", err)
 		}
 	}

@@ -21,9 +21,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/rpc"
@@ -48,7 +48,7 @@ func startVictim(t testing.TB) *victim { return startPeer(t, nil) }
 // startPeer starts one whose node fails as fault says.
 func startPeer(t testing.TB, fault func(fake.Op) error) *victim {
 	t.Helper()
-	of, err := folder.Found(t.TempDir())
+	of, err := datadir.Found(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func (v *victim) startRaft(t testing.TB) {
 // host makes one that knows the swarm's secret.
 func (v *victim) host(t testing.TB) host.Host {
 	t.Helper()
-	identity, err := folder.NewIdentity()
+	identity, err := datadir.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/internal/admission"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/wanted"
+	"github.com/holdfast-ipfs/holdfast/internal/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/gc"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -28,19 +28,19 @@ func (c collecting) turn(ctx context.Context, urgent bool) (end func()) {
 
 // guards keep unpinned content while incomplete pins may link to it (INV-LINKED).
 type guards struct {
-	gc     *wanted.Guard
-	unpins *wanted.Guard // for an external node, whose GC respects only its own pins; else nil
+	gc     *gc.Guard
+	unpins *gc.Guard // for an external node, whose GC respects only its own pins; else nil
 }
 
 func (d *Daemon) openGuards() {
-	deps := wanted.GuardDeps{Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, View: d.monitor.View,
+	deps := gc.GuardDeps{Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, View: d.monitor.View,
 		Collecting: func() bool { return d.cluster.Collecting() > 0 }, Logger: d.logger.With("part", "gc")}
 	if d.opts.Config.IPFSNode == "" {
 		deps.Node, deps.Completed = d.node, d.completedGCs
 	} else {
-		d.guards.unpins = wanted.NewGuard(deps)
+		d.guards.unpins = gc.NewGuard(deps)
 	}
-	d.guards.gc = wanted.NewGuard(deps)
+	d.guards.gc = gc.NewGuard(deps)
 	d.tell = append(d.tell, d.guards.gc.Conditions)
 }
 
@@ -83,7 +83,7 @@ func (c collecting) Await(ctx context.Context) (proceed bool, err error) {
 		looked, counts := d.tracker.Looked(), d.tracker.Counts()
 		return looked < applied || counts[api.StatusUnpinQueued]+counts[api.StatusUnpinning] > 0
 	}
-	for unpinning() && pause.For(ctx, 10*time.Millisecond) {
+	for unpinning() && backoff.For(ctx, 10*time.Millisecond) {
 	}
 	return true, err
 }
@@ -104,7 +104,7 @@ func (c collecting) needed(ctx context.Context, cids []cid.Cid) []bool {
 // watch is node.Config.Wanted.
 func (c collecting) watch() contract.Wanted {
 	d := c.d
-	return d.guardGC(wanted.New(wanted.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node, Unpins: d.guards.gc,
+	return d.guardGC(gc.New(gc.Deps{Self: d.ID(), Pinset: d.state, Tracker: d.tracker, Cluster: d.cluster, Node: d.node, Unpins: d.guards.gc,
 		Later: c.littered, Logger: d.logger.With("part", "node")}).Each)
 }
 
@@ -118,7 +118,7 @@ func (c collecting) current(ctx context.Context) error {
 	if err := c.d.checker.MayDelete(ctx); err != nil {
 		return err
 	}
-	return wanted.Reached(ctx, c.d.cluster, c.d.tracker, c.d.seams.Wall())
+	return gc.Reached(ctx, c.d.cluster, c.d.tracker, c.d.seams.Wall())
 }
 
 // littered has a full disk collected again, though nothing was unpinned.
@@ -129,8 +129,8 @@ func (c collecting) littered() {
 }
 
 // newDeclines may be called before the tracker and the cluster are there.
-func newDeclines(d *Daemon) *admission.Declines {
-	return admission.New(admission.Deps{Self: d.ID(), Wall: d.seams.Wall,
+func newDeclines(d *Daemon) *capacity.Declines {
+	return capacity.New(capacity.Deps{Self: d.ID(), Wall: d.seams.Wall,
 		Failed: func() iter.Seq2[api.PinInfo, error] {
 			return d.tracker.StatusAll(api.StatusQuery{Filter: api.StatusPinError})
 		},

@@ -12,10 +12,10 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/crowd"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -46,7 +46,7 @@ func TestStrangersLockNobodyOut(t *testing.T) {
 	}
 	guests := map[string]int{}
 	for _, c := range v.daemon.host.Network().Conns() {
-		guests[crowd.AddressOf(c.RemoteMultiaddr()).String()]++
+		guests[iplimit.AddressOf(c.RemoteMultiaddr()).String()]++
 	}
 	if n := guests["127.0.0.2/32"]; n == 0 || n > swarm.MaxGuestsPerAddress {
 		t.Errorf("guests of the strangers' address: %v", guests)
@@ -60,7 +60,7 @@ func TestStrangersLockNobodyOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		identity, err := folder.NewIdentity()
+		identity, err := datadir.NewIdentity()
 		if err != nil {
 			t.Fatal(err)
 		}

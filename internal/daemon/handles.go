@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/pod"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -55,7 +55,7 @@ type owned struct{ *Daemon }
 
 // Leave takes this peer out of its cluster when others have all that it holds. Of a pod it
 // does so only if that was scaled down; nil: it is in none. stays is why it stays.
-func (o owned) Leave(ctx context.Context, in *pod.Pod, tell func(api.Drain)) (stays string, err error) {
+func (o owned) Leave(ctx context.Context, in *kube.Pod, tell func(api.Drain)) (stays string, err error) {
 	departure, patience := join.Departure{Tell: tell}, time.Duration(0)
 	if in != nil {
 		if stays := o.membership.WhyStay(ctx, in.ScaledDown); stays != "" {
@@ -75,7 +75,7 @@ func (o owned) Leave(ctx context.Context, in *pod.Pod, tell func(api.Drain)) (st
 			return o.membership.Depart(ctx, departure)
 		default:
 		}
-		if time.Since(begun) >= patience || !pause.For(ctx, time.Second) {
+		if time.Since(begun) >= patience || !backoff.For(ctx, time.Second) {
 			return "", api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
 		}
 	}

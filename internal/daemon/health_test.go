@@ -12,14 +12,14 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // From its first moment on a peer says what it waits for; one that was removed
 // says that, and why, also among its alerts.
 func TestReadinessBeforeAndOutside(t *testing.T) {
-	membership := join.NewMembership(folder.Folder{}, false, slog.New(slog.DiscardHandler))
+	membership := join.NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
 	d := &Daemon{ready: make(chan struct{}), membership: membership}
 	if got := d.Readiness(t.Context()); got.Ready || got.Stage == "" || got.Reasons[0].Name != api.AlertStarting {
 		t.Errorf("a peer that does not even run is %+v", got)

@@ -17,8 +17,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/borrow"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // keepers all have a root with some leaves. A node asks them in any order, so the liar is who is
@@ -87,10 +87,10 @@ func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	others := func() borrow.Lenders {
-		return borrow.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
+	others := func() blocktransfer.Lenders {
+		return blocktransfer.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
 	}
-	n, err := openNode(Options{Folder: folder.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, others, collecting{})
+	n, err := openNode(Options{Folder: datadir.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, others, collecting{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
@@ -32,8 +32,8 @@ func (m measured) Apply(index uint64, commands [][]byte) ([]any, error) {
 	return results, err
 }
 
-func httpEvents(m *telemetry.Metrics) front.Events {
-	return front.Events{Begun: m.HTTPBegun, Answered: m.HTTPAnswered, Refused: m.HTTPRefused}
+func httpEvents(m *telemetry.Metrics) httpserver.Events {
+	return httpserver.Events{Begun: m.HTTPBegun, Answered: m.HTTPAnswered, Refused: m.HTTPRefused}
 }
 
 func rpcEvents(m *telemetry.Metrics) rpc.Events {

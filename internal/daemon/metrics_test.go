@@ -18,7 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -26,7 +26,7 @@ import (
 // url is where a peer's REST API listens.
 func (v *victim) url(t testing.TB) string { return urlOf(t, v.daemon.rest) }
 
-func urlOf(t testing.TB, f *front.Front) string {
+func urlOf(t testing.TB, f *httpserver.Front) string {
 	t.Helper()
 	addr, err := manet.ToNetAddr(multiaddr.StringCast(f.Addrs()[0]))
 	if err != nil {
@@ -242,7 +242,7 @@ func TestScrapesWhileItStops(t *testing.T) {
 func TestRoutesAreNamed(t *testing.T) {
 	v := startVictim(t)
 	for _, request := range []struct {
-		api                        *front.Front
+		api                        *httpserver.Front
 		method, path, series, code string
 	}{
 		{v.daemon.rest, "GET", "/id", `listener="restapi",method="GET",route="/id"`, "200"},

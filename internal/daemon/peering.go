@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // peeringEvery is how often it is looked who the members are and which IPFS
@@ -61,7 +61,7 @@ type memberNodes map[peer.ID]peer.AddrInfo
 // key, so that an ID which was not written admits nobody.
 func loadMemberNodes(dir string) (memberNodes, error) {
 	var stored []memberNodeJSON
-	err := folder.ReadJSON(filepath.Join(dir, folder.NodesFile), &stored)
+	err := datadir.ReadJSON(filepath.Join(dir, datadir.NodesFile), &stored)
 	if errors.Is(err, os.ErrNotExist) {
 		return memberNodes{}, nil
 	}
@@ -88,7 +88,7 @@ func (m memberNodes) save(dir string) error {
 		stored = append(stored, memberNodeJSON{member, node})
 	}
 	slices.SortFunc(stored, func(a, b memberNodeJSON) int { return cmp.Compare(a.Member, b.Member) })
-	return folder.WriteJSON(filepath.Join(dir, folder.NodesFile), stored)
+	return datadir.WriteJSON(filepath.Join(dir, datadir.NodesFile), stored)
 }
 
 // update takes in what was reported. A new leader has heard nothing of some

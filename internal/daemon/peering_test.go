@@ -13,7 +13,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // TestMemberNodes follows whose IPFS nodes those of the cluster are.
@@ -94,7 +94,7 @@ func TestMemberNodesAreRemembered(t *testing.T) {
 		t.Errorf("after a removal %v are known", again.list())
 	}
 	for _, damaged := range []string{"", "null", "[", "{}", `[{"member":"x"}]`, `[{"member":"` + a.String() + `"}]`, `[{"member":"` + a.String() + `","node":{"ID":"nobody","Addrs":[]}}]`} {
-		if err := os.WriteFile(filepath.Join(dir, folder.NodesFile), []byte(damaged), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, datadir.NodesFile), []byte(damaged), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		got, err := loadMemberNodes(dir)

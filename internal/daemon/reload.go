@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 )
 
 // reloading is what a running peer takes from its settings when they are read
@@ -20,14 +20,14 @@ type reloading struct {
 
 	mu          sync.Mutex
 	current     config.Config
-	sources     map[string]string  // where the values of current came from, by key
-	guard       *front.Guard       // nil: nothing listens yet
-	certificate *front.Certificate // nil: no TLS
-	problem     error              // why the last ones are not in use; nil: they are
+	sources     map[string]string       // where the values of current came from, by key
+	guard       *httpserver.Guard       // nil: nothing listens yet
+	certificate *httpserver.Certificate // nil: no TLS
+	problem     error                   // why the last ones are not in use; nil: they are
 }
 
 // serve says whom to tell of new settings.
-func (r *reloading) serve(guard *front.Guard, certificate *front.Certificate) {
+func (r *reloading) serve(guard *httpserver.Guard, certificate *httpserver.Certificate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.guard, r.certificate = guard, certificate

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 )
 
 // A reload takes over what it can; settings that are wrong, or would open a
@@ -23,7 +23,7 @@ func TestReload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &reloading{level: level, current: old, logger: logger, guard: front.NewGuard(who, logger)}
+	r := &reloading{level: level, current: old, logger: logger, guard: httpserver.NewGuard(who, logger)}
 	load := func(change func(*config.Config), err error) func() (config.Config, error) {
 		return func() (config.Config, error) {
 			next := old

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/replicas"
+	"github.com/holdfast-ipfs/holdfast/internal/divergence"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -17,7 +17,7 @@ import (
 // tracker's store, whose records follow the diverged pinset. A new tracker leaves the node's pins
 // that the cluster lacks to the node's user, so their content stays on this peer.
 func (d *Daemon) openRescue() (err error) {
-	if d.rescue, err = replicas.OpenRescue(d.seams.FS, d.opts.Dir, d.state, d.seams.Wall, d.logger.With("part", "replicas")); err != nil {
+	if d.rescue, err = divergence.OpenRescue(d.seams.FS, d.opts.Dir, d.state, d.seams.Wall, d.logger.With("part", "replicas")); err != nil {
 		return err
 	}
 	d.tell = append(d.tell, d.rescue.Conditions)
@@ -33,7 +33,7 @@ func (d *Daemon) openRescue() (err error) {
 // rescuing is the state machine as the log sees it. It saves a diverged pinset before a snapshot replaces it.
 type rescuing struct {
 	measured
-	rescue *replicas.Rescue
+	rescue *divergence.Rescue
 }
 
 // Restore replaces the pinset by a checkpoint.
@@ -41,7 +41,7 @@ func (m rescuing) Restore(dir string) error { return m.RestoreChecked(dir, m.res
 
 // openChecker builds the comparison of replicas. It may be called before the monitor exists.
 func (d *Daemon) openChecker() {
-	d.checker = replicas.NewChecker(replicas.Deps{Self: d.ID(), Format: state.DigestFormat, Replica: d.state, Log: d.log, Rescue: d.rescue,
+	d.checker = divergence.NewChecker(divergence.Deps{Self: d.ID(), Format: state.DigestFormat, Replica: d.state, Log: d.log, Rescue: d.rescue,
 		Applied:   func() uint64 { return d.log.Stats().AppliedIndex },
 		Views:     func() []api.PeerView { return d.monitor.View() },
 		ReadIndex: d.readIndex, Logger: d.logger.With("part", "replicas")})
@@ -97,7 +97,7 @@ func (d *Daemon) awaitResync(ctx context.Context, s *stages) error {
 			return err
 		default:
 		}
-		if !pause.For(ctx, resyncRetry) {
+		if !backoff.For(ctx, resyncRetry) {
 			return ctx.Err()
 		}
 	}

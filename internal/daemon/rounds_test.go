@@ -13,8 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // remains are what a peer that has stopped may leave in its process.
@@ -40,10 +40,10 @@ func remaining(t *testing.T) remains {
 // than one that was so a few times.
 func TestStartsAndStops(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
-	if _, err := folder.Found(dir); err != nil {
+	if _, err := datadir.Found(dir); err != nil {
 		t.Fatal(err)
 	}
-	if err := folder.WriteSettings(dir, map[string]any{"peername": "again", "ipfs.public": false}); err != nil {
+	if err := datadir.WriteSettings(dir, map[string]any{"peername": "again", "ipfs.public": false}); err != nil {
 		t.Fatal(err)
 	}
 	round := 0
@@ -76,7 +76,7 @@ func TestStartsAndStops(t *testing.T) {
 	most := remains{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)
 	for tries := 0; now.goroutines > most.goroutines || now.files > most.files || now.heap > most.heap; tries++ {
-		if tries == 200 || !pause.For(t.Context(), 20*time.Millisecond) {
+		if tries == 200 || !backoff.For(t.Context(), 20*time.Millisecond) {
 			var running strings.Builder
 			_ = pprof.Lookup("goroutine").WriteTo(&running, 1) // into memory
 			t.Fatalf("after 5 rounds %+v, after %d more %+v\n%s", first, rounds, now, running.String())

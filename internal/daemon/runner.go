@@ -11,10 +11,10 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/front"
+	"github.com/holdfast-ipfs/holdfast/internal/divergence"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/replicas"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // Runner runs a peer, and restarts it within the process when its pinset has diverged.
@@ -41,14 +41,14 @@ func (r *Runner) Run(ctx context.Context) error {
 	for {
 		d := r.current.Load()
 		err := r.runOnce(ctx, d)
-		if !errors.Is(err, replicas.ErrDiverged) || ctx.Err() != nil {
+		if !errors.Is(err, divergence.ErrDiverged) || ctx.Err() != nil {
 			return err
 		}
 		d.logger.Warn("restarting to replace the pinset")
 		opts := r.opts
 		var sources map[string]string
 		opts.Config, sources = d.settings.inUse()
-		if opts.Folder, err = folder.Load(opts.Dir); err != nil {
+		if opts.Folder, err = datadir.Load(opts.Dir); err != nil {
 			return err
 		}
 		if d, err = New(opts); err != nil {
@@ -110,6 +110,6 @@ func (r *Runner) REST() http.Handler {
 			d.REST().ServeHTTP(w, req)
 			return
 		}
-		front.DenyREST(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
+		httpserver.DenyREST(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
 	})
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
-	"github.com/holdfast-ipfs/holdfast/internal/borrow"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
@@ -73,7 +73,7 @@ type Seams struct {
 func (s Seams) simulated() bool { return s.FS != nil }
 
 // realSeams fills in what is not replaced.
-func (o Options) realSeams(h host.Host, connections int, others func() borrow.Lenders, collects collecting) Seams {
+func (o Options) realSeams(h host.Host, connections int, others func() blocktransfer.Lenders, collects collecting) Seams {
 	s := o.Seams
 	if s.FS == nil {
 		s.FS = o.reserve.On(vfs.Default)
@@ -147,7 +147,7 @@ func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID,
 	return remote.Probe(ctx, at)
 }
 
-func openNode(o Options, connections int, others func() borrow.Lenders, collects collecting) (Node, error) {
+func openNode(o Options, connections int, others func() blocktransfer.Lenders, collects collecting) (Node, error) {
 	c := o.Config
 	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
 	for _, text := range c.IPFSAdmit {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
@@ -70,7 +70,7 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 func introduce(ctx context.Context, report func(context.Context) error, expected func() bool) error {
 	for {
 		err := report(ctx)
-		if err == nil || !expected() || !pause.For(ctx, introduceLook) {
+		if err == nil || !expected() || !backoff.For(ctx, introduceLook) {
 			return err
 		}
 	}

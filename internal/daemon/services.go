@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/borrow"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -102,8 +102,8 @@ func watched(self peer.ID, log *consensus.Log) []peer.ID {
 }
 
 // lenders are the other peers that may have what a peer's gateway is asked for.
-func lenders(d *Daemon) borrow.Lenders {
-	return borrow.Lenders{Ask: d.remote.Blocks, Up: func() (up []peer.ID, all bool) {
+func lenders(d *Daemon) blocktransfer.Lenders {
+	return blocktransfer.Lenders{Ask: d.remote.Blocks, Up: func() (up []peer.ID, all bool) {
 		return askable(d.ID(), idsOf(d.log.Members()), d.monitor.View())
 	}, WithNode: func(node peer.ID) peer.ID {
 		for _, v := range d.monitor.View() {

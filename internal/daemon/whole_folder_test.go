@@ -19,22 +19,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
 // usedFolder is the folder of a peer that began a cluster, was stopped, and has
 // something in every file.
-func usedFolder(t *testing.T) folder.Folder {
+func usedFolder(t *testing.T) datadir.Folder {
 	t.Helper()
-	used, err := folder.Found(filepath.Join(t.TempDir(), "peer"))
+	used, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := folder.WriteSettings(used.Dir, map[string]any{"peername": "used"}); err != nil {
+	if err := datadir.WriteSettings(used.Dir, map[string]any{"peername": "used"}); err != nil {
 		t.Fatal(err)
 	}
 	if problem := runFolder(t, used.Dir, func(d *Daemon) error {
@@ -49,14 +49,14 @@ func usedFolder(t *testing.T) folder.Folder {
 			if made, err := os.ReadDir(snapshots); err == nil && len(made) > 0 {
 				return nil
 			}
-			if !pause.For(t.Context(), 10*time.Millisecond) {
+			if !backoff.For(t.Context(), 10*time.Millisecond) {
 				return t.Context().Err()
 			}
 		}
 	}); problem != nil {
 		t.Fatal(problem)
 	}
-	if used, err = folder.Load(used.Dir); err != nil {
+	if used, err = datadir.Load(used.Dir); err != nil {
 		t.Fatal(err)
 	}
 	return used
@@ -75,21 +75,21 @@ func numbered(t *testing.T, i int) api.Cid {
 // and stops it. The error is why it did not start.
 func runFolder(t *testing.T, dir string, do func(*Daemon) error) error {
 	t.Helper()
-	return runWith(t, dir, func(of folder.Folder, wanted contract.Wanted) (Node, error) {
+	return runWith(t, dir, func(of datadir.Folder, wanted contract.Wanted) (Node, error) {
 		return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted})
 	}, do)
 }
 
 // runWith is runFolder with another IPFS node; nil: the embedded one, by the settings.
-func runWith(t *testing.T, dir string, node func(of folder.Folder, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
+func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
 	t.Helper()
-	effective, err := config.Load(filepath.Join(dir, folder.ConfigFile), func(string) (string, bool) { return "", false }, map[string]string{
+	effective, err := config.Load(filepath.Join(dir, datadir.ConfigFile), func(string) (string, bool) { return "", false }, map[string]string{
 		"cluster.listen": "/ip4/127.0.0.1/tcp/0", "restapi.listen": "/ip4/127.0.0.1/tcp/0", "ipfsproxy.listen": "/ip4/127.0.0.1/tcp/0",
 		"pinsvc.listen": "/ip4/127.0.0.1/tcp/0", "ipfs.swarm": "/ip4/127.0.0.1/tcp/0", "ipfs.gateway_listen": "/ip4/127.0.0.1/tcp/0", "disk.reserve": "0"})
 	if err != nil {
 		return err
 	}
-	loaded, err := folder.Load(dir)
+	loaded, err := datadir.Load(dir)
 	if err != nil {
 		return err
 	}
@@ -135,13 +135,13 @@ func TestEveryFileOfTheFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"identity.json", "cluster.json", "format", folder.ConfigFile, "raft/vote.json"} {
+	for _, name := range []string{"identity.json", "cluster.json", "format", datadir.ConfigFile, "raft/vote.json"} {
 		if !slices.Contains(files, name) {
 			t.Fatalf("%s is not among %v", name, files)
 		}
 	}
 	// Nothing else can tell what was in them.
-	must := map[string]bool{"identity.json": true, "cluster.json": true, folder.ConfigFile: true, "raft/vote.json": true}
+	must := map[string]bool{"identity.json": true, "cluster.json": true, datadir.ConfigFile: true, "raft/vote.json": true}
 	for _, name := range files {
 		data, err := os.ReadFile(filepath.Join(used.Dir, name))
 		if err != nil {
@@ -184,11 +184,11 @@ func TestEveryFileOfTheFolder(t *testing.T) {
 }
 
 // sameAs says how a peer that has started differs from the one that was stopped.
-func sameAs(t *testing.T, d *Daemon, used folder.Folder) error {
+func sameAs(t *testing.T, d *Daemon, used datadir.Folder) error {
 	if d.ID() != used.Identity.ID {
 		t.Errorf("it is another peer: %s", d.ID())
 	}
-	info, err := folder.LoadClusterInfo(d.opts.Dir)
+	info, err := datadir.LoadClusterInfo(d.opts.Dir)
 	if err != nil || info.ID != used.Cluster.ID || string(info.Secret) != string(used.Cluster.Secret) || !info.Founded {
 		t.Errorf("it is of another cluster: %+v, %v", info, err)
 	}
@@ -235,9 +235,9 @@ func TestNoNewPeerOnAnOldFolder(t *testing.T) {
 		c.PeerName, c.ClusterListen = "used", []string{"/ip4/127.0.0.1/tcp/0"}
 		d := join.Deployment{Secret: join.NewSecret(), Founder: "used", Join: []string{"/ip4/127.0.0.1/tcp/1"}}
 		for way, enter := range map[string]func() error{
-			"daemon": func() error { _, err := folder.Load(lost); return err },
-			"init":   func() error { _, err := folder.Found(lost); return err },
-			"join":   func() error { _, err := folder.EnsureIdentity(lost); return err },
+			"daemon": func() error { _, err := datadir.Load(lost); return err },
+			"init":   func() error { _, err := datadir.Found(lost); return err },
+			"join":   func() error { _, err := datadir.EnsureIdentity(lost); return err },
 			"daemon --init": func() error {
 				_, err := join.Enter(t.Context(), lost, d, c, api.Version{}, NewLogger("error", "text", t.Output()))
 				return err
@@ -279,7 +279,7 @@ func TestEndIsTold(t *testing.T) {
 	if err := runFolder(t, used.Dir, func(*Daemon) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	if end, ok := folder.LastEnd(used.Dir); ok {
+	if end, ok := datadir.LastEnd(used.Dir); ok {
 		t.Errorf("after a clean stop it tells of %+v", end)
 	}
 }

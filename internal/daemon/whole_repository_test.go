@@ -18,8 +18,8 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // contents are blocks of each size that is kept in another way.
@@ -45,8 +45,8 @@ func contents(t *testing.T) (out []blocks.Block) {
 func usedRepository(t *testing.T) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "peer")
-	_, err := folder.Found(dir)
-	if err = errors.Join(err, folder.WriteSettings(dir, map[string]any{"peername": "used", "ipfs.public": false})); err != nil {
+	_, err := datadir.Found(dir)
+	if err = errors.Join(err, datadir.WriteSettings(dir, map[string]any{"peername": "used", "ipfs.public": false})); err != nil {
 		t.Fatal(err)
 	}
 	if err := runWith(t, dir, nil, func(d *Daemon) error {
@@ -63,7 +63,7 @@ func usedRepository(t *testing.T) (dir string) {
 				if err != nil || info.Status == api.StatusPinned {
 					break
 				}
-				if !pause.For(t.Context(), 10*time.Millisecond) {
+				if !backoff.For(t.Context(), 10*time.Millisecond) {
 					return fmt.Errorf("%s is %s", c, info.Status)
 				}
 			}
@@ -193,7 +193,7 @@ func notPinned(t *testing.T, d *Daemon, c cid.Cid) bool {
 		if info, _, err := d.tracker.Status(c); err == nil && info.Status != api.StatusPinned {
 			return true
 		}
-		if !pause.For(t.Context(), 10*time.Millisecond) {
+		if !backoff.For(t.Context(), 10*time.Millisecond) {
 			break
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	dagpb "github.com/ipld/go-codec-dagpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/holdfast-ipfs/holdfast/internal/presence"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
 // rememberedBranches is how many blocks with links a descent knows again, at
@@ -38,7 +38,7 @@ type Descent struct {
 // out by mistake.
 type paths struct {
 	looks, again int
-	known        presence.Set
+	known        bloom.Set
 }
 
 // tooMany says that a block is not to be looked at again.

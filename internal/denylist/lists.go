@@ -20,7 +20,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 const (

@@ -21,7 +21,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
-	"github.com/holdfast-ipfs/holdfast/internal/heap"
+	"github.com/holdfast-ipfs/holdfast/internal/util/heaptuner"
 )
 
 // benchBytes is how much each add carries: 64 MiB, or BENCH_BYTES.
@@ -178,7 +178,7 @@ func freeShift(t testing.TB, peers int) int {
 }
 
 func startCluster(b *testing.B, peers int) *client.Client {
-	b.Cleanup(heap.Room(heap.Peer * uint64(peers))) // as of 'cluster-service dev'
+	b.Cleanup(heaptuner.Room(heaptuner.Peer * uint64(peers))) // as of 'cluster-service dev'
 	startPeers(b, peers, 0)
 	c, err := client.New(client.Config{Addrs: []string{"/ip4/127.0.0.1/tcp/9094"}})
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // BenchmarkCopy has a second of three peers hold what one has, until it is pinned there, and
@@ -63,7 +63,7 @@ func copyFile(b *testing.B, from, to host.Host, size int64) time.Duration {
 
 // swarmHost is one of a cluster swarm of its own.
 func swarmHost(b *testing.B) host.Host {
-	identity, err := folder.NewIdentity()
+	identity, err := datadir.NewIdentity()
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // PortStep is how far apart the ports of two peers are.
@@ -212,7 +212,7 @@ func wait(ctx context.Context, ready <-chan struct{}) error {
 // needsJoin says whether any peer but the first has no cluster yet.
 func (c *Cluster) needsJoin() bool {
 	for _, p := range c.peers[1:] {
-		if _, err := folder.LoadClusterInfo(p.Dir); errors.Is(err, os.ErrNotExist) {
+		if _, err := datadir.LoadClusterInfo(p.Dir); errors.Is(err, os.ErrNotExist) {
 			return true
 		}
 	}
@@ -222,13 +222,13 @@ func (c *Cluster) needsJoin() bool {
 // open builds a peer, founding the cluster or joining it if it has none yet.
 func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemon.Daemon, error) {
 	dir := c.peers[k].Dir
-	_, err := folder.LoadClusterInfo(dir)
+	_, err := datadir.LoadClusterInfo(dir)
 	switch {
 	case err == nil:
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, err
 	case first == nil:
-		if _, err := folder.Found(dir); err != nil {
+		if _, err := datadir.Found(dir); err != nil {
 			return nil, err
 		}
 	default:
@@ -236,7 +236,7 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 			return nil, fmt.Errorf("%s: %w", c.peers[k].Name, err)
 		}
 	}
-	loaded, err := folder.Load(dir)
+	loaded, err := datadir.Load(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +245,7 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 }
 
 func (c *Cluster) join(ctx context.Context, k int, first *daemon.Daemon) error {
-	identity, err := folder.EnsureIdentity(c.peers[k].Dir)
+	identity, err := datadir.EnsureIdentity(c.peers[k].Dir)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // levelled is a file of a root, two blocks below it and their leaves, which one peer has and
@@ -67,7 +67,7 @@ func (l *levelled) await(ctx context.Context, blocks uint64) {
 		if err == nil && at.Status == api.StatusPinned && at.Blocks == blocks {
 			return
 		}
-		if !pause.For(ctx, 10*time.Millisecond) {
+		if !backoff.For(ctx, 10*time.Millisecond) {
 			l.Fatalf("it is %s with %d blocks, want pinned with %d: %s %v", at.Status, at.Blocks, blocks, at.Error, err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // aloneFor is how long single pins are counted while nothing else goes on.
@@ -66,7 +66,7 @@ func BenchmarkPinDuringUnpin(b *testing.B) {
 	none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning, Local: true})
 
 	others := pinAlways(b, c, madeUp)
-	alone, _ := others.during(func() { pause.For(b.Context(), aloneFor) })
+	alone, _ := others.during(func() { backoff.For(b.Context(), aloneFor) })
 	b.ResetTimer()
 	unpin, unpinFor := others.during(func() {
 		bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inside(b, key), Unpin: true} })
@@ -93,7 +93,7 @@ func none(b *testing.B, c *client.Client, query api.StatusQuery) {
 				b.Error(err)
 				return
 			}
-			some = pause.For(b.Context(), 50*time.Millisecond)
+			some = backoff.For(b.Context(), 50*time.Millisecond)
 		}
 	}
 }

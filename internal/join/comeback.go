@@ -10,17 +10,17 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
 // comeBack starts the peer of a pod that was to go and is wanted again. If it is a member
 // still, it goes on. If it has left the cluster, or was removed since, it joins as a new
 // peer that has the blocks of the old one. It never founds: there is a cluster.
-func (e entrance) comeBack(ctx context.Context, dir string, info folder.ClusterInfo) (folder.Folder, error) {
-	former, err := folder.Load(dir)
+func (e entrance) comeBack(ctx context.Context, dir string, info datadir.ClusterInfo) (datadir.Folder, error) {
+	former, err := datadir.Load(dir)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
 	e.identity = former.Identity
 	if !info.Removed {
@@ -29,28 +29,28 @@ func (e entrance) comeBack(ctx context.Context, dir string, info folder.ClusterI
 		}
 		info.Removed = true
 		if err := info.Save(dir); err != nil {
-			return folder.Folder{}, err
+			return datadir.Folder{}, err
 		}
 	}
-	if e.identity, err = folder.Renew(dir); err != nil {
-		return folder.Folder{}, err
+	if e.identity, err = datadir.Renew(dir); err != nil {
+		return datadir.Folder{}, err
 	}
 	e.logger.Info("this peer left its cluster with its pod, which is wanted again: it joins as a new peer, and keeps its blocks", "was", former.Identity.ID, "is", e.identity.ID)
 	entered, err := e.enter(ctx, false)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
 	if err := e.settle(dir, info.ID, entered.ID); err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
-	return folder.Folder{Dir: dir, Identity: e.identity, Cluster: entered}, entered.Save(dir)
+	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: entered}, entered.Save(dir)
 }
 
 // settle clears away what the former peer has left, when the new one is in the same
 // cluster. In another one, which may have been founded because all of the first were gone,
 // the list of what that one kept stays, and the record of its blocks counts for nothing.
 func (e entrance) settle(dir, was, is string) error {
-	former, err := folder.Former(dir, was)
+	former, err := datadir.Former(dir, was)
 	if err != nil {
 		return err
 	}

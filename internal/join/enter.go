@@ -17,9 +17,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -36,42 +36,42 @@ type Deployment struct {
 // waits until a member admits it, or founds the cluster if that is its part. A
 // folder that has a cluster is only checked against the secret, unless its peer has left
 // the cluster with its pod: then it joins anew.
-func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (folder.Folder, error) {
-	if err := folder.EnsureDir(dir); err != nil {
-		return folder.Folder{}, err
+func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+	if err := datadir.EnsureDir(dir); err != nil {
+		return datadir.Folder{}, err
 	}
-	unlock, err := folder.Await(ctx, dir, logger)
+	unlock, err := datadir.Await(ctx, dir, logger)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
 	entered, err := enter(ctx, dir, d, c, version, logger)
 	return entered, errors.Join(err, unlock())
 }
 
-func enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (folder.Folder, error) {
-	if err := folder.CheckWhole(dir); err != nil {
-		return folder.Folder{}, err
+func enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+	if err := datadir.CheckWhole(dir); err != nil {
+		return datadir.Folder{}, err
 	}
 	e := entrance{deployment: d, cfg: c, version: version, logger: logger, met: map[string]peer.ID{}}
-	info, err := folder.LoadClusterInfo(dir)
+	info, err := datadir.LoadClusterInfo(dir)
 	if err == nil {
 		if !bytes.Equal(info.Secret, d.Secret.swarmKey()) {
-			return folder.Folder{}, api.Errorf(api.CodeForbidden, "the deployment secret is not that of the cluster which the peer in %s belongs to; start it with the secret of its first start", dir)
+			return datadir.Folder{}, api.Errorf(api.CodeForbidden, "the deployment secret is not that of the cluster which the peer in %s belongs to; start it with the secret of its first start", dir)
 		}
 		if !info.ScaledDown || len(d.Join) == 0 {
-			return folder.Load(dir)
+			return datadir.Load(dir)
 		}
 		return e.comeBack(ctx, dir, info)
 	}
 	if !errors.Is(err, os.ErrNotExist) {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
-	if e.identity, err = folder.EnsureIdentity(dir); err != nil {
-		return folder.Folder{}, err
+	if e.identity, err = datadir.EnsureIdentity(dir); err != nil {
+		return datadir.Folder{}, err
 	}
 	founds := d.Founder != "" && d.Founder == c.PeerName
 	if !founds && len(d.Join) == 0 {
-		return folder.Folder{}, api.Errorf(api.CodeInvalid, "%s holds no peer yet, and this peer (%q) is told neither to found the cluster (--founder) nor whom to join (--join)", dir, c.PeerName)
+		return datadir.Folder{}, api.Errorf(api.CodeInvalid, "%s holds no peer yet, and this peer (%q) is told neither to found the cluster (--founder) nor whom to join (--join)", dir, c.PeerName)
 	}
 	return e.become(ctx, dir, founds)
 }
@@ -79,7 +79,7 @@ func enter(ctx context.Context, dir string, d Deployment, c config.Config, versi
 // entrance is one attempt of a new peer to get into its cluster.
 type entrance struct {
 	deployment Deployment
-	identity   folder.Identity
+	identity   datadir.Identity
 	cfg        config.Config
 	version    api.Version
 	logger     *slog.Logger
@@ -105,23 +105,23 @@ const (
 )
 
 // become makes a folder that of a peer of the cluster.
-func (e entrance) become(ctx context.Context, dir string, founds bool) (folder.Folder, error) {
+func (e entrance) become(ctx context.Context, dir string, founds bool) (datadir.Folder, error) {
 	info, err := e.enter(ctx, founds)
 	if err != nil {
-		return folder.Folder{}, err
+		return datadir.Folder{}, err
 	}
-	return folder.Folder{Dir: dir, Identity: e.identity, Cluster: info}, info.Save(dir)
+	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: info}, info.Save(dir)
 }
 
-func (e entrance) enter(ctx context.Context, founds bool) (folder.ClusterInfo, error) {
+func (e entrance) enter(ctx context.Context, founds bool) (datadir.ClusterInfo, error) {
 	h, err := openSwarm(e.identity, e.deployment.Secret.swarmKey(), e.cfg, e.version)
 	if err != nil {
-		return folder.ClusterInfo{}, err
+		return datadir.ClusterInfo{}, err
 	}
 	defer h.Close()
 	h.SetStreamHandler(waitingProtocol, func(s network.Stream) { _ = s.Reset() })
 	begun, strange, other, told := time.Now(), 0, 0, time.Duration(0)
-	for again := pause.Between(enterFirstPause, enterLastPause); ; {
+	for again := backoff.Between(enterFirstPause, enterLastPause); ; {
 		info, err := e.ask(ctx, h)
 		absent := errors.Is(err, swarm.ErrNobody)
 		switch {
@@ -130,7 +130,7 @@ func (e entrance) enter(ctx context.Context, founds bool) (folder.ClusterInfo, e
 		case ctx.Err() != nil:
 		case absent && founds:
 			e.logger.Info("founding the cluster", "id", e.identity.ID)
-			info := folder.NewClusterInfo()
+			info := datadir.NewClusterInfo()
 			info.Secret = e.deployment.Secret.swarmKey()
 			return info, nil
 		case errors.Is(err, swarm.ErrStrange):
@@ -138,10 +138,10 @@ func (e entrance) enter(ctx context.Context, founds bool) (folder.ClusterInfo, e
 				other++
 			}
 			if strange++; strange >= strangeLimit || other >= secretLimit {
-				return folder.ClusterInfo{}, api.Errorf(api.CodeForbidden, "not admitted; is the deployment secret of this peer another one? %w", err)
+				return datadir.ClusterInfo{}, api.Errorf(api.CodeForbidden, "not admitted; is the deployment secret of this peer another one? %w", err)
 			}
 		case !absent && final(err, time.Since(begun)):
-			return folder.ClusterInfo{}, fmt.Errorf("not admitted: %w", err)
+			return datadir.ClusterInfo{}, fmt.Errorf("not admitted: %w", err)
 		default:
 			strange, other = 0, 0
 		}
@@ -150,7 +150,7 @@ func (e entrance) enter(ctx context.Context, founds bool) (folder.ClusterInfo, e
 			told = waited + enterTellEvery
 		}
 		if !again.Wait(ctx) {
-			return folder.ClusterInfo{}, fmt.Errorf("stopped before a member of the cluster had admitted this peer: %w", err)
+			return datadir.ClusterInfo{}, fmt.Errorf("stopped before a member of the cluster had admitted this peer: %w", err)
 		}
 	}
 }
@@ -169,13 +169,13 @@ func final(err error, waited time.Duration) bool {
 // ask asks at each address in turn until a member has admitted this peer. The
 // error is what a member said, or else swarm.ErrStrange, or else swarm.ErrNobody: at no
 // address is a peer that may belong to a cluster.
-func (e entrance) ask(ctx context.Context, h host.Host) (folder.ClusterInfo, error) {
+func (e entrance) ask(ctx context.Context, h host.Host) (datadir.ClusterInfo, error) {
 	var said, strange error
 	absent := swarm.ErrNobody
 	for _, text := range e.deployment.Join {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
-			return folder.ClusterInfo{}, api.Errorf(api.CodeInvalid, "--join: %q is not a multiaddr such as /dns4/peer0/tcp/9096: %w", text, err)
+			return datadir.ClusterInfo{}, api.Errorf(api.CodeInvalid, "--join: %q is not a multiaddr such as /dns4/peer0/tcp/9096: %w", text, err)
 		}
 		info, err := e.askAt(ctx, h, addr)
 		at := fmt.Errorf("%s: %w", text, err)
@@ -193,32 +193,32 @@ func (e entrance) ask(ctx context.Context, h host.Host) (folder.ClusterInfo, err
 	}
 	switch {
 	case said != nil:
-		return folder.ClusterInfo{}, said
+		return datadir.ClusterInfo{}, said
 	case strange != nil:
-		return folder.ClusterInfo{}, strange
+		return datadir.ClusterInfo{}, strange
 	}
-	return folder.ClusterInfo{}, absent
+	return datadir.ClusterInfo{}, absent
 }
 
-func (e entrance) askAt(ctx context.Context, h host.Host, addr multiaddr.Multiaddr) (folder.ClusterInfo, error) {
+func (e entrance) askAt(ctx context.Context, h host.Host, addr multiaddr.Multiaddr) (datadir.ClusterInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	id, err := e.meet(ctx, h, addr)
 	if err != nil {
-		return folder.ClusterInfo{}, err
+		return datadir.ClusterInfo{}, err
 	}
 	request, err := joinRequest(h, e.identity, e.cfg, e.version, e.deployment.Secret.credential())
 	if err != nil {
-		return folder.ClusterInfo{}, err
+		return datadir.ClusterInfo{}, err
 	}
 	reply, err := rpc.NewClient(rpc.NewTransport(h)).AskToJoin(ctx, id, request)
 	if err != nil {
 		if waiting, _ := h.Peerstore().SupportsProtocols(id, waitingProtocol); len(waiting) > 0 {
-			return folder.ClusterInfo{}, errWaiting
+			return datadir.ClusterInfo{}, errWaiting
 		}
-		return folder.ClusterInfo{}, err
+		return datadir.ClusterInfo{}, err
 	}
-	return folder.ClusterInfo{ID: reply.ClusterID, Secret: e.deployment.Secret.swarmKey(), Seeds: reply.Members}, nil
+	return datadir.ClusterInfo{ID: reply.ClusterID, Secret: e.deployment.Secret.swarmKey(), Seeds: reply.Members}, nil
 }
 
 // meet returns who is at an address, with a connection to it.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // entering is the settings of a peer of a deployment on this machine.
@@ -118,7 +118,7 @@ type listening struct {
 
 func swarmHost(t *testing.T, secret Secret) listening {
 	t.Helper()
-	identity, err := folder.NewIdentity()
+	identity, err := datadir.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Issuer has the cluster remember credentials by which it admits new peers.
 type Issuer struct {
 	Cluster Credentials
 	Pinset  Pinset
-	Info    folder.ClusterInfo // of this peer
+	Info    datadir.ClusterInfo // of this peer
 	Logger  *slog.Logger
 }
 
@@ -88,12 +88,12 @@ const maxTokenTTL = 30 * 24 * time.Hour
 // cluster's from the first entry.
 func (i Issuer) KeepCredential(ctx context.Context, secret Secret) error {
 	hash := sha256.Sum256([]byte(secret.credential()))
-	for again := pause.Between(enterFirstPause, enterLastPause); i.waitFounded(ctx) != nil; {
+	for again := backoff.Between(enterFirstPause, enterLastPause); i.waitFounded(ctx) != nil; {
 		if !again.Wait(ctx) {
 			return nil
 		}
 	}
-	for again := pause.Between(enterFirstPause, enterLastPause); ; {
+	for again := backoff.Between(enterFirstPause, enterLastPause); ; {
 		err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: never, Reusable: true})
 		if err == nil || api.CodeOf(err) == api.CodeConflict { // it is known already
 			break

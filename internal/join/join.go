@@ -16,9 +16,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
-	"github.com/holdfast-ipfs/holdfast/internal/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -26,8 +26,8 @@ import (
 // ByToken asks the members that a token names to admit this peer, and writes the
 // cluster's secret and members into the folder. Repeating it with the same
 // token and identity is safe.
-func ByToken(ctx context.Context, dir string, token Token, identity folder.Identity, c config.Config, version api.Version) error {
-	info := folder.ClusterInfo{ID: token.ClusterID}
+func ByToken(ctx context.Context, dir string, token Token, identity datadir.Identity, c config.Config, version api.Version) error {
+	info := datadir.ClusterInfo{ID: token.ClusterID}
 	var err error
 	if info.Secret, err = hex.DecodeString(token.Secret); err != nil || len(info.Secret) != 32 {
 		return api.Errorf(api.CodeInvalid, "the join token is damaged: its secret is not 64 hexadecimal digits")
@@ -65,13 +65,13 @@ func nodeID(c config.Config, dir string) string {
 const connections = 64
 
 // openSwarm opens the cluster swarm as one who serves nobody yet.
-func openSwarm(identity folder.Identity, secret []byte, c config.Config, version api.Version) (host.Host, error) {
+func openSwarm(identity datadir.Identity, secret []byte, c config.Config, version api.Version) (host.Host, error) {
 	return swarm.Open(swarm.Config{Key: identity.Key, Secret: secret, Listen: c.ClusterListen, Announce: c.ClusterAnnounce,
 		Connections: connections, Version: version.Version})
 }
 
 // joinRequest is what a new peer says of itself.
-func joinRequest(h host.Host, identity folder.Identity, c config.Config, version api.Version, credential string) (api.JoinRequest, error) {
+func joinRequest(h host.Host, identity datadir.Identity, c config.Config, version api.Version, credential string) (api.JoinRequest, error) {
 	addresses, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: identity.ID, Addrs: h.Addrs()})
 	addresses = addresses[:min(len(addresses), api.MaxMemberAddresses)]
 	return api.JoinRequest{Credential: credential, Version: version.Version, Protocol: api.RPCProtocol, Time: time.Now(),
@@ -167,7 +167,7 @@ func askMember(ctx context.Context, client *rpc.Client, member peer.ID, request 
 			request.IPFS = "" // members of earlier versions refuse a request with this field
 			continue
 		}
-		if api.CodeOf(err) != api.CodeRateLimited || !pause.For(ctx, enterFirstPause) {
+		if api.CodeOf(err) != api.CodeRateLimited || !backoff.For(ctx, enterFirstPause) {
 			return reply, err
 		}
 	}

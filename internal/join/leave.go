@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -108,7 +108,7 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 			}
 			asked = time.Now()
 		}
-		if !pause.For(ctx, wait) {
+		if !backoff.For(ctx, wait) {
 			return "", context.Cause(ctx)
 		}
 	}
@@ -157,7 +157,7 @@ func (m *Membership) Return(ctx context.Context, heirs Heirs) error {
 		m.returning = false
 		return true
 	}
-	for again := pause.Between(leaveLook, leaveAgain); !back() && again.Wait(ctx); {
+	for again := backoff.Between(leaveLook, leaveAgain); !back() && again.Wait(ctx); {
 		if m.dismissed.Load() {
 			return api.Errorf(api.CodeConflict, "this peer's pod is wanted again, and its cluster has removed the peer meanwhile; started once more, it joins as a new one")
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // heirs have taken all after some questions, and refuse for a while.
@@ -74,7 +74,7 @@ func TestDepart(t *testing.T) {
 		{name: "a pod whose drain is cancelled", heirs: heirs{left: 5, cancelled: true}, scaledDown: always(true), err: "cancelled", note: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			own, err := folder.Found(t.TempDir())
+			own, err := datadir.Found(t.TempDir())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,7 +103,7 @@ func TestDepart(t *testing.T) {
 					t.Error("it stays, and is drained still")
 				}
 			})
-			after, err := folder.LoadClusterInfo(own.Dir)
+			after, err := datadir.LoadClusterInfo(own.Dir)
 			if err != nil || after.Removed != test.removed || after.ScaledDown != test.note {
 				t.Errorf("the folder remembers %+v, %v", after, err)
 			}
@@ -114,7 +114,7 @@ func TestDepart(t *testing.T) {
 // A pod that was stopped before its peer had left comes back: the peer stays, and is
 // drained no more.
 func TestReturn(t *testing.T) {
-	own, err := folder.Found(t.TempDir())
+	own, err := datadir.Found(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestReturn(t *testing.T) {
 		if h.draining {
 			t.Error("it is drained still")
 		}
-		if after, err := folder.LoadClusterInfo(own.Dir); err != nil || after.ScaledDown {
+		if after, err := datadir.LoadClusterInfo(own.Dir); err != nil || after.ScaledDown {
 			t.Errorf("the folder remembers %+v, %v", after, err)
 		}
 		cancel()

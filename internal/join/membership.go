@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // Membership is a running peer's part in its cluster, and its end.
 type Membership struct {
-	folder folder.Folder
+	folder datadir.Folder
 	notes  bool // are made in the folder; simulation has none
 	logger *slog.Logger
 	noting sync.Mutex // for what folder.Cluster says, and the next
@@ -37,7 +37,7 @@ type Membership struct {
 }
 
 // NewMembership is that of a peer in a folder, which remembers it if notes says so.
-func NewMembership(of folder.Folder, notes bool, logger *slog.Logger) *Membership {
+func NewMembership(of datadir.Folder, notes bool, logger *slog.Logger) *Membership {
 	m := &Membership{folder: of, notes: notes, logger: logger, returning: of.Cluster.ScaledDown && !of.Cluster.Removed}
 	if of.Cluster.Removed {
 		m.end()
@@ -109,7 +109,7 @@ func (m *Membership) Watch(ctx context.Context, pinset Pinset) error {
 
 // note has the folder remember something of this peer's cluster, if that changes what
 // it remembers.
-func (m *Membership) note(change func(*folder.ClusterInfo) (changed bool)) error {
+func (m *Membership) note(change func(*datadir.ClusterInfo) (changed bool)) error {
 	if !m.notes {
 		return nil
 	}
@@ -126,8 +126,8 @@ func (m *Membership) note(change func(*folder.ClusterInfo) (changed bool)) error
 // noteMember notes that this peer has become a member: that the founder's cluster
 // is there, and whether there are settings.
 func (m *Membership) noteMember() error {
-	return m.note(func(info *folder.ClusterInfo) bool {
-		_, err := os.Stat(filepath.Join(m.folder.Dir, folder.ConfigFile))
+	return m.note(func(info *datadir.ClusterInfo) bool {
+		_, err := os.Stat(filepath.Join(m.folder.Dir, datadir.ConfigFile))
 		if info.Founded == info.Founder && info.Settings == (err == nil) {
 			return false
 		}
@@ -138,7 +138,7 @@ func (m *Membership) noteMember() error {
 
 // noteRemoval has the folder remember that its peer is no member any more.
 func (m *Membership) noteRemoval() error {
-	return m.note(func(info *folder.ClusterInfo) bool {
+	return m.note(func(info *datadir.ClusterInfo) bool {
 		was := info.Removed
 		info.Founded, info.Removed = info.Founder, true
 		return !was
@@ -147,7 +147,7 @@ func (m *Membership) noteRemoval() error {
 
 // noteScaledDown has it remember that the peer was to leave because its pod was to go.
 func (m *Membership) noteScaledDown(is bool) error {
-	return m.note(func(info *folder.ClusterInfo) bool {
+	return m.note(func(info *datadir.ClusterInfo) bool {
 		was := info.ScaledDown
 		info.ScaledDown = is
 		return was != is

@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // oneMember is a pinset of which the peer is a member until it is removed.
@@ -37,7 +37,7 @@ func (p oneMember) Member(id peer.ID) (api.Member, bool, error) {
 // again and again. It says what it is, now and after a restart, also as long as raft
 // remembers a leader.
 func TestRemovedPeerRunsOn(t *testing.T) {
-	own, err := folder.Found(t.TempDir())
+	own, err := datadir.Found(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestRemovedPeerRunsOn(t *testing.T) {
 		cancel()
 		watching.Wait()
 	})
-	again, err := folder.Load(own.Dir)
+	again, err := datadir.Load(own.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestRemovedPeerRunsOn(t *testing.T) {
 // for each answer. When it has had a leader again, it asks as soon as before.
 func TestRemovedPeerAsksSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMembership(folder.Folder{}, false, slog.New(slog.DiscardHandler))
+		m := NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
 		var asked atomic.Int32
 		var led atomic.Bool
 		others := Others{Led: led.Load,

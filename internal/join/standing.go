@@ -8,8 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Others are the members as a peer asks them about its own standing.
@@ -38,7 +38,7 @@ const standingTimeout = 3 * time.Second
 // a cluster whose majority lives, must not be what ends the majority's peers.
 func (m *Membership) WatchStanding(ctx context.Context, pinset Pinset, others Others) error {
 	every, last := standingInterval, time.Now()
-	for pause.For(ctx, standingInterval) {
+	for backoff.For(ctx, standingInterval) {
 		if others.Led() {
 			m.setOutside(nil)
 			every = standingInterval
@@ -136,5 +136,5 @@ func (m *Membership) askStanding(ctx context.Context, pinset Pinset, others Othe
 
 // notMember says why this peer is no member, and what to do.
 func (m *Membership) notMember(reason string) *api.Error {
-	return api.Errorf(api.CodeUnavailable, "this peer is not a member of its cluster any more: %s; %s", reason, folder.JoinAgain(m.folder.Dir))
+	return api.Errorf(api.CodeUnavailable, "this peer is not a member of its cluster any more: %s; %s", reason, datadir.JoinAgain(m.folder.Dir))
 }

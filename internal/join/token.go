@@ -13,7 +13,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // TokenPrefix tells a join token from other text, and its version.
@@ -21,21 +21,21 @@ const TokenPrefix = "holdfast1."
 
 // Token is what a new peer needs to be admitted, once.
 type Token struct {
-	ClusterID  string        `json:"cluster"`
-	Secret     string        `json:"secret"`     // hex of the swarm's pre-shared key
-	Credential string        `json:"credential"` // single use; the cluster keeps its hash
-	Expires    time.Time     `json:"expires"`
-	Members    []folder.Seed `json:"members"` // whom to ask
+	ClusterID  string         `json:"cluster"`
+	Secret     string         `json:"secret"`     // hex of the swarm's pre-shared key
+	Credential string         `json:"credential"` // single use; the cluster keeps its hash
+	Expires    time.Time      `json:"expires"`
+	Members    []datadir.Seed `json:"members"` // whom to ask
 }
 
 // newToken makes a token and the hash that the cluster shall remember.
-func newToken(info folder.ClusterInfo, members []api.Member, expires time.Time) (Token, [32]byte) {
+func newToken(info datadir.ClusterInfo, members []api.Member, expires time.Time) (Token, [32]byte) {
 	var credential [32]byte
 	_, _ = rand.Read(credential[:]) // never fails (crypto/rand)
 	token := Token{ClusterID: info.ID, Secret: hex.EncodeToString(info.Secret),
 		Credential: hex.EncodeToString(credential[:]), Expires: expires.UTC().Truncate(time.Second)}
 	for _, m := range members {
-		token.Members = append(token.Members, folder.NewSeed(m))
+		token.Members = append(token.Members, datadir.NewSeed(m))
 	}
 	return token, sha256.Sum256([]byte(token.Credential))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/folder"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // FuzzJoinToken reads any text as a token. It is refused with code invalid, or
@@ -20,7 +20,7 @@ func FuzzJoinToken(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	info := folder.NewClusterInfo()
+	info := datadir.NewClusterInfo()
 	for _, expires := range []time.Time{never, {}} {
 		token, _ := newToken(info, []api.Member{{ID: peer.ID(digest), Name: "peer0"}}, expires)
 		f.Add(token.String())
@@ -61,7 +61,7 @@ func TestLocalToken(t *testing.T) {
 		{false, []string{"/ip4/127.0.0.1/tcp/9096", "/ip4/192.168.1.2/tcp/9096"}},
 		{false, []string{"/dns4/peer0/tcp/9096"}},
 	} {
-		if token := (Token{Members: []folder.Seed{{Addresses: test.addresses}}}); token.Local() != test.local {
+		if token := (Token{Members: []datadir.Seed{{Addresses: test.addresses}}}); token.Local() != test.local {
 			t.Errorf("%v: local is %v", test.addresses, !test.local)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
 // full is a picture of which nothing is left out.
@@ -205,7 +205,7 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + f.Name + "`", f.Type, labels, f.Help})
 	}
-	reference.Table(t, "../../docs/metrics.md", []string{"metric", "type", "labels", "says"}, rows)
+	refdoc.Table(t, "../../docs/metrics.md", []string{"metric", "type", "labels", "says"}, rows)
 }
 
 // TestAlertRules sees to it that the example asks for nothing that is not there.

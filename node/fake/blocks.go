@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // Fetch is as that of the embedded node. Content comes from holders first, then
@@ -135,7 +135,7 @@ func (n *works) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, h
 		changed := n.config.World.change()
 		if data, ok := n.config.World.find(n.disk.id, n.known(holders), dag.Key(c)); ok {
 			if n.config.World.latency > 0 {
-				if err := gate.Sleep(ctx, n.config.World.latency); err != nil {
+				if err := gclock.Sleep(ctx, n.config.World.latency); err != nil {
 					return nil, err
 				}
 			}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // Op is one operation of a node, as a fault hook sees it.
@@ -52,7 +52,7 @@ type Node struct{ works }
 type works struct {
 	config Config
 	disk   *Disk
-	gate   *gate.Gate
+	gate   *gclock.Gate
 	ready  chan struct{}
 	damage chan struct{} // has room for one
 
@@ -82,7 +82,7 @@ func New(c Config) (*Node, error) {
 	if c.LeaseLinger == 0 {
 		c.LeaseLinger = 10 * time.Second
 	}
-	return &Node{works{config: c, disk: c.Disk, gate: gate.New(), ready: make(chan struct{}), damage: make(chan struct{}, 1),
+	return &Node{works{config: c, disk: c.Disk, gate: gclock.New(), ready: make(chan struct{}), damage: make(chan struct{}, 1),
 		working: map[int]context.CancelCauseFunc{}, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]bool{}}}, nil
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // dropEvery is how often it is looked which pins of former adds can go.
@@ -173,7 +173,7 @@ func (w *writing) run(ctx context.Context) {
 		}
 		w.held.drop(time.Now(), func() bool { return w.config.Current == nil || w.config.Current(ctx) == nil },
 			func(root cid.Cid) error { return w.pins.remove(ctx, root) })
-		if gate.Sleep(ctx, dropEvery) != nil {
+		if gclock.Sleep(ctx, dropEvery) != nil {
 			return
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 var _ contract.Node = (*Node)(nil)
@@ -43,7 +43,7 @@ type link struct {
 	client
 	config Config
 	logger *slog.Logger
-	gate   *gate.Gate
+	gate   *gclock.Gate
 
 	heardMu sync.Mutex
 	heard   heard
@@ -67,7 +67,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &link{operations: operations{running: map[uint64]context.CancelCauseFunc{}}, client: *way, config: c, logger: logger, gate: gate.New()}
+	l := &link{operations: operations{running: map[uint64]context.CancelCauseFunc{}}, client: *way, config: c, logger: logger, gate: gclock.New()}
 	n := &Node{link: l, ready: make(chan struct{})}
 	held := &holding{linger: c.HoldFor, working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
 	n.survey = survey{link: l, changed: make(chan struct{}, 1), seen: map[cid.Cid]uint32{}, gone: map[cid.Cid]bool{}, turn: make(chan struct{}, 1)}
@@ -133,7 +133,7 @@ func (n *Node) Run(ctx context.Context) error {
 			close(n.ready)
 			n.logger.Info("the IPFS node is reached", "node", n.config.URL, "id", n.ID(), "version", n.now().version)
 		}
-		if gate.Sleep(ctx, n.config.LookEvery) != nil {
+		if gclock.Sleep(ctx, n.config.LookEvery) != nil {
 			break
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 const (
@@ -154,7 +154,7 @@ func (n *neighbours) reach(ctx context.Context, h peer.AddrInfo) bool {
 	if !theirs {
 		return n.dial(ctx, h)
 	}
-	for until := time.Now().Add(theirTurn); time.Now().Before(until) && gate.Sleep(ctx, theirTurn/10) == nil; {
+	for until := time.Now().Add(theirTurn); time.Now().Before(until) && gclock.Sleep(ctx, theirTurn/10) == nil; {
 		if n.count(ctx); n.Reaches(h.ID) {
 			return true
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/within"
+	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
 const (
@@ -41,7 +41,7 @@ type pinning struct {
 
 // beside is a root that keeps what a CID keeps.
 func beside(c cid.Cid) (cid.Cid, error) {
-	root, err := within.Root(c)
+	root, err := inlinecid.Root(c)
 	if err != nil {
 		return cid.Undef, api.Errorf(api.CodeInvalid, "%s cannot be pinned in a node that runs elsewhere: %w", c, err)
 	}
@@ -253,7 +253,7 @@ func (p *pinning) mend(ctx context.Context, pin api.Pin, over cid.Cid, tell func
 // without leaves a root that lies in its own CID out of what is told: it counts as a
 // block, and is none of the pin's.
 func without(root cid.Cid, tell func(blocks, bytes uint64)) func(blocks, bytes uint64) {
-	size := uint64(len(within.Block(root)))
+	size := uint64(len(inlinecid.Block(root)))
 	return func(blocks, bytes uint64) { tell(max(blocks, 1)-1, bytes-min(bytes, size)) }
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/drain"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
@@ -111,7 +111,7 @@ func TestClusterLosesBlocks(t *testing.T) {
 	k.run(t)
 	at, err := url.Parse(k.url())
 	ok(t, err)
-	proxy := httptest.NewServer(drain.Handler(&httputil.ReverseProxy{FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(at) },
+	proxy := httptest.NewServer(bodydrain.Handler(&httputil.ReverseProxy{FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(at) },
 		ModifyResponse: func(r *http.Response) error { r.Header.Set("Server", "ipfsproxy"); return nil }}))
 	t.Cleanup(proxy.Close)
 	n := reach(t, connect(t, remote.Config{URL: proxy.URL, Owner: test.RandPeerIDFatal(t), SurveyEvery: 10 * time.Millisecond}))

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/within"
+	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
 const (
@@ -115,7 +115,7 @@ func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
 	if err != nil || top.Blocks == 0 {
 		return cid.Undef, err
 	}
-	return within.Folder(r.ID().String(), root, top.CumulativeSize)
+	return inlinecid.Folder(r.ID().String(), root, top.CumulativeSize)
 }
 
 // FilesChanged receives after the tree was changed through this peer.

@@ -12,8 +12,8 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gate"
-	"github.com/holdfast-ipfs/holdfast/node/internal/within"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
 const (
@@ -83,7 +83,7 @@ func (s *survey) run(ctx context.Context) {
 		if err := s.compare(ctx); err != nil && ctx.Err() == nil {
 			s.logger.Debug("the IPFS node does not tell which pins it has", "err", err)
 		}
-		if gate.Sleep(ctx, max(s.config.SurveyEvery, surveyShare*time.Since(begun))) != nil {
+		if gclock.Sleep(ctx, max(s.config.SurveyEvery, surveyShare*time.Since(begun))) != nil {
 			return
 		}
 	}
@@ -143,7 +143,7 @@ func target(root cid.Cid) cid.Cid {
 	if root.Type() != cid.DagProtobuf || root.Prefix().MhType != 0 {
 		return root
 	}
-	node, err := merkledag.DecodeProtobuf(within.Block(root))
+	node, err := merkledag.DecodeProtobuf(inlinecid.Block(root))
 	if err != nil || len(node.Links()) != 1 {
 		return root
 	}

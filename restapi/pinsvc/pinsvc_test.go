@@ -23,7 +23,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/asking"
-	"github.com/holdfast-ipfs/holdfast/internal/replacing"
+	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 
 	"github.com/ipfs/go-cid"
@@ -209,7 +209,7 @@ func do(t *testing.T, f *fakeCluster, method, target, body string, out any) *htt
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", "key")
-	later := replacing.Open("", f, slog.New(slog.DiscardHandler))
+	later := pinupdate.Open("", f, slog.New(slog.DiscardHandler))
 	pinsvc.New(serviceOf(f), pinsvc.Config{Replacements: later}).ServeHTTP(w, r)
 	if out != nil {
 		if err := json.Unmarshal(w.Body.Bytes(), out); err != nil {

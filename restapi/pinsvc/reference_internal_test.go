@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/reference"
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
 const page = "../../docs/pinsvc.md"
@@ -21,8 +21,8 @@ func TestPage(t *testing.T) {
 			list = append(list, []string{"`" + p.Name + "`", string(p.Kind), p.Means})
 		}
 	}
-	reference.Table(t, page, []string{"route", "does"}, rows)
-	reference.Table(t, page, []string{"parameter", "is", "means"}, list)
+	refdoc.Table(t, page, []string{"route", "does"}, rows)
+	refdoc.Table(t, page, []string{"parameter", "is", "means"}, list)
 }
 
 // The table has the parameters that are read, and no others.

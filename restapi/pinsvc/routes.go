@@ -3,7 +3,7 @@ package pinsvc
 import (
 	"net/http"
 
-	"github.com/holdfast-ipfs/holdfast/internal/route"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // An operation is a line of the table of routes, which the router serves and

@@ -16,7 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pod"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 )
 
 func manifestPod(t *testing.T) corev1.PodSpec {
@@ -66,7 +66,7 @@ func TestKubernetesPod(t *testing.T) {
 	var k *kubernetes
 	s.inNetwork(func() { k = newKubernetes(t, 3) })
 	s.copyIn("/local/bin", serviceBin, ctlBin)
-	s.copyIn(pod.Account, k.account+"/.")
+	s.copyIn(kube.Account, k.account+"/.")
 	s.write("/etc/hosts", "127.0.0.1 localhost holdfast-0.holdfast-peers holdfast-1.holdfast-peers holdfast-2.holdfast-peers\n", 0o644)
 	s.sh(fmt.Sprintf(`mkdir -p /data /run/secrets/holdfast/..data; mkdir -m 0700 /data/lost+found; cd /run/secrets/holdfast
 		cluster-service secret create --secrets ..data; chgrp -R %d ..data; chmod 0440 ..data/*; ln -s ..data/* .`, *spec.SecurityContext.FSGroup))

@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/drain"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
@@ -120,7 +120,7 @@ var trailing = regexp.MustCompile(`X-Stream-Error: \["(.+)"\]`)
 // same status, headers, body and trailers, but for errors after outputs.
 func TestProxyEqualsNode(t *testing.T) {
 	n := openNode(t, node.Config{Dir: t.TempDir(), SwarmListen: []string{loopback(freePort(t))}})
-	direct := httptest.NewServer(drain.Handler(n.RPC()))
+	direct := httptest.NewServer(bodydrain.Handler(n.RPC()))
 	defer direct.Close()
 	proxy := httptest.NewServer(ipfsproxy.New(ipfsproxy.Deps{Service: noCluster{t}, Adder: noCluster{t}, Node: n.RPC(), HoldOff: n.HoldOff}, ipfsproxy.Config{}))
 	defer proxy.Close()

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // firstFound returns what was found when a snapshot was looked at first: raft must
@@ -196,7 +196,7 @@ func (s *Store) remove(id string) {
 	grave := s.path(temporaryPrefix + id)
 	err := s.fs.Rename(s.path(id), grave)
 	if err == nil {
-		err = errors.Join(durable.SyncDir(s.fs, s.dir), s.fs.RemoveAll(grave))
+		err = errors.Join(atomicfile.SyncDir(s.fs, s.dir), s.fs.RemoveAll(grave))
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		s.logger.Warn("cannot remove an old snapshot", "id", id, "error", err)

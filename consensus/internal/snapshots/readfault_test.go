@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
 // What is listed of snapshots is right, or an error, or known to be damaged; and
@@ -129,7 +129,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 	if left := ids(t, store); len(left) != 1 {
 		t.Errorf("it is not offered again: %v", left)
 	}
-	if err := durable.Create(mem, store.path(id, stateFolder, "commands"), bytes.Repeat([]byte("x"), 10)); err != nil {
+	if err := atomicfile.Create(mem, store.path(id, stateFolder, "commands"), bytes.Repeat([]byte("x"), 10)); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := stream.Read(make([]byte, 100)); err == nil || n != 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // sink makes one snapshot: from a checkpoint that adopt hands over, or from
@@ -92,17 +92,17 @@ func (s *sink) finish() error {
 		return fmt.Errorf("encode %s: %w", metaFile, err)
 	}
 	fs := s.store.fs
-	if err := durable.Create(fs, fs.PathJoin(s.dir, metaFile), seal.Add(data)); err != nil {
+	if err := atomicfile.Create(fs, fs.PathJoin(s.dir, metaFile), seal.Add(data)); err != nil {
 		return fmt.Errorf("write %s: %w", metaFile, err)
 	}
-	if err := durable.SyncDir(fs, s.dir); err != nil {
+	if err := atomicfile.SyncDir(fs, s.dir); err != nil {
 		return err
 	}
 	if err := fs.Rename(s.dir, s.store.path(s.meta.ID)); err != nil {
 		return err
 	}
 	s.dir = ""
-	if err := durable.SyncDir(fs, s.store.dir); err != nil {
+	if err := atomicfile.SyncDir(fs, s.store.dir); err != nil {
 		s.store.remove(s.meta.ID)
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/time/rate"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // A snapshot is a folder: <id>/state holds the machine's checkpoint and
@@ -88,7 +88,7 @@ func (s *Store) Prepare() error {
 	if err := s.fs.MkdirAll(s.dir, 0o700); err != nil {
 		return fmt.Errorf("create folder of the snapshots: %w", err)
 	}
-	if err := durable.SyncDir(s.fs, s.fs.PathDir(s.dir)); err != nil {
+	if err := atomicfile.SyncDir(s.fs, s.fs.PathDir(s.dir)); err != nil {
 		return fmt.Errorf("sync folder of the snapshots: %w", err)
 	}
 	names, err := s.fs.List(s.dir)

@@ -21,7 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 var testConfiguration = raft.Configuration{Servers: []raft.Server{
@@ -31,7 +31,7 @@ var testConfiguration = raft.Configuration{Servers: []raft.Server{
 func crashableDir(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
-	if err := errors.Join(fs.MkdirAll("/data", 0o700), durable.SyncDir(fs, "/")); err != nil {
+	if err := errors.Join(fs.MkdirAll("/data", 0o700), atomicfile.SyncDir(fs, "/")); err != nil {
 		t.Fatal(err)
 	}
 	return fs
@@ -82,10 +82,10 @@ func (m *machine) Checkpoint(dir string) error {
 	below := m.fs.PathJoin(dir, "sub")
 	return errors.Join(
 		m.fs.MkdirAll(below, 0o700),
-		durable.Create(m.fs, m.fs.PathJoin(dir, "commands"), seal.Add(fmt.Appendf(nil, `{"index":%d}`, m.index))),
-		durable.Create(m.fs, m.fs.PathJoin(dir, "empty"), nil),
-		durable.Create(m.fs, m.fs.PathJoin(below, "padding"), bytes.Repeat([]byte("x"), 70_000)),
-		durable.SyncDir(m.fs, below), durable.SyncDir(m.fs, dir))
+		atomicfile.Create(m.fs, m.fs.PathJoin(dir, "commands"), seal.Add(fmt.Appendf(nil, `{"index":%d}`, m.index))),
+		atomicfile.Create(m.fs, m.fs.PathJoin(dir, "empty"), nil),
+		atomicfile.Create(m.fs, m.fs.PathJoin(below, "padding"), bytes.Repeat([]byte("x"), 70_000)),
+		atomicfile.SyncDir(m.fs, below), atomicfile.SyncDir(m.fs, dir))
 }
 
 func (m *machine) Verify(dir string, _ bool) (applied uint64, err error) {
@@ -245,7 +245,7 @@ type smallMachine struct{ fs vfs.FS }
 
 func (*smallMachine) Applied() uint64 { return 5 }
 func (m *smallMachine) Checkpoint(dir string) error {
-	return errors.Join(m.fs.MkdirAll(dir, 0o700), durable.Create(m.fs, m.fs.PathJoin(dir, "a"), []byte("content")), durable.SyncDir(m.fs, dir))
+	return errors.Join(m.fs.MkdirAll(dir, 0o700), atomicfile.Create(m.fs, m.fs.PathJoin(dir, "a"), []byte("content")), atomicfile.SyncDir(m.fs, dir))
 }
 
 func TestTwoSnapshotsAreKept(t *testing.T) {
@@ -291,15 +291,15 @@ func TestTwoSnapshotsAreKept(t *testing.T) {
 func TestDamagedSnapshotIsIgnored(t *testing.T) {
 	for name, damage := range map[string]func(*Store, string) error{
 		"no meta":     func(s *Store, id string) error { return s.fs.Remove(s.path(id, metaFile)) },
-		"broken meta": func(s *Store, id string) error { return durable.Create(s.fs, s.path(id, metaFile), []byte("{")) },
+		"broken meta": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, metaFile), []byte("{")) },
 		"newer meta": func(s *Store, id string) error {
-			return durable.Create(s.fs, s.path(id, metaFile), []byte(`{"version":2}`))
+			return atomicfile.Create(s.fs, s.path(id, metaFile), []byte(`{"version":2}`))
 		},
 		"no file":    func(s *Store, id string) error { return s.fs.Remove(s.path(id, stateFolder, "a")) },
-		"short file": func(s *Store, id string) error { return durable.Create(s.fs, s.path(id, stateFolder, "a"), nil) },
+		"short file": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, stateFolder, "a"), nil) },
 		"other id": func(s *Store, id string) error {
 			data, err := seal.Read(s.fs, s.path(id, metaFile))
-			return errors.Join(err, durable.Create(s.fs, s.path(id, metaFile), bytes.Replace(data, []byte(id), []byte("x"), 1)))
+			return errors.Join(err, atomicfile.Create(s.fs, s.path(id, metaFile), bytes.Replace(data, []byte(id), []byte("x"), 1)))
 		},
 	} {
 		fs := vfs.NewMem()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // A snapshot travels as a magic with a version, the length of the header (four
@@ -344,12 +344,12 @@ func (u *unpacker) finish() (streamHeader, error) {
 	for _, file := range u.header.Files {
 		for dir := u.fs.PathDir(u.fs.PathJoin(u.dir, file.Name)); len(dir) >= len(u.dir) && !synced[dir]; dir = u.fs.PathDir(dir) {
 			synced[dir] = true
-			if err := durable.SyncDir(u.fs, dir); err != nil {
+			if err := atomicfile.SyncDir(u.fs, dir); err != nil {
 				return streamHeader{}, err
 			}
 		}
 	}
-	return *u.header, durable.SyncDir(u.fs, u.dir)
+	return *u.header, atomicfile.SyncDir(u.fs, u.dir)
 }
 
 // abort closes what is open.

@@ -16,7 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
-	"github.com/holdfast-ipfs/holdfast/internal/seen"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 )
 
 // Config is what a gateway serves, and under which names.
@@ -96,7 +96,7 @@ type requestKey struct{}
 func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request) {
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
-	answer, asked := &seen.Answer{ResponseWriter: w}, &request{read: read, fail: fail, path: map[cid.Cid]bool{}}
+	answer, asked := &recorder.Answer{ResponseWriter: w}, &request{read: read, fail: fail, path: map[cid.Cid]bool{}}
 	h.ServeHTTP(&refusable{ResponseWriter: answer, asked: asked}, r.WithContext(context.WithValue(ctx, requestKey{}, asked)))
 	if (ctx.Err() != nil || asked.missed() != nil) && !whole(r, answer) {
 		panic(http.ErrAbortHandler)
@@ -105,7 +105,7 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 
 // whole says whether an answer surely has its end: what was missed on the way was not
 // needed for it then.
-func whole(r *http.Request, answer *seen.Answer) bool {
+func whole(r *http.Request, answer *recorder.Answer) bool {
 	return answer.Status >= http.StatusMultipleChoices || answer.Status != 0 && r.Method == http.MethodHead ||
 		answer.Header().Get("Content-Length") == strconv.FormatInt(answer.Bytes, 10)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // Sync returns when all blocks that were written before are on the disk, and the index
@@ -72,7 +72,7 @@ func (s *Store) syncFiles(files []*file) error {
 	if !unnamed {
 		return nil
 	}
-	if err := durable.SyncDir(s.fs, s.dir); err != nil {
+	if err := atomicfile.SyncDir(s.fs, s.dir); err != nil {
 		return err
 	}
 	for _, f := range files {

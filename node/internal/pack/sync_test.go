@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // A crash takes what was written in the last seconds, and not hours of a fetch: nothing else
@@ -16,7 +16,7 @@ func TestCrashTakesTheLastSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewCrashableMem()
 		s := open(t, fs)
-		if err := durable.SyncDir(fs, "/"); err != nil {
+		if err := atomicfile.SyncDir(fs, "/"); err != nil {
 			t.Fatal(err)
 		}
 		put(t, s, 0, 20)

@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // check looks whether all that is called pinned of a CID is there, and takes it
@@ -105,7 +105,7 @@ func (s *Scrubber) checkNext(ctx context.Context, key string, from uint64, pace 
 		if s.failing.Load() >= pinTries {
 			wait, most = time.Second, 1
 		}
-		pause.For(ctx, wait)
+		backoff.For(ctx, wait)
 		if _, gone := s.node.RepoID(ctx); gone != nil {
 			continue
 		}

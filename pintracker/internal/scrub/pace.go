@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // pace makes a look at many blocks take its time: small ones cost a disk by their
@@ -37,7 +37,7 @@ func (p *pace) wait(ctx context.Context, blocks int, bytes uint64) error {
 	}
 	debt := p.debt
 	p.debt = 0
-	if !pause.For(ctx, debt) {
+	if !backoff.For(ctx, debt) {
 		return ctx.Err()
 	}
 	return nil

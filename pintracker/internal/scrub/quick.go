@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // quick reads all pins while blocks are damaged that a search has not got mended. That goes by what
@@ -36,7 +36,7 @@ func (s *Scrubber) quick(ctx context.Context) error {
 		damaged := s.node.Damaged()
 		// What is damaged still when all were looked at, no pin needs, or nobody has; pins that
 		// are fetched later meet it by themselves.
-		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !pause.For(ctx, damageGrace) {
+		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !backoff.For(ctx, damageGrace) {
 			continue
 		}
 		speed := &pace{blocks: damagePace, bytes: damageBytes}

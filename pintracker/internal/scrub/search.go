@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -90,7 +90,7 @@ func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
 		return err
 	}
 	if !s.mended() {
-		pause.For(ctx, damageGrace)
+		backoff.For(ctx, damageGrace)
 	}
 	one := searching{Scrubber: s, damaged: map[string]bool{}, speed: &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}}
 	for _, c := range s.node.Damaged() {

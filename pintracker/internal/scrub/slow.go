@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // course is the round that is under way, for who reads and for who asks.
@@ -122,7 +122,7 @@ func (s *Scrubber) takeTurn(ctx context.Context) error {
 	case err != nil:
 		return err
 	case wait > 0:
-		pause.For(ctx, wait)
+		backoff.For(ctx, wait)
 		return nil
 	}
 	return s.goOn(ctx)

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pause"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 var errPinGone = api.Errorf(api.CodeNotFound, "the IPFS node does not have its pin any more: its blocks are looked for and fetched again").
@@ -53,7 +53,7 @@ func (s *Scrubber) SurveyRest(ctx context.Context, after *string) (err error) {
 		if after, err = s.Survey(ctx, *after, time.Now().Add(time.Hour)); err != nil {
 			return err
 		}
-		if after != nil && !pause.For(ctx, lookAgain) {
+		if after != nil && !backoff.For(ctx, lookAgain) {
 			return nil
 		}
 	}

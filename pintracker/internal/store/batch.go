@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/database"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -17,7 +17,7 @@ import (
 type Batch struct {
 	s     *Store
 	b     *pebble.Batch
-	marks database.Runs // keys of both indexes
+	marks pebbledb.Runs // keys of both indexes
 	delta [statusBits]int64
 	tally [len(record.Tally{})]int64
 	place [record.ClassCount]lanes // where something waits that did not before
@@ -31,7 +31,7 @@ type Batch struct {
 // Batch begins a batch.
 func (s *Store) Batch() *Batch {
 	b := s.db.NewBatch()
-	return &Batch{s: s, b: b, marks: database.NewRuns(s.db, b)}
+	return &Batch{s: s, b: b, marks: pebbledb.NewRuns(s.db, b)}
 }
 
 // Put replaces a record and what the indexes say of it; old is nil when there

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 

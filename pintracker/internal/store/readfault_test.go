@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 

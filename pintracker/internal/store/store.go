@@ -14,10 +14,10 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/database"
-	"github.com/holdfast-ipfs/holdfast/internal/durable"
-	"github.com/holdfast-ipfs/holdfast/internal/fencefs"
-	"github.com/holdfast-ipfs/holdfast/internal/presence"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -60,7 +60,7 @@ var (
 // see; Sync keeps those.
 type Store struct {
 	db     *pebble.DB
-	bursts *database.Bursts // is told of new records
+	bursts *pebbledb.Bursts // is told of new records
 
 	// disk knows the first write that failed, after which nothing more is
 	// written and every change is refused.
@@ -77,7 +77,7 @@ type Store struct {
 	placed [record.ClassCount]lanes // where places were given since the queue was read; for writers
 
 	// Present is which CIDs have a record. Whoever reads all records fills it.
-	Present presence.Set
+	Present bloom.Set
 
 	counting sync.Mutex
 	counts   [statusBits]uint64
@@ -90,14 +90,14 @@ type Store struct {
 func Open(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store, error) {
 	open := func() (*Store, error) { return openDatabase(fs, dir, cacheBytes, logger) }
 	s, err := open()
-	if errors.Is(err, database.ErrDamaged) {
+	if errors.Is(err, pebbledb.ErrDamaged) {
 		s, err = open() // what was wrong on the way is right the next time
 	}
 	remains := dir + ".damaged"
-	if errors.Is(err, database.ErrDamaged) {
+	if errors.Is(err, pebbledb.ErrDamaged) {
 		logger.Error("the record of how far this peer got with each pin is damaged, and begins anew: every pin is looked at again, and is called pinned once it was; look at the disk", "folder", dir, "err", err)
 		// First another name: half a folder is none that could be opened.
-		if failed := errors.Join(fs.RemoveAll(remains), fs.Rename(dir, remains), durable.SyncDir(fs, fs.PathDir(dir))); failed != nil {
+		if failed := errors.Join(fs.RemoveAll(remains), fs.Rename(dir, remains), atomicfile.SyncDir(fs, fs.PathDir(dir))); failed != nil {
 			return nil, errors.Join(err, failed)
 		}
 		s, err = open()
@@ -107,20 +107,20 @@ func Open(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store,
 }
 
 func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store, error) {
-	if err := database.CheckList(fs, dir); err != nil {
+	if err := pebbledb.CheckList(fs, dir); err != nil {
 		return nil, err
 	}
 	// Pebble takes what its memtables need, two of them as a rule, out of the cache.
-	cache := pebble.NewCache(cacheBytes + 2*database.MemTableBytes)
+	cache := pebble.NewCache(cacheBytes + 2*pebbledb.MemTableBytes)
 	defer cache.Unref()
-	bursts := database.NewBursts()
-	db, disk, err := database.Open(dir, database.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
+	bursts := pebbledb.NewBursts()
+	db, disk, err := pebbledb.Open(dir, pebbledb.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
 	if err != nil {
 		return nil, err
 	}
 	s := &Store{db: db, disk: disk, bursts: bursts}
 	if err := errors.Join(s.load(), disk.Err()); err != nil {
-		return nil, errors.Join(database.Damage(err), db.Close())
+		return nil, errors.Join(pebbledb.Damage(err), db.Close())
 	}
 	return s, nil
 }

@@ -1,3 +1,0 @@
-// Package admission decides what a peer does about pins that do not fit on its disk: it tells
-// the leader, gives them up, and takes them up again.
-package admission

@@ -1,2 +1,0 @@
-// Package borrow reads blocks that this peer does not have from the cluster's other peers.
-package borrow

@@ -1,2 +1,0 @@
-// Package crowd bounds what strangers hold, in all and of each address.
-package crowd

@@ -1,2 +1,0 @@
-// Package database opens a peer's own Pebble databases, each calm when its disk fails, and tells which are damaged.
-package database

@@ -1,0 +1,286 @@
+package divergence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+// ErrDiverged says that the pinset has diverged and that the peer must restart to replace it.
+var ErrDiverged = errors.New("this peer's pinset has diverged from the cluster's; the peer saves and replaces it when it starts again")
+
+const (
+	// compareInterval is how often the latest reports are compared. A comparison reads only memory.
+	compareInterval = 250 * time.Millisecond
+	// keptReports is how many of its own reports a peer remembers. The reports of the others
+	// arrive through the leader and are up to two intervals old.
+	keptReports = 4
+	// aheadAfter is how long the pinset may be ahead of all reports before the leader is asked
+	// where the log ends.
+	aheadAfter = 5 * time.Second
+	// askTimeout limits that request.
+	askTimeout = 2 * time.Second
+	// retryInterval is the pause after a failure to compute the digest or to take a snapshot.
+	retryInterval = 5 * time.Second
+)
+
+// Replica is this peer's pinset.
+type Replica interface {
+	Digests() []api.PinsetDigest
+	ComputeDigest(context.Context) error
+}
+
+// Log is this peer's raft log.
+type Log interface {
+	Members() []api.RaftMember
+	IsLeader() bool
+	OfferSnapshot() error
+}
+
+// Deps are the dependencies of a Checker.
+type Deps struct {
+	Self    peer.ID
+	Format  uint32 // of the replica's digests
+	Replica Replica
+	Log     Log
+	Rescue  *Rescue
+	// Applied returns the last log index that was applied, including entries without commands.
+	Applied func() uint64
+	// Views returns the last report of every peer.
+	Views func() []api.PeerView
+	// ReadIndex returns an index that is at least that of every entry committed before the call.
+	ReadIndex func(context.Context) (uint64, error)
+	Logger    *slog.Logger
+}
+
+// Checker compares this peer's pinset with the digests that the voters report.
+type Checker struct {
+	deps Deps
+
+	mu       sync.Mutex
+	reported []history // this peer's last reports
+	dispute  string    // the alert's message; empty when there is no dispute
+
+	// comparing serializes Compare and guards the fields below. It is a channel because its
+	// holder waits for the leader, and other callers must be able to give up.
+	comparing chan struct{}
+	suspect   uint64 // the pinset's index at suspectAt, which the cluster's log must reach
+	suspectAt time.Time
+	ahead     bool   // the cluster's log ended before suspect
+	logEnd    uint64 // where it ended
+}
+
+// NewChecker returns a Checker. The replica must be open.
+func NewChecker(deps Deps) *Checker {
+	c := &Checker{deps: deps, comparing: make(chan struct{}, 1)}
+	if digests := deps.Replica.Digests(); len(digests) > 0 {
+		c.suspect = digests[0].First
+	}
+	return c
+}
+
+// digests returns the replica's digests. The current one also holds at the later entries that had
+// no commands. Their index is read first, so that no entry with commands can lie in between.
+func (c *Checker) digests() history {
+	applied := c.deps.Applied()
+	digests := c.deps.Replica.Digests()
+	if len(digests) > 0 {
+		digests[0].Last = max(digests[0].Last, applied)
+	}
+	return digests
+}
+
+// Report returns the replica's part of this peer's next report.
+func (c *Checker) Report() *api.ReplicaReport {
+	report := &api.ReplicaReport{Format: c.deps.Format}
+	if c.deps.Rescue.Pending() {
+		report.Resyncing = c.deps.Rescue.Resyncing()
+		return report
+	}
+	report.Digests = c.digests()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reported = append(c.reported[max(0, len(c.reported)+1-keptReports):], report.Digests)
+	return report
+}
+
+// Run compares until ctx ends. It returns ErrDiverged when the peer must restart.
+func (c *Checker) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer cancel()
+	background.Go(func() { c.repeat(ctx, "the pinset is not compared with the others", c.deps.Replica.ComputeDigest) })
+	offered := map[peer.ID]uint64{}
+	background.Go(func() {
+		c.repeat(ctx, "a peer that resyncs has no snapshot yet", func(context.Context) error { return c.offerSnapshot(offered) })
+	})
+	for {
+		if err := c.Compare(ctx); err != nil && !errors.Is(err, ctx.Err()) {
+			return err
+		}
+		if !backoff.For(ctx, compareInterval) {
+			return nil
+		}
+	}
+}
+
+// repeat calls step until ctx ends, and logs its errors with their consequence.
+func (c *Checker) repeat(ctx context.Context, consequence string, step func(context.Context) error) {
+	backoff.Every(ctx, compareInterval, func() {
+		if err := step(ctx); err != nil && ctx.Err() == nil {
+			c.deps.Logger.Warn(consequence, "err", err, "next_try", retryInterval)
+			backoff.For(ctx, retryInterval)
+		}
+	})
+}
+
+// offerSnapshot takes a snapshot on the leader, once for each process that resyncs. offered holds
+// the processes that were served in this term.
+func (c *Checker) offerSnapshot(offered map[peer.ID]uint64) error {
+	if !c.deps.Log.IsLeader() {
+		clear(offered)
+		return nil
+	}
+	for _, view := range c.deps.Views() {
+		r := view.Report
+		if r.Replica == nil || !r.Replica.Resyncing || offered[r.Peer] == r.Process {
+			continue
+		}
+		if err := c.deps.Log.OfferSnapshot(); err != nil {
+			return err
+		}
+		offered[r.Peer] = r.Process
+	}
+	return nil
+}
+
+// Compare compares the pinset with the latest reports. It returns ErrDiverged when the peer must
+// restart, and by then has recorded that on disk.
+func (c *Checker) Compare(ctx context.Context) error {
+	select {
+	case c.comparing <- struct{}{}:
+		defer func() { <-c.comparing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.deps.Rescue.restartDue() {
+		return ErrDiverged
+	}
+	own := c.digests()
+	if len(own) == 0 || c.deps.Rescue.Pending() {
+		return nil
+	}
+	voters := c.electorate()
+	c.mu.Lock()
+	found := voters.judge(slices.Concat(own, slices.Concat(c.reported...)))
+	c.mu.Unlock()
+	if found.outcome != diverged && c.isAhead(ctx, own[0].First, voters) {
+		found = voters.judgeAhead(c.logEnd)
+	}
+	switch found.outcome {
+	case diverged:
+		c.deps.Logger.Error("this peer's pinset differs from that of a majority of the voters; the peer stops serving, saves its pinset and resyncs",
+			"index", own[0].First, "majority", names(found.differing))
+		return c.deps.Rescue.requestResync()
+	case disputed:
+		c.setDispute(fmt.Sprintf(disputeMessage, names(found.differing)))
+	case agreed:
+		c.setDispute("")
+	case unknown:
+	}
+	return nil
+}
+
+const disputeMessage = "this peer's pinset differs from that of %s, and no majority of the voters agrees on either. Nothing is replaced, " +
+	"and this peer neither unpins nor collects garbage. Start or upgrade the other voters. If there are none, save each pinset with " +
+	"'cluster-service state export', remove one side with 'cluster-ctl peers rm', let it join again, and add its pins with 'cluster-service state import'"
+
+// isAhead reports whether the pinset contains a log index that the cluster's log has not reached.
+// Such a pinset skips the entries up to that index, and has no digest to compare until then.
+func (c *Checker) isAhead(ctx context.Context, applied uint64, voters electorate) bool {
+	if len(voters.others) == 0 || time.Since(c.suspectAt) < aheadAfter {
+		return c.ahead && len(voters.others) > 0
+	}
+	c.suspect = min(c.suspect, applied) // a resync may have replaced the pinset by a shorter one
+	if c.suspect <= voters.last() {
+		c.ahead = false
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		if end, err := c.deps.ReadIndex(ctx); err == nil {
+			c.ahead, c.logEnd = end < c.suspect, end
+		}
+	}
+	c.suspect, c.suspectAt = applied, time.Now()
+	return c.ahead
+}
+
+// electorate collects the voters' digests from their last reports.
+func (c *Checker) electorate() electorate {
+	var e electorate
+	voters := map[peer.ID]bool{}
+	for _, member := range c.deps.Log.Members() {
+		if member.Voter {
+			voters[member.ID] = true
+		}
+	}
+	e.self, e.quorum = voters[c.deps.Self], len(voters)/2+1
+	for _, view := range c.deps.Views() {
+		r := view.Report
+		absent := view.State == api.PeerDown || view.State == api.PeerUnknown || r.Stopping
+		if voters[r.Peer] && r.Peer != c.deps.Self && !absent && r.Replica != nil && r.Replica.Format == c.deps.Format && len(r.Replica.Digests) > 0 {
+			e.others = append(e.others, voter{id: r.Peer, name: r.Name, digests: r.Replica.Digests})
+		}
+	}
+	return e
+}
+
+func names(voters []voter) string {
+	var out []string
+	for _, v := range voters {
+		out = append(out, fmt.Sprintf("%s (%s)", v.name, v.id))
+	}
+	return strings.Join(out, ", ")
+}
+
+func (c *Checker) setDispute(message string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if message != "" && c.dispute == "" {
+		c.deps.Logger.Error(message)
+	}
+	c.dispute = message
+}
+
+// MayDelete returns an error with code unavailable if the pinset may be wrong. Call it after
+// reading the pinset and before unpinning or deleting blocks.
+func (c *Checker) MayDelete(ctx context.Context) error {
+	if err := c.Compare(ctx); err != nil {
+		return api.Errorf(api.CodeUnavailable, "%w", err)
+	}
+	if len(c.Conditions()) > 0 || c.deps.Rescue.Pending() {
+		return api.Errorf(api.CodeUnavailable, "this peer's pinset differs from another peer's, so it deletes nothing; see 'cluster-ctl health alerts'")
+	}
+	return nil
+}
+
+// Conditions returns the alert about a dispute, if there is one.
+func (c *Checker) Conditions() []api.Condition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.dispute == "" {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertDiverged, Message: c.dispute}}
+}

@@ -1,2 +1,0 @@
-// Package durable writes files that a crash leaves whole, or does not let appear.
-package durable

@@ -1,3 +1,0 @@
-// Package folder is a peer's folder as it is before the peer runs: its key, its
-// cluster, and the lock that keeps others out.
-package folder

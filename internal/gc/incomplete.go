@@ -1,0 +1,191 @@
+package gc
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Limits on memory, at about 150 bytes for a pin and 100 for a root.
+const (
+	maxPending  = 250_000   // with more, GC is deferred
+	maxStalled  = 65_536    // further ones are forgotten until they change
+	maxUnpinned = 1_000_000 // with more, the horizon is lost and computed again
+)
+
+// incomplete tracks the pins of which no peer is known to have a complete copy, and the horizon
+// that follows from them. Index 0 stands for "unknown" throughout.
+type incomplete struct {
+	pinset Pinset
+
+	seen    uint64 // each pin that existed at this index is in pins, or was seen complete
+	target  uint64 // how far the horizon may advance; at most seen
+	horizon uint64
+
+	pins     map[cid.Cid]*entry
+	stalled  int                // how many of them are
+	unpinned map[cid.Cid]uint64 // roots that were unpinned after the horizon, with the index
+}
+
+// entry is an incomplete pin. It is pending unless it has stalled.
+type entry struct {
+	floors
+	revision uint64
+	stalled  bool
+	empty    bool      // a holder is fetching it while all members are up, and none has got a block
+	failed   bool      // it is pending only on holders where it waits for a retry
+	blocks   uint64    // the most that a holder had when the pin was last polled
+	unknown  time.Time // since when it is pending only because holders do not answer
+	why      string    // it is pending
+}
+
+func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
+
+// follow accounts for the changes of the pinset since the last call. It resets the state if the
+// change feed no longer has them.
+func (in *incomplete) follow() error {
+	inherited := floorsAt(math.MaxUint64)
+	// A pin that is found missing may have been unpinned after the changes that were read, so
+	// these are read again: the pins accepted in between inherit its floor, too.
+	for again := in.seen > 0; again; {
+		applied := in.pinset.Applied()
+		changes, known := in.pinset.Changes(in.seen)
+		if !known || len(in.unpinned) > maxUnpinned {
+			in.reset()
+			return nil
+		}
+		again = false
+		for _, change := range changes {
+			passed, dropped, err := in.apply(change)
+			if err != nil {
+				in.reset()
+				return fmt.Errorf("read the pinset: %w", err)
+			}
+			if applied = max(applied, change.Index); dropped {
+				inherited.inherit(passed)
+				again = true
+			}
+		}
+		in.seen = applied
+	}
+	if inherited.floor < math.MaxUint64 {
+		for _, e := range in.pins {
+			e.inherit(inherited)
+		}
+	}
+	return nil
+}
+
+// apply accounts for one change. dropped reports that a pending pin was unpinned: later pins may
+// link through it to whatever it depended on, so they inherit its floor.
+func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err error) {
+	c := change.Cid.Cid
+	pin, exists, err := in.pinset.Get(c)
+	if err != nil {
+		return floors{}, false, err
+	}
+	before, own := in.pins[c], floorsAt(in.target)
+	if before != nil {
+		own = before.floors
+		in.forget(c)
+	}
+	if exists {
+		in.pins[c] = &entry{revision: pin.Revision, floors: own}
+	}
+	if exists && pin.Mode.MaxDepth() < 0 {
+		return floors{}, false, nil
+	}
+	in.unpinned[c] = change.Index // a pin that is not recursive may have been before
+	if before == nil || before.stalled {
+		return floors{}, false, nil
+	}
+	return own.passedOn(before.empty), true, nil
+}
+
+func (in *incomplete) forget(c cid.Cid) {
+	if in.pins[c].stalled {
+		in.stalled--
+	}
+	delete(in.pins, c)
+}
+
+// toPoll lists the pending pins, and the stalled ones if asked to.
+func (in *incomplete) toPoll(stalled bool) []cid.Cid {
+	cids := make([]cid.Cid, 0, len(in.pins))
+	for c, e := range in.pins {
+		if stalled || !e.stalled {
+			cids = append(cids, c)
+		}
+	}
+	return cids
+}
+
+// record takes what the holders said about some pins. The error says that too many are pending.
+func (in *incomplete) record(judge *judge, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) error {
+	for _, pin := range pins {
+		c := pin.Cid.Cid
+		e := in.pins[c]
+		if e == nil || e.revision != pin.Revision { // it has changed since the holders were asked
+			continue
+		}
+		in.forget(c)
+		if isComplete(infos[c]) {
+			continue
+		}
+		if judge.update(e, pin, infos[c]); e.stalled {
+			if in.stalled == maxStalled {
+				continue
+			}
+			in.stalled++
+		}
+		in.pins[c] = e
+	}
+	if len(in.pins)-in.stalled > maxPending {
+		return api.Errorf(api.CodeUnavailable, "more than %d pins are still being fetched and may need unpinned blocks; try again when fewer are", maxPending)
+	}
+	return nil
+}
+
+// advance moves the horizon to the lowest floor of a pending pin.
+func (in *incomplete) advance() {
+	lowest := in.target
+	for _, e := range in.pins {
+		if !e.stalled {
+			lowest = min(lowest, e.floor)
+		}
+	}
+	if lowest > in.horizon {
+		in.horizon = lowest
+		maps.DeleteFunc(in.unpinned, func(_ cid.Cid, index uint64) bool { return index <= lowest })
+	}
+}
+
+// explain tells a user why GC had an outcome, with the oldest pending pin as the example.
+func (in *incomplete) explain(outcome string) error {
+	var example cid.Cid
+	var oldest *entry
+	for c, e := range in.pins {
+		if !e.stalled && (oldest == nil || e.floor < oldest.floor || e.floor == oldest.floor && e.revision < oldest.revision) {
+			example, oldest = c, e
+		}
+	}
+	if oldest == nil {
+		return api.Errorf(api.CodeUnavailable, "%s because the pinset changed too fast; run the GC again", outcome)
+	}
+	which := "pin " + example.String()
+	if oldest.why != "" {
+		which += " (" + oldest.why + ")"
+	}
+	if others := len(in.pins) - in.stalled - 1; others > 0 {
+		which += fmt.Sprintf(" and %d more", others)
+	}
+	if oldest.failed {
+		return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks when it is retried; retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", outcome, which, example)
+	}
+	return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks; run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
+}

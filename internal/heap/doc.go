@@ -1,2 +1,0 @@
-// Package heap paces the garbage collector by bytes.
-package heap

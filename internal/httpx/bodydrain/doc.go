@@ -1,0 +1,2 @@
+// Package bodydrain lets a client that still sends hear what it is told.
+package bodydrain

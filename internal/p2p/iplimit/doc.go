@@ -1,0 +1,2 @@
+// Package iplimit bounds what strangers hold, in all and of each address.
+package iplimit

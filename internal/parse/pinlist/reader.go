@@ -1,0 +1,207 @@
+package pinlist
+
+import (
+	"bufio"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
+)
+
+// maxTitleLines is how many unreadable lines at the start are held back in case a header follows.
+const maxTitleLines = 20
+
+// Options configure a Reader.
+type Options struct {
+	// Part accepts an export from which lines were removed.
+	Part bool
+	// Now is the time from which a column of durations counts.
+	Now time.Time
+}
+
+// Record is one entry of a list, or an error in its place.
+type Record struct {
+	Line int // where the entry begins, from 1
+	// JSON is the entry if it is an object. It is not parsed, so that callers can do that
+	// in parallel, and it stays valid.
+	JSON []byte
+	// Bare says that the entry is known to have no options.
+	Bare bool
+	Err  error
+
+	pin api.BulkLine // if the entry is not an object
+}
+
+// BulkLine parses the entry. With an error, the result has a CID if only an option is wrong.
+func (r *Record) BulkLine() (api.BulkLine, error) {
+	if r.JSON == nil {
+		return r.pin, r.Err
+	}
+	if len(r.JSON) > api.MaxBulkLine {
+		return api.BulkLine{}, api.Errorf(api.CodeTooLarge, "the line has more than %d bytes", api.MaxBulkLine)
+	}
+	var line api.BulkLine
+	err := line.UnmarshalJSON(r.JSON)
+	return line, err
+}
+
+// Object returns the entry as a JSON object.
+func (r *Record) Object() ([]byte, error) {
+	if r.JSON != nil || r.Err != nil {
+		return r.JSON, r.Err
+	}
+	return r.pin.AppendJSON(nil)
+}
+
+// Reader reads a list of pins in constant memory. It detects the format from the content.
+type Reader struct {
+	scanner
+	options Options
+
+	ready    []Record // to return, from next on
+	next     int
+	err      error    // to return after them
+	titles   []Record // errors of the first lines, dropped if a header follows
+	started  bool     // a record was queued
+	warnings []string
+
+	table    *table // nil until a header is read
+	cells    cellSplitter
+	inArray  bool
+	inKeys   bool // inside the object of 'ipfs pin ls --enc=json'
+	exported int  // entries since an export began; 0: none is open
+	legacy   bool // a line was in Windows-1252
+}
+
+// NewReader returns a reader of in, which may have any encoding that textfile.NewReader accepts.
+func NewReader(in io.Reader, options Options) *Reader {
+	return &Reader{scanner: newScanner(bufio.NewReaderSize(textfile.NewReader(in), 64<<10)), options: options}
+}
+
+// Next returns the next record. An invalid entry is a record with Err, and reading continues.
+// The error is io.EOF at the end, or says why the rest of the input cannot be read.
+func (r *Reader) Next() (Record, error) {
+	for r.next == len(r.ready) {
+		if r.err != nil {
+			return Record{Line: r.line}, r.err
+		}
+		r.ready, r.next = r.ready[:0], 0
+		if err := r.step(); err != nil {
+			r.finish(err)
+		}
+	}
+	r.next++
+	return r.ready[r.next-1], nil
+}
+
+// Lines is the number of lines read so far.
+func (r *Reader) Lines() int {
+	if r.atLineStart {
+		return r.line - 1
+	}
+	return r.line
+}
+
+// Warnings lists what was skipped or assumed so far. There are only a few.
+func (r *Reader) Warnings() []string { return r.warnings }
+
+// step reads one entry or one piece of punctuation.
+func (r *Reader) step() error {
+	b, err := r.skipSpace()
+	switch {
+	case err != nil:
+		return err
+	case r.table != nil:
+		return r.readText()
+	case r.inKeys:
+		return r.readKuboKey(b)
+	case b == '{':
+		return r.readObject()
+	case b == '[' && !r.inArray, b == ']' && r.inArray:
+		r.inArray = !r.inArray
+		return r.discard(1)
+	case b == ',' && r.inArray:
+		return r.discard(1)
+	case b == '"' && r.inArray:
+		return r.readArrayString()
+	}
+	return r.readText()
+}
+
+// finish reports what is still open at the end of the input.
+func (r *Reader) finish(err error) {
+	r.releaseTitles()
+	switch {
+	case errors.Is(err, io.EOF):
+		if r.inArray || r.inKeys {
+			r.fail(r.line, errors.New("the JSON list does not end; the file was cut off"))
+		}
+		if r.endExport(r.line); !r.started && len(r.ready) == 0 {
+			r.warn("the list has no pins")
+		}
+		r.err = io.EOF
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
+		r.err = api.Errorf(api.CodeInvalid, "the compressed file is damaged or cut off at line %d: %w", r.line, err)
+	case errors.Is(err, textfile.ErrNotText):
+		r.err = api.Errorf(api.CodeInvalid, "%w", err)
+	case errors.Is(err, api.ErrInvalid):
+		r.err = err
+	default:
+		r.err = fmt.Errorf("read line %d: %w", r.line, err)
+	}
+}
+
+func (r *Reader) queue(record Record) {
+	r.releaseTitles()
+	r.started = true
+	r.ready = append(r.ready, record)
+}
+
+func (r *Reader) releaseTitles() {
+	r.ready, r.titles = append(r.ready, r.titles...), nil
+}
+
+func (r *Reader) fail(line int, err error) { r.queue(Record{Line: line, Err: invalid(err)}) }
+
+// failUnlessTitle is fail for a line that names no pin, which is no error above a header.
+func (r *Reader) failUnlessTitle(line int, err error) {
+	if r.started || len(r.titles) == maxTitleLines {
+		r.fail(line, err)
+		return
+	}
+	r.titles = append(r.titles, Record{Line: line, Err: invalid(err)})
+}
+
+// invalid gives an error without a code the code invalid.
+func invalid(err error) error {
+	if _, ok := err.(*api.Error); ok || err == nil {
+		return err
+	}
+	return api.Errorf(api.CodeInvalid, "%w", err)
+}
+
+func (r *Reader) warn(format string, args ...any) {
+	const maxWarnings = 20
+	if text := fmt.Sprintf(format, args...); len(r.warnings) < maxWarnings && !slices.Contains(r.warnings, text) {
+		r.warnings = append(r.warnings, text)
+	}
+}
+
+// toUTF8 converts an entry in Windows-1252, in which Excel saves CSV by default.
+func (r *Reader) toUTF8(line int, text []byte) ([]byte, error) {
+	if utf8.Valid(text) {
+		return text, nil
+	}
+	text, err := textfile.FromWindows1252(text)
+	if err == nil && !r.legacy {
+		r.legacy = true
+		r.warn("line %d is not UTF-8; such lines are read as Windows-1252", line)
+	}
+	return text, err
+}

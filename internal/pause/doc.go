@@ -1,2 +1,0 @@
-// Package pause waits between two tries, and never longer than its context lives.
-package pause

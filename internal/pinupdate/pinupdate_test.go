@@ -1,0 +1,305 @@
+package pinupdate
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// pinset is a cluster of one peer, in memory.
+type pinset struct {
+	mu     sync.Mutex
+	pins   map[api.Cid]api.Pin
+	whole  map[api.Cid]int // copies
+	unable bool            // to mark a pin
+	refuse error           // of unpinning
+	asked  func()          // while the peers are asked for their status
+}
+
+func (p *pinset) change(do func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	do()
+}
+
+func (p *pinset) has(c api.Cid) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, ok := p.pins[c]
+	return ok
+}
+
+func (p *pinset) ReadAt(context.Context, api.ReadPoint) (uint64, error) { return 1, nil }
+
+func (p *pinset) Allocation(_ context.Context, c api.Cid) (api.Pin, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	pin, ok := p.pins[c]
+	if !ok {
+		return pin, api.Errorf(api.CodeNotFound, "not pinned")
+	}
+	return pin, nil
+}
+
+func (p *pinset) Allocations(_ context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
+	return func(yield func(api.Pin, error) bool) {
+		p.mu.Lock()
+		pins := slices.Collect(maps.Values(p.pins))
+		p.mu.Unlock()
+		for _, pin := range pins {
+			if filter.Selects(pin) && !yield(pin, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (p *pinset) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.asked != nil {
+		p.asked()
+	}
+	info := p.pins[c].GlobalInfo()
+	for i, id := range p.pins[c].Allocations {
+		status := api.StatusPinning
+		if i < p.whole[c] {
+			status = api.StatusPinned
+		}
+		info.PeerMap[id.String()] = api.PinInfoShort{Status: status}
+	}
+	return info, nil
+}
+
+func (p *pinset) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	pin := p.pins[r.Cid]
+	if p.unable || r.Revision != pin.Revision {
+		return api.PinResult{}, api.Errorf(api.CodeConflict, "changed meanwhile")
+	}
+	pin.PinOptions, pin.Revision, pin.Timestamp = r.Options, pin.Revision+100, time.Now()
+	p.pins[r.Cid] = pin
+	return api.PinResult{Pin: pin}, nil
+}
+
+func (p *pinset) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.Revision != 0 && r.Revision != p.pins[r.Cid].Revision {
+		return api.PinResult{}, api.Errorf(api.CodeConflict, "changed meanwhile")
+	}
+	if p.refuse == nil {
+		delete(p.pins, r.Cid)
+	}
+	return api.PinResult{}, p.refuse
+}
+
+func numbered(t *testing.T, n byte) api.Cid {
+	t.Helper()
+	sum, err := multihash.Sum([]byte{n}, multihash.SHA2_256, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return api.NewCid(cid.NewCidV1(cid.Raw, sum))
+}
+
+// pinned is a pin of two peers, made long ago.
+func pinned(c api.Cid, revision uint64) api.Pin {
+	return api.Pin{Cid: c, Timestamp: time.Now().Add(-time.Hour), Revision: revision, Allocations: []peer.ID{"one", "two"},
+		PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2}}
+}
+
+// The old pin goes when the new one is as safe, over a restart, too; and it stays when
+// somebody wants it again, or does not want the new one any more.
+func TestOldPinGoes(t *testing.T) {
+	old, next := numbered(t, 1), numbered(t, 2)
+	for _, test := range []struct {
+		name      string
+		meanwhile func(*pinset)
+		goes      bool
+	}{
+		{"nothing else happens", func(*pinset) {}, true},
+		{"repair moves it", func(p *pinset) { pin := p.pins[old]; pin.Revision = 9; p.pins[old] = pin }, true},
+		{"it is asked for again", func(p *pinset) { pin := p.pins[old]; pin.Timestamp = time.Now(); p.pins[old] = pin }, false},
+		{"a bulk write wants it as it was", func(p *pinset) {
+			pin := p.pins[old]
+			pin.Revision, pin.Metadata = 9, nil
+			p.pins[old] = pin
+		}, false},
+		{"it is imported with another name and its old time", func(p *pinset) {
+			pin := p.pins[old]
+			pin.Revision, pin.Name = 9, "other"
+			p.pins[old] = pin
+		}, false},
+		{"it is asked for again while the peers are asked", func(p *pinset) {
+			p.asked = func() {
+				p.asked = nil
+				pin := p.pins[old]
+				pin.Revision, pin.Timestamp = 9, time.Now()
+				p.pins[old] = pin
+			}
+		}, false},
+		{"repair moves it while the peers are asked", func(p *pinset) {
+			p.asked = func() { p.asked = nil; pin := p.pins[old]; pin.Revision = 9; p.pins[old] = pin }
+		}, true},
+		{"the new one is taken back", func(p *pinset) { delete(p.pins, next) }, false},
+		{"it is protected", func(p *pinset) { p.refuse = api.Errorf(api.CodeProtected, "no") }, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "replacing.json")
+			synctest.Test(t, func(t *testing.T) {
+				logger := slog.New(slog.DiscardHandler)
+				p := &pinset{whole: map[api.Cid]int{old: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+				run := func(l *List, during func()) {
+					ctx, stop := context.WithCancel(t.Context())
+					var ended sync.WaitGroup
+					ended.Go(func() {
+						if err := l.Run(ctx); err != nil {
+							t.Error(err)
+						}
+					})
+					during()
+					stop()
+					ended.Wait()
+				}
+				l := Open(path, p, logger)
+				run(l, func() {
+					if why := l.Finish(t.Context(), l.Begin(t.Context(), p.pins[old], next), next, time.Second); why == "" {
+						t.Error("it is said to be gone")
+					}
+					for copies := range 2 { // one is enough for the new pin, but not for the old one to go
+						p.change(func() { p.whole[next] = copies })
+						time.Sleep(time.Minute)
+						if !p.has(old) {
+							t.Errorf("it is gone while the new one has %d copies", copies)
+						}
+					}
+				})
+				p.change(func() { test.meanwhile(p); p.whole[next] = 2 })
+				l = Open(path, p, logger)
+				run(l, func() { time.Sleep(time.Minute) })
+				if p.has(old) == test.goes {
+					t.Errorf("the old pin is there: %t", !test.goes)
+				}
+				if left := l.all(); len(left) > 0 {
+					t.Errorf("still waiting: %v", left)
+				}
+			})
+		})
+	}
+}
+
+// TestReplacedTwice: the second version of something is replaced by a third before it is
+// whole, through the same peer or another. The first one goes, too, when that is whole,
+// which may be at once.
+func TestReplacedTwice(t *testing.T) {
+	first, second, third := numbered(t, 1), numbered(t, 2), numbered(t, 3)
+	for _, test := range []struct {
+		peers int
+		fast  bool
+	}{{1, false}, {1, true}, {2, false}, {2, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &pinset{pins: map[api.Cid]api.Pin{first: pinned(first, 1), second: pinned(second, 2), third: pinned(third, 3)}, whole: map[api.Cid]int{first: 2}}
+			ctx, cancel := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			lists := make([]*List, test.peers)
+			for i := range lists {
+				lists[i] = Open("", p, slog.New(slog.DiscardHandler))
+				running.Go(func() { _ = lists[i].Run(ctx) })
+			}
+			replace := func(by *List, old, next api.Cid) (stays string) {
+				pin, err := p.Allocation(ctx, old)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return by.Finish(ctx, by.Begin(ctx, pin, next), next, time.Second)
+			}
+			if replace(lists[0], first, second) == "" {
+				t.Error("the first one went before the second was whole")
+			}
+			if test.fast {
+				p.change(func() { p.whole[third] = 2 })
+			}
+			if stays := replace(lists[test.peers-1], second, third); test.fast != (stays == "") {
+				t.Errorf("the second one: %q", stays)
+			}
+			if !test.fast {
+				time.Sleep(time.Minute)
+				if !p.has(first) {
+					t.Error("the only whole version is gone")
+				}
+				p.change(func() { p.whole[third] = 2 })
+			}
+			time.Sleep(time.Minute)
+			if p.has(first) || p.has(second) || !p.has(third) {
+				t.Errorf("%+v: in the end there are %v", test, p.pins)
+			}
+			cancel()
+			running.Wait()
+		})
+	}
+}
+
+// Where the old pin cannot be marked, any change of it may be somebody who asks for it.
+func TestUnmarkedPinStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next := numbered(t, 1), numbered(t, 2)
+		p := &pinset{unable: true, whole: map[api.Cid]int{next: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+		l := Open("", p, slog.New(slog.DiscardHandler))
+		was := l.Begin(t.Context(), p.pins[old], next)
+		again := was
+		again.Revision = 5
+		p.pins[old] = again
+		if why := l.Finish(t.Context(), was, next, time.Minute); why == "" || !p.has(old) || len(l.all()) > 0 {
+			t.Errorf("%q; there: %t; waiting: %v", why, p.has(old), l.all())
+		}
+	})
+}
+
+// Who gives a replacement up has the old pin as it was.
+func TestCancel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next := numbered(t, 1), numbered(t, 2)
+		p := &pinset{pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+		l := Open("", p, slog.New(slog.DiscardHandler))
+		marked := l.Begin(t.Context(), p.pins[old], next)
+		if marked.Metadata[api.MetaReplacedBy] != next.String() {
+			t.Errorf("marked with %v", marked.Metadata)
+		}
+		if l.Cancel(t.Context(), marked); len(p.pins[old].Metadata) > 0 {
+			t.Errorf("left: %v", p.pins[old].Metadata)
+		}
+	})
+}
+
+// A damaged file makes nothing go.
+func TestDamagedFile(t *testing.T) {
+	for _, text := range []string{"", "null", `{"x":`, `{"x":{"next":"y"}}`} {
+		path := filepath.Join(t.TempDir(), "replacing.json")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l := Open(path, &pinset{}, slog.New(slog.DiscardHandler))
+		if len(l.all()) > 0 {
+			t.Errorf("%q: %v", text, l.all())
+		}
+		if err := l.later(numbered(t, 1), replacement{Next: numbered(t, 2)}); err != nil {
+			t.Error(err)
+		}
+	}
+}

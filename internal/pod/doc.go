@@ -1,2 +1,0 @@
-// Package pod finds out whether Kubernetes takes the pod that a peer runs in away for good.
-package pod

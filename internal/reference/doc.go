@@ -1,2 +1,0 @@
-// Package reference keeps documents equal to the code that they tell of; it is for tests.
-package reference

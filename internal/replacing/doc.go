@@ -1,2 +1,0 @@
-// Package replacing lets go of pins that others replace, as soon as those are whole.
-package replacing

@@ -1,2 +1,0 @@
-// Package seen remembers what an HTTP handler answered, for those who stand around it.
-package seen

@@ -1,0 +1,80 @@
+package datadir
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/holdfast-ipfs/holdfast/config"
+)
+
+// restrictedFile marks a data directory from before ipfs.gateway_auth, when the gateway had
+// the same access checks as the APIs. It is a separate file because service.json may be
+// read-only and earlier versions refuse unknown fields in cluster.json.
+const restrictedFile = "gateway-restricted"
+
+const restrictedText = "This data directory is from a version without the setting ipfs.gateway_auth.\n" +
+	"While that is not set, the gateway has the same access checks as the APIs.\n"
+
+// LoadSettings loads the settings of the peer in dir, with the defaults of that directory.
+func LoadSettings(dir string, environment func(string) (string, bool), flags map[string]string) (config.Effective, error) {
+	settings, err := config.Load(filepath.Join(dir, ConfigFile), environment, flags)
+	if err != nil {
+		return settings, err
+	}
+	marker := filepath.Join(dir, restrictedFile)
+	marked, err := exists(marker)
+	if err != nil {
+		return settings, fmt.Errorf("read the data directory: %w", err)
+	}
+	gateway := config.GatewayPublic
+	if marked || predatesGatewayAuth(dir) {
+		gateway = config.GatewayRestricted
+	}
+	settings.SetGatewayDefault(gateway, marker)
+	return settings, nil
+}
+
+// predatesGatewayAuth reports whether no version with ipfs.gateway_auth has created or run the
+// peer in dir. Those versions write a checksum into cluster.json and nodes.json at each start.
+func predatesGatewayAuth(dir string) bool {
+	var stored clusterJSON
+	if ReadJSON(filepath.Join(dir, clusterFile), &stored) != nil || stored.Sum != "" {
+		return false // a peer whose cluster.json is unreadable does not start
+	}
+	return !hasRun(dir)
+}
+
+func hasRun(dir string) bool {
+	found, _ := exists(filepath.Join(dir, NodesFile)) // an error counts as no, which is the safe answer
+	return found
+}
+
+// markRestricted records the result of predatesGatewayAuth before this version writes the
+// files that it depends on.
+func markRestricted(dir string) error {
+	marker := filepath.Join(dir, restrictedFile)
+	if marked, err := exists(marker); marked || err != nil || !predatesGatewayAuth(dir) {
+		return err
+	}
+	return writeFile(marker, []byte(restrictedText))
+}
+
+// UpgradeWarnings lists what an upgrade changes about access to the data of the peer in dir.
+// It is empty except at the first start on a directory from before ipfs.gateway_auth.
+func UpgradeWarnings(dir string, c config.Config) []string {
+	if c.GatewayDefault != config.GatewayRestricted && !predatesGatewayAuth(dir) || hasRun(dir) {
+		return nil
+	}
+	var out []string
+	add := func(applies bool, text string) {
+		if applies {
+			out = append(out, "changed by the upgrade: "+text+" (docs/upgrade.md)")
+		}
+	}
+	add(len(c.IPFSGatewayListen) > 0, "the gateway serves the content of all peers, not only that of this one")
+	add(len(c.ProxyListen) > 0, "the IPFS API proxy accepts requests from the IPFS Companion browser extension")
+	add(c.IPFSKeepFiles, "the files in MFS are pinned and copied to other peers; set ipfs.keep_files to false to keep them on this one")
+	add(!c.IPFSPublic, "a private peer refuses IPFS nodes outside the cluster unless ipfs.admit lists them")
+	add(c.IPFSStorageMax == 0, "GC removes unpinned blocks automatically when the disk is 90 % full")
+	return out
+}

@@ -1,0 +1,84 @@
+package pebbledb
+
+import (
+	"encoding/binary"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// bursting opens a database. flush writes a sublevel, tells of it as a batch with so many of a
+// thousand things new, and returns how many sublevels there are a moment later.
+func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
+	bursts := NewBursts()
+	db, _, err := Open("db", Config{FS: vfs.NewMem(), Name: "test", Format: pebble.FormatNewest, Bursts: bursts})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := db.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	var number uint32
+	return db, func(fresh int) int {
+		t.Helper()
+		number++
+		for _, end := range []byte{'a', 'z'} {
+			if err := db.Set(binary.BigEndian.AppendUint32([]byte{end}, number), nil, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		bursts.Wrote(fresh, 1000)
+		if err := db.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * burstLook)
+		synctest.Wait()
+		return int(db.Metrics().Levels[0].Sublevels)
+	}
+}
+
+// Sublevels gather in a burst, up to a limit, and not while what is there is changed.
+func TestBursts(t *testing.T) {
+	for name, test := range map[string]struct{ fresh, most int }{
+		"new keys": {1000, mostSublevels}, "half of them": {500, usualSublevels}, "none": {0, usualSublevels},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				_, flush := bursting(t)
+				for round := range 3 {
+					most := 0
+					for range mostSublevels {
+						most = max(most, flush(test.fresh))
+					}
+					if most != test.most-1 {
+						t.Errorf("round %d: there were up to %d sublevels, want compaction at %d", round, most, test.most)
+					}
+				}
+			})
+		})
+	}
+}
+
+// What a burst has left is compacted after it, though nothing more is written. A database can be
+// closed while that waits.
+func TestAfterBurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, flush := bursting(t)
+		for range 2 * usualSublevels {
+			flush(1000)
+		}
+		time.Sleep(burstLasts)
+		synctest.Wait()
+		if left := db.Metrics().Levels[0].Sublevels; left >= usualSublevels {
+			t.Errorf("%d sublevels are left", left)
+		}
+		for range 2 * usualSublevels {
+			flush(1000)
+		}
+	})
+}

@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/rpc"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Join admits a new peer and starts it.
+func (w *world) Join() *Peer {
+	w.t.Helper()
+	p := w.addPeer()
+	w.until("the admission of "+p.Name, func() error { return w.admit(p) })
+	w.Start(p)
+	return p
+}
+
+// admit lets a new peer join, through whichever member answers.
+func (w *world) admit(p *Peer) error {
+	w.t.Helper()
+	var answer join.TokenAnswer
+	w.until("a join token", func() error {
+		for _, member := range w.members() {
+			if member != p {
+				return within(20*time.Second, func(ctx context.Context) (err error) {
+					answer, err = member.now.Load().daemon.CreateToken(ctx, time.Hour)
+					return err
+				})
+			}
+		}
+		return errNobody
+	})
+	token, err := join.ParseToken(answer.Token)
+	w.must(err)
+	secret, err := hex.DecodeString(token.Secret)
+	w.must(err)
+	client := rpc.NewClient(w.rpc.Serve(p.ID, rpc.Services{}, func(peer.ID) rpc.Role { return rpc.Stranger }))
+	defer w.rpc.Remove(p.ID)
+	err = errNobody
+	for _, member := range w.members() {
+		var reply api.JoinReply
+		err = within(20*time.Second, func(ctx context.Context) (err error) {
+			reply, err = client.AskToJoin(ctx, member.ID, api.JoinRequest{Credential: token.Credential, Version: "sim",
+				Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.knows, state.CommandVersion)}})
+			return err
+		})
+		if err == nil {
+			p.info = datadir.ClusterInfo{ID: reply.ClusterID, Secret: secret, Seeds: reply.Members}
+			return nil
+		}
+	}
+	return err
+}
+
+// remove removes a member for good.
+func (w *world) remove(p *Peer) {
+	w.t.Helper()
+	w.did(p.Name + " is removed")
+	if inc := p.now.Load(); inc != nil {
+		inc.asked.Store(true) // it ends by itself when it hears of it
+	}
+	w.until(p.Name+" to be removed", func() error {
+		err := w.Use(w.Leader(), requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+			return via.RemovePeer(ctx, api.RemoveRequest{Peer: p.ID})
+		})
+		if errors.Is(err, api.ErrNotFound) {
+			return nil // an attempt that seemed to fail
+		}
+		return err
+	})
+	p.removed = true
+	p.Crash(50)
+}
+
+// askDrain asks any member that runs about a drain, once.
+func (w *world) askDrain(req api.DrainRequest, answer *api.Drain) error {
+	running := w.members()
+	if len(running) == 0 {
+		return errNobody
+	}
+	return w.Use(running[0], requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+		drain, err := via.Drain(ctx, req)
+		if answer != nil {
+			*answer = drain
+		}
+		return err
+	})
+}

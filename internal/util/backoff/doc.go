@@ -1,0 +1,2 @@
+// Package backoff waits between two tries, and never longer than its context lives.
+package backoff

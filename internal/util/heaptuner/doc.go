@@ -1,0 +1,2 @@
+// Package heaptuner paces the garbage collector by bytes.
+package heaptuner

@@ -1,0 +1,194 @@
+package writeack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+// The holders are polled after a quarter of the time that has passed, within these bounds. So
+// polling makes no wait more than a quarter longer, and a long wait costs few requests.
+const (
+	shortestPoll = 2 * time.Millisecond
+	longestPoll  = 2 * time.Second
+	// progressInterval is how often progress is reported, as in Kubo.
+	progressInterval = 500 * time.Millisecond
+)
+
+// StallTimeout ends a wait without a deadline in which no holder has received a block for so long.
+const StallTimeout = time.Minute
+
+// ErrUnpinned is the cause of an error when the pin was removed during the wait.
+var ErrUnpinned = errors.New("another request has unpinned it")
+
+// Cluster reads and changes pins. Holders are replaced only if it is also an Allocator.
+type Cluster interface {
+	Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error)
+	Allocation(ctx context.Context, c api.Cid) (api.Pin, error)
+	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+}
+
+// Write is a committed pin whose request is not answered yet.
+type Write struct {
+	Pin api.Pin
+	// Stored are the peers known to have every block on disk, which may not have pinned them yet.
+	Stored []peer.ID
+	// Failed are the peers that the blocks could not be written to.
+	Failed []peer.ID
+	// Bytes is the room that a replacement needs; 0: unknown.
+	Bytes uint64
+	// NoRoom says that a disk filled up during the write. The leader has then chosen all the
+	// holders that have room, and no others are added.
+	NoRoom bool
+	// Patient disables StallTimeout, for content that may appear on the network at any time.
+	Patient bool
+	// Progress, unless nil, is called with the counts of the holder that is furthest. Its error
+	// ends the wait.
+	Progress func(blocks, bytes uint64) error
+}
+
+// Result is the state of a write when its wait ended.
+type Result struct {
+	Copies        int       // complete copies on reachable holders
+	Allocations   []peer.ID // the holders, after any replacement
+	Revision      uint64    // of the pin, counting only the changes made for this write
+	Blocks, Bytes uint64    // of the holder that is furthest; 0 if no holder had to be asked
+}
+
+// Wanted is how many complete copies a write waits for if enough peers can take it: two, or the
+// pin's minimum if that is more, and never more than its maximum.
+func Wanted(options api.PinOptions) int {
+	if options.ReplicationFactorMin == api.Everywhere {
+		return 2
+	}
+	return max(required(options), min(2, options.ReplicationFactorMax))
+}
+
+// required is how many complete copies a write needs in any case.
+func required(options api.PinOptions) int { return max(1, options.ReplicationFactorMin) }
+
+// Await returns when the pin has Wanted complete copies, or has its minimum and no other peer
+// can take one. After an error the pin stays in the pinset, unless the cause is ErrUnpinned.
+func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
+	w := newWait(cluster, write)
+	if w.result.Copies >= Wanted(write.Pin.PinOptions) {
+		return w.result, nil
+	}
+	if _, bounded := ctx.Deadline(); bounded {
+		w.Patient = true
+	}
+	longest := longestPoll
+	if write.Progress != nil {
+		longest = progressInterval
+	}
+	for begun := time.Now(); ; {
+		done, err := w.poll(ctx)
+		if done {
+			return w.result, nil
+		}
+		if err != nil && ctx.Err() == nil {
+			return w.result, err
+		}
+		if !backoff.For(ctx, min(max(time.Since(begun)/4, shortestPoll), longest)) {
+			return w.result, api.Errorf(api.CodeUnavailable, "%w (%s)", ctx.Err(), w.shortfall())
+		}
+	}
+}
+
+// wait is the state of one call of Await.
+type wait struct {
+	Write
+	cluster Cluster
+	result  Result
+
+	allocator Allocator // nil: the holders are not changed
+	required  int       // copies without which the wait does not succeed
+
+	stored     map[string]bool   // Stored, without the peers that have failed since
+	blocks     map[string]uint64 // the most that each holder has reported
+	progressed time.Time         // when one of those counts last grew
+	reported   time.Time         // when Progress was last called
+	holders    holders           // of the last poll
+
+	failedAt map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
+	unable   map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
+	short    time.Time             // since when no holder is fetching a missing copy; zero: one is
+	retry    time.Time             // no holders are requested before then
+}
+
+func newWait(cluster Cluster, write Write) *wait {
+	now := time.Now()
+	w := &wait{Write: write, cluster: cluster, progressed: now, reported: now,
+		result: Result{Allocations: write.Pin.Allocations, Revision: write.Pin.Revision},
+		stored: map[string]bool{}, blocks: map[string]uint64{}, failedAt: map[peer.ID]time.Time{}, unable: map[peer.ID]bool{}}
+	w.required = write.Pin.Needed()
+	if allocator, ok := cluster.(Allocator); ok { // it can find the holders that the pin lacks
+		w.allocator, w.required = allocator, required(write.Pin.PinOptions)
+	}
+	for _, id := range write.Stored {
+		if write.Pin.AllocatedTo(id) { // on any other peer the blocks are garbage
+			w.stored[id.String()] = true
+		}
+	}
+	for _, id := range write.Failed {
+		w.failedAt[id] = now
+	}
+	w.result.Copies = len(w.stored)
+	return w
+}
+
+// poll asks the holders once and acts on their answers.
+func (w *wait) poll(ctx context.Context) (done bool, err error) {
+	info, err := w.cluster.Status(ctx, w.Pin.Cid, false)
+	if err != nil || ctx.Err() != nil { // an ended context makes every holder look unreachable
+		return false, err
+	}
+	before, now := w.holders, w.classify(info)
+	w.holders = now
+	w.result.Copies, w.result.Blocks, w.result.Bytes = now.complete, now.blocks, now.bytes
+	if len(info.Allocations) > 0 {
+		w.result.Allocations = info.Allocations
+	}
+	switch {
+	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), len(info.PeerMap))):
+		return true, nil
+	case now.unpinned:
+		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
+	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // the first may be older than this write
+		return false, now.permanent
+	}
+	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
+	if now.fetching > 0 || now.complete == 0 {
+		w.short = time.Time{}
+	} else if more, err := w.expectsMore(ctx); err != nil {
+		return false, err
+	} else if !more && now.complete >= w.required && ctx.Err() == nil {
+		return true, nil
+	}
+	if !w.Patient && time.Since(w.progressed) >= StallTimeout {
+		return false, api.Errorf(api.CodeUnavailable, "no holder received a block for %s (%s)", StallTimeout, w.shortfall())
+	}
+	if w.Progress != nil && time.Since(w.reported) >= progressInterval {
+		w.reported = time.Now()
+		return false, w.Progress(now.blocks, now.bytes)
+	}
+	return false, nil
+}
+
+// shortfall describes what is missing, for an error.
+func (w *wait) shortfall() string {
+	text := fmt.Sprintf("%d of %d copies are complete", w.result.Copies, Wanted(w.Pin.PinOptions))
+	switch {
+	case w.holders.problem != "":
+		return text + "; " + w.holders.problem
+	case w.result.Copies == 0 && w.holders.blocks > 0:
+		return text + "; some of the blocks that it links to were not found"
+	}
+	return text
+}

@@ -1,0 +1,227 @@
+package writeack
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+const a, b, c = peer.ID("a"), peer.ID("b"), peer.ID("c")
+
+// member says what a peer reports as a holder, by the time since the write.
+type member func(time.Duration) api.PinInfoShort
+
+func always(status api.TrackerStatus) member {
+	return func(time.Duration) api.PinInfoShort { return api.PinInfoShort{Status: status} }
+}
+
+func failing(code api.Code) member {
+	return func(time.Duration) api.PinInfoShort {
+		return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: code, Error: string(code)}
+	}
+}
+
+// fetchingFor receives a block every second until it is complete.
+func fetchingFor(d time.Duration) member {
+	return func(passed time.Duration) api.PinInfoShort {
+		if passed >= d {
+			return api.PinInfoShort{Status: api.StatusPinned}
+		}
+		return api.PinInfoShort{Status: api.StatusPinning, Blocks: uint64(passed / time.Second)}
+	}
+}
+
+// until reports as first for some time, and then as second.
+func until(d time.Duration, first, second member) member {
+	return func(passed time.Duration) api.PinInfoShort {
+		if passed < d {
+			return first(passed)
+		}
+		return second(passed)
+	}
+}
+
+var (
+	full     = failing(api.CodeNoSpace)
+	broken   = failing(api.CodeInternal)
+	complete = always(api.StatusPinned)
+	dead     = always(api.StatusClusterError)
+	stuck    = always(api.StatusPinning)
+)
+
+// fakeCluster has one pin. Its leader takes a dead peer for up for three seconds.
+type fakeCluster struct {
+	members map[peer.ID]member
+	pin     api.Pin
+	begun   time.Time
+
+	pinErr    error         // the answer of Pin
+	pinErrFor time.Duration // for so long
+}
+
+func (f *fakeCluster) usable() (ids []peer.ID) {
+	for _, id := range []peer.ID{a, b, c} {
+		if report := f.members[id]; report != nil && (time.Since(f.begun) < 3*time.Second || report(0).Status != api.StatusClusterError) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func (f *fakeCluster) Allocate(_ context.Context, options api.PinOptions) (api.Placement, error) {
+	ids := f.usable()
+	if len(ids) < options.ReplicationFactorMin {
+		return api.Placement{}, api.ErrNotEnoughPeers
+	}
+	if options.ReplicationFactorMax > 0 {
+		ids = ids[:min(len(ids), options.ReplicationFactorMax)]
+	}
+	return api.Placement{Peers: ids}, nil
+}
+
+func (f *fakeCluster) Pin(_ context.Context, request api.PinRequest) (api.PinResult, error) {
+	if time.Since(f.begun) < f.pinErrFor {
+		return api.PinResult{}, f.pinErr
+	}
+	if request.Revision != f.pin.Revision {
+		return api.PinResult{}, api.ErrConflict
+	}
+	if len(request.Allocations) > 0 {
+		f.pin.Allocations = request.Allocations
+	}
+	for _, id := range f.usable() {
+		if len(f.pin.Allocations) < f.pin.ReplicationFactorMax && !f.pin.AllocatedTo(id) && !slices.Contains(request.Failed, id) {
+			f.pin.Allocations = append(slices.Clone(f.pin.Allocations), id)
+		}
+	}
+	f.pin.Revision++
+	return api.PinResult{Pin: f.pin}, nil
+}
+
+func (f *fakeCluster) Allocation(context.Context, api.Cid) (api.Pin, error) { return f.pin, nil }
+
+func (f *fakeCluster) Status(context.Context, api.Cid, bool) (api.GlobalPinInfo, error) {
+	info := f.pin.GlobalInfo()
+	for id, report := range f.members {
+		info.PeerMap[id.String()] = api.PinInfoShort{Status: api.StatusRemote}
+		if f.pin.AllocatedTo(id) {
+			info.PeerMap[id.String()] = report(time.Since(f.begun))
+		}
+	}
+	return info, nil
+}
+
+func TestAwait(t *testing.T) {
+	type ids = []peer.ID
+	type members = map[peer.ID]member
+	const second = time.Second
+	for name, test := range map[string]struct {
+		min, max int
+		members  members
+		holders  ids
+		write    Write
+		timeout  time.Duration
+
+		pinErr    api.Code // the leader's answer to a change of holders
+		pinErrFor time.Duration
+
+		copies int
+		after  ids           // the holders in the end; nil: unchanged
+		takes  time.Duration // at least, and at most a quarter more
+		slack  time.Duration // allowed on top of that
+		err    string
+	}{
+		"stored copies need no poll":     {min: 1, max: 2, holders: ids{a, b}, write: Write{Stored: ids{a, b}}, copies: 2},
+		"a stored copy off the holders":  {min: 1, max: 2, members: members{a: stuck, b: fetchingFor(second), c: stuck}, holders: ids{a, b}, write: Write{Stored: ids{a, c}}, copies: 2, takes: second},
+		"the second copy":                {min: 1, max: 3, members: members{a: complete, b: fetchingFor(100 * time.Millisecond), c: stuck}, holders: ids{a, b, c}, copies: 2, takes: 100 * time.Millisecond},
+		"a higher minimum":               {min: 3, max: 3, members: members{a: complete, b: complete, c: fetchingFor(second)}, holders: ids{a, b, c}, copies: 3, takes: second},
+		"a maximum of one":               {min: 1, max: 1, members: members{a: complete, b: stuck}, holders: ids{a}, copies: 1},
+		"every peer":                     {min: -1, max: -1, members: members{a: complete, b: dead, c: fetchingFor(second)}, copies: 2, takes: second},
+		"every peer, one is up":          {min: -1, max: -1, members: members{a: complete, b: dead}, copies: 1, takes: 3 * second},
+		"one peer":                       {min: 1, max: 2, members: members{a: complete}, holders: ids{a}, copies: 1},
+		"a slow fetch is no stall":       {min: 1, max: 2, members: members{a: complete, b: fetchingFor(time.Hour)}, holders: ids{a, b}, copies: 2, takes: time.Hour},
+		"a dead holder is replaced":      {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, copies: 2, after: ids{a, c}},
+		"a stored copy dies":             {min: 1, max: 2, members: members{a: dead, b: complete, c: complete}, holders: ids{a, b}, write: Write{Stored: ids{a}}, copies: 2, after: ids{b, c}},
+		"too few holders get another":    {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, copies: 2, after: ids{a, b}},
+		"but not after a full disk":      {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, write: Write{NoRoom: true}, copies: 1},
+		"without a spare a holder stays": {min: 1, max: 2, members: members{a: complete, b: dead}, holders: ids{a, b}, copies: 1, takes: 3 * second},
+		"the other peer is full":         {min: 1, max: 2, members: members{a: complete, b: failing(api.CodeNoSpace)}, holders: ids{a, b}, copies: 1, takes: declineWait},
+		"below the minimum":              {min: 2, max: 2, members: members{a: complete, b: dead}, holders: ids{a, b}, copies: 1, takes: StallTimeout, err: "1 of 2 copies"},
+		"the last copy may be away":      {min: 1, max: 2, members: members{a: stuck, b: dead, c: stuck}, holders: ids{a, b}, takes: StallTimeout, err: "no holder received a block"},
+		"a deadline outlasts a stall":    {min: 1, max: 2, members: members{a: stuck, b: stuck}, holders: ids{a, b}, timeout: time.Hour, takes: time.Hour, err: "deadline exceeded (0 of 2"},
+		"invalid content":                {min: 1, max: 2, members: members{a: failing(api.CodeInvalid), b: stuck}, holders: ids{a, b}, err: "invalid"},
+		"unpinned meanwhile":             {min: 1, max: 2, members: members{a: always(api.StatusUnpinned), b: dead}, holders: ids{a, b}, err: ErrUnpinned.Error()},
+
+		"a full holder is replaced": {min: 1, max: 2, members: members{a: complete, b: full, c: complete}, holders: ids{a, b}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"also after a full disk":    {min: 1, max: 2, members: members{a: complete, b: full, c: complete}, holders: ids{a, b}, write: Write{NoRoom: true}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"a full peer is tried once": {min: 1, max: 2, members: members{a: complete, b: full, c: until(30*second, stuck, full)}, holders: ids{a, b}, copies: 1, after: ids{a, c}, takes: 30*second + declineWait},
+		"every peer, one is full":   {min: -1, max: -1, members: members{a: complete, b: full}, copies: 1, takes: declineWait},
+
+		"a failing holder is replaced": {min: 1, max: 2, members: members{a: complete, b: broken, c: complete}, holders: ids{a, b}, copies: 2, after: ids{a, c}, takes: declineWait, slack: second},
+		"a brief error is tolerated":   {min: 1, max: 2, members: members{a: complete, b: until(second, broken, complete), c: complete}, holders: ids{a, b}, copies: 2, takes: second},
+		"errors without a copy":        {min: 1, max: 2, members: members{a: broken, b: broken, c: complete}, holders: ids{a, b}, takes: StallTimeout, err: "0 of 2 copies"},
+		"a retry without a spare":      {min: 1, max: 2, members: members{a: complete, b: until(10*second, broken, complete)}, holders: ids{a, b}, copies: 2, takes: 10 * second},
+		"errors without a spare":       {min: 1, max: 2, members: members{a: complete, b: broken}, holders: ids{a, b}, copies: 1, takes: disagreementWait},
+
+		"a leader error is retried": {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: 5 * second, copies: 2, after: ids{a, c}, takes: 5 * second, slack: 2 * second},
+		"a lasting leader error":    {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: time.Hour, copies: 1, takes: disagreementWait, err: "the leader failed"},
+		"the leader finds no space": {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, pinErr: api.CodeNoSpace, pinErrFor: time.Hour, copies: 1},
+		"the leader finds no peer":  {min: 1, max: 2, members: members{a: complete, b: complete}, holders: ids{a}, pinErr: api.CodeNotEnoughPeers, pinErrFor: time.Hour, copies: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				write := test.write
+				write.Pin = api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: test.min, ReplicationFactorMax: test.max}, Allocations: test.holders, Revision: 1}
+				cluster := &fakeCluster{members: test.members, pin: write.Pin, begun: time.Now(),
+					pinErr: api.Errorf(test.pinErr, "the leader failed"), pinErrFor: test.pinErrFor}
+				ctx := t.Context()
+				if test.timeout > 0 {
+					var cancel context.CancelFunc
+					ctx, cancel = context.WithTimeout(ctx, test.timeout)
+					defer cancel()
+				}
+				result, err := Await(ctx, cluster, write)
+				if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+					t.Errorf("error %v, want %q", err, test.err)
+				}
+				if result.Copies != test.copies {
+					t.Errorf("INV-COPIES: %d copies, want %d", result.Copies, test.copies)
+				}
+				if test.after == nil {
+					test.after = test.holders
+				}
+				if !slices.Equal(cluster.pin.Allocations, test.after) || !slices.Equal(result.Allocations, test.after) || result.Revision != cluster.pin.Revision {
+					t.Errorf("the pin is %+v and the result %+v, want holders %v", cluster.pin, result, test.after)
+				}
+				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*shortestPoll+test.slack {
+					t.Errorf("it took %s, want %s", took, test.takes)
+				}
+			})
+		})
+	}
+}
+
+func TestPatientWaitReportsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pin := api.Pin{Allocations: []peer.ID{a}}
+		cluster := &fakeCluster{members: map[peer.ID]member{a: stuck}, pin: pin, begun: time.Now()}
+		gone := errors.New("the client has gone")
+		_, err := Await(t.Context(), cluster, Write{Pin: pin, Patient: true, Progress: func(uint64, uint64) error {
+			if time.Since(cluster.begun) > 2*StallTimeout {
+				return gone
+			}
+			return nil
+		}})
+		if !errors.Is(err, gone) {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,38 @@
+package announce
+
+import (
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p-kad-dht/provider/stats"
+
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+func TestPicture(t *testing.T) {
+	now := stats.Stats{
+		Connectivity: stats.Connectivity{Status: "online"},
+		Queues:       stats.Queues{PendingKeyProvides: 7, PendingRegionReprovides: 5},
+		Schedule:     stats.Schedule{Keys: 1000, Regions: 20},
+		Timing:       stats.Timing{ReprovidesInterval: 20 * time.Hour},
+		Operations:   stats.Operations{Past: stats.PastOperations{KeysProvided: 30, KeysFailed: 2}},
+	}
+	want := contract.Announcing{Online: true, Scheduled: 1000, Waiting: 7, Late: 5 * time.Hour, Announced: 30, Failed: 2}
+	if got := picture(now); *got != want {
+		t.Errorf("got %+v, want %+v", *got, want)
+	}
+	// Regions may be cut anew while some wait, and Kubo says -1 when it does not know.
+	now.Queues.PendingRegionReprovides, now.Schedule.Keys, now.Connectivity.Status = 50, -1, "offline"
+	if got := picture(now); got.Late != 20*time.Hour || got.Scheduled != 0 || got.Online {
+		t.Errorf("got %+v", *got)
+	}
+	if got := picture(stats.Stats{}); *got != (contract.Announcing{}) {
+		t.Errorf("a new node: %+v", *got)
+	}
+}
+
+func TestWhoDoesNotAnnounce(t *testing.T) {
+	if got := Of(t.Context(), nil); got != nil {
+		t.Errorf("got %+v", *got)
+	}
+}

@@ -1,2 +1,0 @@
-// Package announcing has a node announce to the public network what it has, and tells how far it is.
-package announcing

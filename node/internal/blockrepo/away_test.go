@@ -1,0 +1,109 @@
+package blockrepo
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
+)
+
+// When packs are gone their blocks are known to be at the next start, as long as they can
+// be remembered; beyond that the repository is another one, of which all is looked at. When
+// the packs are back, nothing is gone.
+func TestPacksAway(t *testing.T) {
+	for _, blocks := range []int{30, damageLimit, damageLimit + 1} {
+		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
+			ctx := t.Context()
+			fs := vfs.NewMem()
+			s := openTestPair(t, fs)
+			packs, err := s.packed()
+			if err != nil {
+				t.Fatal(err)
+			}
+			var changes []pack.Change
+			for i := range blocks {
+				key, data := blockOf(fmt.Sprint(i), 20)
+				changes = append(changes, pack.Change{Key: key, Data: data})
+			}
+			name := []byte("name")
+			if err := errors.Join(packs.Apply(ctx, changes), s.Put(ctx, RepoIDKey, name)); err != nil {
+				t.Fatal(err)
+			}
+			reopen := func() *Damage {
+				t.Helper()
+				if err := s.Close(); err != nil {
+					t.Fatal(err)
+				}
+				s = openTestPair(t, fs)
+				d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+				if err != nil {
+					t.Fatal(err)
+				}
+				return d
+			}
+			if d := reopen(); len(d.List()) > 0 {
+				t.Errorf("%d blocks are damaged before anything was lost", len(d.List()))
+			}
+			movePacks(t, fs, pairPath+packsSuffix, "/away")
+			want := blocks
+			if blocks > damageLimit {
+				want = 0
+			}
+			for range 2 {
+				d := reopen()
+				if got := len(d.List()); got != want || int(d.count.Load()) != want || len(d.changed) != min(want, 1) {
+					t.Errorf("%d blocks are gone, and %d are said to be", blocks, got)
+				}
+				for _, c := range d.Conditions(time.Now()) {
+					if strings.Contains(c.Message, "a pin needs it") {
+						t.Errorf("nobody knows yet whether a pin needs any: %s", c.Message)
+					}
+				}
+				_, err := s.Get(ctx, RepoIDKey)
+				if renamed := errors.Is(err, ds.ErrNotFound); renamed != (want == 0) {
+					t.Errorf("the name is read with %v", err)
+				}
+			}
+			if want == 0 { // once it has another name nothing is to be told any more
+				if err := s.Put(ctx, RepoIDKey, name); err != nil {
+					t.Fatal(err)
+				}
+				reopen()
+				if _, err := s.Get(ctx, RepoIDKey); err != nil {
+					t.Errorf("it has lost its name again: %v", err)
+				}
+			}
+			movePacks(t, fs, "/away", pairPath+packsSuffix)
+			if d := reopen(); len(d.List()) > 0 {
+				t.Errorf("%d blocks are gone, and their packs are back", len(d.List()))
+			}
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+// movePacks moves the packs of a folder, and nothing else, to another.
+func movePacks(t *testing.T, fs vfs.FS, from, to string) {
+	t.Helper()
+	names, err := fs.List(from)
+	if err = errors.Join(err, fs.MkdirAll(to, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if !strings.HasSuffix(name, ".car") {
+			continue
+		}
+		if err := fs.Rename(fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

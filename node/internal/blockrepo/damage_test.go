@@ -1,0 +1,158 @@
+package blockrepo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	ds "github.com/ipfs/go-datastore"
+)
+
+// A block that was gone while the packs were, counts as there when they are back.
+func TestGoneBlocksComeBack(t *testing.T) {
+	ctx := t.Context()
+	fs := vfs.NewMem()
+	away, back := pairPath+packsSuffix, pairPath+".away"
+	key := Key(rawBlock(t, bytes.Repeat([]byte("x"), largeBytes)).Cid())
+	for _, step := range []struct {
+		from, to string
+		damaged  int
+	}{{"", "", 0}, {away, back, 1}, {back, away, 0}} {
+		if step.from != "" {
+			if err := fs.Rename(step.from, step.to); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := openTestPair(t, fs)
+		if step.from == "" {
+			putMany(t, s, 0, 4)
+			if err := s.Put(ctx, key, bytes.Repeat([]byte("x"), largeBytes)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if step.damaged > 0 {
+			if err := d.Hole(ctx, key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := len(d.List()); got != step.damaged {
+			t.Errorf("%d blocks are damaged, want %d", got, step.damaged)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// watchedStore is one whose calls a test answers, or looks on at.
+type watchedStore struct {
+	ds.Datastore
+	has  func() (bool, error)
+	sync func()
+}
+
+func (s watchedStore) Has(context.Context, ds.Key) (bool, error) { return s.has() }
+func (s watchedStore) Sync(ctx context.Context, key ds.Key) error {
+	s.sync()
+	return s.Datastore.Sync(ctx, key)
+}
+
+// A block is gone only where the disk says so: it may have come meanwhile, and a disk that
+// cannot answer has said nothing.
+func TestHoleIsSure(t *testing.T) {
+	for _, test := range []struct {
+		name string
+		has  bool
+		err  error
+		gone int
+	}{{"gone", false, nil, 1}, {"came meanwhile", true, nil, 0}, {"cannot tell", false, syscall.EMFILE, 0}} {
+		t.Run(test.name, func(t *testing.T) {
+			inner := openTestPair(t, vfs.NewMem())
+			defer inner.Close()
+			store := watchedStore{inner, func() (bool, error) { return test.has, test.err }, func() {}}
+			key, _ := blockOf("x", 20)
+			for _, again := range []bool{false, true} { // and after a restart
+				d, err := OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+				if err != nil {
+					t.Fatal(err)
+				}
+				if !again {
+					if err := d.Hole(t.Context(), key); !errors.Is(err, test.err) {
+						t.Error(err)
+					}
+				}
+				if got := len(d.List()); got != test.gone {
+					t.Errorf("%d blocks are gone, want %d", got, test.gone)
+				}
+			}
+		})
+	}
+}
+
+// A block that counts as gone and is there is had again as soon as the disk says so, though it
+// could not say so at the start. One that it cannot tell of stays gone.
+func TestHoleIsAskedAgain(t *testing.T) {
+	inner := openTestPair(t, vfs.NewMem())
+	defer inner.Close()
+	key, _ := blockOf("x", 20)
+	has, cannot := false, error(nil)
+	store := watchedStore{inner, func() (bool, error) { return has, cannot }, func() {}}
+	var d *Damage
+	for _, step := range []struct {
+		restart, has bool
+		cannot       error
+		gone         int
+	}{{true, false, nil, 1}, {true, false, syscall.EMFILE, 1}, {false, false, syscall.EMFILE, 1}, {false, true, nil, 0}} {
+		has, cannot = step.has, step.cannot
+		if step.restart {
+			var err error
+			if d, err = OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := d.Hole(t.Context(), key); err != nil {
+			t.Error(err)
+		}
+		if got := len(d.List()); got != step.gone {
+			t.Errorf("%+v: %d blocks are gone", step, got)
+		}
+	}
+}
+
+// Who reads other blocks does not wait until the disk knows of a damaged one, nor does who
+// finds more damage.
+func TestDamageHoldsNobodyUp(t *testing.T) {
+	inner := openTestPair(t, vfs.NewMem())
+	defer inner.Close()
+	var d *Damage
+	synced := 0
+	store := watchedStore{inner, nil, func() {
+		synced++
+		for _, lock := range []interface {
+			TryLock() bool
+			Unlock()
+		}{&d.mu, &d.records} {
+			if !lock.TryLock() {
+				t.Error("a lock is held while the disk syncs")
+				continue
+			}
+			lock.Unlock()
+		}
+	}}
+	d, err := OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, _ := blockOf("x", 20)
+	if err := d.Add(t.Context(), key, "why"); !IsMissing(err) || synced != 1 {
+		t.Errorf("%v, after %d syncs", err, synced)
+	}
+}

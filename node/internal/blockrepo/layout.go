@@ -1,0 +1,57 @@
+package blockrepo
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+)
+
+// Layout is where a repository writes. Either directory can be on another disk than the repository,
+// through a link, a mount or an absolute path.
+type Layout struct {
+	Blocks   string // takes most bytes of blocks
+	Database string // takes pins and other metadata; Pebble also keeps small blocks there
+}
+
+// datastoreSpec is the content of a repository's file datastore_spec.
+type datastoreSpec struct {
+	Type, Path, Mountpoint string
+	Mounts                 []datastoreSpec
+}
+
+// LayoutOf reads the layout of the repository in dir. A directory that is unknown or does not
+// exist yet is replaced by the one that it will be created in.
+func LayoutOf(dir string) Layout {
+	var spec datastoreSpec
+	data, err := os.ReadFile(filepath.Join(dir, "datastore_spec"))
+	if err != nil || json.Unmarshal(data, &spec) != nil {
+		return Layout{Blocks: dir, Database: dir} // opening the repository reports the cause
+	}
+	database := spec.mount("/", spec)
+	blocks := spec.mount("/blocks", database)
+	if blocks.Type == "pebbleds" {
+		blocks.Path += packsSuffix
+	}
+	return Layout{Blocks: blocks.directory(dir), Database: database.directory(dir)}
+}
+
+// mount returns the datastore at a mount point, or else fallback.
+func (s datastoreSpec) mount(point string, fallback datastoreSpec) datastoreSpec {
+	for _, m := range s.Mounts {
+		if m.Mountpoint == point {
+			return m
+		}
+	}
+	return fallback
+}
+
+func (s datastoreSpec) directory(repository string) string {
+	path := s.Path
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(repository, path)
+	}
+	if _, err := os.Stat(path); err != nil {
+		return filepath.Dir(path)
+	}
+	return path
+}

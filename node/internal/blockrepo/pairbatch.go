@@ -1,0 +1,138 @@
+package blockrepo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
+)
+
+// change is a key and its new value; nil: none.
+type change struct{ key, value []byte }
+
+// pairBatch are changes that are written together.
+type pairBatch struct {
+	store  *pairStore
+	logged []change
+	packed []pack.Change
+	former []change // blocks that go
+	speaks bool     // of blocks, maybe: there is something that is none
+
+	deletes bool // a block: what is put after that must be written
+}
+
+// Put writes a value, which nobody changes before Commit.
+func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
+	if value == nil {
+		value = []byte{}
+	}
+	if !isBlock(key) {
+		b.speaks = true
+	} else if len(value) >= largeBytes && b.store.usesPacks() {
+		if !b.deletes && b.store.hasElsewhere(ctx, key, value) {
+			return nil
+		}
+		if _, err := b.store.packed(); err == nil { // else the log takes it
+			b.packed = append(b.packed, pack.Change{Key: key, Data: value})
+			return nil
+		}
+	}
+	b.logged = append(b.logged, change{key.Bytes(), value})
+	return nil
+}
+
+// Delete removes a key. To ask first where a block is costs more than to write that
+// it is nowhere.
+func (b *pairBatch) Delete(_ context.Context, key ds.Key) error {
+	c := change{key: key.Bytes()}
+	b.logged = append(b.logged, c)
+	if !isBlock(key) {
+		b.speaks = true
+		return nil
+	}
+	b.deletes = true
+	if b.store.packs.Load() != nil {
+		b.packed = append(b.packed, pack.Change{Key: key})
+	}
+	if b.store.former != nil {
+		b.former = append(b.former, c)
+	}
+	return nil
+}
+
+// Commit writes the changes: blocks before what speaks of them.
+func (b *pairBatch) Commit(ctx context.Context) error {
+	s := b.store
+	if len(b.packed) > 0 {
+		if err := s.packs.Load().Apply(ctx, b.packed); err != nil {
+			return err
+		}
+	}
+	if len(b.former) > 0 {
+		if err := commit(s.former.DB, b.former); err != nil {
+			return err
+		}
+	}
+	if b.speaks {
+		if err := s.settle(ctx); err != nil {
+			return err
+		}
+	}
+	if len(b.logged) == 0 {
+		return nil
+	}
+	return commit(s.db.DB, b.logged)
+}
+
+// hasElsewhere says whether a large block is in a database already, and whole: an earlier
+// version wrote it there. One that is in a pack too is read from there.
+func (s *pairStore) hasElsewhere(ctx context.Context, key ds.Key, value []byte) bool {
+	if packs := s.packs.Load(); packs != nil {
+		if _, err := packs.Size(key); !errors.Is(err, ds.ErrNotFound) {
+			return false
+		}
+	}
+	for _, db := range []*pebbleStore{s.former, s.db} {
+		if db == nil {
+			continue
+		}
+		if size, err := db.GetSize(ctx, key); err != nil || size != len(value) {
+			continue
+		}
+		if old, err := db.Get(ctx, key); err == nil && bytes.Equal(old, value) {
+			return true
+		}
+	}
+	return false
+}
+
+// commit writes changes as one batch of a database, with one copy of them.
+func commit(db *pebble.DB, changes []change) error {
+	const each = 16 // bytes that a change takes besides key and value, at most
+	size := each
+	for _, c := range changes {
+		size += len(c.key) + len(c.value) + each
+	}
+	batch := db.NewBatchWithSize(size, pebble.WithMaxRetainedSizeBytes(2<<20))
+	defer batch.Close()
+	for _, c := range changes {
+		var err error
+		if c.value == nil {
+			err = batch.Delete(c.key, nil)
+		} else {
+			err = batch.Set(c.key, c.value, nil)
+		}
+		if err != nil {
+			return fmt.Errorf("write: %w", err)
+		}
+	}
+	if err := batch.Commit(pebble.NoSync); err != nil {
+		return fmt.Errorf("write: %w", err)
+	}
+	return nil
+}

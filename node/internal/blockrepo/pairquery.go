@@ -1,0 +1,117 @@
+package blockrepo
+
+import (
+	"context"
+	"errors"
+
+	ds "github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
+)
+
+// Query finds what lies under a prefix, as one database would.
+func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
+	prefix := ds.NewKey(q.Prefix)
+	if prefix != ds.NewKey("/") && !isBlock(prefix.ChildString("x")) {
+		return s.db.Query(ctx, q)
+	}
+	all := &pairQuery{}
+	add := func(it *pebbleQuery, next func() (query.Result, bool)) {
+		all.backwards = it.backwards
+		all.parts = append(all.parts, &part{next: next, close: it.close})
+	}
+	var rest query.Query
+	for _, db := range []*pebbleStore{s.former, s.db} {
+		if db == nil {
+			continue
+		}
+		it, left, err := db.begin("", q)
+		if err != nil {
+			return nil, errors.Join(err, all.close())
+		}
+		rest = left
+		add(it, it.next)
+	}
+	if packs := s.packs.Load(); packs != nil {
+		if err := packs.Sync(ctx); err != nil { // then the index has them all
+			return nil, errors.Join(err, all.close())
+		}
+		it, _, err := s.db.begin(pack.IndexPrefix, query.Query{Prefix: q.Prefix, Orders: q.Orders})
+		if err != nil {
+			return nil, errors.Join(err, all.close())
+		}
+		add(it, func() (query.Result, bool) { return nextPacked(it, packs, q) })
+	}
+	return query.NaiveQueryApply(rest, query.ResultsFromIterator(q, query.Iterator{Next: all.next, Close: all.close})), nil
+}
+
+// nextPacked makes an entry of the index that of its block, as far as it was asked for.
+func nextPacked(it *pebbleQuery, packs *pack.Store, q query.Query) (query.Result, bool) {
+	for {
+		r, ok := it.next()
+		if !ok || r.Error != nil {
+			return r, ok
+		}
+		r.Size, r.Error = packs.SizeOf(r.Value)
+		r.Value = nil
+		if r.Error == nil && !q.KeysOnly {
+			r.Value, r.Error = packs.Get(ds.RawKey(r.Key))
+		}
+		if !errors.Is(r.Error, ds.ErrNotFound) { // else it went meanwhile
+			return r, true
+		}
+	}
+}
+
+// pairQuery goes through queries of the same order as if they were one. It is used by
+// one goroutine.
+type pairQuery struct {
+	parts     []*part
+	backwards bool
+}
+
+// part is one of them. Of those that have the same key, the last one's counts.
+type part struct {
+	next  func() (query.Result, bool)
+	close func() error
+	head  *query.Result // read, and not given yet
+	ended bool
+}
+
+func (m *pairQuery) next() (query.Result, bool) {
+	var first *query.Result
+	for _, p := range m.parts {
+		if p.head == nil && !p.ended {
+			r, ok := p.next()
+			if !ok {
+				p.ended = true
+				continue
+			}
+			if r.Error != nil {
+				return r, true
+			}
+			p.head = &r
+		}
+		if p.head != nil && (first == nil || p.head.Key == first.Key || (p.head.Key < first.Key) != m.backwards) {
+			first = p.head
+		}
+	}
+	if first == nil {
+		return query.Result{}, false
+	}
+	for _, p := range m.parts {
+		if p.head != nil && p.head.Key == first.Key {
+			p.head = nil
+		}
+	}
+	return *first, true
+}
+
+func (m *pairQuery) close() error {
+	var err error
+	for _, p := range m.parts {
+		err = errors.Join(err, p.close())
+	}
+	return err
+}

@@ -1,0 +1,113 @@
+package blockrepo
+
+import (
+	"context"
+	"log/slog"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	pinner "github.com/ipfs/boxo/pinning/pinner"
+	"github.com/ipfs/boxo/pinning/pinner/dspinner"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore/query"
+	"github.com/ipfs/kubo/repo"
+)
+
+// lookedInto counts the folders of the pinner's indexes that the disk is asked for.
+type lookedInto struct {
+	repo.Datastore
+	folders atomic.Int32
+}
+
+func (l *lookedInto) Query(ctx context.Context, q query.Query) (query.Results, error) {
+	if _, ok := pinFolder(q.Prefix); ok {
+		l.folders.Add(1)
+	}
+	return l.Datastore.Query(ctx, q)
+}
+
+// pinsOn is Kubo's pinner on a store.
+func pinsOn(t *testing.T) (pinner.Pinner, *Store, *lookedInto) {
+	inner := &lookedInto{Datastore: openTestPair(t, vfs.NewMem())}
+	damage, err := OpenDamage(t.Context(), inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := Guard(inner, spaceFor(t, 1<<30), damage, true)
+	pins, err := dspinner.New(t.Context(), s, merkledag.NewDAGService(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pins.SetAutosync(false)
+	return pins, s, inner
+}
+
+// For a new pin nothing is read from the disk that is not there.
+func TestNewPinIsNotLookedFor(t *testing.T) {
+	pins, s, disk := pinsOn(t)
+	pin := func(n int, mode pinner.Mode) int32 {
+		t.Helper()
+		before, c := disk.folders.Load(), rawBlock(t, []byte(strconv.Itoa(n))).Cid()
+		if err := pins.PinWithMode(t.Context(), c, mode, "a name"); err != nil {
+			t.Fatal(err)
+		}
+		return disk.folders.Load() - before
+	}
+	if asked := pin(1, pinner.Recursive); asked == 0 {
+		t.Error("Kubo's pinner looks elsewhere by now")
+	}
+	if err := s.KnowPins(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for n := range 100 {
+		if asked := pin(1000+n, pinner.Mode(n%2)); asked > 0 {
+			t.Errorf("new pin %d: the disk was asked for %d folders", n, asked)
+		}
+	}
+	if asked := pin(1, pinner.Recursive); asked == 0 {
+		t.Error("a pin from before is not looked for")
+	}
+}
+
+// Whatever is pinned and unpinned while it is read what is pinned: no pin is overlooked.
+func TestEachPinIsKnown(t *testing.T) {
+	pins, s, _ := pinsOn(t)
+	dice, ctx := seeded(t), t.Context()
+	mode := map[cid.Cid]pinner.Mode{}
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	for range 1500 {
+		if dice.IntN(50) == 0 {
+			reading.Wait()
+			reading.Go(func() {
+				if err := s.KnowPins(ctx); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		c := rawBlock(t, []byte(strconv.Itoa(dice.IntN(200)))).Cid()
+		found, err := pins.CheckIfPinnedWithType(ctx, pinner.Any, false, c)
+		was, pinned := mode[c]
+		if err != nil || len(found) != 1 || found[0].Pinned() != pinned || pinned && found[0].Mode != was {
+			t.Fatalf("%s is pinned: %v (%d), but %v, %v is found", c, pinned, was, found, err)
+		}
+		if pinned {
+			err = pins.Unpin(ctx, c, was == pinner.Recursive)
+			delete(mode, c)
+		} else {
+			mode[c] = [...]pinner.Mode{pinner.Recursive, pinner.Direct}[dice.IntN(2)]
+			if dice.IntN(2) == 0 {
+				err = pins.PinWithMode(ctx, c, mode[c], "")
+			} else {
+				err = pinInBatch(t, s, c, mode[c])
+			}
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

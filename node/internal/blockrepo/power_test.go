@@ -1,0 +1,236 @@
+package blockrepo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	ds "github.com/ipfs/go-datastore"
+)
+
+// outage takes the power before each operation that changes a disk, and looks at what such
+// a machine would find when it is started again.
+type outage struct {
+	t   *testing.T
+	rng *rand.Rand
+
+	mu   sync.Mutex
+	disk *vfs.MemFS
+	off  bool            // nothing more is looked at
+	met  map[string]int  // how often the power went, by what was being written
+	sure map[string]bool // records that are there, or are not, whatever happens
+}
+
+// pinsPrefix begins the records of a store, each of which speaks of blocks.
+const pinsPrefix = "/holdfast/pins/"
+
+func kept(name string) (record ds.Key, blocks []string) {
+	for i, size := range []int{100, largeBytes / 2, largeBytes, 2 * largeBytes} {
+		blocks = append(blocks, fmt.Sprintf("%s-%d-%d", name, i, size))
+	}
+	return ds.NewKey(pinsPrefix + name), blocks
+}
+
+// sized is the block that a name from kept means.
+func sized(name string) (ds.Key, []byte) {
+	size, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
+	return blockOf(name, size)
+}
+
+// around is the disk, with the power of which something happens.
+func (o *outage) around() vfs.FS {
+	return errorfs.Wrap(o.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsRead || op.Kind == errorfs.OpLock || op.Kind == errorfs.OpFileClose {
+			return nil
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if o.off || o.t.Failed() {
+			return nil
+		}
+		file := path.Ext(op.Path)
+		if file == "" {
+			file, _, _ = strings.Cut(path.Base(op.Path), "-")
+		}
+		o.met[file]++
+		if err := o.look(o.crash()); err != nil {
+			o.t.Errorf("the power goes before operation %d on %s: %v", op.Kind, op.Path, err)
+		}
+		return nil
+	}))
+}
+
+// crash is what a disk has after one. Where Pebble names its new list of files before it
+// has synced the folder, all of that folder is there or nothing is: real file systems write
+// names in the order in which they were made.
+func (o *outage) crash() *vfs.MemFS {
+	for {
+		after := o.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: []int{0, 50, 100}[o.rng.IntN(3)], RNG: o.rng})
+		names, err := after.List(pairPath)
+		if err != nil { // it was not made yet
+			return after
+		}
+		slices.Sort(names)
+		last := ""
+		for _, name := range names {
+			if strings.HasPrefix(name, "marker.manifest.") {
+				last = name[strings.LastIndex(name, ".")+1:]
+			}
+		}
+		if last == "" || slices.Contains(names, last) {
+			return after
+		}
+	}
+}
+
+// look opens what a crash has left. The lock is held.
+func (o *outage) look(after vfs.FS) error {
+	ctx := context.Background()
+	s, err := openPair(after, pairPath, 0, 4*largeBytes)
+	if err != nil {
+		return err
+	}
+	for record, there := range o.sure {
+		if is, err := s.Has(ctx, ds.NewKey(pinsPrefix+record)); err != nil || is != there {
+			return fmt.Errorf("%s is there: %v, want %v (%v)", record, is, there, err)
+		}
+	}
+	if len(o.sure) > 0 {
+		if id, err := s.Get(ctx, RepoIDKey); err != nil || string(id) != "its name" {
+			return fmt.Errorf("it is called %q, %v", id, err)
+		}
+	}
+	for i := range rounds {
+		record, blocks := kept(strconv.Itoa(i))
+		is, err := s.Has(ctx, record)
+		if err != nil {
+			return err
+		}
+		for _, name := range blocks {
+			key, want := sized(name)
+			got, err := s.Get(ctx, key)
+			if gone := errors.Is(err, ds.ErrNotFound); gone && !is {
+				continue // there is no record of it
+			}
+			if err != nil || !bytes.Equal(got, want) {
+				return fmt.Errorf("record %d is there: %v, and its block %s has %d bytes, %v", i, is, name, len(got), err)
+			}
+		}
+	}
+	if gone, err := s.damagedBesides(ctx, nil); err != nil || gone > 0 {
+		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", gone, err)
+	}
+	key, value := blockOf("written afterwards", largeBytes)
+	err = errors.Join(s.Put(ctx, key, value), s.Sync(ctx, ds.NewKey("/")))
+	if got, failed := s.Get(ctx, key); err != nil || failed != nil || !bytes.Equal(got, value) {
+		return fmt.Errorf("a new block has %d bytes, %v, %v", len(got), err, failed)
+	}
+	return s.Close()
+}
+
+// promise says what has become sure.
+func (o *outage) promise(record int, there bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.sure[strconv.Itoa(record)] = there
+}
+
+// doubt says what is about to change.
+func (o *outage) doubt(record int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.sure, strconv.Itoa(record))
+}
+
+const rounds = 8
+
+// work has a store do all that it can.
+func (o *outage) work(s *pairStore, round int) error {
+	ctx := o.t.Context()
+	record, blocks := kept(strconv.Itoa(round))
+	b, err := s.Batch(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range blocks {
+		key, value := sized(name)
+		if err := b.Put(ctx, key, value); err != nil {
+			return err
+		}
+	}
+	// What comes after the record drives it to the disk before the sync.
+	loose, value := blockOf("loose", largeBytes*3/4)
+	if err := errors.Join(b.Commit(ctx), s.Put(ctx, record, nil), s.Put(ctx, loose, value), s.Sync(ctx, ds.NewKey("/"))); err != nil {
+		return err
+	}
+	o.promise(round, true)
+	if round%2 == 0 {
+		return nil
+	}
+	o.doubt(round - 1)
+	record, blocks = kept(strconv.Itoa(round - 1))
+	if err := s.Delete(ctx, record); err != nil {
+		return err
+	}
+	for _, name := range blocks {
+		key, _ := sized(name)
+		if err := s.Delete(ctx, key); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(s.CollectGarbage(AfterMany(ctx)), s.Sync(ctx, ds.NewKey("/"))); err != nil {
+		return err
+	}
+	o.promise(round-1, false)
+	return nil
+}
+
+// TestPowerGoes: before whatever is written by a new store, one that was closed, and one
+// whose last end was a crash, the power may go. What was synced is there, and no record is
+// without its blocks. (INV-PINNED)
+func TestPowerGoes(t *testing.T) {
+	o := &outage{t: t, rng: seeded(t), disk: vfs.NewCrashableMem(), met: map[string]int{}, sure: map[string]bool{}}
+	for round := 0; round < rounds; {
+		s, err := openPair(o.around(), pairPath, 0, 4*largeBytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if round == 0 {
+			if err := WriteSynced(t.Context(), s, RepoIDKey, []byte("its name")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 2 {
+			if err := o.work(s, round); err != nil {
+				t.Fatal(err)
+			}
+			round++
+		}
+		next := o.disk
+		if round%4 == 0 { // else it is closed before
+			o.mu.Lock()
+			next, o.off = o.crash(), true
+			o.mu.Unlock()
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		o.disk, o.off = next, false
+	}
+	t.Logf("the power went while this was written: %v", o.met)
+	for _, file := range []string{".car", ".log", ".sst", "MANIFEST", ".tmp"} {
+		if o.met[file] == 0 {
+			t.Errorf("it never went while a file %q was written", file)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package blockrepo
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// spaceFor is space for so many bytes, of which nothing is ever used.
+func spaceFor(t *testing.T, bytes uint64) *Space {
+	s := NewSpace(t.TempDir(), bytes, 1, nil, func(context.Context) (uint64, error) { return 0, nil })
+	s.Enforce()
+	return s
+}
+
+// Large blocks go to the disk once and need as much of it as they have, small ones twice.
+func TestSpaceForWhatIsWritten(t *testing.T) {
+	const room = 20 * largeBytes
+	for _, test := range []struct {
+		name         string
+		small, large int // blocks
+		full         string
+	}{
+		{name: "large ones fill it", large: 20},
+		{name: "too many large ones", large: 21, full: "no space for 1.3 MiB of blocks in"},
+		{name: "small ones take half of it", small: 20},
+		{name: "too many small ones", small: 21, full: "which need 1.3 MiB, as blocks below 64 KiB may be written twice"},
+		{name: "both", small: 10, large: 10},
+		{name: "too many of both", small: 12, large: 10, full: "which need 1.4 MiB, as blocks below 64 KiB may be written twice"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			ctx := t.Context()
+			inner := openTestPair(t, vfs.NewMem())
+			damage, err := OpenDamage(ctx, inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			s := Guard(inner, spaceFor(t, room), damage, true)
+			b, err := s.Batch(ctx)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i := range test.small + test.large {
+				data := bytes.Repeat([]byte{byte(i)}, largeBytes)
+				if i < test.small {
+					data = data[:largeBytes/2]
+				}
+				if err := b.Put(ctx, Key(rawBlock(t, data).Cid()), data); err != nil {
+					t.Fatal(err)
+				}
+			}
+			err = b.Commit(ctx)
+			if test.full == "" && err != nil || test.full != "" && (api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), test.full)) {
+				t.Errorf("got %v, want %q", err, test.full)
+			}
+			if err != nil && test.small == 0 && strings.Contains(err.Error(), "twice") {
+				t.Errorf("it speaks of what is not so: %v", err)
+			}
+			if err := s.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// What is being written counts, however often the disk is measured meanwhile: it may not
+// have got there yet.
+func TestSpaceIsGivenOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := spaceFor(t, 10*largeBytes)
+		var most demand
+		for range 6 {
+			most.add(largeBytes)
+		}
+		written, err := s.take(t.Context(), most, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * spaceAge)
+		if _, err := s.take(t.Context(), most, false); api.CodeOf(err) != api.CodeNoSpace {
+			t.Errorf("what is being written is given to others: %v", err)
+		}
+		written()
+		time.Sleep(2 * spaceAge)
+		again, err := s.take(t.Context(), most, false)
+		if err != nil {
+			t.Fatalf("what was written counts though nothing is used: %v", err)
+		}
+		again()
+	})
+}
+
+// A disk that takes no more files has no room, whatever space it has.
+func TestNoInodes(t *testing.T) {
+	s := spaceFor(t, 1<<20)
+	s.noFiles = func(string) bool { return true }
+	if free, err := s.Free(t.Context()); err != nil || free != 0 {
+		t.Errorf("%d bytes are free, %v", free, err)
+	}
+	_, err := s.take(t.Context(), demand{blocks: 1, disk: 1}, false)
+	if api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "inodes are used up") {
+		t.Error(err)
+	}
+}
+
+// The disk of the database limits blocks on another disk only when it is full, and is named then.
+func TestDatabaseOnAnotherDisk(t *testing.T) {
+	for database, want := range map[uint64]uint64{101: 1000, 100: 0} {
+		s := NewSpace(t.TempDir(), 0, 100, nil, nil)
+		s.layout = Layout{Blocks: "/large", Database: "/small"}
+		s.room = func(dir string) (free, total uint64, err error) {
+			return map[string]uint64{"/large": 1100, "/small": database}[dir], 2000, nil
+		}
+		s.Enforce()
+		if free, err := s.Free(t.Context()); err != nil || free != want {
+			t.Errorf("%d bytes are free, %v; want %d", free, err, want)
+		}
+		if _, err := s.take(t.Context(), demand{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
+			t.Errorf("a write to a full disk: %v", err)
+		}
+	}
+}

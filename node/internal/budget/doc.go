@@ -1,2 +1,0 @@
-// Package budget shares out the bytes that a node may fetch in a second.
-package budget

@@ -1,2 +1,0 @@
-// Package disk is where the blocks of a node lie: it tells damage from data, and a full disk from a broken one.
-package disk

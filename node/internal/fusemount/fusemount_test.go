@@ -1,0 +1,208 @@
+package fusemount
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+)
+
+// table is how Linux tells what is mounted.
+const table = `22 1 0:21 / /proc rw,nosuid - proc proc rw
+36 22 0:52 / /mnt/my\040files/ipfs rw,nosuid,nodev - fuse.holdfast ipfs@12D3KooWours rw,user_id=0
+37 22 0:53 / /mnt/my\040files/mfs rw,nosuid,nodev shared:7 - fuse.holdfast mfs@12D3KooWours rw,user_id=0
+38 22 0:54 / /ipfs rw - fuse.holdfast ipfs@12D3KooWother rw
+39 22 0:55 / /ipfs2 rw - fuse.rawBridge ipfs rw
+40 22 0:56 / /backup rw - ext4 /dev/x@12D3KooWours rw
+`
+
+// TestFindMounts: what is mounted by others stays.
+func TestFindMounts(t *testing.T) {
+	want := []string{"/mnt/my files/ipfs", "/mnt/my files/mfs"}
+	if got := findMounts(strings.NewReader(table), "@12D3KooWours"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// host is a node that remembers what it was asked.
+type host struct {
+	closing         chan struct{} // nil: never
+	closed          bool
+	full            bool
+	leases, changes int
+}
+
+func (h *host) host() Host {
+	return Host{Logger: slog.New(slog.DiscardHandler), Full: func() bool { return h.full }, Changed: func() { h.changes++ }, MakeRoom: func() func() { return func() {} },
+		Begin: func() (context.Context, func(), error) {
+			ctx, cancel := context.WithCancel(context.Background())
+			if h.closed {
+				cancel()
+				return nil, nil, errors.New("closed")
+			}
+			if h.closing != nil {
+				go func() {
+					select {
+					case <-h.closing:
+					case <-ctx.Done():
+					}
+					cancel()
+				}()
+			}
+			return ctx, cancel, nil
+		},
+		Lease: func(context.Context) (func(), error) {
+			h.leases++
+			return func() { h.leases-- }, nil
+		}}
+}
+
+// files answers what a test says.
+type files struct {
+	fuse.RawFileSystem
+	answer func(cancel <-chan struct{}) fuse.Status
+}
+
+func (f files) Lookup(c <-chan struct{}, _ *fuse.InHeader, _ string, _ *fuse.EntryOut) fuse.Status {
+	return f.answer(c)
+}
+
+func (f files) Write(c <-chan struct{}, _ *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
+	return uint32(len(data)), f.answer(c)
+}
+
+func (f files) Flush(c <-chan struct{}, _ *fuse.FlushIn) fuse.Status { return f.answer(c) }
+func (f files) Release(<-chan struct{}, *fuse.ReleaseIn)             {}
+
+// TestRequestsEnd: nobody hangs for ever who asks for content that does not come.
+func TestRequestsEnd(t *testing.T) {
+	hang := func(c <-chan struct{}) fuse.Status {
+		<-c
+		return fuse.EINTR
+	}
+	soon := func(after time.Duration) <-chan struct{} {
+		c := make(chan struct{})
+		go func() {
+			time.Sleep(after)
+			close(c)
+		}()
+		return c
+	}
+	for name, test := range map[string]struct {
+		interrupted func() <-chan struct{}
+		closing     bool
+		answer      func(<-chan struct{}) fuse.Status
+		want        fuse.Status
+		took        time.Duration
+	}{
+		"nobody has it":      {answer: hang, want: fuse.Status(syscall.ETIMEDOUT), took: answerTime},
+		"who asked gives up": {interrupted: func() <-chan struct{} { return soon(time.Second) }, answer: hang, want: fuse.EINTR, took: time.Second + interruptTime},
+		"an interruption in passing": {interrupted: func() <-chan struct{} { return soon(0) }, want: fuse.OK, took: interruptTime / 2,
+			answer: func(c <-chan struct{}) fuse.Status {
+				select {
+				case <-c:
+					return fuse.EINTR
+				case <-time.After(interruptTime / 2):
+					return fuse.OK
+				}
+			}},
+		"the node closes": {closing: true, answer: hang, want: fuse.EINTR, took: time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := &host{}
+				if test.closing {
+					h.closing = make(chan struct{})
+					time.AfterFunc(time.Second, func() { close(h.closing) })
+				}
+				var interrupted <-chan struct{}
+				if test.interrupted != nil {
+					interrupted = test.interrupted()
+				}
+				g := &guarded{files{fuse.NewDefaultRawFileSystem(), test.answer}, h.host()}
+				begun := time.Now()
+				if got := g.Lookup(interrupted, &fuse.InHeader{}, "name", &fuse.EntryOut{}); got != test.want || time.Since(begun) != test.took {
+					t.Errorf("%v after %s, want %v after %s", got, time.Since(begun), test.want, test.took)
+				}
+			})
+		})
+	}
+}
+
+// TestErrorsAreErrors: the kernel never hears that there is no such request, or it would
+// go on without asking.
+func TestErrorsAreErrors(t *testing.T) {
+	h := &host{}
+	answer := fuse.ENOSYS
+	lookup := func() fuse.Status {
+		g := &guarded{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return answer }}, h.host()}
+		return g.Lookup(nil, &fuse.InHeader{}, "name", &fuse.EntryOut{})
+	}
+	if got := lookup(); got != fuse.EIO {
+		t.Errorf("some error: %v", got)
+	}
+	if h.full = true; lookup() != fuse.Status(syscall.ENOSPC) {
+		t.Errorf("a full disk: %v", lookup())
+	}
+	if answer = fuse.ENOENT; lookup() != fuse.ENOENT {
+		t.Errorf("what is not there: %v", lookup())
+	}
+	if h.closed = true; lookup() != fuse.EIO {
+		t.Errorf("a closed node: %v", lookup())
+	}
+}
+
+// TestWritesAreHeld: what is written is safe from garbage collection until it hangs on the
+// tree, and the cluster hears of it then.
+func TestWritesAreHeld(t *testing.T) {
+	h := &host{}
+	status := fuse.OK
+	w := newWritable(&guarded{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()})
+	write := func(file uint64) {
+		t.Helper()
+		if n, status := w.Write(nil, &fuse.WriteIn{Fh: file}, []byte("some")); n != 4 || !status.Ok() {
+			t.Fatalf("write: %d %v", n, status)
+		}
+	}
+	expect := func(when string, leases, changes int) {
+		t.Helper()
+		if h.leases != leases || h.changes != changes {
+			t.Errorf("%s: %d leases and %d changes, want %d and %d", when, h.leases, h.changes, leases, changes)
+		}
+	}
+	write(1)
+	write(1)
+	write(2)
+	expect("two files are written", 2, 0)
+	status = fuse.EIO
+	w.Flush(nil, &fuse.FlushIn{Fh: 1})
+	expect("one cannot be flushed", 2, 0)
+	status = fuse.OK
+	w.Flush(nil, &fuse.FlushIn{Fh: 1})
+	expect("it is flushed", 1, 1)
+	w.Flush(nil, &fuse.FlushIn{Fh: 1})
+	expect("and again", 1, 1)
+	w.Release(nil, &fuse.ReleaseIn{Fh: 2})
+	expect("the other is closed", 0, 2)
+}
+
+// A folder that does not answer holds up who mounts there, and not the peer's reports, which
+// tell of what is wrong.
+func TestConditionsDoNotWait(t *testing.T) {
+	m := New((&host{}).host())
+	if m.follow("nowhere") {
+		t.Error("a path that is not absolute was mounted")
+	}
+	m.mu.Lock() // as while it is mounted
+	defer m.mu.Unlock()
+	if told := m.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "no absolute path") {
+		t.Errorf("it says %+v", told)
+	}
+}

@@ -1,2 +1,0 @@
-// Package gate keeps writers and garbage collection apart.
-package gate

@@ -1,0 +1,2 @@
+// Package gclock keeps writers and garbage collection apart.
+package gclock

@@ -1,0 +1,331 @@
+package gclock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+const (
+	patience = 5 * time.Second
+	limit    = time.Minute
+)
+
+func hold(t *testing.T, g *Gate, what string, linger time.Duration) func() {
+	t.Helper()
+	release, err := g.Lease(t.Context(), what, linger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return release
+}
+
+func tap(t *testing.T, g *Gate) func() {
+	t.Helper()
+	release, err := g.Touch(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return release
+}
+
+// exclude starts a collector; the channel gets its release, or is closed.
+func exclude(t *testing.T, g *Gate) (<-chan func(), *error) {
+	in, failed := make(chan func(), 1), new(error)
+	go func() {
+		defer close(in)
+		release, err := g.Exclude(t.Context(), patience, limit)
+		if err != nil {
+			*failed = err
+			return
+		}
+		in <- release
+	}()
+	synctest.Wait()
+	return in, failed
+}
+
+func TestCollectorWaitsForLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, ctx := New(), t.Context()
+		release := hold(t, g, "add", 0)
+		in, _ := exclude(t, g)
+		tap(t, g)() // a write of the running lease passes
+		select {
+		case <-in:
+			t.Fatal("the collector did not wait")
+		default:
+		}
+		release()
+		release()
+		out := <-in
+		// Everybody waits while it is in.
+		for _, enter := range []func(context.Context) (func(), error){g.Touch, func(ctx context.Context) (func(), error) { return g.Lease(ctx, "add", 0) }} {
+			short, cancel := context.WithTimeout(ctx, time.Second)
+			if _, err := enter(short); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("entered during a collection: %v", err)
+			}
+			cancel()
+		}
+		out()
+		tap(t, g)()
+		hold(t, g, "add", 0)()
+	})
+}
+
+func TestStuckLeaseHoldsNobodyUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		hold(t, g, "stuck add", 0)
+		begin := time.Now()
+		in, failed := exclude(t, g)
+		for range 100 { // others begin, and wait for the collector's patience at most
+			at := time.Now()
+			release := hold(t, g, "add", 0)
+			if waited := time.Since(at); waited > patience {
+				t.Fatalf("an add waited %s", waited)
+			}
+			release()
+			if err := Sleep(t.Context(), time.Second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if release, ok := <-in; ok {
+			release()
+			t.Fatal("the collector entered")
+		}
+		if api.CodeOf(*failed) != api.CodeUnavailable || !strings.Contains((*failed).Error(), "stuck add") {
+			t.Errorf("the collector ended with %v", *failed)
+		}
+		if took := time.Since(begin); took < limit || took > 3*limit {
+			t.Errorf("the collector gave up after %s", took)
+		}
+	})
+}
+
+func TestLeaseLingers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		hold(t, g, "add", 10*time.Second)()
+		begin := time.Now()
+		in, _ := exclude(t, g)
+		hold(t, g, "another add", 0)() // it does not wait meanwhile
+		if waited := time.Since(begin); waited != 0 {
+			t.Errorf("an add waited %s for a lingering lease", waited)
+		}
+		(<-in)()
+		if waited := time.Since(begin); waited != 10*time.Second {
+			t.Errorf("the collector waited %s", waited)
+		}
+	})
+}
+
+func TestLeaseLingersWhileCollectorWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		release := hold(t, g, "add", time.Second)
+		begin := time.Now()
+		in, _ := exclude(t, g)
+		release()
+		synctest.Wait()
+		tap(t, g)() // and holds nobody up meanwhile
+		(<-in)()
+		if waited := time.Since(begin); waited != time.Second {
+			t.Errorf("the collector waited %s", waited)
+		}
+	})
+}
+
+func TestOneCollectorAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		first, _ := exclude(t, g)
+		release := <-first
+		second, _ := exclude(t, g)
+		select {
+		case <-second:
+			t.Fatal("two collectors are in")
+		default:
+		}
+		release()
+		(<-second)()
+	})
+}
+
+func TestTouchesDoNotStarveCollector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		ctx, cancel := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		for range 8 { // at any moment some write is under way
+			writers.Go(func() {
+				for ctx.Err() == nil {
+					if release, err := g.Touch(ctx); err == nil {
+						_ = Sleep(ctx, 100*time.Millisecond)
+						release()
+					}
+				}
+			})
+		}
+		begin := time.Now()
+		in, _ := exclude(t, g)
+		(<-in)()
+		if waited := time.Since(begin); waited > time.Second {
+			t.Errorf("the collector waited %s", waited)
+		}
+		cancel()
+		writers.Wait()
+	})
+}
+
+// TestBusyPeer: where leases linger at any moment a collector gets its turn all the same,
+// and nobody waits for longer than that takes.
+func TestBusyPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		ctx, cancel := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		longest := make([]time.Duration, 8)
+		for i := range longest {
+			writers.Go(func() {
+				for ctx.Err() == nil {
+					begun := time.Now()
+					if release, err := g.Lease(ctx, "put", 10*time.Second); err == nil {
+						longest[i] = max(longest[i], time.Since(begun))
+						_ = Sleep(ctx, 100*time.Millisecond)
+						release()
+					}
+				}
+			})
+		}
+		in, failed := exclude(t, g)
+		release, ok := <-in
+		if !ok {
+			t.Errorf("the collector ended with %v", *failed)
+		} else {
+			release()
+		}
+		_ = Sleep(ctx, time.Second)
+		cancel()
+		writers.Wait()
+		if most := slices.Max(longest); most > 4*patience {
+			t.Errorf("a lease waited %s", most)
+		}
+	})
+}
+
+// TestLongLinger: a collector gives up where leases linger for longer than others can wait.
+func TestLongLinger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New()
+		hold(t, g, "add", time.Hour)()
+		in, failed := exclude(t, g)
+		if _, ok := <-in; ok || api.CodeOf(*failed) != api.CodeUnavailable {
+			t.Errorf("the collector ended with %v", *failed)
+		}
+	})
+}
+
+// TestSettle: who collects waits for adds that ended a moment ago, but for none that goes on.
+func TestSettle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWritten(10 * time.Second)
+		waits := func(want time.Duration) {
+			t.Helper()
+			begun := time.Now()
+			if err := w.Settle(t.Context()); err != nil || time.Since(begun).Round(time.Second) != want {
+				t.Errorf("waited %s, %v; want %s", time.Since(begun), err, want)
+			}
+		}
+		waits(0)
+		end := w.Begin()
+		w.Note("a")
+		waits(0)
+		end()
+		waits(10 * time.Second)
+		if w.Has("a") {
+			t.Error("it still knows what was written")
+		}
+		waits(0)
+		busy, stop := context.WithCancel(t.Context())
+		var adds sync.WaitGroup
+		adds.Go(func() {
+			for busy.Err() == nil {
+				w.Begin()()
+				_ = Sleep(busy, time.Second)
+			}
+		})
+		synctest.Wait()
+		waits(11 * time.Second)
+		stop()
+		adds.Wait()
+	})
+}
+
+// TestWritten: what an add has written is known until a moment after its end, whatever other
+// adds begin and end meanwhile, and forgotten some time later.
+func TestWritten(t *testing.T) {
+	const linger = 10 * time.Second
+	for seed := range uint64(200) {
+		synctest.Test(t, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 1))
+			w := NewWritten(linger)
+			w.Note("nobody adds")
+			until := map[string]time.Time{} // zero: its add goes on
+			var adds sync.WaitGroup
+			var mu sync.Mutex
+			for add := range 20 {
+				start, length := time.Duration(r.IntN(60))*time.Second, time.Duration(r.IntN(40))*time.Second
+				adds.Go(func() {
+					time.Sleep(start)
+					end := w.Begin()
+					var mine []string
+					for i := range 5 {
+						name := fmt.Sprint(add, i)
+						mine = append(mine, name)
+						w.Note(name)
+						mu.Lock()
+						until[name] = time.Time{}
+						mu.Unlock()
+						time.Sleep(length / 5)
+					}
+					end()
+					end()
+					mu.Lock()
+					defer mu.Unlock()
+					for _, name := range mine {
+						until[name] = time.Now().Add(linger)
+					}
+				})
+			}
+			for range 120 {
+				time.Sleep(time.Second + time.Millisecond)
+				mu.Lock()
+				for name, end := range until {
+					if (end.IsZero() || time.Now().Before(end)) && !w.Has(name) {
+						t.Errorf("seed %d: %s is forgotten", seed, name)
+					}
+				}
+				mu.Unlock()
+			}
+			adds.Wait()
+			for name := range until {
+				if w.Has(name) {
+					t.Errorf("seed %d: %s is never forgotten", seed, name)
+				}
+			}
+			if w.Has("nobody adds") {
+				t.Errorf("seed %d: it remembers what no add has written", seed)
+			}
+		})
+	}
+}

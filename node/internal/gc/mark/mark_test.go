@@ -1,0 +1,255 @@
+package mark
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"testing"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+)
+
+// blockOf is a block of dag-pb with data, and links.
+func blockOf(t testing.TB, data string, links ...cid.Cid) blocks.Block {
+	t.Helper()
+	var all []byte
+	for _, c := range links {
+		all = append(append(all, 0x12, byte(2+c.ByteLen()), 0x0a, byte(c.ByteLen())), c.Bytes()...)
+	}
+	if data != "" {
+		all = append(append(all, 0x0a, byte(len(data))), data...)
+	}
+	return coded(t, cid.DagProtobuf, all)
+}
+
+func coded(t testing.TB, codec uint64, data []byte) blocks.Block {
+	t.Helper()
+	c, err := cid.V1Builder{Codec: codec, MhType: multihash.SHA2_256}.Sum(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := blocks.NewBlockWithCid(data, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// store has blocks, and counts how often each was read.
+type store struct {
+	has   map[cid.Cid]blocks.Block
+	fails map[cid.Cid]error
+	heads bool // it can tell what has no links
+	reads chan cid.Cid
+}
+
+func storeOf(all ...blocks.Block) *store {
+	s := &store{has: map[cid.Cid]blocks.Block{}, fails: map[cid.Cid]error{}, reads: make(chan cid.Cid, 1<<12)}
+	for _, b := range all {
+		s.has[b.Cid()] = b
+	}
+	return s
+}
+
+func (s *store) Read(_ context.Context, c cid.Cid) (blocks.Block, error) {
+	s.reads <- c
+	if err := s.fails[c]; err != nil {
+		return nil, err
+	}
+	if b, ok := s.has[c]; ok {
+		return b, nil
+	}
+	return nil, ds.ErrNotFound
+}
+
+func (s *store) DataAlone(_ context.Context, c cid.Cid) bool {
+	b, ok := s.has[c]
+	return s.heads && ok && dag.IsLeaf(b)
+}
+
+func from(roots ...Root) func(func(Root) bool) error {
+	return func(add func(Root) bool) error {
+		for _, r := range roots {
+			add(r)
+		}
+		return nil
+	}
+}
+
+// What is kept is known for sure, or nothing is. (INV-PINNED)
+func TestStopsAtErrors(t *testing.T) {
+	leaf := blockOf(t, "leaf")
+	top := blockOf(t, "", leaf.Cid())
+	undecodable := coded(t, cid.DagProtobuf, []byte("nonsense"))
+	boom := errors.New("boom")
+	unknown := cid.NewCidV1(0x90, top.Cid().Hash())
+	for _, test := range []struct {
+		name  string
+		begin Root
+		read  error // of top
+		fails bool
+		keeps []cid.Cid
+	}{
+		{"whole", Root{Cid: top.Cid(), Whole: true}, nil, false, []cid.Cid{top.Cid(), leaf.Cid()}},
+		{"a pin's block is missing", Root{Cid: top.Cid(), Whole: true}, ds.ErrNotFound, true, nil},
+		{"a block that is still to be fetched is missing", Root{Cid: top.Cid()}, ds.ErrNotFound, false, []cid.Cid{top.Cid()}},
+		{"damaged", Root{Cid: top.Cid()}, &blockrepo.DamagedError{Cid: top.Cid(), Online: true}, true, nil},
+		{"cannot be read", Root{Cid: top.Cid()}, boom, true, nil},
+		{"cannot be decoded", Root{Cid: undecodable.Cid(), Whole: true}, nil, false, []cid.Cid{undecodable.Cid()}},
+		{"codec is not known", Root{Cid: unknown}, nil, true, nil},
+		{"codec is not known, and a pin needs it", Root{Cid: unknown, Whole: true}, nil, true, nil},
+		{"codec is not known, and only the cluster wants it", Root{Cid: unknown, Wanted: true}, nil, false, []cid.Cid{top.Cid()}},
+	} {
+		has := storeOf(leaf, top, undecodable)
+		has.fails[top.Cid()] = test.read
+		m := New(has, nil)
+		err := m.Run(t.Context(), from(test.begin))
+		if test.fails != (err != nil) {
+			t.Errorf("%s: %v", test.name, err)
+		}
+		for _, c := range test.keeps {
+			if !m.Keeps(c) {
+				t.Errorf("%s: %s is not kept", test.name, c)
+			}
+		}
+	}
+	if err := New(storeOf(), nil).Run(t.Context(), func(func(Root) bool) error { return boom }); !errors.Is(err, boom) {
+		t.Errorf("pins that cannot be listed: %v", err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := New(storeOf(), nil).Run(ended, from()); !errors.Is(err, context.Canceled) {
+		t.Errorf("an ended context: %v", err)
+	}
+}
+
+// A marking that goes on keeps exactly what can be reached from all roots together, also of
+// what came between, and reads nothing twice. (INV-PINNED)
+func TestMoreRoots(t *testing.T) {
+	for seed := range uint64(200) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		var all []blocks.Block
+		below := map[cid.Cid]map[cid.Cid]bool{}
+		for i := range 60 {
+			var links []cid.Cid
+			reach := map[cid.Cid]bool{}
+			for range r.IntN(4) {
+				if i == 0 {
+					break
+				}
+				link := all[r.IntN(len(all))].Cid()
+				links, reach[link] = append(links, link), true
+				for c := range below[link] {
+					reach[c] = true
+				}
+			}
+			b := blockOf(t, fmt.Sprint(seed, i), links...)
+			all, below[b.Cid()] = append(all, b), reach
+		}
+		has := storeOf(all...)
+		has.heads = seed%2 == 0
+		strict, want := New(has, nil), map[cid.Cid]bool{}
+		loose := strict
+		for round := range 4 {
+			if round == 3 {
+				loose = New(has, strict)
+			}
+			var roots []Root
+			for range 1 + r.IntN(5) {
+				c := all[r.IntN(len(all))].Cid()
+				roots, want[c] = append(roots, Root{Cid: c, Whole: round < 3}), true
+				for c := range below[c] {
+					want[c] = true
+				}
+			}
+			if err := loose.Run(t.Context(), from(roots...)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, b := range all {
+			if loose.Keeps(b.Cid()) != want[b.Cid()] {
+				t.Errorf("seed %d: block %s is kept: %v", seed, b.Cid(), !want[b.Cid()])
+			}
+		}
+		close(has.reads)
+		reads := map[cid.Cid]int{}
+		for c := range has.reads {
+			if reads[c]++; reads[c] > 1 || has.heads && dag.IsLeaf(has.has[c]) {
+				t.Errorf("seed %d: block %s was read in vain", seed, c)
+			}
+		}
+	}
+}
+
+// What was missing and comes may lead to what was there already. A mark on top of the one that
+// missed it finds that.
+func TestHolesThatClose(t *testing.T) {
+	leaf := blockOf(t, "leaf")
+	inner := blockOf(t, "", leaf.Cid())
+	top := blockOf(t, "", inner.Cid())
+	has := storeOf(leaf, top)
+	first := New(has, nil)
+	if err := first.Run(t.Context(), from(Root{Cid: top.Cid()})); err != nil || first.Keeps(leaf.Cid()) || !first.Keeps(inner.Cid()) {
+		t.Errorf("below a hole something is kept, or the hole is not: %v", err)
+	}
+	has.has[inner.Cid()] = inner
+	next := New(has, first)
+	if err := next.Run(t.Context(), from()); err != nil || !next.Keeps(leaf.Cid()) {
+		t.Errorf("what came is not looked at: %v", err)
+	}
+}
+
+// The same blocks linked again and again, level by level, are 2^40 paths, and one look each.
+func TestManyPaths(t *testing.T) {
+	leaf := blockOf(t, "leaf")
+	all := []blocks.Block{leaf}
+	for i := range 40 {
+		last := all[len(all)-1].Cid()
+		all = append(all, blockOf(t, fmt.Sprint(i), last, leaf.Cid(), last))
+	}
+	has := storeOf(all...)
+	m := New(has, nil)
+	if err := m.Run(t.Context(), from(Root{Cid: all[40].Cid(), Whole: true})); err != nil || len(has.reads) != len(all) {
+		t.Errorf("%d blocks were read %d times, %v", len(all), len(has.reads), err)
+	}
+}
+
+// BenchmarkMemory counts what a marking keeps in memory of each block: of pieces of files,
+// and of others. Run with -benchtime=1x.
+func BenchmarkMemory(b *testing.B) {
+	for _, links := range []bool{false, true} {
+		for _, count := range []int{850_000, 1_000_000} {
+			b.Run(fmt.Sprintf("links-%v-%d", links, count), func(b *testing.B) {
+				for b.Loop() {
+					before := heap()
+					m := New(nil, nil)
+					for i := range count {
+						c := coded(b, cid.DagProtobuf, fmt.Append(nil, i)).Cid()
+						m.push(step{Root: Root{Cid: c}})
+						if links {
+							m.seen.Visit(c)
+						}
+						m.stack = m.stack[:0]
+					}
+					b.ReportMetric(float64(heap()-before)/float64(count), "bytes/block")
+					runtime.KeepAlive(m)
+				}
+			})
+		}
+	}
+}
+
+func heap() uint64 {
+	runtime.GC()
+	var s runtime.MemStats
+	runtime.ReadMemStats(&s)
+	return s.HeapAlloc
+}

@@ -1,2 +1,0 @@
-// Package lent gets blocks from the members of a cluster that hold a pin, without bitswap.
-package lent

@@ -1,2 +1,0 @@
-// Package mounts shows the content of an IPFS node in the file system of its machine, by FUSE.
-package mounts

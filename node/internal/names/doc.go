@@ -1,2 +1,0 @@
-// Package names finds IPNS names without a DHT: the nodes of a cluster tell them to one another.
-package names

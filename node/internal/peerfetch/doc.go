@@ -1,0 +1,2 @@
+// Package peerfetch gets blocks from the members of a cluster that hold a pin, without bitswap.
+package peerfetch

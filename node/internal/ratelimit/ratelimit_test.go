@@ -1,0 +1,124 @@
+package ratelimit_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
+)
+
+const block = 256 << 10
+
+// fetch gets so many blocks, each as soon as it was asked for.
+func fetch(ctx context.Context, p *ratelimit.Purse, blocks int, waits func()) error {
+	defer p.Close()
+	for blocks > 0 {
+		some := p.Some(blocks, 0)
+		if err := p.Pay(ctx, some, waits); err != nil {
+			return err
+		}
+		for range some {
+			p.Came(block)
+		}
+		blocks -= some
+	}
+	return p.Pay(ctx, 0, waits)
+}
+
+// However many fetch at once, and however few blocks each has, they stay within the budget.
+func TestBudgetHolds(t *testing.T) {
+	for name, test := range map[string]struct{ fetches, blocks int }{"a few large ones": {4, 100}, "many small ones": {400, 1}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, began := ratelimit.New(4*block), time.Now()
+				var all sync.WaitGroup
+				for i := range test.fetches {
+					all.Go(func() {
+						if err := fetch(t.Context(), b.Purse(i%2 == 0), test.blocks, func() {}); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				all.Wait()
+				if took := time.Since(began); took < 99*time.Second || took > 101*time.Second {
+					t.Errorf("400 blocks of a quarter of a second each took %s", took)
+				}
+				if b.Waited() < 99*time.Second {
+					t.Errorf("they waited for %s", b.Waited())
+				}
+			})
+		})
+	}
+}
+
+// One new pin has half of the budget, however many old ones are fetched, and all of it
+// when it is alone.
+func TestNewAndOldPinsShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := ratelimit.New(4 * block)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var old sync.WaitGroup
+		signs := make([]int, 30)
+		for i := range signs {
+			old.Go(func() {
+				if err := fetch(ctx, b.Purse(true), 1<<20, func() { signs[i]++ }); !errors.Is(err, context.Canceled) {
+					t.Error(err)
+				}
+			})
+		}
+		for _, alone := range []bool{false, true} {
+			began := time.Now()
+			if err := fetch(t.Context(), b.Purse(false), 100, func() {}); err != nil {
+				t.Error(err)
+			}
+			want := 50 * time.Second
+			if alone {
+				want = 25 * time.Second
+			}
+			if took := time.Since(began); took < want-3*time.Second || took > want+3*time.Second {
+				t.Errorf("alone %t: 25 seconds' worth took %s", alone, took)
+			}
+			cancel()
+			old.Wait()
+		}
+		for i, n := range signs {
+			if n < 30 {
+				t.Errorf("fetch %d waited for 50 seconds and gave %d signs of life", i, n)
+			}
+		}
+	})
+}
+
+// What was paid for and did not come is not lost, nor is what came unpaid forgotten.
+func TestWhatIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := ratelimit.New(4 * block)
+		began := time.Now()
+		for range 40 { // each gets one block, pays for more, and is called off
+			p := b.Purse(false)
+			p.Came(block)
+			if err := p.Pay(t.Context(), p.Some(10, 0), func() {}); err != nil {
+				t.Error(err)
+			}
+			p.Close()
+		}
+		if took := time.Since(began); took < 9*time.Second || took > 11*time.Second {
+			t.Errorf("40 blocks took %s", took)
+		}
+	})
+}
+
+func TestNoBudget(t *testing.T) {
+	p := ratelimit.New(0).Purse(false)
+	if n := p.Some(500, 100); n != 500 {
+		t.Errorf("%d of 500 blocks may be asked for", n)
+	}
+	if err := fetch(t.Context(), p, 1000, nil); err != nil || ratelimit.New(0).Waited() != 0 {
+		t.Error(err)
+	}
+}

@@ -1,2 +1,0 @@
-// Package within makes DAG roots that lie in their own CIDs, and so need no block.
-package within
