@@ -92,7 +92,7 @@ type bulkSending struct {
 func (b *bulkSending) run(ctx context.Context) error {
 	policy := b.client.retry
 	at := int(b.client.last.Load())
-	again := backoff.Between(policy.first, policy.most)
+	again := backoff.New(policy.first, policy.most)
 	for attempt, since := 1, time.Now(); b.window.waits(); attempt++ {
 		before := b.done
 		target := b.client.targets[at%len(b.client.targets)]

@@ -95,7 +95,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 		key = rand.Text() // net/http, too, repeats what has a key, and does not tell
 	}
 	uncertain := false // some peer may have carried out the request, and did not answer
-	again := backoff.Between(s.retry.first, s.retry.most)
+	again := backoff.New(s.retry.first, s.retry.most)
 	began := time.Now()
 	for attempt := 1; ; attempt++ {
 		resp, err := s.tryAll(ctx, k, key, &uncertain)

@@ -54,7 +54,7 @@ func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStat
 			return status, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", id, target, strings.Join(v.reasons, "; "))
 		}
 		failedBefore = v.failed
-		if !backoff.For(ctx, interval) {
+		if !backoff.Sleep(ctx, interval) {
 			return last, waitEnded(ctx, id, target, last)
 		}
 	}

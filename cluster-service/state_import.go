@@ -389,7 +389,7 @@ func (i *importer) settle(ctx context.Context, batch *admin.Lines, do func(conte
 		if try == importRetries {
 			return sum, err
 		}
-		if !backoff.For(ctx, time.Duration(try)*time.Second) {
+		if !backoff.Sleep(ctx, time.Duration(try)*time.Second) {
 			return sum, context.Cause(ctx)
 		}
 	}

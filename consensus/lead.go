@@ -103,7 +103,7 @@ func (l *leading) reachBarrier(ctx context.Context, current *leadership) {
 		}
 		// While leadership is being handed over, raft refuses; the transfer may
 		// fail and leave it here.
-		if !backoff.For(ctx, barrierRetry) {
+		if !backoff.Sleep(ctx, barrierRetry) {
 			return
 		}
 	}

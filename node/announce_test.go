@@ -60,7 +60,7 @@ func TestNewRootIsFound(t *testing.T) {
 				t.Fatal(err)
 			}
 			for !knows(t, between, blk.Cid()) { // the holder has told the network
-				if !backoff.For(ctx, 20*time.Millisecond) {
+				if !backoff.Sleep(ctx, 20*time.Millisecond) {
 					t.Fatalf("nobody was told of %s; the holder says %+v", text, holder.Announcing(t.Context()))
 				}
 			}
@@ -114,7 +114,7 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 	}
 	for _, pin := range pins[:3] {
 		for !knows(t, between, pin.Cid.Cid) {
-			if !backoff.For(ctx, 20*time.Millisecond) {
+			if !backoff.Sleep(ctx, 20*time.Millisecond) {
 				t.Fatalf("nobody was told of the %s pin", pin.Mode)
 			}
 		}

@@ -74,7 +74,7 @@ func BenchmarkFetch(b *testing.B) {
 		host := sink.current().core.PeerHost
 		ctx := testContext(b)
 		for err := host.Connect(ctx, info(source)); err != nil; err = host.Connect(ctx, info(source)) {
-			if !backoff.For(ctx, 100*time.Millisecond) { // both may have dialled at the same instant
+			if !backoff.Sleep(ctx, 100*time.Millisecond) { // both may have dialled at the same instant
 				b.Fatal(err)
 			}
 		}

@@ -84,7 +84,7 @@ func TestFetchFromSlowMember(t *testing.T) {
 	c.Lend = func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
 			for b, err := range lend(ctx, of, wanted) {
-				if !backoff.For(ctx, 50*time.Millisecond) || !yield(b, err) {
+				if !backoff.Sleep(ctx, 50*time.Millisecond) || !yield(b, err) {
 					return
 				}
 			}

@@ -69,7 +69,7 @@ func (a *absence) explains(ctx context.Context, failure error) bool {
 			a.why.Store(api.AsError(err))
 			return true
 		}
-		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= awayNotice || !backoff.For(ctx, awayLook) {
+		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= awayNotice || !backoff.Sleep(ctx, awayLook) {
 			return false
 		}
 	}

@@ -344,7 +344,7 @@ func (n *fakeNode) fetches(c cid.Cid) int {
 
 // takeTime lets fake time pass.
 func takeTime(ctx context.Context, d time.Duration) error {
-	if d == 0 || backoff.For(ctx, d) {
+	if d == 0 || backoff.Sleep(ctx, d) {
 		return nil
 	}
 	return ctx.Err()

@@ -75,9 +75,9 @@ func (f *fetcher) run(ctx context.Context) error {
 		timer.Reset(wait)
 		f.ledger.outcomes.queue(f.ledger.queued())
 		if len(started) >= crowd {
-			backoff.For(ctx, longBreath)
+			backoff.Sleep(ctx, longBreath)
 		} else if len(started) > 0 {
-			backoff.For(ctx, breath)
+			backoff.Sleep(ctx, breath)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (f *fetcher) more(ctx context.Context, one *fetch) error {
 	}
 	for f.absence.noticed() { // it would only find out, too
 		one.progress(0, 0) // it keeps its worker, or all would have one when the node is back
-		if !backoff.For(ctx, awayLook) {
+		if !backoff.Sleep(ctx, awayLook) {
 			return ctx.Err()
 		}
 	}

@@ -105,7 +105,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		case <-ctx.Done():
 		}
 		if early := gather - time.Since(began); early > 0 {
-			backoff.For(ctx, early)
+			backoff.Sleep(ctx, early)
 		}
 	}
 	return nil

@@ -98,7 +98,7 @@ func (l *ledger) keep(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if !backoff.For(ctx, keepWithin) {
+		if !backoff.Sleep(ctx, keepWithin) {
 			return nil
 		}
 		if err := l.store.Sync(l.latest(), l.latest); err != nil {

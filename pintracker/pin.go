@@ -74,9 +74,9 @@ func (p *pinner) run(ctx context.Context) error {
 			return err
 		}
 		if count += len(ops); count < manyPins {
-			backoff.For(ctx, breath)
+			backoff.Sleep(ctx, breath)
 		} else if p.waiting() < batchSize {
-			backoff.For(ctx, pinEvery)
+			backoff.Sleep(ctx, pinEvery)
 		}
 	}
 	return nil

@@ -58,7 +58,7 @@ func (r *recognition) recognize(ctx context.Context) (rest *string, err error) {
 	id, err := r.node.RepoID(ctx)
 	for ; err != nil; id, err = r.node.RepoID(ctx) {
 		r.logger.Warn("the IPFS repository cannot be asked for its ID", "err", err, "next_try", lookAgain)
-		if !backoff.For(ctx, lookAgain) {
+		if !backoff.Sleep(ctx, lookAgain) {
 			return nil, nil
 		}
 	}
@@ -99,7 +99,7 @@ func (r *recognition) exchanged(ctx context.Context, was, is string) error {
 // happens to a node that runs elsewhere.
 func (r *recognition) watch(ctx context.Context) error {
 	records := r.claims.store
-	for backoff.For(ctx, lookAgain) {
+	for backoff.Sleep(ctx, lookAgain) {
 		id, err := r.node.RepoID(ctx)
 		if err != nil {
 			continue // it is away, or closes

@@ -37,7 +37,7 @@ func (s *strays) run(ctx context.Context) error {
 	}
 	// A new peer knows no pins yet, and everything would look like a stray.
 	for err := s.current(ctx); err != nil; err = s.current(ctx) {
-		if !backoff.For(ctx, lookAgain) {
+		if !backoff.Sleep(ctx, lookAgain) {
 			return nil
 		}
 	}
@@ -48,7 +48,7 @@ func (s *strays) run(ctx context.Context) error {
 			return err
 		case failed != nil:
 			s.logger.Warn("the pins of the IPFS node cannot be listed", "err", failed, "next_try", lookAgain)
-			if !backoff.For(ctx, lookAgain) {
+			if !backoff.Sleep(ctx, lookAgain) {
 				return nil
 			}
 			continue

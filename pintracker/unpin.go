@@ -45,7 +45,7 @@ func (u *unpinner) run(ctx context.Context) error {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		if u.absence.lasts(ctx) {
-			backoff.For(ctx, awayLook)
+			backoff.Sleep(ctx, awayLook)
 			continue
 		}
 		ops, waited, wait, err := u.start(queue)
@@ -58,7 +58,7 @@ func (u *unpinner) run(ctx context.Context) error {
 				return err
 			}
 			if took := time.Since(begun); waited < unpinLate && u.ledger.newPinSince(begun) {
-				backoff.For(ctx, min(unpinRest*took, unpinRestMost))
+				backoff.Sleep(ctx, min(unpinRest*took, unpinRestMost))
 			}
 			continue
 		}

@@ -251,7 +251,7 @@ func TestOlderMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	for told := []protocol.ID(nil); len(told) == 0; { // libp2p tells others of new protocols a moment later
-		backoff.For(t.Context(), time.Millisecond)
+		backoff.Sleep(t.Context(), time.Millisecond)
 		told, _ = caller.Peerstore().SupportsProtocols(callee.ID(), api.RPCProtocol)
 	}
 	if _, err := c.AskToJoin(t.Context(), callee.ID(), api.JoinRequest{Member: api.Member{ID: caller.ID()}}); err != nil {

@@ -91,7 +91,7 @@ func (s server) retry(ctx context.Context, retryable func(error) bool, attempt f
 		}
 		wait := max(delay, status.retryAfter)
 		s.notify(fmt.Sprintf("%v; trying again in %s", err, wait))
-		if !backoff.For(ctx, wait) {
+		if !backoff.Sleep(ctx, wait) {
 			return ctx.Err()
 		}
 	}

@@ -79,7 +79,7 @@ func (c *confirmations) run(ctx context.Context, mine *confirmation) {
 	if begun() {
 		return
 	}
-	if wait := confirmPause - time.Since(c.last); wait > 0 && !backoff.For(ctx, wait) {
+	if wait := confirmPause - time.Since(c.last); wait > 0 && !backoff.Sleep(ctx, wait) {
 		return
 	}
 	c.mu.Lock()

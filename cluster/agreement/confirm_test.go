@@ -21,7 +21,7 @@ func TestConfirmations(t *testing.T) {
 		c := newConfirmations(func(ctx context.Context) (uint64, error) {
 			begun++
 			index := begun
-			if !backoff.For(ctx, time.Second) {
+			if !backoff.Sleep(ctx, time.Second) {
 				return 0, api.Errorf(api.CodeUnavailable, "called off: %w", ctx.Err())
 			}
 			return index, nil

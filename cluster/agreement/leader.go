@@ -38,7 +38,7 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 	var err error
 	ambiguous := false
 	patience := time.Now().Add(c.leaderWait)
-	for again := backoff.Between(20*time.Millisecond, 500*time.Millisecond); ; {
+	for again := backoff.New(20*time.Millisecond, 500*time.Millisecond); ; {
 		leader, known := c.log.Leader()
 		switch {
 		case !known:
@@ -105,7 +105,7 @@ func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there fun
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for backoff.For(ctx, leaderPoll) {
+		for backoff.Sleep(ctx, leaderPoll) {
 			if now, known := c.log.Leader(); known && now != leader {
 				cancel()
 			}

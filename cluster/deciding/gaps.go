@@ -87,7 +87,7 @@ func (g *gaps) part(ctx context.Context, until time.Time, lines int) (size int, 
 	case <-ctx.Done():
 		return 0, nil, context.Cause(ctx)
 	}
-	if wait := min(time.Until(g.free), time.Until(until)); wait > 0 && g.wanted() && !backoff.For(ctx, wait) {
+	if wait := min(time.Until(g.free), time.Until(until)); wait > 0 && g.wanted() && !backoff.Sleep(ctx, wait) {
 		<-g.turn
 		return 0, nil, context.Cause(ctx)
 	}

@@ -78,7 +78,7 @@ func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *roun
 				}
 			}
 			if len(page) == heldPage {
-				backoff.For(ctx, excessPause)
+				backoff.Sleep(ctx, excessPause)
 			}
 		}
 	}

@@ -113,7 +113,7 @@ func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 					}
 				}
 				if len(page) == heldPage {
-					backoff.For(ctx, excessPause)
+					backoff.Sleep(ctx, excessPause)
 				}
 			}
 		}

@@ -39,7 +39,7 @@ func (c *Duties) Lead(ctx context.Context) {
 	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.agreement.RaiseVersion(ctx) }) })
 	loops.Go(func() {
 		defer c.clock.NoteExpiry("")
-		if backoff.For(ctx, firstReports) {
+		if backoff.Sleep(ctx, firstReports) {
 			backoff.Every(ctx, expiryInterval, func() { c.Expire(ctx) })
 		}
 	})

@@ -38,7 +38,7 @@ type look struct {
 // a pin then. Errors: that of ctx, which all who look share; unavailable, when
 // nobody can be asked.
 func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.GlobalPinInfo, error) {
-	if !backoff.For(ctx, min(wait, lookLatest)) {
+	if !backoff.Sleep(ctx, min(wait, lookLatest)) {
 		return api.GlobalPinInfo{}, ctx.Err()
 	}
 	l.mu.Lock()
@@ -52,7 +52,7 @@ func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.Gl
 	mine.pins = append(mine.pins, pin)
 	l.mu.Unlock()
 	if first {
-		backoff.For(ctx, lookPause) // others join
+		backoff.Sleep(ctx, lookPause) // others join
 		l.mu.Lock()
 		l.next = nil
 		l.mu.Unlock()

@@ -82,7 +82,7 @@ func (m *misplaced) tasks(ctx context.Context, unmet *shortage) iter.Seq2[mover.
 				}
 			}
 			if len(page) == heldPage {
-				backoff.For(ctx, excessPause)
+				backoff.Sleep(ctx, excessPause)
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func (s *stuckPins) conditions() []api.Condition {
 // watchStuck keeps the alert about stuck pins up to date until ctx ends.
 func (c *Duties) watchStuck(ctx context.Context) {
 	defer c.stuck.alert.Store(nil)
-	for rest := stuckInterval; backoff.For(ctx, rest); {
+	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
 		begun := time.Now()
 		if pins, some, err := c.countStuck(ctx); err != nil {
 			c.logger.Debug("stuck pins not counted", "err", err) // the last count stands

@@ -96,7 +96,7 @@ func (c *Seats) copiesAway(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, copiesTime)
 	defer cancel()
 	for other, is := c.undecided(id); is; other, is = c.undecided(id) {
-		if !backoff.For(ctx, undecidedLook) {
+		if !backoff.Sleep(ctx, undecidedLook) {
 			return api.Errorf(api.CodeConflict, "%s does not answer, and the IPFS node of %s comes and goes, so nobody knows which pins they have whole: try again in a moment (or risk to lose some: 'cluster-ctl peers rm --force')",
 				c.peers.Called(id), c.peers.Called(other))
 		}
@@ -161,7 +161,7 @@ func othersHeard(ctx context.Context, among *peers.Peers, id peer.ID, index uint
 		if !is {
 			return nil
 		}
-		if !backoff.For(ctx, undecidedLook) {
+		if !backoff.Sleep(ctx, undecidedLook) {
 			return api.Errorf(api.CodeConflict, "%s does not answer, and %s has not looked at the latest changes of the pinset yet, so nobody knows which pins it has whole: try again in a moment (or risk to lose some: 'cluster-ctl peers rm --force')",
 				among.Called(id), among.Called(other))
 		}

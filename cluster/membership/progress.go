@@ -63,7 +63,7 @@ const lookAgain = 100 * time.Millisecond
 func (p *progress) patiently(ctx context.Context, try func() error) error {
 	for {
 		err := try()
-		if !errors.Is(err, api.ErrConflict) || !p.young() || !backoff.For(ctx, lookAgain) {
+		if !errors.Is(err, api.ErrConflict) || !p.young() || !backoff.Sleep(ctx, lookAgain) {
 			return err
 		}
 	}

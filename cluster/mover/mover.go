@@ -115,7 +115,7 @@ func (m *Mover) do(ctx context.Context, work *Work) (whole bool) {
 
 // watch returns when the work does not stand any more, or with ctx.
 func (m *Mover) watch(ctx context.Context, work *Work, total *tally) {
-	for told := time.Now(); backoff.For(ctx, glanceInterval); {
+	for told := time.Now(); backoff.Sleep(ctx, glanceInterval); {
 		if !work.Stands() {
 			return
 		}

@@ -55,7 +55,7 @@ func (p *Prover) Examine(ctx context.Context) {
 		e.suspects = append(e.suspects, &suspect{Doubt: doubt, least: -doubtFrom, told: time.Now()})
 	}
 	e.tell()
-	for backoff.For(ctx, examineInterval) {
+	for backoff.Sleep(ctx, examineInterval) {
 		e.next(ctx)
 	}
 }

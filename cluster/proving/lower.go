@@ -68,7 +68,7 @@ func (p *Prover) otherwise(ctx context.Context, pin api.Pin, shown api.Proof, on
 
 // remains says whether a pin is the same still after this peer has had time to hear of a change.
 func (p *Prover) remains(ctx context.Context, pin api.Pin) bool {
-	if !backoff.For(ctx, hearTime) {
+	if !backoff.Sleep(ctx, hearTime) {
 		return false
 	}
 	now, exists, err := p.deps.State.Get(pin.Cid.Cid)

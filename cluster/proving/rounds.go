@@ -17,7 +17,7 @@ const interval = time.Minute
 // Run asks other peers about pins that this one has, too, one after the other, until ctx
 // ends.
 func (p *Prover) Run(ctx context.Context) {
-	for backoff.For(ctx, interval/2+rand.N(interval)) {
+	for backoff.Sleep(ctx, interval/2+rand.N(interval)) {
 		if err := p.round(ctx); err != nil && ctx.Err() == nil {
 			p.deps.Logger.Debug("no peer was asked to show a pin", "err", err)
 		}

@@ -71,7 +71,7 @@ func AskLeave(ctx context.Context, dir string, in *kube.Pod, tell func(api.Drain
 // so for ever, and a pod that hangs could not be restarted.
 func awaitSilence(ctx context.Context, alive func(context.Context) error) error {
 	for failed := 0; failed < 3; failed++ {
-		if !backoff.For(ctx, silence) {
+		if !backoff.Sleep(ctx, silence) {
 			return nil
 		}
 		bounded, cancel := context.WithTimeout(ctx, silence)

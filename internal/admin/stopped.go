@@ -237,7 +237,7 @@ func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 			return api.Errorf(api.CodeConflict, "the log of this peer names other members, so it cannot take in pins alone: start it and import again while it runs")
 		}
 	}
-	for again := backoff.Between(10*time.Millisecond, 200*time.Millisecond); ; {
+	for again := backoff.New(10*time.Millisecond, 200*time.Millisecond); ; {
 		index, err := s.log.ReadIndex(ctx)
 		if err == nil {
 			return s.log.WaitApplied(ctx, index)

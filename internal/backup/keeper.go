@@ -96,7 +96,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			k.logger.Error("no backup of the pinset was made", "folder", k.config.Folder, "err", err, "next_try", wait)
 		}
 		k.begin(time.Time{})
-		if !backoff.For(ctx, wait) {
+		if !backoff.Sleep(ctx, wait) {
 			return nil
 		}
 	}

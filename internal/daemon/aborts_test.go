@@ -118,7 +118,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 		return ""
 	}
 	for tries := 0; left() != ""; tries++ {
-		if tries == 1000 || !backoff.For(t.Context(), 20*time.Millisecond) {
+		if tries == 1000 || !backoff.Sleep(t.Context(), 20*time.Millisecond) {
 			buf := make([]byte, 1<<20)
 			t.Fatalf("%s are left\n%s", left(), buf[:runtime.Stack(buf, true)])
 		}

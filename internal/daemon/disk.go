@@ -109,7 +109,7 @@ func (k *disks) Run(ctx context.Context) error {
 	for {
 		found := k.look(ctx)
 		k.found.Store(&found)
-		if !backoff.For(ctx, diskInterval) {
+		if !backoff.Sleep(ctx, diskInterval) {
 			return nil
 		}
 	}

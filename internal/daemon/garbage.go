@@ -83,7 +83,7 @@ func (c collecting) Await(ctx context.Context) (proceed bool, err error) {
 		looked, counts := d.tracker.Looked(), d.tracker.Counts()
 		return looked < applied || counts[api.StatusUnpinQueued]+counts[api.StatusUnpinning] > 0
 	}
-	for unpinning() && backoff.For(ctx, 10*time.Millisecond) {
+	for unpinning() && backoff.Sleep(ctx, 10*time.Millisecond) {
 	}
 	return true, err
 }

@@ -75,7 +75,7 @@ func (o owned) Leave(ctx context.Context, in *kube.Pod, tell func(api.Drain)) (s
 			return o.membership.Depart(ctx, departure)
 		default:
 		}
-		if time.Since(begun) >= patience || !backoff.For(ctx, time.Second) {
+		if time.Since(begun) >= patience || !backoff.Sleep(ctx, time.Second) {
 			return "", api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
 		}
 	}

@@ -97,7 +97,7 @@ func (d *Daemon) awaitResync(ctx context.Context, s *stages) error {
 			return err
 		default:
 		}
-		if !backoff.For(ctx, resyncRetry) {
+		if !backoff.Sleep(ctx, resyncRetry) {
 			return ctx.Err()
 		}
 	}

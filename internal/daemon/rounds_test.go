@@ -76,7 +76,7 @@ func TestStartsAndStops(t *testing.T) {
 	most := remains{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)
 	for tries := 0; now.goroutines > most.goroutines || now.files > most.files || now.heap > most.heap; tries++ {
-		if tries == 200 || !backoff.For(t.Context(), 20*time.Millisecond) {
+		if tries == 200 || !backoff.Sleep(t.Context(), 20*time.Millisecond) {
 			var running strings.Builder
 			_ = pprof.Lookup("goroutine").WriteTo(&running, 1) // into memory
 			t.Fatalf("after 5 rounds %+v, after %d more %+v\n%s", first, rounds, now, running.String())

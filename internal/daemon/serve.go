@@ -70,7 +70,7 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 func introduce(ctx context.Context, report func(context.Context) error, expected func() bool) error {
 	for {
 		err := report(ctx)
-		if err == nil || !expected() || !backoff.For(ctx, introduceLook) {
+		if err == nil || !expected() || !backoff.Sleep(ctx, introduceLook) {
 			return err
 		}
 	}

@@ -49,7 +49,7 @@ func usedFolder(t *testing.T) datadir.Folder {
 			if made, err := os.ReadDir(snapshots); err == nil && len(made) > 0 {
 				return nil
 			}
-			if !backoff.For(t.Context(), 10*time.Millisecond) {
+			if !backoff.Sleep(t.Context(), 10*time.Millisecond) {
 				return t.Context().Err()
 			}
 		}

@@ -63,7 +63,7 @@ func usedRepository(t *testing.T) (dir string) {
 				if err != nil || info.Status == api.StatusPinned {
 					break
 				}
-				if !backoff.For(t.Context(), 10*time.Millisecond) {
+				if !backoff.Sleep(t.Context(), 10*time.Millisecond) {
 					return fmt.Errorf("%s is %s", c, info.Status)
 				}
 			}
@@ -193,7 +193,7 @@ func notPinned(t *testing.T, d *Daemon, c cid.Cid) bool {
 		if info, _, err := d.tracker.Status(c); err == nil && info.Status != api.StatusPinned {
 			return true
 		}
-		if !backoff.For(t.Context(), 10*time.Millisecond) {
+		if !backoff.Sleep(t.Context(), 10*time.Millisecond) {
 			break
 		}
 	}

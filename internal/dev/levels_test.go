@@ -67,7 +67,7 @@ func (l *levelled) await(ctx context.Context, blocks uint64) {
 		if err == nil && at.Status == api.StatusPinned && at.Blocks == blocks {
 			return
 		}
-		if !backoff.For(ctx, 10*time.Millisecond) {
+		if !backoff.Sleep(ctx, 10*time.Millisecond) {
 			l.Fatalf("it is %s with %d blocks, want pinned with %d: %s %v", at.Status, at.Blocks, blocks, at.Error, err)
 		}
 	}

@@ -30,7 +30,7 @@ func BenchmarkPinDuringRepair(b *testing.B) {
 			none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
 			others := pinAlways(b, c, func(b *testing.B, key uint64) api.Cid { return inside(b, key+uint64(b.N)) })
 			alone := func() float64 {
-				rate, _ := others.during(func() { backoff.For(b.Context(), aloneFor/2) })
+				rate, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor/2) })
 				return rate
 			}
 			before := alone()
@@ -84,7 +84,7 @@ func lose(b *testing.B, c *client.Client, id peer.ID) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for backoff.For(b.Context(), 100*time.Millisecond) {
+	for backoff.Sleep(b.Context(), 100*time.Millisecond) {
 		now, err := c.Repair(b.Context())
 		if err != nil {
 			b.Fatal(err)
@@ -107,7 +107,7 @@ func drain(b *testing.B, c *client.Client, id peer.ID) {
 			b.Fatal(err)
 		}
 		first = max(first, now.PinsLeft)
-		if now.PinsLeft <= max(uint64(b.N)/100, first-min(first, uint64(b.N))) || !backoff.For(b.Context(), 100*time.Millisecond) {
+		if now.PinsLeft <= max(uint64(b.N)/100, first-min(first, uint64(b.N))) || !backoff.Sleep(b.Context(), 100*time.Millisecond) {
 			return
 		}
 	}

@@ -66,7 +66,7 @@ func BenchmarkPinDuringUnpin(b *testing.B) {
 	none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning, Local: true})
 
 	others := pinAlways(b, c, madeUp)
-	alone, _ := others.during(func() { backoff.For(b.Context(), aloneFor) })
+	alone, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor) })
 	b.ResetTimer()
 	unpin, unpinFor := others.during(func() {
 		bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inside(b, key), Unpin: true} })
@@ -93,7 +93,7 @@ func none(b *testing.B, c *client.Client, query api.StatusQuery) {
 				b.Error(err)
 				return
 			}
-			some = backoff.For(b.Context(), 50*time.Millisecond)
+			some = backoff.Sleep(b.Context(), 50*time.Millisecond)
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		if err := c.Compare(ctx); err != nil && !errors.Is(err, ctx.Err()) {
 			return err
 		}
-		if !backoff.For(ctx, compareInterval) {
+		if !backoff.Sleep(ctx, compareInterval) {
 			return nil
 		}
 	}
@@ -140,7 +140,7 @@ func (c *Checker) repeat(ctx context.Context, consequence string, step func(cont
 	backoff.Every(ctx, compareInterval, func() {
 		if err := step(ctx); err != nil && ctx.Err() == nil {
 			c.deps.Logger.Warn(consequence, "err", err, "next_try", retryInterval)
-			backoff.For(ctx, retryInterval)
+			backoff.Sleep(ctx, retryInterval)
 		}
 	})
 }

@@ -121,7 +121,7 @@ func (e entrance) enter(ctx context.Context, founds bool) (datadir.ClusterInfo, 
 	defer h.Close()
 	h.SetStreamHandler(waitingProtocol, func(s network.Stream) { _ = s.Reset() })
 	begun, strange, other, told := time.Now(), 0, 0, time.Duration(0)
-	for again := backoff.Between(enterFirstPause, enterLastPause); ; {
+	for again := backoff.New(enterFirstPause, enterLastPause); ; {
 		info, err := e.ask(ctx, h)
 		absent := errors.Is(err, swarm.ErrNobody)
 		switch {

@@ -88,12 +88,12 @@ const maxTokenTTL = 30 * 24 * time.Hour
 // cluster's from the first entry.
 func (i Issuer) KeepCredential(ctx context.Context, secret Secret) error {
 	hash := sha256.Sum256([]byte(secret.credential()))
-	for again := backoff.Between(enterFirstPause, enterLastPause); i.waitFounded(ctx) != nil; {
+	for again := backoff.New(enterFirstPause, enterLastPause); i.waitFounded(ctx) != nil; {
 		if !again.Wait(ctx) {
 			return nil
 		}
 	}
-	for again := backoff.Between(enterFirstPause, enterLastPause); ; {
+	for again := backoff.New(enterFirstPause, enterLastPause); ; {
 		err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: never, Reusable: true})
 		if err == nil || api.CodeOf(err) == api.CodeConflict { // it is known already
 			break

@@ -167,7 +167,7 @@ func askMember(ctx context.Context, client *rpc.Client, member peer.ID, request 
 			request.IPFS = "" // members of earlier versions refuse a request with this field
 			continue
 		}
-		if api.CodeOf(err) != api.CodeRateLimited || !backoff.For(ctx, enterFirstPause) {
+		if api.CodeOf(err) != api.CodeRateLimited || !backoff.Sleep(ctx, enterFirstPause) {
 			return reply, err
 		}
 	}

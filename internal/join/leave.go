@@ -108,7 +108,7 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 			}
 			asked = time.Now()
 		}
-		if !backoff.For(ctx, wait) {
+		if !backoff.Sleep(ctx, wait) {
 			return "", context.Cause(ctx)
 		}
 	}
@@ -157,7 +157,7 @@ func (m *Membership) Return(ctx context.Context, heirs Heirs) error {
 		m.returning = false
 		return true
 	}
-	for again := backoff.Between(leaveLook, leaveAgain); !back() && again.Wait(ctx); {
+	for again := backoff.New(leaveLook, leaveAgain); !back() && again.Wait(ctx); {
 		if m.dismissed.Load() {
 			return api.Errorf(api.CodeConflict, "this peer's pod is wanted again, and its cluster has removed the peer meanwhile; started once more, it joins as a new one")
 		}

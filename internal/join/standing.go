@@ -38,7 +38,7 @@ const standingTimeout = 3 * time.Second
 // a cluster whose majority lives, must not be what ends the majority's peers.
 func (m *Membership) WatchStanding(ctx context.Context, pinset Pinset, others Others) error {
 	every, last := standingInterval, time.Now()
-	for backoff.For(ctx, standingInterval) {
+	for backoff.Sleep(ctx, standingInterval) {
 		if others.Led() {
 			m.setOutside(nil)
 			every = standingInterval

@@ -146,7 +146,7 @@ func (l *List) Finish(ctx context.Context, old api.Pin, next api.Cid, patience t
 		if done, why := l.finish(ctx, old.Cid, r); done {
 			return why
 		}
-		if time.Now().Add(wait).After(end) || !backoff.For(ctx, wait) {
+		if time.Now().Add(wait).After(end) || !backoff.Sleep(ctx, wait) {
 			break
 		}
 	}
@@ -236,7 +236,7 @@ func (l *List) Run(ctx context.Context) error {
 			}
 		}
 		l.look(ctx)
-		if !backoff.For(ctx, lookEvery) {
+		if !backoff.Sleep(ctx, lookEvery) {
 			return nil
 		}
 	}

@@ -95,7 +95,7 @@ func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 		if err != nil && ctx.Err() == nil {
 			return w.result, err
 		}
-		if !backoff.For(ctx, min(max(time.Since(begun)/4, shortestPoll), longest)) {
+		if !backoff.Sleep(ctx, min(max(time.Since(begun)/4, shortestPoll), longest)) {
 			return w.result, api.Errorf(api.CodeUnavailable, "%w (%s)", ctx.Err(), w.shortfall())
 		}
 	}

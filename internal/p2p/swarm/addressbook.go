@@ -99,7 +99,7 @@ func (b *AddressBook) Run(ctx context.Context) error {
 				}
 			})
 		}
-		if !backoff.For(ctx, addressInterval) {
+		if !backoff.Sleep(ctx, addressInterval) {
 			return nil
 		}
 	}

@@ -42,7 +42,7 @@ func TestDeadMembersHoldNobodyUp(t *testing.T) {
 				connected[m.ID] = alive
 				mu.Unlock()
 				if !alive {
-					backoff.For(ctx, 2*dialTimeout)
+					backoff.Sleep(ctx, 2*dialTimeout)
 				}
 				mu.Lock()
 				defer mu.Unlock()

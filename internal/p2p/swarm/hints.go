@@ -56,7 +56,7 @@ func (i *Hints) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	for again := backoff.Between(hintFirstPause, hintLastPause); ; {
+	for again := backoff.New(hintFirstPause, hintLastPause); ; {
 		if i.missesMembers() {
 			sideBySide(i.at, func(at multiaddr.Multiaddr) {
 				if err := i.follow(ctx, at); err != nil && ctx.Err() == nil {

@@ -127,7 +127,7 @@ func InMemory(dir string) bool {
 func (r *Reserve) Run(ctx context.Context) error {
 	for {
 		r.Look()
-		if !backoff.For(ctx, interval) {
+		if !backoff.Sleep(ctx, interval) {
 			return nil
 		}
 	}

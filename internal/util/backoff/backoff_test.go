@@ -10,16 +10,16 @@ import (
 func TestFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
-		if !For(t.Context(), time.Minute) || time.Since(begun) != time.Minute {
+		if !Sleep(t.Context(), time.Minute) || time.Since(begun) != time.Minute {
 			t.Errorf("ended after %s", time.Since(begun))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begun = time.Now()
-		if For(ctx, time.Minute) || time.Since(begun) != time.Second {
+		if Sleep(ctx, time.Minute) || time.Since(begun) != time.Second {
 			t.Errorf("with a context that ended it took %s", time.Since(begun))
 		}
-		if For(ctx, 0) {
+		if Sleep(ctx, 0) {
 			t.Error("a context that has ended allows to go on")
 		}
 	})
@@ -39,7 +39,7 @@ func TestEvery(t *testing.T) {
 
 func TestDoubling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := Between(20*time.Millisecond, 100*time.Millisecond)
+		p := New(20*time.Millisecond, 100*time.Millisecond)
 		for _, want := range []time.Duration{20, 40, 80, 100, 100, 0, 20, 40} {
 			if want == 0 {
 				p.Reset()

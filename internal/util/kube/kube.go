@@ -84,7 +84,7 @@ func (p Pod) ask(ctx context.Context, name string) (statefulSet, error) {
 		return statefulSet{}, err
 	}
 	defer client.CloseIdleConnections()
-	for again := backoff.Between(time.Second/4, 2*time.Second); ; {
+	for again := backoff.New(time.Second/4, 2*time.Second); ; {
 		set, final, err := p.get(ctx, client, name)
 		if err == nil || final || !again.Wait(ctx) {
 			return set, err

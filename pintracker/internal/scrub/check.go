@@ -105,7 +105,7 @@ func (s *Scrubber) checkNext(ctx context.Context, key string, from uint64, pace 
 		if s.failing.Load() >= pinTries {
 			wait, most = time.Second, 1
 		}
-		backoff.For(ctx, wait)
+		backoff.Sleep(ctx, wait)
 		if _, gone := s.node.RepoID(ctx); gone != nil {
 			continue
 		}

@@ -37,7 +37,7 @@ func (p *pace) wait(ctx context.Context, blocks int, bytes uint64) error {
 	}
 	debt := p.debt
 	p.debt = 0
-	if !backoff.For(ctx, debt) {
+	if !backoff.Sleep(ctx, debt) {
 		return ctx.Err()
 	}
 	return nil

@@ -36,7 +36,7 @@ func (s *Scrubber) quick(ctx context.Context) error {
 		damaged := s.node.Damaged()
 		// What is damaged still when all were looked at, no pin needs, or nobody has; pins that
 		// are fetched later meet it by themselves.
-		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !backoff.For(ctx, damageGrace) {
+		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !backoff.Sleep(ctx, damageGrace) {
 			continue
 		}
 		speed := &pace{blocks: damagePace, bytes: damageBytes}

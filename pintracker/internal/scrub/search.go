@@ -90,7 +90,7 @@ func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
 		return err
 	}
 	if !s.mended() {
-		backoff.For(ctx, damageGrace)
+		backoff.Sleep(ctx, damageGrace)
 	}
 	one := searching{Scrubber: s, damaged: map[string]bool{}, speed: &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}}
 	for _, c := range s.node.Damaged() {

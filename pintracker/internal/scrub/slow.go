@@ -122,7 +122,7 @@ func (s *Scrubber) takeTurn(ctx context.Context) error {
 	case err != nil:
 		return err
 	case wait > 0:
-		backoff.For(ctx, wait)
+		backoff.Sleep(ctx, wait)
 		return nil
 	}
 	return s.goOn(ctx)

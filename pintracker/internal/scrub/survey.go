@@ -53,7 +53,7 @@ func (s *Scrubber) SurveyRest(ctx context.Context, after *string) (err error) {
 		if after, err = s.Survey(ctx, *after, time.Now().Add(time.Hour)); err != nil {
 			return err
 		}
-		if after != nil && !backoff.For(ctx, lookAgain) {
+		if after != nil && !backoff.Sleep(ctx, lookAgain) {
 			return nil
 		}
 	}
