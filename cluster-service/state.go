@@ -131,7 +131,7 @@ func (o opened) check(c *cli.Context) error {
 		return err
 	}
 	if n := uint64(len(answer.Problems)) + answer.More; n > 0 {
-		return fmt.Errorf("%d problems found; do not go on with this peer: remove it from its cluster with 'cluster-ctl peers rm' and join again with a new folder (docs/backup.md)", n)
+		return fmt.Errorf("%d problems found; do not go on with this peer: remove it from its cluster with 'cluster-ctl peers rm' and join again with a new folder (docs/operations/backup.md)", n)
 	}
 	return nil
 }

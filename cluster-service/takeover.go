@@ -141,6 +141,6 @@ func (p program) tellTaken(c *cli.Context, taken config.TakenOver) error {
 	for _, note := range taken.Notes {
 		fmt.Fprintln(p.out, "note:", note)
 	}
-	fmt.Fprint(p.out, "The pins come with 'ipfs-cluster-service state export' there and 'cluster-service state import' here; docs/moving.md has the whole way.\n\n")
+	fmt.Fprint(p.out, "The pins come with 'ipfs-cluster-service state export' there and 'cluster-service state import' here; docs/guides/migrate.md has the whole way.\n\n")
 	return nil
 }

@@ -127,7 +127,7 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 
 // Reach is how far the log goes, committed or not, but for the entries at its end that change
 // nothing: those of elections, of consistent reads, and behind a burst of writes
-// (docs/design/0037). A machine that lacks them lacks nothing.
+// (docs/internals/decisions/raft-log.md). A machine that lacks them lacks nothing.
 func (l *Log) Reach() uint64 {
 	stats := l.Stats()
 	for last := stats.LastIndex; ; last-- {

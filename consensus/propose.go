@@ -215,7 +215,7 @@ func (q *proposals) run(r *raft.Raft) {
 //
 // Followers hear that an entry is committed with the next one, or else after CommitTimeout; a
 // read through one of them, and its fetch of a new pin, wait for that. So where the last entry has
-// ended and nothing comes for a moment, one without commands follows it (docs/design/0037).
+// ended and nothing comes for a moment, one without commands follows it (docs/internals/decisions/raft-log.md).
 func (q *proposals) next(r *raft.Raft, untold bool) *proposal {
 	var quiet <-chan time.Time
 	for {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	restPage    = "../docs/rest.md"
+	restPage    = "../docs/reference/rest.md"
 	openAPIFile = "../openapi.yaml"
 )
 
@@ -81,7 +81,7 @@ func call(t *testing.T, server string, r route.Route) answered {
 	return answered{resp.StatusCode, kind, string(data)}
 }
 
-// TestPage holds docs/rest.md and openapi.yaml to the table of routes. Their
+// TestPage holds docs/reference/rest.md and openapi.yaml to the table of routes. Their
 // examples are what the routes answer here, and are checked as a stranger would.
 func TestPage(t *testing.T) {
 	routes := restapi.Routes()
@@ -181,7 +181,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 	return server.URL
 }
 
-// page writes the part of docs/rest.md that is made.
+// page writes the part of docs/reference/rest.md that is made.
 func page(t *testing.T, routes []route.Route, examples map[string]answered) string {
 	t.Helper()
 	var out strings.Builder

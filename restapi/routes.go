@@ -9,7 +9,7 @@ import (
 )
 
 // An operation is a line of the one table of routes: the router serves it, and
-// docs/rest.md and openapi.yaml are made from it.
+// docs/reference/rest.md and openapi.yaml are made from it.
 type operation struct {
 	route.Route
 	serve handler

@@ -35,7 +35,7 @@ const (
 // A rule says who may call a method.
 type rule struct {
 	who  []Role
-	does string // for docs/protocols.md
+	does string // for docs/reference/protocols.md
 	// own says that a caller may speak of itself alone: the peer that the request
 	// is about has to be the one that sent it.
 	own bool

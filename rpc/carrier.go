@@ -22,7 +22,7 @@ import (
 
 // The protocol of the blocks of an add, which are sent as they are: gorpc would write them in
 // pieces of 4 KiB, each with a system call, a frame and a record of TLS of its own
-// (docs/design/0030). A batch is a head and then the bytes of its blocks. The head is a length
+// (docs/internals/decisions/block-transfer.md). A batch is a head and then the bytes of its blocks. The head is a length
 // of four bytes (big endian) and as many bytes: one that is 1 if this is the last batch, and
 // for each block its size as a varint and its CID. The answers are messages as of the door.
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
-// TestPage holds the methods of docs/protocols.md to the table of who may call
+// TestPage holds the methods of docs/reference/protocols.md to the table of who may call
 // what, which TestAccess holds to the methods that there are.
 func TestPage(t *testing.T) {
 	var rows [][]string
@@ -31,5 +31,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + method + "`", who, rule.does})
 	}
-	refdoc.Table(t, "../docs/protocols.md", []string{"method", "who may call it", "does"}, rows)
+	refdoc.Table(t, "../docs/reference/protocols.md", []string{"method", "who may call it", "does"}, rows)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// TestPage holds the commands of docs/protocols.md to those that the log can
+// TestPage holds the commands of docs/reference/protocols.md to those that the log can
 // hold.
 func TestPage(t *testing.T) {
 	commands, messages := refdoc.Comments(t, "."), refdoc.Comments(t, "statepb")
@@ -32,5 +32,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + string(op.Name()) + "`", fmt.Sprint(op.Number()), strings.Join(holds, ", "), strings.TrimSuffix(does, ".")})
 	}
-	refdoc.Table(t, "../docs/protocols.md", []string{"command", "number", "holds", "does"}, rows)
+	refdoc.Table(t, "../docs/reference/protocols.md", []string{"command", "number", "holds", "does"}, rows)
 }

@@ -25,7 +25,7 @@ func uneven(peers, zones int) []forecast.Peer {
 	return out
 }
 
-// The figures that docs/benchmarks.md names.
+// The figures that docs/reference/benchmarks.md names.
 func TestEvenAndStill(t *testing.T) {
 	for _, test := range []struct {
 		peers, zones, pins, large int

@@ -28,7 +28,7 @@ type poll struct{ answered, next time.Time }
 
 // WatchUnfetched records which pins each peer has searched for without finding a block, until ctx
 // ends. A dead peer cannot say that it has no copy, so it is asked beforehand. Every voter asks,
-// because the peer that dies may be the leader. See docs/design/0012-last-copies.md.
+// because the peer that dies may be the leader. See docs/internals/decisions/repair.md.
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
 	settled := uint64(0) // the pinset's index one round ago

@@ -305,7 +305,7 @@ func doubt(lines []api.BulkLine, results []api.BulkResult) {
 func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	for i := range lines {
 		// An imported pin that stands is left as it is, so its repeat needs no memory: see
-		// docs/design/0006-bulk-writes.md.
+		// docs/internals/decisions/writes.md.
 		if lines[i].RequestID == "" && lines[i].Import == nil {
 			lines[i].RequestID = agreement.NewRequestID()
 		}

@@ -122,7 +122,7 @@ func (c *Decider) members() []peer.ID {
 
 // unsettled says that a peer which cannot be given replicas now may be found up
 // within seconds: right after a start or an election little is known. See
-// docs/design/0010-the-first-seconds.md.
+// docs/internals/decisions/membership.md.
 func unsettled(v api.PeerView) bool {
 	switch v.State {
 	case api.PeerUnknown: // this leader has not taken up its post

@@ -19,7 +19,7 @@ import (
 )
 
 // Guard says how many pins a user may let go of before somebody has to confirm that
-// it is meant. See docs/design/0017-many-unpins.md.
+// it is meant. See docs/internals/decisions/unpin-guard.md.
 type Guard struct {
 	Percent int           // of the pinset; 100: nobody is asked
 	Free    int           // so many may go however small the pinset is

@@ -21,7 +21,7 @@ const adoptingParallel = 64
 
 // adopting has the pins that there are follow a policy, when an operator wishes it. The
 // policy stands in the log, and who follows in the pinset: so the next leader goes on where
-// the last one fell, and no pin changes twice. See docs/design/0018-new-defaults.md.
+// the last one fell, and no pin changes twice. See docs/internals/decisions/rebalance.md.
 type adopting struct {
 	c     policies
 	looks looks

@@ -33,7 +33,7 @@ const (
 // balancing makes the peers equally full when an operator, or his settings, wish it. What
 // each peer that is too full shall keep stands in the log, and who holds what in the
 // pinset: so the next leader goes on where the last one fell, and no pin moves twice. See
-// docs/design/0016-rebalance.md.
+// docs/internals/decisions/rebalance.md.
 type balancing struct {
 	c     rebalancer
 	looks looks

@@ -27,7 +27,7 @@ type Proofs interface {
 
 // doubting gives another holder to pins of which one says that it has them, and could not
 // show it. That one stays beside the others until all of these have shown the pin: a doubt
-// may be wrong. See docs/design/0020-proofs.md.
+// may be wrong. See docs/internals/decisions/storage-proofs.md.
 type doubting struct {
 	c     doubts
 	looks looks

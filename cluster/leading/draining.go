@@ -29,7 +29,7 @@ const (
 
 // draining gives the pins of drained peers to others, in one term of leadership.
 // Each stays where it is until the others have it whole, so that there are never
-// fewer copies than before (INV-DRAIN). See docs/design/0011-one-mover.md.
+// fewer copies than before (INV-DRAIN). See docs/internals/decisions/repair.md.
 type draining struct {
 	c     *Duties
 	looks looks

@@ -126,7 +126,7 @@ func (r *repair) Due() *mover.Work {
 }
 
 // lost returns who is lost now. Nobody is within the grace period (INV-CALM). What a
-// maintenance holds back is in docs/design/0015-maintenance.md.
+// maintenance holds back is in docs/internals/decisions/repair.md.
 func (r *repair) lost() losses {
 	members := r.c.peers.Members()
 	views := r.c.monitor.View()

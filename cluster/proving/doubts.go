@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// How the leader comes to doubt a copy. See docs/design/0020-proofs.md.
+// How the leader comes to doubt a copy. See docs/internals/decisions/storage-proofs.md.
 const (
 	// examineInterval is between two questions, and examinePause between two about one copy:
 	// time enough to restart, or to fetch again what is missing.

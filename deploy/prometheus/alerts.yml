@@ -1,4 +1,4 @@
-# Example rules for Prometheus. What each metric says stands in docs/metrics.md;
+# Example rules for Prometheus. What each metric says stands in docs/reference/metrics.md;
 # what to do about an alert of a peer in docs/deployment.md.
 # Test changes with: promtool test rules alerts_test.yml
 groups:

@@ -45,7 +45,7 @@ type Deps struct {
 }
 
 // Declines are the pins for which this peer has no space, or that are larger than it
-// fetches, so that the leader places them elsewhere. See docs/design/0027-what-a-peer-fetches.md.
+// fetches, so that the leader places them elsewhere. See docs/internals/decisions/capacity.md.
 type Declines struct {
 	deps   Deps
 	queue  chan api.PinInfo

@@ -312,7 +312,7 @@ func (d *Daemon) openLog(s *stages) error {
 	if !has && d.opts.Cluster.Founded {
 		return api.Errorf(api.CodeInternal, "the raft log in %s is gone: this peer began its cluster, has run in it, and must not begin it a second time. "+
 			"Remove it with 'cluster-ctl peers rm' on another peer, move %s away and join again with 'cluster-service join TOKEN'; "+
-			"if it was alone, begin a new cluster from a backup (docs/backup.md)", filepath.Join(d.opts.Dir, "raft"), d.opts.Dir)
+			"if it was alone, begin a new cluster from a backup (docs/operations/backup.md)", filepath.Join(d.opts.Dir, "raft"), d.opts.Dir)
 	}
 	if !has && d.opts.Cluster.Founder {
 		return d.log.Bootstrap([]peer.ID{d.ID()})

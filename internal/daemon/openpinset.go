@@ -18,7 +18,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	pinset, err := open()
 	if !errors.Is(err, state.ErrDamaged) {
 		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // of a later version, or whole
-			err = fmt.Errorf("%w; if the disk can be read, move %s away, and it is made anew from the snapshots and the log; if they do not reach so far, restore the folder or join again (docs/backup.md)", err, dir)
+			err = fmt.Errorf("%w; if the disk can be read, move %s away, and it is made anew from the snapshots and the log; if they do not reach so far, restore the folder or join again (docs/operations/backup.md)", err, dir)
 		}
 		return pinset, err
 	}

@@ -65,7 +65,7 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 }
 
 // introduce tells the leader that this node works, before the first client asks for a place here:
-// a peer that was down is refused one until then (docs/design/0010). It tries for as long as a
+// a peer that was down is refused one until then (docs/internals/decisions/membership.md). It tries for as long as a
 // leader is expected to make itself known. One that comes later is told by the clock.
 func introduce(ctx context.Context, report func(context.Context) error, expected func() bool) error {
 	for {

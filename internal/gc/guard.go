@@ -51,7 +51,7 @@ type GuardDeps struct {
 // Guard keeps unpinned content for as long as an incomplete pin may link to it (INV-LINKED).
 // It maintains a horizon: a log index such that no pending pin can depend on content unpinned at
 // or before it. Its state is in memory only; without a horizon nothing is removed.
-// The proof is in docs/design/0039-what-a-collection-keeps.md.
+// The proof is in docs/internals/decisions/garbage-collection.md.
 type Guard struct {
 	deps    GuardDeps
 	absence *absence

@@ -19,7 +19,7 @@ const leastFree = 64 << 20
 
 // sources finds the pins of other peers for which this one may be the only source (INV-SOURCE):
 // their content was put here without a pin, or they moved away before the node had pinned them.
-// See docs/design/0039-what-a-collection-keeps.md.
+// See docs/internals/decisions/garbage-collection.md.
 type sources struct {
 	deps Deps
 	keep func(api.Pin) bool

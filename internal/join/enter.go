@@ -25,7 +25,7 @@ import (
 
 // Deployment is what the peers of one deployment are told alike, so that each
 // founds or joins their cluster by itself. See
-// docs/design/0002-first-start-in-a-container.md.
+// docs/internals/decisions/membership.md.
 type Deployment struct {
 	Secret  Secret
 	Founder string   // name of the peer that founds the cluster if there is none

@@ -205,7 +205,7 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + f.Name + "`", f.Type, labels, f.Help})
 	}
-	refdoc.Table(t, "../../docs/metrics.md", []string{"metric", "type", "labels", "says"}, rows)
+	refdoc.Table(t, "../../docs/reference/metrics.md", []string{"metric", "type", "labels", "says"}, rows)
 }
 
 // TestAlertRules sees to it that the example asks for nothing that is not there.

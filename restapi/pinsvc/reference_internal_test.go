@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
-const page = "../../docs/pinsvc.md"
+const page = "../../docs/reference/pinsvc.md"
 
-// TestPage holds docs/pinsvc.md to the table of routes.
+// TestPage holds docs/reference/pinsvc.md to the table of routes.
 func TestPage(t *testing.T) {
 	var rows, list [][]string
 	for _, o := range (&server{}).operations() {

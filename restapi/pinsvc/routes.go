@@ -7,7 +7,7 @@ import (
 )
 
 // An operation is a line of the table of routes, which the router serves and
-// docs/pinsvc.md shows.
+// docs/reference/pinsvc.md shows.
 type operation struct {
 	route.Route
 	serve http.HandlerFunc

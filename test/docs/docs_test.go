@@ -27,7 +27,7 @@ const (
 )
 
 // pages are run in this order, each in one shell.
-var pages = []string{"README.md", "docs/development.md", "docs/deployment.md", "docs/backup.md", "docs/bulk.md"}
+var pages = []string{"README.md", "docs/internals/development.md", "docs/deployment.md", "docs/operations/backup.md", "docs/guides/bulk.md"}
 
 func TestCommandsOfPages(t *testing.T) {
 	startDev(t)
@@ -151,9 +151,9 @@ func stopDev(t *testing.T, dev *exec.Cmd, ended chan error, out *bytes.Buffer) {
 	}
 }
 
-// Each benchmark of docs/benchmarks.md runs, once and small.
+// Each benchmark of docs/reference/benchmarks.md runs, once and small.
 func TestBenchmarksOfPage(t *testing.T) {
-	src, err := os.ReadFile(filepath.Join(root, "docs/benchmarks.md"))
+	src, err := os.ReadFile(filepath.Join(root, "docs/reference/benchmarks.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,7 @@ func buildAndRun(m *testing.M) (int, error) {
 		fmt.Print("\n*** NOT TESTED: compatibility with earlier releases. 'make release-check' builds and tests them\n\n")
 	}
 	if conformance() == "" {
-		fmt.Print("\n*** NOT TESTED: the gateway against the conformance suite of the IPFS specifications (TestGatewayConformance). Set GATEWAY_CONFORMANCE to its program; see docs/development.md\n\n")
+		fmt.Print("\n*** NOT TESTED: the gateway against the conformance suite of the IPFS specifications (TestGatewayConformance). Set GATEWAY_CONFORMANCE to its program; see docs/internals/development.md\n\n")
 	}
 	if why := fuseMissing(); why != "" {
 		fmt.Printf("\n*** NOT TESTED: content mounted in the file system (TestMounted). This machine has no FUSE (%s); install the package fuse3\n\n", why)

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestMovingFromIPFSCluster goes the way of docs/moving.md with the folder of an
+// TestMovingFromIPFSCluster goes the way of docs/guides/migrate.md with the folder of an
 // old peer and the pins that it exported.
 func TestMovingFromIPFSCluster(t *testing.T) {
 	t.Parallel()
@@ -144,7 +144,7 @@ func kuboAlone(t *testing.T, profile string) (u kuboUser, folder, block api.Cid)
 	return u, folder, block
 }
 
-// TestMovingKuboInPlace goes the way of docs/moving.md with the repository of a Kubo.
+// TestMovingKuboInPlace goes the way of docs/guides/migrate.md with the repository of a Kubo.
 func TestMovingKuboInPlace(t *testing.T) {
 	for _, profile := range []string{"test", "test,pebbleds"} {
 		t.Run(profile, func(t *testing.T) {

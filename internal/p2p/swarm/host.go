@@ -35,7 +35,7 @@ type Config struct {
 
 // Open opens the cluster swarm: private by its pre-shared key, which rules out
 // QUIC, and apart from the IPFS swarm, so that neither raft nor rpc is in reach
-// of the public network. See docs/architecture.md.
+// of the public network. See docs/internals/architecture.md.
 func Open(c Config) (host.Host, error) {
 	options := []libp2p.Option{
 		libp2p.Ping(false), // nobody asks for it

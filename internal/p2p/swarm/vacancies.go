@@ -22,7 +22,7 @@ import (
 // Vacancies find out which members certainly have no process. When one ends, however
 // that was, its machine closes its connections and refuses new ones. The machine of a
 // peer that is slow, stopped or cut off does neither. See
-// docs/design/0022-a-dead-process.md.
+// docs/internals/decisions/repair.md.
 type Vacancies struct {
 	watched   func() []peer.ID // whose processes matter to this peer now; none: as before
 	connected func(peer.ID) bool

@@ -15,7 +15,7 @@ const (
 
 // wire is what TLS speaks over. It is behind the swarm's pre-shared key until the
 // handshake is over, and then, if both ends agreed on it, is not any more: see
-// docs/design/0013-the-key-only-at-the-door.md.
+// docs/internals/decisions/trust.md.
 //
 // It also asks the system for several records at a time, which TLS reads and
 // writes one by one.

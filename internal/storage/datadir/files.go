@@ -42,7 +42,7 @@ func damaged(path string, err error) error {
 }
 
 func restoreOrJoin(dir string) string {
-	return fmt.Sprintf("restore the file from a backup of the folder; without one, remove this peer with 'cluster-ctl peers rm' on another one, move %s away and join again with 'cluster-service join TOKEN' (docs/backup.md)", dir)
+	return fmt.Sprintf("restore the file from a backup of the folder; without one, remove this peer with 'cluster-ctl peers rm' on another one, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/backup.md)", dir)
 }
 
 // checkFormat refuses a folder that a later version wrote, and marks a new one.

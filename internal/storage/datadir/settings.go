@@ -68,7 +68,7 @@ func UpgradeWarnings(dir string, c config.Config) []string {
 	var out []string
 	add := func(applies bool, text string) {
 		if applies {
-			out = append(out, "changed by the upgrade: "+text+" (docs/upgrade.md)")
+			out = append(out, "changed by the upgrade: "+text+" (docs/operations/upgrade.md)")
 		}
 	}
 	add(len(c.IPFSGatewayListen) > 0, "the gateway serves the content of all peers, not only that of this one")

@@ -21,7 +21,7 @@ const (
 
 // Bursts has compaction wait while a database takes in new keys in bulk. Such writes read nothing,
 // so they do not suffer from many sublevels, and each compaction of keys in random order writes the
-// next level anew (docs/design/0008). Otherwise it grants what Pebble's own scheduler does.
+// next level anew (docs/internals/decisions/writes.md). Otherwise it grants what Pebble's own scheduler does.
 //
 // It serves one database. Its users call Wrote; the other methods are Pebble's
 // (pebble.CompactionScheduler, pebble.CompactionGrantHandle).

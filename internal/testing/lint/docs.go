@@ -13,7 +13,7 @@ import (
 	"unicode"
 )
 
-const dependenciesPage = "docs/dependencies.md"
+const dependenciesPage = "docs/internals/dependencies.md"
 
 // checkDependencies wants every direct dependency explained, and nothing
 // explained that is not one.
@@ -65,7 +65,7 @@ func directDependencies(mod []byte) []string {
 	return out
 }
 
-const compatibilityPage = "docs/compatibility.md"
+const compatibilityPage = "docs/reference/compatibility.md"
 
 var namedTest = regexp.MustCompile("`(Test[A-Z]\\w*)`")
 

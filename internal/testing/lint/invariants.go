@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-const invariantsPage = "docs/invariants.md"
+const invariantsPage = "docs/internals/invariants.md"
 
 var invariantName = regexp.MustCompile(`\bINV-[A-Z]+\b`)
 

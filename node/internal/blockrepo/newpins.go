@@ -13,7 +13,7 @@ import (
 )
 
 // NewPins writes pins as Kubo's pinner does, but into a batch: the pinner takes two searches,
-// two goroutines and three writes for each (docs/design/0038). A batch is written whole or not
+// two goroutines and three writes for each (docs/internals/decisions/writes.md). A batch is written whole or not
 // at all, so the pinner's flag for indexes that may be wrong is not needed.
 type NewPins struct {
 	to      ds.Batch

@@ -28,7 +28,7 @@ const writtenBack = 8 << 20
 
 // cachedFiles is how many files, of those written last, the system may keep in memory. What
 // is added by the terabyte would take that of everything else, and new memory is dear: on a
-// virtual machine it can cost more time than all else that an add does (docs/design/0030).
+// virtual machine it can cost more time than all else that an add does (docs/internals/decisions/block-transfer.md).
 const cachedFiles = 2
 
 // file is a pack that is being written, or was and may not be on the disk.
