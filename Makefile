@@ -1,4 +1,4 @@
-# Names for the longer runs. "go test ./..." alone is the gate.
+# Build targets and the longer test suites; see docs/internals/development.md.
 
 COMMIT  := $(shell git describe --always --dirty --abbrev=12 --exclude='*' 2>/dev/null || echo unknown)
 LDFLAGS := -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=$(COMMIT)
@@ -13,7 +13,7 @@ IMAGE  ?= holdfast
 
 RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
 
-.PHONY: build image install compose test race e2e torture busy compat release-check sim fuzz bench cover lint references
+.PHONY: build image install compose test slow race e2e torture busy compat release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -45,13 +45,16 @@ compose: ## the docker-compose deployment on this machine's engine
 test:
 	go test ./...
 
-race: ## packages that hold no tests are not built
-	go test -race -timeout 20m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+slow: ## also the tests that take seconds each
+	SLOW=1 go test -timeout 20m ./...
+
+race: ## the same with the race detector; packages without tests are not built
+	SLOW=1 go test -race -timeout 20m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 
 e2e: build ## real processes, one package at a time: they share ports and cores
 	go test -tags e2e -count 1 -p 1 -timeout 30m -v ./test/...
 
-compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; modules of their own
+compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; they are separate modules
 	cd test/compat/clusterclient && go test -count 1 -timeout 15m .
 	cd test/compat/kuboclient && go test -count 1 -timeout 15m .
 
@@ -63,11 +66,11 @@ release-check: ## the API, data and clients of earlier releases against this tre
 torture: ## kill -9, freezes and restarts of real peers under load, for D
 	TORTURE=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestTorture$$' ./test/e2e
 
-busy: ## three real peers and all cores at full load for D; tells how often the leader changed
+busy: ## three real peers and all cores at full load for D; reports how often the leader changed
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e
 
 sim: ## N simulated clusters, beginning with seed SEED
-	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/testing/sim
+	SLOW=1 SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/testing/sim
 
 fuzz: ## each fuzzer for T
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -n 1 dirname | sort -u | while read -r dir; do \
@@ -80,12 +83,13 @@ bench:
 	go test -run '^$$' -bench . -benchmem ./...
 
 cover:
-	go test -coverpkg ./... -coverprofile coverage.out ./...
+	SLOW=1 go test -coverpkg ./... -coverprofile coverage.out ./...
 	go tool cover -html coverage.out -o coverage.html
 	go tool cover -func coverage.out | tail -n 1
 
-lint:
+lint: ## go vet, staticcheck and the project's own rules
+	.ci/lint
 	go test -count 1 ./internal/testing/lint
 
-references: ## the pages that are made from the code's tables
-	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./config ./restapi/... ./rpc ./state ./internal/telemetry
+references: ## regenerate the reference pages from the code
+	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./cluster-ctl ./cluster-service ./config ./restapi/... ./rpc ./state ./internal/telemetry

@@ -54,7 +54,9 @@ func TestNames(t *testing.T) {
 		if len(before) == 0 {
 			t.Errorf("found no %s in %s", page.what, page.path)
 		}
-		requireAll(t, page.what, before, matches(t, filepath.Join(root, page.path), page.pattern))
+		// The reference pages of the last release are directly in docs.
+		current := strings.Replace(page.path, "docs/", "docs/reference/", 1)
+		requireAll(t, page.what, before, matches(t, filepath.Join(root, current), page.pattern))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// checkFormat wants every file as gofmt writes it.
+// checkFormat reports files that gofmt would change.
 func checkFormat(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		formatted, err := format.Source(f.src)
@@ -24,8 +24,7 @@ func checkFormat(t *Tree, report func(at, text string)) {
 	}
 }
 
-// checkPackageDocs wants a doc.go in every package whose package comment is a
-// sentence about that package.
+// checkPackageDocs requires a doc.go with a package comment in every package.
 func checkPackageDocs(t *Tree, report func(at, text string)) {
 	for pkg, files := range t.packages() {
 		if !slices.ContainsFunc(files, func(f *file) bool { return !f.test && !f.generated }) {
@@ -39,7 +38,7 @@ func checkPackageDocs(t *Tree, report func(at, text string)) {
 		doc := files[i].ast
 		begin := "Package " + doc.Name.Name + " "
 		if doc.Name.Name == "main" {
-			// As gofmt's own says "Gofmt formats Go programs."
+			// The convention for commands: "Gofmt formats Go programs."
 			program := path.Base(pkg)
 			begin = strings.ToUpper(program[:1]) + program[1:] + " "
 		}
@@ -52,10 +51,10 @@ func checkPackageDocs(t *Tree, report func(at, text string)) {
 	}
 }
 
-// The marks are put together here so that this file does not hold them.
+// The words are concatenated so that this file does not match itself.
 var marks = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|X` + `XX)\b`)
 
-// checkMarks wants no notes of unfinished work: they belong in an issue.
+// checkMarks reports comments that mark unfinished work, which belongs in an issue.
 func checkMarks(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		for _, group := range f.ast.Comments {
@@ -73,14 +72,13 @@ func checkPureCalls(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		if !f.test && within(f.pkg, pure...) {
 			f.uses(impureCalls, func(sel *ast.SelectorExpr, name string) {
-				report(t.at(sel.Pos()), fmt.Sprintf("%s in %s, which gets the time as an argument", name, f.pkg))
+				report(t.at(sel.Pos()), fmt.Sprintf("%s in %s, which must take the time as an argument", name, f.pkg))
 			})
 		}
 	}
 }
 
-// checkSleeps wants no sleeping in tests, but in packages whose tests simulate
-// time (a helper file of theirs need not import synctest itself).
+// checkSleeps reports time.Sleep in tests, except in packages whose tests use synctest.
 func checkSleeps(t *Tree, report func(at, text string)) {
 	simulated := map[string]bool{}
 	for _, f := range t.files {
@@ -126,7 +124,7 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// checkContextFields wants contexts passed, not kept.
+// checkContextFields reports contexts stored in structs.
 func checkContextFields(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		ctx := f.localName("context")
@@ -154,11 +152,10 @@ func isSelector(e ast.Expr, pkg string, names ...string) bool {
 	return ok && pkg != "" && x.Name == pkg && slices.Contains(names, sel.Sel.Name)
 }
 
-// loggers are packages of which no package variable may be made, and whose
-// default logger nobody may use.
+// loggers are the logging packages whose loggers must not be package variables.
 var loggers = []string{"log/slog", "log", "github.com/ipfs/go-log/v2", "go.uber.org/zap"}
 
-// checkLoggers wants loggers handed in.
+// checkLoggers reports global loggers.
 func checkLoggers(t *Tree, report func(at, text string)) {
 	defaults := []string{"log/slog.Debug", "log/slog.Info", "log/slog.Warn", "log/slog.Error", "log/slog.Default", "log/slog.SetDefault",
 		"log.Print", "log.Printf", "log.Println", "log.Fatal", "log.Fatalf", "log.Fatalln", "log.Panic", "log.Panicf"}
@@ -167,7 +164,7 @@ func checkLoggers(t *Tree, report func(at, text string)) {
 			continue
 		}
 		f.uses(defaults, func(sel *ast.SelectorExpr, name string) {
-			report(t.at(sel.Pos()), name+" writes to a global logger; use the *slog.Logger that was handed in")
+			report(t.at(sel.Pos()), name+" writes to a global logger; take a *slog.Logger as an argument")
 		})
 		for _, decl := range f.ast.Decls {
 			gen, ok := decl.(*ast.GenDecl)
@@ -176,7 +173,7 @@ func checkLoggers(t *Tree, report func(at, text string)) {
 			}
 			for _, spec := range gen.Specs {
 				if f.mentionsLogger(spec) {
-					report(t.at(spec.Pos()), "a package variable holds a logger; hand it in")
+					report(t.at(spec.Pos()), "a package variable holds a logger; take it as an argument")
 				}
 			}
 		}
@@ -199,8 +196,7 @@ func (f *file) mentionsLogger(spec ast.Spec) bool {
 	return found
 }
 
-// checkErrorTexts wants errors told apart by what they are, not by what they
-// say.
+// checkErrorTexts reports code that classifies an error by its message.
 func checkErrorTexts(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		if f.test {
@@ -235,8 +231,7 @@ func isErrorText(e ast.Expr) bool {
 	return ok && sel.Sel.Name == "Error"
 }
 
-// isText says whether an expression is a text that the code knows, or that of
-// another error. An empty one asks whether there is any text.
+// isText reports whether e is a non-empty literal, an identifier or another error's message.
 func isText(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.BasicLit:

@@ -15,8 +15,8 @@ import (
 
 const dependenciesPage = "docs/internals/dependencies.md"
 
-// checkDependencies wants every direct dependency explained, and nothing
-// explained that is not one.
+// checkDependencies requires one row in the dependencies page for each direct dependency, and no other
+// rows.
 func checkDependencies(t *Tree, report func(at, text string)) {
 	mod, err := fs.ReadFile(t.fsys, "go.mod")
 	if err != nil {
@@ -33,18 +33,17 @@ func checkDependencies(t *Tree, report func(at, text string)) {
 	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllSubmatch(page, -1) {
 		listed[string(m[1])] = true
 		if !slices.Contains(direct, string(m[1])) {
-			report(dependenciesPage, string(m[1])+" is listed but is no direct dependency")
+			report(dependenciesPage, string(m[1])+" is listed but is not a direct dependency")
 		}
 	}
 	for _, d := range direct {
 		if !listed[d] {
-			report(dependenciesPage, "say in a row that begins with \"| `"+d+"` |\" why it was chosen")
+			report(dependenciesPage, "add a row that begins with \"| `"+d+"` |\" and gives the reason for the dependency")
 		}
 	}
 }
 
-// directDependencies returns the paths of the modules that a go.mod requires
-// without the remark that they are indirect.
+// directDependencies returns the modules that go.mod requires without an "indirect" comment.
 func directDependencies(mod []byte) []string {
 	var out []string
 	inside := false
@@ -69,11 +68,11 @@ const compatibilityPage = "docs/reference/compatibility.md"
 
 var namedTest = regexp.MustCompile("`(Test[A-Z]\\w*)`")
 
-// checkNamedTests wants the tests that a page refers to.
+// checkNamedTests requires that every test named on the compatibility page exists.
 func checkNamedTests(t *Tree, report func(at, text string)) {
 	page, err := fs.ReadFile(t.fsys, compatibilityPage)
 	if err != nil {
-		return // it is no file that every tree has
+		return // the sample trees of the tests have no such page
 	}
 	for _, m := range namedTest.FindAllSubmatch(page, -1) {
 		begins := []byte("\nfunc " + string(m[1]) + "(")
@@ -88,8 +87,7 @@ var (
 	ticks = regexp.MustCompile("`[^`]*`")
 )
 
-// checkLinks wants every relative link of a page to lead to a file, and to a
-// heading where it names one.
+// checkLinks requires that every relative link in a page points to an existing file and heading.
 func checkLinks(t *Tree, report func(at, text string)) {
 	for _, page := range t.docs {
 		src, err := fs.ReadFile(t.fsys, page)
@@ -110,14 +108,43 @@ func checkLinks(t *Tree, report func(at, text string)) {
 			}
 			for _, m := range link.FindAllStringSubmatch(ticks.ReplaceAllString(text, "``"), -1) {
 				if why := t.follow(page, m[1]); why != "" {
-					report(fmt.Sprintf("%s:%d", page, number), fmt.Sprintf("the link %s leads nowhere: %s", m[1], why))
+					report(fmt.Sprintf("%s:%d", page, number), fmt.Sprintf("broken link %s: %s", m[1], why))
 				}
 			}
 		}
 	}
 }
 
-// follow returns why a link of a page leads nowhere, or "".
+var (
+	citedPage = regexp.MustCompile(`\bdocs/[\w/-]+\.md\b`)
+	citedCode = regexp.MustCompile("`([\\w-]+/[\\w/-]+\\.go|(?:[\\w-]+/)?internal/[a-z0-9/]+)`")
+)
+
+// checkCitedPaths requires that the pages named in the code exist, and so do the Go files and
+// internal packages named in a page. The latter are relative to the root or to the page.
+func checkCitedPaths(t *Tree, report func(at, text string)) {
+	exists := func(name string) bool {
+		_, err := fs.Stat(t.fsys, path.Clean(name))
+		return err == nil
+	}
+	for _, page := range t.docs {
+		src, _ := fs.ReadFile(t.fsys, page) // checkLinks reports an unreadable page
+		for _, m := range citedCode.FindAllStringSubmatch(string(src), -1) {
+			if !exists(m[1]) && !exists(path.Join(path.Dir(page), m[1])) {
+				report(page, "there is no "+m[1])
+			}
+		}
+	}
+	for _, f := range t.files {
+		for _, page := range citedPage.FindAll(f.src, -1) {
+			if !f.test && !exists(string(page)) {
+				report(f.path, "there is no page "+string(page))
+			}
+		}
+	}
+}
+
+// follow returns why a link of a page is broken, or "" if it is valid.
 func (t *Tree) follow(page, target string) string {
 	u, err := url.Parse(target)
 	if err != nil {
@@ -146,7 +173,7 @@ func (t *Tree) follow(page, target string) string {
 	return ""
 }
 
-// anchors returns the names by which the headings of a page are linked.
+// anchors returns the URL fragments of a page's headings.
 func anchors(src []byte) []string {
 	var out []string
 	for line := range strings.Lines(string(src)) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// layerOf finds the layer of a package: its own, or that of a folder above.
+// layerOf returns the layer of a package or of its nearest parent directory.
 func layerOf(pkg string) (layer, bool) {
 	for at := pkg; ; {
 		for _, l := range layers {
@@ -23,12 +23,12 @@ func layerOf(pkg string) (layer, bool) {
 	}
 }
 
-// checkLayers keeps imports within the tree to the layers.
+// checkLayers reports imports between our packages that the layer table does not allow.
 func checkLayers(t *Tree, report func(at, text string)) {
 	for pkg, files := range t.packages() {
 		own, known := layerOf(pkg)
 		if !known {
-			report(pkg, "this package has no layer; give it one in internal/testing/lint/tables.go")
+			report(pkg, "this package has no layer; add one in internal/testing/lint/layers.go")
 			continue
 		}
 		for _, f := range files {
@@ -44,7 +44,7 @@ func checkLayers(t *Tree, report func(at, text string)) {
 				switch {
 				case of.pkg == own.pkg && !own.main:
 				case of.main:
-					report(t.at(spec.Pos()), fmt.Sprintf("%s is a program, which nobody imports", target))
+					report(t.at(spec.Pos()), fmt.Sprintf("%s is a program and cannot be imported", target))
 				case !within(target, own.may...):
 					report(t.at(spec.Pos()), fmt.Sprintf("%s may not import %s: %s", pkg, target, own.why))
 				}
@@ -60,7 +60,7 @@ func ourPackage(importPath string) (string, bool) {
 	return strings.CutPrefix(importPath, module+"/")
 }
 
-// checkConfinements keeps some packages of others to few of ours.
+// checkConfinements reports third-party imports outside the packages that may use them.
 func checkConfinements(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		if f.test {
@@ -79,7 +79,7 @@ func checkConfinements(t *Tree, report func(at, text string)) {
 	}
 }
 
-// checkPureImports keeps the world out of pure packages.
+// checkPureImports keeps I/O and randomness out of pure packages.
 func checkPureImports(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
 		if f.test || !within(f.pkg, pure...) {
@@ -93,25 +93,25 @@ func checkPureImports(t *Tree, report func(at, text string)) {
 	}
 }
 
-// checkGhosts wants the tables to speak of packages that there are.
-func checkGhosts(t *Tree, report func(at, text string)) {
-	there := map[string]bool{}
+// checkStaleEntries reports packages in the tables that no longer exist.
+func checkStaleEntries(t *Tree, report func(at, text string)) {
+	exists := map[string]bool{}
 	for pkg := range t.packages() {
 		for ; pkg != "."; pkg = path.Dir(pkg) {
-			there[pkg] = true
+			exists[pkg] = true
 		}
-		there["."] = true
+		exists["."] = true
 	}
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, name := range namedPackages() {
-		if !there[name] && !told[name] {
-			told[name] = true
-			report("internal/testing/lint", fmt.Sprintf("a table has the package %s, which does not exist", name))
+		if !exists[name] && !reported[name] {
+			reported[name] = true
+			report("internal/testing/lint", fmt.Sprintf("a table names the package %s, which does not exist", name))
 		}
 	}
 }
 
-// namedPackages are all of ours that the tables have.
+// namedPackages returns all of our packages that the tables name.
 func namedPackages() []string {
 	var all []string
 	for _, l := range layers {

@@ -13,14 +13,13 @@ const invariantsPage = "docs/internals/invariants.md"
 
 var invariantName = regexp.MustCompile(`\bINV-[A-Z]+\b`)
 
-// checkInvariants wants every invariant that the code speaks of in a row of its
-// page, and each of these named by the code that keeps it and by a test that
-// checks it.
+// checkInvariants requires that every invariant has a row in the invariants page, is named by the
+// code that enforces it, and is named by a test.
 func checkInvariants(t *Tree, report func(at, text string)) {
 	kept, checked := map[string]string{}, map[string]string{} // the first file that names it
 	for _, f := range t.files {
 		if within(f.pkg, "internal/testing/lint") {
-			continue // its samples are no invariants
+			continue // the samples of this package are not invariants
 		}
 		in := kept
 		if f.test || within(f.pkg, "internal/testing/sim", "test") {
@@ -45,7 +44,7 @@ func checkInvariants(t *Tree, report func(at, text string)) {
 		}
 		listed[name] = true
 		if kept[name] == "" {
-			report(invariantsPage, name+" is named by no code that keeps it")
+			report(invariantsPage, name+" is named by no code that enforces it")
 		}
 		if checked[name] == "" {
 			report(invariantsPage, name+" is checked by no test")

@@ -25,8 +25,7 @@ func TestTree(t *testing.T) {
 	}
 }
 
-// TestLightPackages looks at dependencies of dependencies, which the rules
-// about imports do not see.
+// TestLightPackages checks transitive dependencies, which the import rules do not see.
 func TestLightPackages(t *testing.T) {
 	for _, pkg := range light {
 		t.Run(pkg, func(t *testing.T) {
@@ -39,25 +38,11 @@ func TestLightPackages(t *testing.T) {
 			}
 			for dep := range strings.FieldsSeq(string(out)) {
 				for _, h := range heavy {
-					if strings.HasPrefix(dep+"/", h) && !slices.Contains(slight, dep) {
+					if strings.HasPrefix(dep+"/", h) && !slices.Contains(lightExceptions, dep) {
 						t.Errorf("%s depends on %s", pkg, dep)
 					}
 				}
 			}
 		})
-	}
-}
-
-// TestAnalyzers runs go vet's analyzers and staticcheck's.
-func TestAnalyzers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it type-checks every package")
-	}
-	findings, err := Analyze(t.Context(), root, "./...")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range findings {
-		t.Errorf("%s", f)
 	}
 }

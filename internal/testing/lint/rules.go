@@ -1,17 +1,20 @@
 package lint
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// A Rule is one thing that is checked about the tree.
+// A Rule is one check of the source tree.
 type Rule struct {
 	Name  string
 	check func(t *Tree, report func(at, text string))
 }
 
-// Rules are all of them, in the order in which they are reported.
+// Rules lists all rules in reporting order.
 var Rules = []Rule{
 	{"layers", checkLayers},
-	{"ghosts", checkGhosts},
+	{"stale-entries", checkStaleEntries},
 	{"confinement", checkConfinements},
 	{"pure-imports", checkPureImports},
 	{"pure-calls", checkPureCalls},
@@ -25,6 +28,7 @@ var Rules = []Rule{
 	{"function-length", checkFunctionLength},
 	{"dependencies", checkDependencies},
 	{"links", checkLinks},
+	{"cited-paths", checkCitedPaths},
 	{"named-tests", checkNamedTests},
 	{"invariants", checkInvariants},
 }
@@ -33,14 +37,6 @@ var Rules = []Rule{
 func (r Rule) Check(t *Tree) []Finding {
 	var out []Finding
 	r.check(t, func(at, text string) { out = append(out, Finding{Rule: r.Name, At: at, Text: text}) })
-	slices.SortFunc(out, func(a, b Finding) int {
-		switch {
-		case a.String() < b.String():
-			return -1
-		case a.String() > b.String():
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(out, func(a, b Finding) int { return cmp.Compare(a.String(), b.String()) })
 	return out
 }

@@ -21,26 +21,26 @@ type Tree struct {
 }
 
 type file struct {
-	path      string // below the root
-	pkg       string // folder below the root; "." is the root
+	path      string // relative to the root
+	pkg       string // directory relative to the root; "." is the root
 	src       []byte
 	ast       *ast.File
 	test      bool // name ends in _test.go
 	generated bool
 }
 
-// A Finding is one breach of one rule.
+// A Finding is one violation of a rule.
 type Finding struct {
 	Rule string
 	At   string // path, or path:line:column
 	Text string // what is wrong, and why that matters
 }
 
-// String returns the finding as compilers write theirs.
+// String formats the finding like a compiler error.
 func (f Finding) String() string { return fmt.Sprintf("%s: %s [%s]", f.At, f.Text, f.Rule) }
 
-// Load reads and parses every Go file and finds every Markdown file. Folders
-// that the Go tool ignores are ignored.
+// Load parses every Go file and lists every Markdown file. It skips the directories that the go
+// command ignores.
 func Load(fsys fs.FS) (*Tree, error) {
 	t := &Tree{fsys: fsys, fset: token.NewFileSet()}
 	err := fs.WalkDir(fsys, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -82,7 +82,7 @@ func (t *Tree) parse(name string) error {
 	return nil
 }
 
-// packages returns the folders that hold Go files, each with its files.
+// packages returns the Go files by directory.
 func (t *Tree) packages() map[string][]*file {
 	out := map[string][]*file{}
 	for _, f := range t.files {
@@ -108,8 +108,7 @@ func (f *file) importsPackage(want string) bool {
 	return found
 }
 
-// localName is what a file calls an imported package; "" when it does not
-// import it.
+// localName returns the name under which f imports a package, or "" if it does not.
 func (f *file) localName(importPath string) string {
 	name := ""
 	f.imports(func(p string, spec *ast.ImportSpec) {
@@ -124,7 +123,7 @@ func (f *file) localName(importPath string) string {
 	return name
 }
 
-// within says whether a package is one of those, or beneath one.
+// within reports whether pkg is one of the given packages or below one.
 func within(pkg string, of ...string) bool {
 	return slices.ContainsFunc(of, func(o string) bool { return pkg == o || strings.HasPrefix(pkg, o+"/") })
 }

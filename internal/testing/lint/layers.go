@@ -6,7 +6,7 @@ const module = "github.com/holdfast-ipfs/holdfast"
 // A layer says which packages of this tree a package and those beneath it may
 // import besides one another. Tests may import what they like.
 type layer struct {
-	pkg  string // folder below the root; "." is the root
+	pkg  string // directory relative to the root; "." is the root
 	may  []string
 	why  string
 	main bool // a program: nobody may import it
@@ -132,9 +132,9 @@ var impureCalls = []string{"time.Now", "time.Since", "time.Until", "time.After",
 	"time.NewTicker", "time.Tick", "time.Sleep"}
 
 // light packages end up in programs of others, or must stay quick to test:
-// none of their dependencies, direct or not, may be of heavy, but for those of slight.
+// none of their dependencies, direct or not, may be of heavy, but for those of lightExceptions.
 var (
 	light  = []string{"./api", "./state", "./allocator", "./client", "./restapi", "./cluster-ctl"}
 	heavy  = []string{"github.com/ipfs/kubo/", "github.com/ipfs/boxo/", "github.com/hashicorp/raft", "github.com/libp2p/go-libp2p/p2p/host/", "github.com/libp2p/go-libp2p/p2p/transport/", "github.com/libp2p/go-libp2p/p2p/protocol/"}
-	slight = []string{"github.com/ipfs/boxo/util"} // go-block-format needs it
+	lightExceptions = []string{"github.com/ipfs/boxo/util"} // go-block-format needs it
 )
