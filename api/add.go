@@ -7,14 +7,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// MaxAddDepth is how deep the folders of one add nest, the one at the top
-// counted. Whoever walks them goes one call deeper for each.
+// MaxAddDepth is the maximum directory depth of one add, including the top directory. It bounds the
+// recursion of code that walks the upload.
 const MaxAddDepth = 1024
 
-// ErrTooDeep refuses an add whose folders nest deeper.
-var ErrTooDeep = Errorf(CodeInvalid, "the folders nest deeper than %d levels, the most that one add takes; nothing was pinned: put the deep part into an archive", MaxAddDepth)
+// ErrTooDeep is returned for an add that exceeds MaxAddDepth.
+var ErrTooDeep = Errorf(CodeInvalid, "directories are nested more than %d levels deep, the limit for one add; "+
+	"nothing was pinned: put the deepest part into an archive", MaxAddDepth)
 
-// AddParams say how uploaded files become a DAG. NewAddParams has the defaults.
+// AddParams controls how uploaded files are turned into a DAG. NewAddParams returns the defaults.
 type AddParams struct {
 	PinOptions
 	Format         string // unixfs or car
@@ -22,78 +23,77 @@ type AddParams struct {
 	Chunker        string // size-262144, rabin…, buzhash
 	RawLeaves      bool
 	CidVersion     int
-	HashFun        string // name of a multihash
+	HashFun        string // multihash name
 	Wrap           bool   // wrap-with-directory
-	Local          bool   // write to one holder only, the asked peer if it can be one; the others fetch
-	Near           bool   // the asked peer is one of the holders of what is new, if it can be
-	Progress       bool   // also emit outputs that only count bytes
-	StreamChannels bool   // stream the outputs; false: one JSON array at the end
-	NoPin          bool   // write the blocks, pin nothing
-	OnlyHash       bool   // compute the CIDs, write nothing
-	// ManyRoots lets an upload of format car have several CARs with any number
-	// of roots, each of which is pinned; otherwise it is one CAR with one root.
+	Local          bool   // write to one holder only, preferably the receiving peer; the other holders fetch from it
+	Near           bool   // make the receiving peer a holder of new content, if it is eligible
+	Progress       bool   // also emit progress outputs, which only carry a byte count
+	StreamChannels bool   // stream the outputs instead of sending one JSON array at the end
+	NoPin          bool   // write the blocks without pinning them
+	OnlyHash       bool   // compute the CIDs without writing anything
+	// ManyRoots allows an upload in car format to contain several CARs with any number of roots, and
+	// pins each root. Otherwise the upload must be one CAR with one root.
 	ManyRoots bool
 	RequestID string
-	// ExpireIn is for how long the pin stays once it is made, which can be long after ExpireAt was
-	// reckoned from it: an upload takes its time. 0: ExpireAt is meant as it is.
+	// ExpireIn is the lifetime of the pin, counted from the end of the upload, which can be long after
+	// ExpireAt was computed from it. If it is 0, ExpireAt is used unchanged.
 	ExpireIn time.Duration
 	Unixfs   UnixfsParams
 }
 
-// UnixfsParams are what only Kubo's clients choose of a DAG of files. The zero
-// value is Kubo's default.
+// UnixfsParams holds the UnixFS options that only the Kubo RPC API exposes. The zero value matches
+// Kubo's defaults.
 type UnixfsParams struct {
-	Inline         bool // blocks of up to InlineLimit bytes become part of their CIDs
+	Inline         bool // embed blocks of up to InlineLimit bytes in their CIDs
 	InlineLimit    int
-	FileLinks      int    // most links of a node of a file; 0: 174
-	DirectoryLinks int    // a folder with more entries becomes a HAMT; 0: their number does not matter
-	HAMTFanout     int    // most links of a node of a HAMT; 0: 256
-	ShardAbove     int    // a folder that takes more bytes becomes a HAMT; 0: 256 KiB
-	ShardBy        string // what is counted for that: "" or links (names and CIDs), block (all), disabled (nothing)
+	FileLinks      int    // maximum links per file node; 0 means 174
+	DirectoryLinks int    // shard directories with more entries into a HAMT; 0 means no limit
+	HAMTFanout     int    // maximum links per HAMT node; 0 means 256
+	ShardAbove     int    // shard directories larger than this many bytes; 0 means 256 KiB
+	ShardBy        string // how ShardAbove is measured: "" or links (names and CIDs), block (encoded size), or disabled
 	NoEmptyFolders bool
-	KeepMode       bool        // files and folders keep the mode that the client sends
-	KeepMtime      bool        // likewise the time of their last change
-	Mode           os.FileMode // of all, before what is kept; 0: not given
-	Mtime          time.Time   // likewise; zero: not given
+	KeepMode       bool        // keep the file mode that the client sends
+	KeepMtime      bool        // keep the modification time that the client sends
+	Mode           os.FileMode // mode of all entries, overriding KeepMode; 0 if unset
+	Mtime          time.Time   // modification time of all entries, overriding KeepMtime; zero if unset
 }
 
-// NewAddParams returns what the incumbent and ipfs add do by default.
+// NewAddParams returns the defaults of IPFS Cluster and of 'ipfs add'.
 func NewAddParams() AddParams {
 	return AddParams{Format: "unixfs", Chunker: "size-262144", HashFun: "sha2-256", StreamChannels: true,
 		PinOptions: PinOptions{Mode: ModeRecursive}}
 }
 
-// AddedOutput tells of one file or directory that was added; with an
-// undefined CID it is progress: Bytes were read of the file.
+// AddedOutput describes one added file or directory. If Cid is undefined it is a progress report,
+// and Bytes is how much of the file has been read.
 type AddedOutput struct {
 	Name        string    `json:"name"`
 	Cid         Cid       `json:"cid"`
 	Bytes       uint64    `json:"bytes,omitempty"`
 	Size        uint64    `json:"size,omitempty"` // cumulative size of the DAG
 	Allocations []peer.ID `json:"allocations,omitempty"`
-	Copies      int       `json:"copies,omitempty"` // of a root: how many peers were known to have all of it when the add was answered
+	Copies      int       `json:"copies,omitempty"` // for a root, the number of peers known to have a complete copy when the add returned
 
-	// What only Kubo's clients are told of.
-	Blocks uint64      `json:"-"` // of a CAR
-	Mode   os.FileMode `json:"-"` // of the top entry of the upload; 0: not sent
-	Mtime  time.Time   `json:"-"` // likewise; zero: not sent
+	// Reported only through the Kubo RPC API.
+	Blocks uint64      `json:"-"` // number of blocks in a CAR
+	Mode   os.FileMode `json:"-"` // mode of the upload's top entry; 0 if not sent
+	Mtime  time.Time   `json:"-"` // modification time of the upload's top entry; zero if not sent
 }
 
-// Placement is where the blocks of an add go: the peers that shall hold the
-// pin, and how many of them must succeed.
+// Placement lists the peers that receive the blocks of an add, and how many of them must succeed.
 type Placement struct {
 	Peers []peer.ID
 	Min   int
 }
 
-// Block is one block on its way between peers; who receives it verifies it.
+// Block is a block in transit between peers. The receiver verifies its hash.
 type Block struct {
 	Cid  Cid
 	Data []byte
 }
 
-// BlockBatch is a frame of a stream of blocks; End marks the last one, so that
-// a stream that was cut off is not taken for a whole one.
+// BlockBatch is one frame of a block stream. End marks the last frame, so that a truncated stream
+// is not mistaken for a complete one.
 type BlockBatch struct {
 	Blocks []Block
 	End    bool

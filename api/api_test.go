@@ -21,7 +21,7 @@ const (
 
 func TestCodesAndStatuses(t *testing.T) {
 	seen := map[int]Code{}
-	for _, row := range statusOf {
+	for _, row := range httpStatuses {
 		if got := row.code.HTTPStatus(); got != row.status {
 			t.Errorf("%s is %d, want %d", row.code, got, row.status)
 		}
@@ -63,8 +63,8 @@ func TestErrorsKeepCodeAndCause(t *testing.T) {
 	}
 }
 
-// The incumbent's JSON of a pin, as its GET /allocations prints it.
-const incumbentPin = `{"replication_factor_min":-1,"replication_factor_max":-1,"name":"hello","mode":"recursive","shard_size":0,
+// A pin as IPFS Cluster's GET /allocations prints it.
+const ipfsClusterPin = `{"replication_factor_min":-1,"replication_factor_max":-1,"name":"hello","mode":"recursive","shard_size":0,
  "user_allocations":null,"expire_at":"2026-11-21T00:35:21Z","metadata":{"k":"v"},"pin_update":null,
  "origins":["/ip4/1.2.3.4/tcp/1/p2p/` + peerText + `"],
  "cid":"` + cidText + `","type":"pin","allocations":[],"max_depth":-1,"reference":null,
@@ -99,7 +99,7 @@ func TestReasonOf(t *testing.T) {
 
 func TestPinJSON(t *testing.T) {
 	var pin Pin
-	if err := json.Unmarshal([]byte(incumbentPin), &pin); err != nil {
+	if err := json.Unmarshal([]byte(ipfsClusterPin), &pin); err != nil {
 		t.Fatal(err)
 	}
 	data, err := json.Marshal(pin)
@@ -107,7 +107,7 @@ func TestPinJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got, want map[string]any
-	if err := errors.Join(json.Unmarshal(data, &got), json.Unmarshal([]byte(incumbentPin), &want)); err != nil {
+	if err := errors.Join(json.Unmarshal(data, &got), json.Unmarshal([]byte(ipfsClusterPin), &want)); err != nil {
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -198,8 +198,8 @@ func TestGlobalPinInfoJSON(t *testing.T) {
 	}
 }
 
-// A line that is read without JSON means what it means with a space in it.
-func TestBulkLineOfACidAlone(t *testing.T) {
+// The fast path for CID-only lines agrees with the JSON decoder.
+func TestBulkLineCidOnly(t *testing.T) {
 	const v0, v1 = "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWKPbdG", "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 	for _, data := range []string{
 		`{"cid":"` + v0 + `"}`, `{"cid":"` + v1 + `"}`, `{"cid":"` + v1 + `/a/b"}`, `{"cid":"` + v1[:20] + `"}`, `{"cid":"x"}`,
@@ -214,13 +214,12 @@ func TestBulkLineOfACidAlone(t *testing.T) {
 	}
 }
 
-// A depth becomes the mode that it means, also as the incumbent writes it; one that no pin can
-// have is refused, and not taken for another.
+// A depth is converted to a mode, also in IPFS Cluster's format. An invalid depth is rejected.
 func TestBulkLineWithDepth(t *testing.T) {
 	const pin = `{"cid":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy",`
 	for depth, mode := range map[string]PinMode{"-1": "", "0": ModeDirect, "1": "recursive-1", `64,"mode":"recursive"`: "recursive-64",
 		`3,"mode":"recursive-3"`: "recursive-3", `-1,"mode":"direct"`: ModeDirect, `0,"mode":"recursive"`: ModeRecursive} {
-		for _, space := range []string{"", " "} { // the long way reads the same
+		for _, space := range []string{"", " "} { // a space forces the slow path
 			var line BulkLine
 			if err := line.UnmarshalJSON(fmt.Appendf(nil, `%s%s"max_depth":%s}`, pin, space, depth)); err != nil || line.Options.Mode != mode {
 				t.Errorf("depth %s: mode %q, %v", depth, line.Options.Mode, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// A pin as REST answers carry it.
+// A typical pin in a REST response.
 func BenchmarkPinJSON(b *testing.B) {
 	c, err := DecodeCid("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy")
 	if err != nil {

@@ -17,53 +17,49 @@ import (
 
 // Limits of bulk writes.
 const (
-	// MaxBulkLine is the most bytes that one line may have: the longest name,
-	// metadata and origins fit, escapes included.
+	// MaxBulkLine is the maximum length of a line in bytes. It fits the longest name, metadata and
+	// origins, including escapes.
 	MaxBulkLine = 128 << 10
-	// MaxBulkChunk is the most lines that are decided together.
+	// MaxBulkChunk is the maximum number of lines processed as one batch.
 	MaxBulkChunk = 1024
 )
 
-// BulkLine is one line of a bulk write: keep a CID, or what a path leads to,
-// or let go of it. Its JSON is {"cid":…, options…}, {"path":…, options…} or
-// {"unpin": CID or path}. With "force": true it does to a protected pin what it says, and with "confirm": TOKEN
-// it unpins though many pins have gone.
+// BulkLine is one line of a bulk write: it pins or unpins a CID or a path. Its JSON form is
+// {"cid":…, options…}, {"path":…, options…} or {"unpin": CID or path}. "force": true
+// overrides the protection of a pin, and "confirm": TOKEN confirms an unpin that the unpin guard refused.
 //
-// Between peers each field that is sent costs about the same, so empty ones are left out
-// (the codec tags, here and in what a line and its result are made of).
+// Between peers, encoding costs about the same for every field, so the codec tags here and in the
+// nested types omit empty fields.
 type BulkLine struct {
-	Line    int        // number in the input, from 1
-	Cid     Cid        `codec:",omitempty"` // undefined: Path says what it is about
+	Line    int        // line number in the input, starting at 1
+	Cid     Cid        `codec:",omitempty"` // undefined if Path is set
 	Path    Path       `codec:",omitempty"`
 	Unpin   bool       `codec:",omitempty"`
-	Force   bool       `codec:",omitempty"` // also if the pin is protected
+	Force   bool       `codec:",omitempty"` // apply the line even if the pin is protected
 	Options PinOptions `codec:",omitempty"`
-	// Import, when set, says that the pin comes from an export. It has no JSON.
+	// Import is set if the pin comes from an export. It is not part of the JSON form.
 	Import *Import `codec:",omitempty"`
-	// Revision, when set, is that of the pin that is to go: an unpin leaves any
-	// other as it is. It has no JSON.
+	// Revision, if not 0, restricts an unpin to this revision of the pin. It is not part of the JSON form.
 	Revision uint64 `codec:",omitempty"`
-	// RequestID makes a repeat of the line safe, as that of PinRequest does.
+	// RequestID makes the line idempotent; see PinRequest.
 	RequestID string `codec:",omitempty"`
-	// Confirm is the token of an unconfirmed unpin that is repeated.
+	// Confirm is the token from an unconfirmed error, set when retrying that unpin.
 	Confirm string `codec:",omitempty"`
-	// By is who asks, for all lines that are decided with this one: only the first
-	// has it.
-	By *Asker `codec:",omitempty"`
-	// Err, when set, is what is wrong with the line: it is answered, in its
-	// place, and not carried out.
+	// By identifies the caller. Only the first line of a batch has it.
+	By *Caller `codec:",omitempty"`
+	// Err, if set, is why the line is invalid. The line is not executed, and Err is returned as its result.
 	Err *Error `codec:",omitempty"`
 }
 
-// Import is what an export says of a pin besides its options, of which
-// PinUpdate is no wish here but a note that is kept.
+// Import holds the exported fields of a pin other than its options. For an imported pin, the
+// PinUpdate option is stored but not acted on.
 type Import struct {
-	Timestamp   time.Time // zero: now
-	Allocations []peer.ID `codec:",omitempty"` // they hold as far as they are members
+	Timestamp   time.Time // zero means now
+	Allocations []peer.ID `codec:",omitempty"` // kept for those peers that are members
 }
 
-// bulkJSON are the keys of a line. A pin as the listings show it is a line too:
-// what the cluster decides is read and left aside.
+// bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the
+// fields that the cluster assigns.
 type bulkJSON struct {
 	Unpin   string `json:"unpin"`
 	Force   bool   `json:"force"`
@@ -80,32 +76,31 @@ type bulkJSON struct {
 	Revision    any `json:"revision"`
 	Blocks      any `json:"blocks"`
 	Bytes       any `json:"bytes"`
-	// The first and the last pin of an export have these.
+	// Set on the first and last pin of an export.
 	ExportBegins any `json:"export_begins"`
 	ExportEnds   any `json:"export_ends"`
 
-	// These hide the fields of PinOptions to accept more spellings.
+	// These shadow the fields of PinOptions to accept more formats.
 	ExpireAt syntax.JSONTime    `json:"expire_at"`
 	Metadata syntax.JSONStrings `json:"metadata"`
 	MaxSize  syntax.JSONSize    `json:"max_size"`
 
-	// Origins hides the field of PinOptions, which does not read itself.
+	// Origins shadows the field of PinOptions because multiaddrs need explicit parsing.
 	Origins []string `json:"origins"`
-	// Protect does so because "false" is a wish, too.
+	// Protect is a pointer so that an explicit false can be detected.
 	Protect *bool `json:"protect"`
-	// UnmarshalJSON hides that of PinOptions, which would read the whole line.
+	// UnmarshalJSON shadows the method of PinOptions, which would otherwise decode the entire line.
 	UnmarshalJSON struct{} `json:"-"`
 }
 
-// UnmarshalJSON reads a line; the options are checked. All errors have code
-// invalid. Unknown keys are refused: a misspelt one would be a wish that nobody
-// heard.
+// UnmarshalJSON parses a line and validates its options. Unknown keys are rejected so that a
+// misspelt option is not silently ignored. Errors have code invalid.
 func (l *BulkLine) UnmarshalJSON(data []byte) error {
-	if text, ok := cidAlone(data); ok {
+	if text, ok := cidOnlyLine(data); ok {
 		*l = BulkLine{Line: l.Line, RequestID: l.RequestID}
-		return l.name(text)
+		return l.setTarget(text)
 	}
-	if l.readPlain(data) {
+	if l.decodeFast(data) {
 		return nil
 	}
 	var in bulkJSON
@@ -119,16 +114,16 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		}
 	}
 	if named != 1 {
-		return Errorf(CodeInvalid, `a line has one of "cid", "path" and "unpin"`)
+		return Errorf(CodeInvalid, `a line must have exactly one of "cid", "path" and "unpin"`)
 	}
 	if in.Type != "" && in.Type != TypeData {
-		return Errorf(CodeInvalid, "the type is %q; only pins of type %q can be made", in.Type, TypeData)
+		return Errorf(CodeInvalid, "unsupported pin type %q; only pins of type %q can be created", in.Type, TypeData)
 	}
 	if in.Protect != nil && !*in.Protect && !in.Force {
-		return errStaysProtected()
+		return errUnprotectNeedsForce()
 	}
 	*l = BulkLine{Line: l.Line, RequestID: l.RequestID, Unpin: in.Unpin != "", Force: in.Force, Confirm: in.Confirm}
-	if err := l.name(in.Unpin + in.Path + in.Cid); err != nil {
+	if err := l.setTarget(in.Unpin + in.Path + in.Cid); err != nil {
 		return err
 	}
 	if l.Unpin {
@@ -139,7 +134,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
 	var err error
 	if depth := in.MaxDepth; depth != nil && (*depth != -1 && *depth != 0 || *depth == 0 && l.Options.Mode == "") {
-		if l.Options.Mode, err = l.Options.Mode.within(*depth); err != nil {
+		if l.Options.Mode, err = l.Options.Mode.withDepth(*depth); err != nil {
 			return Errorf(CodeInvalid, `"max_depth": %w`, err)
 		}
 	}
@@ -149,7 +144,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	return l.Options.Validate()
 }
 
-// decode also refuses what encoding/json would change or drop without an error.
+// decode parses data, rejecting input that encoding/json would silently change or drop.
 func (in *bulkJSON) decode(data []byte) error {
 	if !utf8.Valid(data) {
 		return Errorf(CodeInvalid, "the line is not UTF-8, perhaps Windows-1252; convert it to UTF-8")
@@ -157,34 +152,35 @@ func (in *bulkJSON) decode(data []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(in); err != nil {
-		return Errorf(CodeInvalid, "the line is not a JSON object of a pin: %w", jsonReason(err))
+		return Errorf(CodeInvalid, "the line is not a valid JSON pin object: %w", describeJSONError(err))
 	}
 	if len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
-		return Errorf(CodeInvalid, "something follows the JSON object; one line holds one object")
+		return Errorf(CodeInvalid, "unexpected data after the JSON object; put one object on each line")
 	}
-	if key, _, twice := syntax.DuplicateKey(data); twice {
-		return Errorf(CodeInvalid, "the key %s occurs twice", quoted(key))
+	if key, _, duplicate := syntax.DuplicateKey(data); duplicate {
+		return Errorf(CodeInvalid, "duplicate key %s", quoteShort(key))
 	}
 	return nil
 }
 
-// readPlain reads a line that is written as listings write pins, and has nothing wrong.
-func (l *BulkLine) readPlain(data []byte) bool {
+// decodeFast is the fast path for a valid line in the format that listings print. It returns false
+// for any other line.
+func (l *BulkLine) decodeFast(data []byte) bool {
 	var pin Pin
 	seen, plain := (&PinReader{}).readPlain(data, &pin)
 	if !plain || !pin.Cid.Defined() || pin.Type != TypeData || pin.PinOptions.Validate() != nil {
 		return false
 	}
-	if seen&(1<<plainMode) == 0 && pin.Mode == ModeRecursive {
-		pin.Mode = "" // nobody asked for it
+	if seen&(1<<modeField) == 0 && pin.Mode == ModeRecursive {
+		pin.Mode = "" // the line did not specify a mode
 	}
 	*l = BulkLine{Line: l.Line, RequestID: l.RequestID, Cid: pin.Cid, Options: pin.PinOptions}
 	return true
 }
 
-// cidAlone returns the CID's text of a line that has nothing else, as most of a
-// large write have, and that needs no JSON to be read. It is false for any other.
-func cidAlone(data []byte) (text string, ok bool) {
+// cidOnlyLine returns the CID of a line of the form {"cid":"…"}, the common case in large writes,
+// without a JSON decoder.
+func cidOnlyLine(data []byte) (text string, ok bool) {
 	data, begins := bytes.CutPrefix(data, []byte(`{"cid":"`))
 	data, ends := bytes.CutSuffix(data, []byte(`"}`))
 	for _, c := range data {
@@ -195,39 +191,38 @@ func cidAlone(data []byte) (text string, ok bool) {
 	return string(data), begins && ends && len(data) > 0
 }
 
-func jsonReason(err error) error {
+func describeJSONError(err error) error {
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it ends in the middle of the object")
+		return errors.New("unexpected end of input")
 	case errors.As(err, &kind) && kind.Field == "":
-		return fmt.Errorf("it is a JSON %s", kind.Value)
+		return fmt.Errorf("got a JSON %s", kind.Value)
 	case errors.As(err, &kind):
 		return fmt.Errorf("%q cannot be a JSON %s", strings.TrimPrefix(kind.Field, "PinOptions."), kind.Value)
 	}
 	return err
 }
 
-// ParseBulkText reads a line that is only a CID or a path.
+// ParseBulkText parses a plain-text line, which is a CID or a path.
 func ParseBulkText(text string, unpin bool, options PinOptions) (BulkLine, error) {
 	line := BulkLine{Unpin: unpin}
 	if !unpin {
 		line.Options = options
 	}
-	return line, line.name(text)
+	return line, line.setTarget(text)
 }
 
-// name sets what the line is about.
-func (l *BulkLine) name(text string) (err error) {
+// setTarget sets Cid or Path from text.
+func (l *BulkLine) setTarget(text string) (err error) {
 	l.Cid, l.Path, err = ParsePath(text)
 	return err
 }
 
-// MarshalJSON writes the line as UnmarshalJSON reads it. Options that have
-// their default are left out.
+// MarshalJSON encodes the line, omitting options that have their default value.
 func (l BulkLine) MarshalJSON() ([]byte, error) { return l.AppendJSON(nil) }
 
-// AppendJSON appends what MarshalJSON returns.
+// AppendJSON appends the result of MarshalJSON to a buffer.
 func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	w := objectWriter{buf: append(to, '{')}
 	switch subject := l.Path; {
@@ -252,7 +247,7 @@ func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	return append(w.buf, '}'), w.err
 }
 
-// objectWriter writes the keys of a JSON object.
+// objectWriter appends members to a JSON object and keeps the first error.
 type objectWriter struct {
 	buf []byte
 	err error
@@ -266,7 +261,7 @@ func (w *objectWriter) put(key string, value any, present bool) {
 		w.buf = append(w.buf, ',')
 	}
 	w.buf = append(append(append(w.buf, '"'), key...), '"', ':')
-	if id, ok := value.(Cid); ok { // its text needs no escapes
+	if id, ok := value.(Cid); ok { // a CID needs no escaping
 		w.buf = append(append(append(w.buf, '"'), id.Cid.String()...), '"')
 		return
 	}
@@ -274,8 +269,8 @@ func (w *objectWriter) put(key string, value any, present bool) {
 	w.buf, w.err = append(w.buf, data...), err
 }
 
-// BulkResult is what became of a line: the stored pin (of an unpin: the pin as
-// it was; of an import: none) and the log index that a reader can wait for, or an error.
+// BulkResult is the outcome of a BulkLine: either Err, or the pin and a log index that a later read
+// can wait for. Pin is the stored pin, the removed pin for an unpin, and empty for an import.
 type BulkResult struct {
 	Line  int
 	Cid   Cid

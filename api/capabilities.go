@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Capabilities lists the routes of a peer's REST API. A peer ignores query
-// parameters that it does not know, so a client checks them here first.
+// Capabilities lists the routes of a peer's REST API. A peer ignores unknown query parameters, so
+// clients check here that theirs are supported.
 type Capabilities struct {
-	Routes []RouteCapability `json:"routes"` // a request is served by the first that matches
+	Routes []RouteCapability `json:"routes"` // in matching order: the first match serves a request
 }
 
-// RouteCapability is one route and the query parameters that it reads.
+// RouteCapability is one route and the query parameters it supports.
 type RouteCapability struct {
 	Method     string   `json:"method"`
-	Path       string   `json:"path"`       // {name} matches one segment, {name...} all that remain
-	Parameters []string `json:"parameters"` // one that ends in -KEY matches every name with that prefix
+	Path       string   `json:"path"`       // {name} matches one path segment, {name...} the rest of the path
+	Parameters []string `json:"parameters"` // supported query parameters; a name ending in -KEY matches every name with that prefix
 }
 
-// Route finds the route that serves a request. path is escaped.
+// Route returns the route that serves a request. path must be URL-escaped.
 func (c Capabilities) Route(method, path string) (RouteCapability, bool) {
 	for _, r := range c.Routes {
 		if r.Method == method && matchPath(r.Path, path) {
@@ -45,7 +45,7 @@ func matchPath(pattern, path string) bool {
 	}
 }
 
-// Ignored returns the sorted names in query that the route does not read.
+// Ignored returns, sorted, the parameters in query that the route does not support.
 func (r RouteCapability) Ignored(query url.Values) []string {
 	var ignored []string
 	for name := range query {

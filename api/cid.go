@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Cid is a content identifier whose JSON is its text ("Qm…", "bafy…"), or null
-// when it is undefined, as the incumbent's clients expect.
+// Cid is a content identifier. Its JSON form is a string ("Qm…", "bafy…"), or null if it is
+// undefined, as IPFS Cluster clients expect.
 type Cid struct {
 	cid.Cid
 }
@@ -20,36 +20,36 @@ type Cid struct {
 // NewCid wraps a CID.
 func NewCid(c cid.Cid) Cid { return Cid{Cid: c} }
 
-// maxCidText is the most letters that a CID is read from. The longest that a node
-// takes has about 1,100, in base 2. Reading base 58 costs the square of the length.
-const maxCidText = 2048
+// maxCidLength limits the length of a CID string, because base58 decoding takes quadratic time. The
+// longest CID that a node accepts has about 1,100 characters, in base 2.
+const maxCidLength = 2048
 
-// DecodeCid parses the text of a CID; the error has code invalid.
+// DecodeCid parses a CID string. Errors have code invalid.
 func DecodeCid(text string) (Cid, error) {
-	if len(text) > maxCidText {
-		return Cid{}, Errorf(CodeInvalid, "%s is not a CID: it has %d letters", quoted(text), len(text))
+	if len(text) > maxCidLength {
+		return Cid{}, Errorf(CodeInvalid, "%s is not a CID: too long (%d characters)", quoteShort(text), len(text))
 	}
 	c, err := cid.Decode(text)
 	if err == nil {
 		return Cid{Cid: c}, nil
 	}
 	if len(text) == 46 && strings.EqualFold(text[:2], "Qm") && text[:2] != "Qm" {
-		// Browsers do this to the host of ipfs://Qm….
-		err = errors.New("a CID that begins with Qm has capital and small letters, and here they were changed")
+		// Browsers lowercase the host part of ipfs://Qm….
+		err = errors.New("CIDs that begin with Qm are case-sensitive, and the case of this one was changed")
 	}
-	return Cid{}, Errorf(CodeInvalid, "%s is not a CID: %w; give one such as bafybei… or Qm…", quoted(text), err)
+	return Cid{}, Errorf(CodeInvalid, "%s is not a CID: %w; expected one such as bafybei… or Qm…", quoteShort(text), err)
 }
 
-// quoted is a text as errors show it: a long one would hide what they say.
-func quoted(text string) string {
-	const most = 200
-	if len(text) <= most {
+// quoteShort quotes text for an error message, truncating it if it is long.
+func quoteShort(text string) string {
+	const maxLen = 200
+	if len(text) <= maxLen {
 		return strconv.Quote(text)
 	}
-	return strconv.Quote(strings.ToValidUTF8(text[:most], "")) + "…"
+	return strconv.Quote(strings.ToValidUTF8(text[:maxLen], "")) + "…"
 }
 
-// String returns the text of the CID, or "" when it is undefined.
+// String returns the CID as a string, or "" if it is undefined.
 func (c Cid) String() string {
 	if !c.Defined() {
 		return ""
@@ -57,22 +57,22 @@ func (c Cid) String() string {
 	return c.Cid.String()
 }
 
-// MarshalJSON writes the text of the CID, or null.
+// MarshalJSON encodes the CID as a string, or as null if it is undefined.
 func (c Cid) MarshalJSON() ([]byte, error) {
 	if !c.Defined() {
 		return []byte("null"), nil
 	}
 	text := c.Cid.String()
-	return append(append(append(make([]byte, 0, len(text)+2), '"'), text...), '"'), nil // no base has letters that JSON escapes
+	return append(append(append(make([]byte, 0, len(text)+2), '"'), text...), '"'), nil // no multibase alphabet needs JSON escapes
 }
 
-// UnmarshalJSON reads the text of a CID; null and "" leave it undefined.
+// UnmarshalJSON decodes a CID string. null and "" yield the undefined CID.
 func (c *Cid) UnmarshalJSON(data []byte) error {
-	text, plain := plainText(data)
+	text, plain := unquoteAlnum(data)
 	if !plain {
 		var value *string
 		if err := json.Unmarshal(data, &value); err != nil {
-			return fmt.Errorf("a CID is a JSON string: %w", err)
+			return fmt.Errorf("a CID must be a JSON string: %w", err)
 		}
 		if value != nil {
 			text = *value
@@ -90,9 +90,9 @@ func (c *Cid) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// plainText returns the content of a JSON string of letters and digits, which is
-// what all CIDs are written with; false: it is something else.
-func plainText(data []byte) (string, bool) {
+// unquoteAlnum returns the content of a JSON string that has only ASCII letters and digits. It
+// returns false for any other input.
+func unquoteAlnum(data []byte) (string, bool) {
 	if len(data) < 2 || data[0] != '"' || data[len(data)-1] != '"' {
 		return "", false
 	}
@@ -105,10 +105,10 @@ func plainText(data []byte) (string, bool) {
 	return string(text), true
 }
 
-// MarshalBinary writes the bytes of the CID; none when it is undefined.
+// MarshalBinary returns the bytes of the CID, which are empty if it is undefined.
 func (c Cid) MarshalBinary() ([]byte, error) { return c.Bytes(), nil }
 
-// UnmarshalBinary reads what MarshalBinary wrote.
+// UnmarshalBinary decodes the result of MarshalBinary.
 func (c *Cid) UnmarshalBinary(data []byte) error {
 	if len(data) == 0 {
 		*c = Cid{}
@@ -122,11 +122,11 @@ func (c *Cid) UnmarshalBinary(data []byte) error {
 	return nil
 }
 
-// DecodePeer parses the text of a peer ID; the error has code invalid.
+// DecodePeer parses a peer ID. Errors have code invalid.
 func DecodePeer(text string) (peer.ID, error) {
 	id, err := peer.Decode(text)
 	if err != nil {
-		return "", Errorf(CodeInvalid, "%q is not a peer ID: %w; 'cluster-ctl peers ls' shows the cluster's", text, err)
+		return "", Errorf(CodeInvalid, "%q is not a peer ID: %w; 'cluster-ctl peers ls' lists the peer IDs", text, err)
 	}
 	return id, nil
 }

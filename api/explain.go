@@ -6,38 +6,37 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Explanation says of a pin where it should be, what is done about it, and why.
+// Explanation describes where a pin is placed, why, and what the cluster is doing about it.
 type Explanation struct {
 	Pin     Pin          `json:"pin"`
-	Summary string       `json:"summary"` // how it is as a whole
-	Peers   []PeerReason `json:"peers"`   // its holders, then the others, those first that would be the next
-	// Former are peers that gave the pin up, at most 4, the latest first, as far as the peer
-	// that was asked has seen it since it started.
+	Summary string       `json:"summary"` // overall state of the pin
+	Peers   []PeerReason `json:"peers"`   // the holders, then the other peers in the order they would be chosen
+	// Former lists up to 4 former holders, most recent first. It covers only changes that the queried
+	// peer has seen since it started.
 	Former []FormerHolder `json:"former,omitempty"`
 }
 
-// FormerHolder is a peer that held a pin once.
+// FormerHolder is a peer that used to hold a pin.
 type FormerHolder struct {
 	Peer     peer.ID   `json:"peer"`
 	PeerName string    `json:"peername,omitempty"`
 	Until    time.Time `json:"until"`
-	// Reason is why it gave the pin up, as in Repair. Absent: another took its place because it
-	// was away or did not comply, it was one too many, or somebody wished it so.
+	// Reason is why the pin was moved off the peer, as in Repair. It is absent if the peer was down or
+	// violated a placement constraint, if the pin was over-replicated, or if a user requested the change.
 	Reason RepairReason `json:"reason,omitempty"`
 }
 
-// PeerReason is what an explanation says of one peer.
+// PeerReason is the part of an Explanation that concerns one peer.
 type PeerReason struct {
 	Peer      peer.ID           `json:"peer"`
 	PeerName  string            `json:"peername"`
 	Tags      map[string]string `json:"tags,omitempty"`
-	Allocated bool              `json:"allocated"` // it shall hold the pin, as the pinset says
-	Chosen    bool              `json:"chosen"`    // it would, if that were decided now
-	Why       string            `json:"why"`       // it is chosen, or not
-	// Score is what its free space, how full it is, and the content come to: 100 for
-	// the highest. Of peers that share equally little with the other holders the
-	// highest gets the pin. 0: it can be given nothing.
+	Allocated bool              `json:"allocated"` // whether the pin is allocated to the peer
+	Chosen    bool              `json:"chosen"`    // whether the peer would be chosen if the pin were allocated now
+	Why       string            `json:"why"`       // why the peer would or would not be chosen
+	// Score ranks the peer by its free space, its utilization and the CID; the best peer has 100. Among
+	// peers that spread the replicas equally well, the highest score wins. A peer with 0 can take no pins.
 	Score  int          `json:"score"`
-	Does   string       `json:"does"` // about the pin now, and when it tries again
+	Does   string       `json:"does"` // what the peer is doing about the pin, and when it will retry
 	Status PinInfoShort `json:"status"`
 }

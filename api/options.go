@@ -16,53 +16,52 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// Limits on what a stranger may store with a pin.
+// Limits on the options stored with a pin.
 const (
 	MaxNameBytes     = 1024
-	MaxMetadataKeys  = 1024     // the Pinning Service API has at most 1,000
-	MaxMetadataBytes = 16 << 10 // keys and values together
+	MaxMetadataKeys  = 1024     // the Pinning Service API allows 1,000
+	MaxMetadataBytes = 16 << 10 // total of keys and values
 	MaxOrigins       = 20
-	MaxSpreadBy      = 4   // tags, each within the one before it
-	MaxTags          = 16  // to require or to avoid
-	MaxTagBytes      = 256 // with its value
+	MaxSpreadBy      = 4   // nested failure domains
+	MaxTags          = 16  // in Require, and in Avoid
+	MaxTagBytes      = 256 // name and value together
 )
 
-// PinOptions are a user's wishes for a pin. Each field has a row in Options.
+// PinOptions holds the user-specified options of a pin. Each field has an entry in Options.
 type PinOptions struct {
-	ReplicationFactorMin int                   `json:"replication_factor_min" codec:"replication_factor_min,omitempty"` // replicas that it must have; 0: the cluster's default, -1 (both): every peer
-	ReplicationFactorMax int                   `json:"replication_factor_max" codec:"replication_factor_max,omitempty"` // replicas that it should have
+	ReplicationFactorMin int                   `json:"replication_factor_min" codec:"replication_factor_min,omitempty"` // minimum number of replicas; 0 for the cluster default, -1 (in both factors) for every peer
+	ReplicationFactorMax int                   `json:"replication_factor_max" codec:"replication_factor_max,omitempty"` // desired number of replicas
 	Name                 string                `json:"name" codec:"name,omitempty"`
 	Mode                 PinMode               `json:"mode" codec:"mode,omitempty"`
 	ShardSize            uint64                `json:"shard_size" codec:"shard_size,omitempty"`
-	UserAllocations      []peer.ID             `json:"user_allocations" codec:"user_allocations,omitempty"` // peers to prefer; a wish of one request, never stored
-	ExpireAt             time.Time             `json:"expire_at" codec:"expire_at,omitempty"`               // zero: never
+	UserAllocations      []peer.ID             `json:"user_allocations" codec:"user_allocations,omitempty"` // preferred holders; applies to one request and is not stored
+	ExpireAt             time.Time             `json:"expire_at" codec:"expire_at,omitempty"`               // when the pin expires; the zero time means never
 	Metadata             map[string]string     `json:"metadata" codec:"metadata,omitempty"`
-	PinUpdate            Cid                   `json:"pin_update" codec:"pin_update,omitempty"` // take options and replicas from this pin, at the moment of the request
-	Origins              []multiaddr.Multiaddr `json:"origins" codec:"origins,omitempty"`       // who surely has the blocks; each ends in /p2p/<id>
+	PinUpdate            Cid                   `json:"pin_update" codec:"pin_update,omitempty"` // existing pin whose options and allocations are copied at the time of the request
+	Origins              []multiaddr.Multiaddr `json:"origins" codec:"origins,omitempty"`       // nodes known to have the content; each address ends in /p2p/<id>
 	Priority             Priority              `json:"priority,omitempty"`
-	Protect              bool                  `json:"protect,omitempty"`   // unpinning it has to be forced
-	Require              []string              `json:"require,omitempty"`   // TAG=VALUE that the holders must have
-	Avoid                []string              `json:"avoid,omitempty"`     // TAG=VALUE that no holder shall have
-	SpreadBy             []string              `json:"spread_by,omitempty"` // tags over whose values the replicas are spread
-	MaxSize              Bytes                 `json:"max_size,omitempty"`  // a pin that has more is not held; 0: any size
+	Protect              bool                  `json:"protect,omitempty"`   // whether unpinning requires force
+	Require              []string              `json:"require,omitempty"`   // TAG=VALUE pairs that holders must have
+	Avoid                []string              `json:"avoid,omitempty"`     // TAG=VALUE pairs that holders must not have
+	SpreadBy             []string              `json:"spread_by,omitempty"` // tags across whose values the replicas are spread
+	MaxSize              Bytes                 `json:"max_size,omitempty"`  // size limit in bytes, above which the pin fails; 0 means no limit
 }
 
-// Priority says what the peers fetch first.
+// Priority determines the order in which peers fetch queued pins.
 type Priority string
 
-// The priorities; "" is normal.
+// Priorities. The empty value means normal.
 const (
 	PriorityLow    Priority = "low"
 	PriorityNormal Priority = "normal"
 	PriorityHigh   Priority = "high"
 )
 
-// Options are all wishes that a pin can have, in the order in which lines of bulk
-// writes have them. Whatever reads, writes, compares or explains wishes goes by
-// this table.
+// Options describes every pin option, in the order used in bulk lines. Parsing, encoding,
+// comparison and documentation of options are all driven by this table.
 var Options = []*Option{
-	field(Option{Key: "name", Update: Asked,
-		Params: []Param{{Name: "name", Kind: Words, Means: "a name for people, of at most 1,024 bytes",
+	newOption(Option{Key: "name", Update: Asked,
+		Params: []Param{{Name: "name", Kind: Words, Means: "human-readable name, at most 1,024 bytes",
 			Example: "backup",
 			Flag:    "name", Short: []string{"n"}, Help: "a `NAME` for the pin",
 			Read: func(o *PinOptions, in Given) error {
@@ -71,24 +70,27 @@ var Options = []*Option{
 			}}},
 		Check: func(o *PinOptions) error {
 			if len(o.Name) > MaxNameBytes {
-				return Errorf(CodeInvalid, "the name has %d bytes; at most %d are kept", len(o.Name), MaxNameBytes)
+				return Errorf(CodeInvalid, "the name has %d bytes; the limit is %d", len(o.Name), MaxNameBytes)
 			}
 			return nil
 		},
 		Write: func(o *PinOptions, q url.Values) { q.Set("name", o.Name) },
-	}, func(o *PinOptions) *string { return &o.Name }, same),
+	}, func(o *PinOptions) *string { return &o.Name }, equalValues),
 
-	field(Option{Key: "mode", Update: Kept,
+	newOption(Option{Key: "mode", Update: Kept,
 		Params: []Param{
-			{Name: "mode", Kind: Words, Means: "`recursive` keeps the whole DAG, `direct` the one block, `recursive-N` also N levels below it; default: `recursive`",
+			{Name: "mode", Kind: Words,
+				Means:   "`recursive` (default) pins the entire DAG, `direct` only the root block, `recursive-N` the root and N levels below it",
 				Example: "direct",
-				Flag:    "mode", Default: "recursive", Help: "`MODE`: recursive keeps the whole DAG, direct the one block of the CID",
+				Flag:    "mode", Default: "recursive", Help: "pin `MODE`: recursive (the entire DAG) or direct (only the root block)",
 				Read: func(o *PinOptions, in Given) (err error) {
 					o.Mode, err = ParsePinMode(in.Text)
 					return err
 				}},
-			{Name: "max-depth", Kind: Number, Means: "the mode as a number: how many levels of blocks below the root are kept, at most 64; 0 is `direct`, -1 `recursive`",
-				Flag: "max-depth", Default: "-1, all", Help: "keep the root and so many `LEVELS` of blocks below it, at most 64: 1 is what the root links to",
+			{Name: "max-depth", Kind: Number,
+				Means: "the mode as a number of levels pinned below the root, at most 64; 0 is `direct`, -1 is `recursive`",
+				Flag:  "max-depth", Default: "-1, all",
+				Help: "pin only the root and this many `LEVELS` below it, at most 64; level 1 is the blocks that the root links to",
 				Read: readMaxDepth},
 		},
 		Check: func(o *PinOptions) error {
@@ -96,29 +98,26 @@ var Options = []*Option{
 			return err
 		},
 		Write: func(o *PinOptions, q url.Values) { q.Set("mode", string(o.Mode)) },
-	}, func(o *PinOptions) *PinMode { return &o.Mode }, same),
+	}, func(o *PinOptions) *PinMode { return &o.Mode }, equalValues),
 
-	field(Option{Key: "replication_factor_min", Update: Kept, InMeta: true, Open: noFactor,
-		Params: []Param{{Name: "replication-min", Kind: Number, Means: "replicas that it must have; -1: every peer; default: the peer's setting",
+	newOption(Option{Key: "replication_factor_min", Update: Kept, InMeta: true, Open: factorsUnset,
+		Params: []Param{{Name: "replication-min", Kind: Number,
+			Means:   "minimum number of replicas; -1 for every peer; default: the peer's setting",
 			Example: "2",
-			Flag:    "replication-min", Short: []string{"rmin"}, Help: "the minimum `NUMBER` of replicas; 0: the cluster's default",
-			Read: func(o *PinOptions, in Given) error {
-				return readNumber(&o.ReplicationFactorMin, in)
-			}}},
+			Flag:    "replication-min", Short: []string{"rmin"}, Help: "minimum `NUMBER` of replicas; 0 uses the cluster default",
+			Read: func(o *PinOptions, in Given) error { return readNumber(&o.ReplicationFactorMin, in) }}},
 		Check: func(o *PinOptions) error { return ValidateFactors(o.ReplicationFactorMin, o.ReplicationFactorMax) },
 		Write: func(o *PinOptions, q url.Values) { q.Set("replication-min", strconv.Itoa(o.ReplicationFactorMin)) },
-	}, func(o *PinOptions) *int { return &o.ReplicationFactorMin }, same),
+	}, func(o *PinOptions) *int { return &o.ReplicationFactorMin }, equalValues),
 
-	field(Option{Key: "replication_factor_max", Update: Kept, InMeta: true, Open: noFactor,
+	newOption(Option{Key: "replication_factor_max", Update: Kept, InMeta: true, Open: factorsUnset,
 		Params: []Param{
-			{Name: "replication-max", Kind: Number, Means: "replicas that it should have",
+			{Name: "replication-max", Kind: Number, Means: "desired number of replicas; -1 for every peer; default: the peer's setting",
 				Example: "3",
-				Flag:    "replication-max", Short: []string{"rmax"}, Help: "the maximum `NUMBER` of replicas; 0: the cluster's default",
-				Read: func(o *PinOptions, in Given) error {
-					return readNumber(&o.ReplicationFactorMax, in)
-				}},
-			{Name: "replication", Kind: Number, Means: "both of them",
-				Flag: "replication", Short: []string{"r"}, Help: "the number of replicas, both minimum and maximum; -1: every peer",
+				Flag:    "replication-max", Short: []string{"rmax"}, Help: "maximum `NUMBER` of replicas; 0 uses the cluster default",
+				Read: func(o *PinOptions, in Given) error { return readNumber(&o.ReplicationFactorMax, in) }},
+			{Name: "replication", Kind: Number, Means: "sets both `replication-min` and `replication-max`",
+				Flag: "replication", Short: []string{"r"}, Help: "number of replicas (sets both minimum and maximum); -1 means every peer",
 				Read: func(o *PinOptions, in Given) error {
 					err := readNumber(&o.ReplicationFactorMax, in)
 					o.ReplicationFactorMin = o.ReplicationFactorMax
@@ -126,10 +125,10 @@ var Options = []*Option{
 				}},
 		},
 		Write: func(o *PinOptions, q url.Values) { q.Set("replication-max", strconv.Itoa(o.ReplicationFactorMax)) },
-	}, func(o *PinOptions) *int { return &o.ReplicationFactorMax }, same),
+	}, func(o *PinOptions) *int { return &o.ReplicationFactorMax }, equalValues),
 
-	field(Option{Key: "shard_size", Update: Kept,
-		Params: []Param{{Name: "shard-size", Kind: Count, Means: "kept for clients of IPFS Cluster, without effect",
+	newOption(Option{Key: "shard_size", Update: Kept,
+		Params: []Param{{Name: "shard-size", Kind: Count, Means: "accepted for compatibility with IPFS Cluster; has no effect",
 			Example: "1048576",
 			Read: func(o *PinOptions, in Given) (err error) {
 				if o.ShardSize, err = strconv.ParseUint(in.Text, 10, 64); err != nil {
@@ -138,12 +137,12 @@ var Options = []*Option{
 				return nil
 			}}},
 		Write: func(o *PinOptions, q url.Values) { q.Set("shard-size", strconv.FormatUint(o.ShardSize, 10)) },
-	}, func(o *PinOptions) *uint64 { return &o.ShardSize }, same),
+	}, func(o *PinOptions) *uint64 { return &o.ShardSize }, equalValues),
 
-	field(Option{Key: "user_allocations", Update: OfRequest,
-		Params: []Param{{Name: "user-allocations", Kind: PeerIDs, Means: "peers to prefer",
+	newOption(Option{Key: "user_allocations", Update: OfRequest,
+		Params: []Param{{Name: "user-allocations", Kind: PeerIDs, Means: "peers to prefer as holders",
 			Example: "12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
-			Flag:    "allocations", Short: []string{"allocs"}, Help: "`PEERS` to prefer as holders, IDs joined by commas",
+			Flag:    "allocations", Short: []string{"allocs"}, Help: "comma-separated IDs of `PEERS` to prefer as holders",
 			Read: func(o *PinOptions, in Given) error {
 				for text := range strings.SplitSeq(in.Text, ",") {
 					id, err := DecodePeer(text)
@@ -154,25 +153,25 @@ var Options = []*Option{
 				}
 				return nil
 			}}},
-		Write: func(o *PinOptions, q url.Values) { q.Set("user-allocations", commas(o.UserAllocations)) },
+		Write: func(o *PinOptions, q url.Values) { q.Set("user-allocations", joinCommas(o.UserAllocations)) },
 	}, func(o *PinOptions) *[]peer.ID { return &o.UserAllocations }, slices.Equal),
 
-	field(Option{Key: "expire_at", Update: Asked,
+	newOption(Option{Key: "expire_at", Update: Asked,
 		Params: []Param{
-			{Name: "expire-in", Kind: Duration, Means: "the same, from now on; at least `1s`",
-				Flag: "expire-in", Help: "drop the pin after this `TIME`, such as 48h or 30d",
+			{Name: "expire-in", Kind: Duration, Means: "unpin automatically after this duration, at least `1s`",
+				Flag: "expire-in", Help: "unpin automatically after this `TIME`, such as 48h or 30d",
 				Read: readExpireIn},
-			{Name: "expire-at", Kind: Time, Means: "when it is dropped by itself; default: never",
+			{Name: "expire-at", Kind: Time, Means: "unpin automatically at this time; overrides `expire-in`; default: never",
 				Example: "2100-01-02T03:04:05Z",
-				Read:    readExpireAt}, // wins
+				Read:    readExpireAt}, // listed last, so it overrides expire-in
 		},
 		Write: func(o *PinOptions, q url.Values) { q.Set("expire-at", o.ExpireAt.Format(time.RFC3339Nano)) },
 	}, func(o *PinOptions) *time.Time { return &o.ExpireAt }, time.Time.Equal),
 
-	field(Option{Key: "metadata", Update: Asked,
-		Params: []Param{{Name: metaPrefix + "KEY", Kind: Words, Means: "metadata: the value of KEY",
+	newOption(Option{Key: "metadata", Update: Asked,
+		Params: []Param{{Name: metaPrefix + "KEY", Kind: Words, Means: "sets the metadata entry KEY",
 			Example: "value",
-			Flag:    "metadata", Help: "`KEY=VALUE` to keep with the pin; may be repeated",
+			Flag:    "metadata", Help: "`KEY=VALUE` metadata to store with the pin; may be repeated",
 			Read: func(o *PinOptions, in Given) error {
 				if o.Metadata == nil {
 					o.Metadata = map[string]string{}
@@ -188,18 +187,18 @@ var Options = []*Option{
 		},
 	}, func(o *PinOptions) *map[string]string { return &o.Metadata }, maps.Equal),
 
-	field(Option{Key: "pin_update", Update: OfRequest,
-		Params: []Param{{Name: "pin-update", Kind: ContentID, Means: "a pin to take options and replicas from",
+	newOption(Option{Key: "pin_update", Update: OfRequest,
+		Params: []Param{{Name: "pin-update", Kind: ContentID, Means: "existing pin whose options and allocations are copied",
 			Example: "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy",
 			Read: func(o *PinOptions, in Given) (err error) {
 				o.PinUpdate, err = ParseCid(in.Text)
 				return err
 			}}},
 		Write: func(o *PinOptions, q url.Values) { q.Set("pin-update", o.PinUpdate.String()) },
-	}, func(o *PinOptions) *Cid { return &o.PinUpdate }, same),
+	}, func(o *PinOptions) *Cid { return &o.PinUpdate }, equalValues),
 
-	field(Option{Key: "origins", Update: Asked,
-		Params: []Param{{Name: "origins", Kind: Multiaddrs, Means: "who surely has the blocks; each ends in `/p2p/ID`",
+	newOption(Option{Key: "origins", Update: Asked,
+		Params: []Param{{Name: "origins", Kind: Multiaddrs, Means: "nodes known to have the content; each address ends in `/p2p/ID`",
 			Example: "/ip4/192.0.2.1/tcp/4001/p2p/12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
 			Read: func(o *PinOptions, in Given) (err error) {
 				o.Origins, err = ParseOrigins(strings.Split(in.Text, ","))
@@ -207,50 +206,54 @@ var Options = []*Option{
 			}}},
 		Check: func(o *PinOptions) error {
 			if len(o.Origins) > MaxOrigins {
-				return Errorf(CodeInvalid, "%d origins; at most %d are used", len(o.Origins), MaxOrigins)
+				return Errorf(CodeInvalid, "%d origins given; the limit is %d", len(o.Origins), MaxOrigins)
 			}
 			return nil
 		},
-		Write: func(o *PinOptions, q url.Values) { q.Set("origins", commas(o.Origins)) },
+		Write: func(o *PinOptions, q url.Values) { q.Set("origins", joinCommas(o.Origins)) },
 	}, func(o *PinOptions) *[]multiaddr.Multiaddr { return &o.Origins }, func(a, b []multiaddr.Multiaddr) bool {
 		return slices.EqualFunc(a, b, multiaddr.Multiaddr.Equal)
 	}),
 
-	field(Option{Key: "priority", Update: Asked, Since: 2, InMeta: true,
-		Params: []Param{{Name: "priority", Kind: Words, Means: "`low`, `normal` or `high`: what waits on a peer is fetched in this order; default: `normal`",
+	newOption(Option{Key: "priority", Update: Asked, Since: 2, InMeta: true,
+		Params: []Param{{Name: "priority", Kind: Words,
+			Means:   "`low`, `normal` (default) or `high`; peers fetch queued pins with higher priority first",
 			Example: "high",
-			Flag:    "priority", Help: "`PRIORITY`: low, normal or high; of what waits, the peers fetch the higher first",
+			Flag:    "priority", Help: "fetch `PRIORITY`: low, normal or high",
 			Read: func(o *PinOptions, in Given) error {
 				o.Priority = Priority(in.Text)
 				return checkPriority(o)
 			}}},
 		Check: checkPriority,
 		Write: func(o *PinOptions, q url.Values) { q.Set("priority", string(o.Priority)) },
-		Given: func(o *PinOptions) bool { return o.Priority != "" }, // who says normal may mean: not as the other pin
+		Given: func(o *PinOptions) bool { return o.Priority != "" }, // an explicit "normal" overrides an inherited priority
 	}, func(o *PinOptions) *Priority { return &o.Priority }, func(a, b Priority) bool {
 		return cmp.Or(a, PriorityNormal) == cmp.Or(b, PriorityNormal)
 	}),
 
-	field(Option{Key: "protect", Update: Asked, Since: 2,
-		Params: []Param{{Name: "protect", Kind: Switch, Means: "refuse to unpin it unless that is forced; pinning it again keeps that, unless that is forced, too",
+	newOption(Option{Key: "protect", Update: Asked, Since: 2,
+		Params: []Param{{Name: "protect", Kind: Switch,
+			Means:   "require `force` to unpin; pinning again keeps the protection unless `force` is set",
 			Example: "true",
-			Flag:    "protect", Help: "refuse to unpin it without --force",
+			Flag:    "protect", Help: "require --force to unpin",
 			Read: func(o *PinOptions, in Given) (err error) {
 				if o.Protect, err = strconv.ParseBool(in.Text); err != nil {
 					return Errorf(CodeInvalid, "%q is not true or false", in.Text)
 				}
-				if !o.Protect { // it would be passed over: a pin that is pinned again stays protected
-					return errStaysProtected()
+				if !o.Protect { // false would be silently ignored, because re-pinning keeps the protection
+					return errUnprotectNeedsForce()
 				}
 				return nil
 			}}},
 		Write: func(_ *PinOptions, q url.Values) { q.Set("protect", "true") },
-	}, func(o *PinOptions) *bool { return &o.Protect }, same),
+	}, func(o *PinOptions) *bool { return &o.Protect }, equalValues),
 
-	field(Option{Key: "require", Update: Asked, Since: 3, InMeta: true,
-		Params: []Param{{Name: "require", Kind: Words, Means: "tags that its holders must have, such as `region=eu,disk=ssd`; of several values for one tag each will do; default: the peer's setting",
+	newOption(Option{Key: "require", Update: Asked, Since: 3, InMeta: true,
+		Params: []Param{{Name: "require", Kind: Words,
+			Means: "tags that holders must have, such as `region=eu,disk=ssd`; if a tag is listed with several values, any of them matches; " +
+				"default: the peer's setting",
 			Example: "region=eu,disk=ssd",
-			Flag:    "require", Help: "`TAGS` that the holders must have, such as region=eu,disk=ssd",
+			Flag:    "require", Help: "`TAGS` that holders must have, such as region=eu,disk=ssd",
 			Read: func(o *PinOptions, in Given) error {
 				o.Require = syntax.TagSelectors(in.Text)
 				return nil
@@ -259,10 +262,10 @@ var Options = []*Option{
 		Write: func(o *PinOptions, q url.Values) { q.Set("require", strings.Join(o.Require, ",")) },
 	}, func(o *PinOptions) *[]string { return &o.Require }, slices.Equal),
 
-	field(Option{Key: "avoid", Update: Asked, Since: 3, InMeta: true,
-		Params: []Param{{Name: "avoid", Kind: Words, Means: "tags that none of its holders shall have, such as `zone=attic`; default: the peer's setting",
+	newOption(Option{Key: "avoid", Update: Asked, Since: 3, InMeta: true,
+		Params: []Param{{Name: "avoid", Kind: Words, Means: "tags that holders must not have, such as `zone=attic`; default: the peer's setting",
 			Example: "zone=attic",
-			Flag:    "avoid", Help: "`TAGS` that no holder shall have, such as zone=attic",
+			Flag:    "avoid", Help: "`TAGS` that holders must not have, such as zone=attic",
 			Read: func(o *PinOptions, in Given) error {
 				o.Avoid = syntax.TagSelectors(in.Text)
 				return nil
@@ -271,13 +274,14 @@ var Options = []*Option{
 		Write: func(o *PinOptions, q url.Values) { q.Set("avoid", strings.Join(o.Avoid, ",")) },
 	}, func(o *PinOptions) *[]string { return &o.Avoid }, slices.Equal),
 
-	field(Option{Key: "spread_by", Update: Asked, Since: 3, InMeta: true,
-		Params: []Param{{Name: "spread-by", Kind: Words, Means: "names of tags over whose values its replicas are spread, the largest domain first, such as `region,zone`; default: the peer's setting",
+	newOption(Option{Key: "spread_by", Update: Asked, Since: 3, InMeta: true,
+		Params: []Param{{Name: "spread-by", Kind: Words,
+			Means:   "tag names to spread replicas across, largest failure domain first, such as `region,zone`; default: the peer's setting",
 			Example: "region,zone",
-			Flag:    "spread-by", Help: "names of `TAGS` over whose values the replicas are spread, the largest domain first, such as region,zone",
+			Flag:    "spread-by", Help: "`TAGS` to spread replicas across, largest failure domain first, such as region,zone",
 			Read: func(o *PinOptions, in Given) error {
 				if o.SpreadBy = syntax.List(in.Text); len(o.SpreadBy) == 0 {
-					return Errorf(CodeInvalid, "%q names no tag", in.Text)
+					return Errorf(CodeInvalid, "%q contains no tag name", in.Text)
 				}
 				return nil
 			}}},
@@ -285,16 +289,17 @@ var Options = []*Option{
 		Write: func(o *PinOptions, q url.Values) { q.Set("spread-by", strings.Join(o.SpreadBy, ",")) },
 	}, func(o *PinOptions) *[]string { return &o.SpreadBy }, slices.Equal),
 
-	field(Option{Key: "max_size", Update: Asked, Since: maxSizeSince, InMeta: true,
-		Params: []Param{{Name: "max-size", Kind: Words, Means: "how many bytes the pin may have, such as `10GiB`: a larger one is not held, and has the reason `too_large`; default: any number. An add has none",
+	newOption(Option{Key: "max_size", Update: Asked, Since: maxSizeSince, InMeta: true,
+		Params: []Param{{Name: "max-size", Kind: Words,
+			Means:   "size limit, such as `10GiB`; a larger pin fails with reason `too_large`; default: no limit. Not available when adding files",
 			Example: "10GiB",
-			Flag:    "max-size", Help: "do not hold the pin if it has more than so many `BYTES`, such as 10GiB",
+			Flag:    "max-size", Help: "fail the pin if it is larger than `BYTES`, such as 10GiB",
 			Read: readMaxSize}},
 		Write: func(o *PinOptions, q url.Values) { q.Set("max-size", strconv.FormatUint(uint64(o.MaxSize), 10)) },
-	}, func(o *PinOptions) *Bytes { return &o.MaxSize }, same),
+	}, func(o *PinOptions) *Bytes { return &o.MaxSize }, equalValues),
 }
 
-// ParseOrigins reads multiaddrs that must each end in /p2p/<id>.
+// ParseOrigins parses multiaddrs, each of which must end in /p2p/<id>.
 func ParseOrigins(texts []string) ([]multiaddr.Multiaddr, error) {
 	var out []multiaddr.Multiaddr
 	for _, text := range texts {
@@ -310,26 +315,26 @@ func ParseOrigins(texts []string) ([]multiaddr.Multiaddr, error) {
 	return out, nil
 }
 
-// ValidateFactors checks a pair of replication factors; 0 stands for the
-// cluster's default.
+// ValidateFactors checks a pair of replication factors, where 0 means the cluster default.
 func ValidateFactors(minimum, maximum int) error {
 	switch {
 	case minimum < Everywhere || maximum < Everywhere:
-		return Errorf(CodeInvalid, "replication factors are -1 (every peer), 0 (the default) or a number of peers; got min %d and max %d", minimum, maximum)
+		return Errorf(CodeInvalid, "a replication factor must be -1 (every peer), 0 (the default) or a number of peers; got min %d and max %d",
+			minimum, maximum)
 	case minimum == 0 || maximum == 0:
 		return nil
 	case (minimum == Everywhere) != (maximum == Everywhere):
-		return Errorf(CodeInvalid, "replication factors min %d and max %d: -1 (every peer) goes for both or for none", minimum, maximum)
+		return Errorf(CodeInvalid, "replication factors min %d and max %d: use -1 (every peer) for both or for neither", minimum, maximum)
 	case minimum > maximum:
 		return Errorf(CodeInvalid, "replication factor min %d is larger than max %d", minimum, maximum)
 	}
 	return nil
 }
 
-// plainOptions are the fields of PinOptions without its methods.
+// plainOptions is PinOptions without its methods, to avoid recursion in UnmarshalJSON.
 type plainOptions PinOptions
 
-// UnmarshalJSON reads options; origins are multiaddrs in text.
+// UnmarshalJSON decodes the options, parsing origins as multiaddrs.
 func (o *PinOptions) UnmarshalJSON(data []byte) error {
 	aux := struct {
 		*plainOptions

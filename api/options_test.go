@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 )
 
-// Whatever an option is, each form in which options travel carries it.
-func TestEveryOptionTravels(t *testing.T) {
+// Every option survives every encoding.
+func TestOptionsRoundTrip(t *testing.T) {
 	want := apitest.EveryOption(t)
 	read, err := api.ReadPinOptions(want.Query(), time.Now())
 	if err != nil || !reflect.DeepEqual(read, want) {
@@ -32,7 +32,7 @@ func TestEveryOptionTravels(t *testing.T) {
 	if err := json.Unmarshal(data, &gotPin); err != nil || !reflect.DeepEqual(gotPin, pin) {
 		t.Errorf("as JSON of a pin: %v\ngot  %+v\nwant %+v", err, gotPin, pin)
 	}
-	var asLine api.BulkLine // a pin as the listings show it is a line too
+	var asLine api.BulkLine // a listed pin is also a valid bulk line
 	if err := json.Unmarshal(data, &asLine); err != nil || !reflect.DeepEqual(asLine.Options, want) {
 		t.Errorf("as a line that was a pin: %v\ngot  %+v\nwant %+v", err, asLine.Options, want)
 	}
@@ -64,8 +64,8 @@ func TestMaxSize(t *testing.T) {
 	}
 }
 
-// Each option alone: it makes a difference, it is inherited as its row says, and
-// who does not ask for it finds the JSON as it was before there was such an option.
+// Each option affects equality, is inherited as its entry says, and leaves the JSON unchanged when
+// it is not set.
 func TestEachOption(t *testing.T) {
 	every := apitest.EveryOption(t)
 	plain, err := json.Marshal(api.Pin{})

@@ -16,35 +16,37 @@ func checkPriority(o *PinOptions) error {
 	case "", PriorityLow, PriorityNormal, PriorityHigh:
 		return nil
 	}
-	return Errorf(CodeInvalid, "unknown priority %q; it is low, normal or high", o.Priority)
+	return Errorf(CodeInvalid, "unknown priority %q; use low, normal or high", o.Priority)
 }
 
-func noFactor(o *PinOptions) bool { return o.ReplicationFactorMin == 0 && o.ReplicationFactorMax == 0 }
+func factorsUnset(o *PinOptions) bool {
+	return o.ReplicationFactorMin == 0 && o.ReplicationFactorMax == 0
+}
 
 func readNumber(to *int, in Given) (err error) {
 	if *to, err = strconv.Atoi(in.Text); err != nil {
-		return Errorf(CodeInvalid, "%q is not a whole number", in.Text)
+		return Errorf(CodeInvalid, "%q is not an integer", in.Text)
 	}
 	return nil
 }
 
-// readMaxDepth reads a mode as a number. One that was given as a text, too, has to agree.
+// readMaxDepth sets the mode from a depth. It fails if that contradicts the mode parameter.
 func readMaxDepth(o *PinOptions, in Given) error {
 	var depth int
 	if err := readNumber(&depth, in); err != nil {
 		return err
 	}
-	mode, err := o.Mode.within(depth)
+	mode, err := o.Mode.withDepth(depth)
 	if err == nil {
 		o.Mode = mode
 	}
 	return err
 }
 
-// Bytes is how much something may have, which users write as 10GiB or 500MB.
+// Bytes is a size in bytes, which users write as 10GiB or 500MB.
 type Bytes uint64
 
-// String rounds it.
+// String returns the size rounded to binary units.
 func (b Bytes) String() string { return humanize.IBytes(uint64(b)) }
 
 func readMaxSize(o *PinOptions, in Given) error {
@@ -52,22 +54,23 @@ func readMaxSize(o *PinOptions, in Given) error {
 	if err != nil {
 		return Errorf(CodeInvalid, "%v", err)
 	}
-	if size == 0 { // in an update it would be passed over: the limit of the other pin stays
-		return Errorf(CodeInvalid, "no pin has 0 bytes; leave it out for a pin of any size")
+	if size == 0 { // a pin update would treat 0 as unset and inherit the other pin's limit
+		return Errorf(CodeInvalid, "the size limit cannot be 0; omit it to allow any size")
 	}
 	o.MaxSize = Bytes(size)
 	return nil
 }
 
-// Most is how many bytes a pin may have on a peer that fetches so many for one; 0: any number.
-func (o *PinOptions) Most(fetches uint64) uint64 {
-	if own := uint64(o.MaxSize); own > 0 && (fetches == 0 || own < fetches) {
+// Most returns the effective size limit of the pin in bytes: the smaller of MaxSize and the peer's
+// limit per pin. In all three, 0 means no limit.
+func (o *PinOptions) Most(peerLimit uint64) uint64 {
+	if own := uint64(o.MaxSize); own > 0 && (peerLimit == 0 || own < peerLimit) {
 		return own
 	}
-	return fetches
+	return peerLimit
 }
 
-// Exceeded says whether a pin of which a peer has so many bytes, and not all, is larger than it may be.
+// Exceeded reports whether a pin that is still incomplete after this many bytes is larger than MaxSize.
 func (o *PinOptions) Exceeded(bytes uint64) bool {
 	return o.MaxSize > 0 && bytes >= uint64(o.MaxSize)
 }
@@ -84,8 +87,8 @@ func readExpireIn(o *PinOptions, in Given) error {
 	return nil
 }
 
-// readExpireAt refuses the past: a pin that ends at once is a mistake. The zero
-// time is what clients of the incumbent send for never.
+// readExpireAt rejects times in the past, except the zero time, which IPFS Cluster clients send to mean
+// never.
 func readExpireAt(o *PinOptions, in Given) error {
 	at, err := syntax.Time(in.Text)
 	switch {
@@ -102,7 +105,7 @@ func readExpireAt(o *PinOptions, in Given) error {
 
 func checkMetadata(o *PinOptions) error {
 	if len(o.Metadata) > MaxMetadataKeys {
-		return Errorf(CodeInvalid, "%d metadata keys; at most %d are kept", len(o.Metadata), MaxMetadataKeys)
+		return Errorf(CodeInvalid, "%d metadata keys given; the limit is %d", len(o.Metadata), MaxMetadataKeys)
 	}
 	size := 0
 	for k, v := range o.Metadata {
@@ -112,31 +115,31 @@ func checkMetadata(o *PinOptions) error {
 		size += len(k) + len(v)
 	}
 	if size > MaxMetadataBytes {
-		return Errorf(CodeInvalid, "the metadata has %d bytes; at most %d are kept", size, MaxMetadataBytes)
+		return Errorf(CodeInvalid, "the metadata has %d bytes; the limit is %d", size, MaxMetadataBytes)
 	}
 	return nil
 }
 
-// ValidateSpreadBy checks the tags over whose values replicas are spread.
+// ValidateSpreadBy checks a list of tag names to spread replicas across.
 func ValidateSpreadBy(tags []string) error {
 	if len(tags) > MaxSpreadBy {
-		return Errorf(CodeInvalid, "%d tags; replicas are spread over at most %d", len(tags), MaxSpreadBy)
+		return Errorf(CodeInvalid, "%d tags given; replicas can be spread across at most %d", len(tags), MaxSpreadBy)
 	}
 	for i, tag := range tags {
 		if tag == "" || strings.ContainsAny(tag, ",= ") || len(tag) > MaxTagBytes {
-			return Errorf(CodeInvalid, "%q is not the name of a tag, such as zone", tag)
+			return Errorf(CodeInvalid, "%q is not a tag name, such as zone", tag)
 		}
 		if slices.Contains(tags[:i], tag) {
-			return Errorf(CodeInvalid, "the tag %q is there twice", tag)
+			return Errorf(CodeInvalid, "duplicate tag %q", tag)
 		}
 	}
 	return nil
 }
 
-// ValidateTags checks what holders must have, or must not have: TAG=VALUE.
+// ValidateTags checks a list of TAG=VALUE placement constraints.
 func ValidateTags(tags []string) error {
 	if len(tags) > MaxTags {
-		return Errorf(CodeInvalid, "%d tags; at most %d can be asked for", len(tags), MaxTags)
+		return Errorf(CodeInvalid, "%d tags given; the limit is %d", len(tags), MaxTags)
 	}
 	for _, tag := range tags {
 		if name, value, _ := strings.Cut(tag, "="); name == "" || value == "" || strings.ContainsAny(tag, ", ") || len(tag) > MaxTagBytes {
@@ -146,6 +149,7 @@ func ValidateTags(tags []string) error {
 	return nil
 }
 
-func errStaysProtected() error {
-	return Errorf(CodeInvalid, "pinning takes no protection off unless it is forced: leave this out, and use 'cluster-ctl pin add --force', or force=true in the REST API")
+func errUnprotectNeedsForce() error {
+	return Errorf(CodeInvalid, "removing protection requires force: omit protect=false and use "+
+		"'cluster-ctl pin add --force', or force=true in the REST API")
 }

@@ -5,28 +5,27 @@ import (
 	"strings"
 )
 
-// Path leads to content whose CID has to be looked up: /ipfs/CID/name…,
-// /ipld/CID/name… or /ipns/NAME…. ParsePath makes it.
+// Path is a content path that must be resolved to a CID: /ipfs/CID/name…, /ipld/CID/name… or
+// /ipns/NAME…. See ParsePath.
 type Path string
 
-// ParsePath reads what users name content by, at every edge: a CID, CID/name…,
-// a path that begins with /ipfs/, /ipns/ or /ipld/, or a URI such as ipfs://CID.
-// It returns the CID where the text says it, and else the path to look up. The
-// error has code invalid.
+// ParsePath parses a user's reference to content: a CID, CID/name…, a path that begins with
+// /ipfs/, /ipns/ or /ipld/, or a URI such as ipfs://CID. It returns a CID if no resolution is
+// needed, and a Path otherwise. Errors have code invalid.
 //
-// A text means what it means to Kubo: "." and ".." are followed, slashes too many
-// are left out, and all else in a name is its own, percent signs too.
+// As in Kubo, ".", ".." and repeated slashes are cleaned, and all other characters, including
+// percent signs, are literal.
 func ParsePath(text string) (Cid, Path, error) {
-	if !strings.ContainsAny(text, "/:") { // as most are in a large bulk write
+	if !strings.ContainsAny(text, "/:") { // fast path for a bare CID
 		id, err := DecodeCid(text)
 		return id, "", err
 	}
-	full := withoutScheme(text)
+	full := uriToPath(text)
 	if !strings.HasPrefix(full, "/") {
 		full = "/ipfs/" + full
 	}
 	if strings.HasPrefix(full, "/ipfs/") || strings.HasPrefix(full, "/ipld/") {
-		// As a whole first: a CID in base64 may have slashes.
+		// Try the remainder as one CID first, since a base64 CID may contain slashes.
 		if id, err := DecodeCid(full[len("/ipfs/"):]); err == nil {
 			return id, "", nil
 		}
@@ -39,7 +38,7 @@ func ParsePath(text string) (Cid, Path, error) {
 		if id, path, err := ParsePath("/ipfs" + full); err == nil { // /CID and /CID/name
 			return id, path, nil
 		}
-		return Cid{}, "", Errorf(CodeInvalid, "%s is neither a CID nor a path that begins with /ipfs/, /ipns/ or /ipld/", quoted(text))
+		return Cid{}, "", Errorf(CodeInvalid, "%s is neither a CID nor a path that begins with /ipfs/, /ipns/ or /ipld/", quoteShort(text))
 	case space == "ipns":
 		return Cid{}, Path(full), nil
 	}
@@ -50,19 +49,17 @@ func ParsePath(text string) (Cid, Path, error) {
 	return Cid{}, Path("/" + space + "/" + root.String() + "/" + parts[2]), nil
 }
 
-// ParseCid reads what ParsePath does, where nothing can be looked up. The error has
-// code invalid.
+// ParseCid is like ParsePath, but rejects paths that need resolution. Errors have code invalid.
 func ParseCid(text string) (Cid, error) {
 	id, path, err := ParsePath(text)
 	if err == nil && path != "" {
-		return Cid{}, Errorf(CodeInvalid, "%s leads to a CID that has to be looked up; give the CID itself", quoted(text))
+		return Cid{}, Errorf(CodeInvalid, "%s is a path that must be resolved; a CID is required here", quoteShort(text))
 	}
 	return id, err
 }
 
-// withoutScheme makes a path of a URI (ipfs://CID, ipns:NAME); any other text is
-// returned as it is.
-func withoutScheme(text string) string {
+// uriToPath converts a URI (ipfs://CID, ipns:NAME) to a path. It returns other text unchanged.
+func uriToPath(text string) string {
 	scheme, rest, ok := strings.Cut(text, ":")
 	scheme = strings.ToLower(scheme)
 	if !ok || scheme != "ipfs" && scheme != "ipns" && scheme != "ipld" {

@@ -24,7 +24,7 @@ func TestParsePath(t *testing.T) {
 	})
 }
 
-// Where nothing can be looked up, what says a CID by itself is still good.
+// ParseCid accepts every form that needs no resolution.
 func TestParseCid(t *testing.T) {
 	for _, name := range apitest.Names() {
 		id, err := api.ParseCid(name.Text)
@@ -50,7 +50,7 @@ func TestNamesInBulkLines(t *testing.T) {
 	}
 }
 
-// Whatever is read as a path is canonical: read again, it is the same.
+// Parsed paths are canonical: parsing them again changes nothing.
 func FuzzParsePath(f *testing.F) {
 	for _, name := range apitest.Names() {
 		f.Add(name.Text)

@@ -8,15 +8,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// PinReader reads many pins from JSON. Those that are written as listings and exports
-// write them it reads several times as fast as encoding/json, all others through that:
-// the results are the same. It remembers the texts of peers, of which a list has a
-// handful, and is for one goroutine at a time.
+// PinReader decodes many pins from JSON. It has a fast path for the format of listings and exports,
+// and falls back to encoding/json with identical results. It caches decoded peer IDs and is not
+// safe for concurrent use.
 type PinReader struct {
 	peers map[string]peer.ID
 }
 
-// Read reads one pin, as UnmarshalJSON does.
+// Read decodes one pin, like Pin.UnmarshalJSON.
 func (r *PinReader) Read(data []byte, pin *Pin) error {
 	if r.ReadPlain(data, pin) {
 		return nil
@@ -24,25 +23,25 @@ func (r *PinReader) Read(data []byte, pin *Pin) error {
 	return pin.UnmarshalJSON(data)
 }
 
-// ReadPlain reads a pin of which nothing needs a second look: there is no key but those
-// of this version, each once, no escape, no space between the parts, and no depth but those
-// of the modes. Of anything else it is false, and the pin is to be thrown away.
+// ReadPlain decodes a pin using only the fast path, which requires known and unique keys, no
+// escapes, no whitespace and a depth of -1 or 0. For other input it returns false and leaves pin in
+// an undefined state.
 func (r *PinReader) ReadPlain(data []byte, pin *Pin) bool {
 	_, plain := r.readPlain(data, pin)
 	return plain
 }
 
-// readPlain is ReadPlain, and has a bit for each of plainFields that was there.
+// decodeFast implements ReadPlain. seen has bit i set if fastFields[i] was present.
 func (r *PinReader) readPlain(data []byte, pin *Pin) (seen uint32, plain bool) {
 	*pin = Pin{}
-	in := plainJSON{data}
+	in := jsonScanner{data}
 	if !in.skip('{') {
 		return 0, false
 	}
 	for next := 0; ; {
 		key, ok := in.text()
-		field := plainFieldOf(key, next)
-		if !ok || field < 0 || seen&(1<<field) != 0 || !in.skip(':') || !plainFields[field].read(r, &in, pin) {
+		field := fastFieldIndex(key, next)
+		if !ok || field < 0 || seen&(1<<field) != 0 || !in.skip(':') || !fastFields[field].read(r, &in, pin) {
 			return 0, false
 		}
 		seen |= 1 << field
@@ -52,68 +51,67 @@ func (r *PinReader) readPlain(data []byte, pin *Pin) (seen uint32, plain bool) {
 		if !in.skip('}') || len(in.rest) > 0 {
 			return 0, false
 		}
-		pin.complete(seen&(1<<plainDepth) != 0)
+		pin.fillDefaults(seen&(1<<depthField) != 0)
 		return seen, true
 	}
 }
 
-// complete fills in what old exports leave out. deep says that MaxDepth was given.
-func (p *Pin) complete(deep bool) {
+// fillDefaults sets the fields that old exports omit. hasDepth says whether max_depth was present.
+func (p *Pin) fillDefaults(hasDepth bool) {
 	if p.Type == "" {
 		p.Type = TypeData
 	}
 	if p.Mode == "" || p.Mode == ModeRecursive && p.MaxDepth > 0 {
 		p.Mode = ModeRecursive
-		if mode, err := ModeOfDepth(p.MaxDepth); deep && err == nil {
+		if mode, err := ModeOfDepth(p.MaxDepth); hasDepth && err == nil {
 			p.Mode = mode
 		}
 	}
 	p.MaxDepth = p.Mode.MaxDepth()
 }
 
-// plainField reads the value of a key.
-type plainField struct {
+// fastField is a JSON key and the fast-path decoder for its value.
+type fastField struct {
 	key  string
-	read func(*PinReader, *plainJSON, *Pin) bool
+	read func(*PinReader, *jsonScanner, *Pin) bool
 }
 
-// Places among plainFields.
+// Indexes into fastFields.
 const (
-	plainDepth = 0
-	plainMode  = 1
+	depthField = 0
+	modeField  = 1
 )
 
-// plainFields are the keys in the order in which pins are written, but for the first two:
-// the one behind the last is most likely the next. An option that is not here is read all the same, slowly.
-var plainFields = []plainField{
-	{"max_depth", func(_ *PinReader, in *plainJSON, p *Pin) bool {
+// fastFields lists the keys in encoding order, except for the first two, so the next key is usually
+// the next entry. Pins with a key that is not listed take the slow path.
+var fastFields = []fastField{
+	{"max_depth", func(_ *PinReader, in *jsonScanner, p *Pin) bool {
 		return in.integer(&p.MaxDepth) && (p.MaxDepth == -1 || p.MaxDepth == 0)
 	}},
-	{"mode", func(_ *PinReader, in *plainJSON, p *Pin) bool {
-		return readPlainText(in, &p.Mode, ModeRecursive, ModeDirect) && p.Mode != ""
+	{"mode", func(_ *PinReader, in *jsonScanner, p *Pin) bool {
+		return scanString(in, &p.Mode, ModeRecursive, ModeDirect) && p.Mode != ""
 	}},
-	{"replication_factor_min", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.integer(&p.ReplicationFactorMin) }},
-	{"replication_factor_max", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.integer(&p.ReplicationFactorMax) }},
-	{"name", func(_ *PinReader, in *plainJSON, p *Pin) bool { return readPlainText(in, &p.Name) }},
-	{"shard_size", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.unsigned(&p.ShardSize) }},
-	{"user_allocations", func(r *PinReader, in *plainJSON, p *Pin) bool { return r.readPeers(in, &p.UserAllocations) }},
-	{"expire_at", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.time(&p.ExpireAt) }},
-	{"metadata", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.texts(&p.Metadata) }},
-	{"pin_update", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.cid(&p.PinUpdate) }},
-	{"origins", func(_ *PinReader, in *plainJSON, _ *Pin) bool { return in.null() || in.skip('[') && in.skip(']') }},
-	{"cid", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.cid(&p.Cid) }},
-	{"type", func(_ *PinReader, in *plainJSON, p *Pin) bool { return readPlainText(in, &p.Type, TypeData) }},
-	{"allocations", func(r *PinReader, in *plainJSON, p *Pin) bool { return r.readPeers(in, &p.Allocations) }},
-	{"reference", func(_ *PinReader, in *plainJSON, _ *Pin) bool { return in.null() }},
-	{"timestamp", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.time(&p.Timestamp) }},
-	{"revision", func(_ *PinReader, in *plainJSON, p *Pin) bool { return in.unsigned(&p.Revision) }},
+	{"replication_factor_min", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.integer(&p.ReplicationFactorMin) }},
+	{"replication_factor_max", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.integer(&p.ReplicationFactorMax) }},
+	{"name", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return scanString(in, &p.Name) }},
+	{"shard_size", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.unsigned(&p.ShardSize) }},
+	{"user_allocations", func(r *PinReader, in *jsonScanner, p *Pin) bool { return r.readPeers(in, &p.UserAllocations) }},
+	{"expire_at", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.time(&p.ExpireAt) }},
+	{"metadata", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.stringMap(&p.Metadata) }},
+	{"pin_update", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.cid(&p.PinUpdate) }},
+	{"origins", func(_ *PinReader, in *jsonScanner, _ *Pin) bool { return in.null() || in.skip('[') && in.skip(']') }},
+	{"cid", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.cid(&p.Cid) }},
+	{"type", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return scanString(in, &p.Type, TypeData) }},
+	{"allocations", func(r *PinReader, in *jsonScanner, p *Pin) bool { return r.readPeers(in, &p.Allocations) }},
+	{"reference", func(_ *PinReader, in *jsonScanner, _ *Pin) bool { return in.null() }},
+	{"timestamp", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.time(&p.Timestamp) }},
+	{"revision", func(_ *PinReader, in *jsonScanner, p *Pin) bool { return in.unsigned(&p.Revision) }},
 }
 
-// plainFieldOf is the place of a key among plainFields, where likely is looked at first;
-// -1: it has none.
-func plainFieldOf(key []byte, likely int) int {
-	for range plainFields {
-		if likely %= len(plainFields); plainFields[likely].key == string(key) {
+// fastFieldIndex returns the index of key in fastFields, or -1. The search starts at likely.
+func fastFieldIndex(key []byte, likely int) int {
+	for range fastFields {
+		if likely %= len(fastFields); fastFields[likely].key == string(key) {
 			return likely
 		}
 		likely++
@@ -121,8 +119,8 @@ func plainFieldOf(key []byte, likely int) int {
 	return -1
 }
 
-// readPlainText reads a text. Those that are likely take no memory of their own.
-func readPlainText[T ~string](in *plainJSON, to *T, likely ...T) bool {
+// scanString reads a string, without allocating if it equals one of likely.
+func scanString[T ~string](in *jsonScanner, to *T, likely ...T) bool {
 	text, ok := in.text()
 	for _, known := range likely {
 		if string(known) == string(text) {
@@ -134,8 +132,7 @@ func readPlainText[T ~string](in *plainJSON, to *T, likely ...T) bool {
 	return ok
 }
 
-// readPeers reads a list of peer IDs.
-func (r *PinReader) readPeers(in *plainJSON, to *[]peer.ID) bool {
+func (r *PinReader) readPeers(in *jsonScanner, to *[]peer.ID) bool {
 	if in.null() {
 		return true
 	}
@@ -156,7 +153,7 @@ func (r *PinReader) readPeers(in *plainJSON, to *[]peer.ID) bool {
 			if id, err = DecodePeer(string(text)); err != nil {
 				return false
 			}
-			if r.peers == nil || len(r.peers) == maxReaderPeers {
+			if r.peers == nil || len(r.peers) == maxCachedPeers {
 				r.peers = map[string]peer.ID{}
 			}
 			r.peers[string(text)] = id
@@ -167,31 +164,30 @@ func (r *PinReader) readPeers(in *plainJSON, to *[]peer.ID) bool {
 	}
 }
 
-// maxReaderPeers bounds what a PinReader remembers of a file that has other peers in
-// every line.
-const maxReaderPeers = 4096
+// maxCachedPeers bounds the peer ID cache of a PinReader.
+const maxCachedPeers = 4096
 
-// plainJSON is JSON that is read from its beginning. Its methods are false for what they
-// do not know, and then nothing more is to be read.
-type plainJSON struct{ rest []byte }
+// jsonScanner scans a subset of JSON. Its methods return false for unsupported input, after which
+// the scanner must not be used.
+type jsonScanner struct{ rest []byte }
 
-// skip passes over a letter, if it is the next.
-func (j *plainJSON) skip(letter byte) bool {
-	if len(j.rest) == 0 || j.rest[0] != letter {
+// skip consumes the next byte if it is c.
+func (j *jsonScanner) skip(c byte) bool {
+	if len(j.rest) == 0 || j.rest[0] != c {
 		return false
 	}
 	j.rest = j.rest[1:]
 	return true
 }
 
-func (j *plainJSON) null() bool {
+func (j *jsonScanner) null() bool {
 	rest, ok := bytes.CutPrefix(j.rest, []byte("null"))
 	j.rest = rest
 	return ok
 }
 
-// text reads a string without escapes. It shares the memory of what is read.
-func (j *plainJSON) text() ([]byte, bool) {
+// text reads a string without escapes. The result aliases the input.
+func (j *jsonScanner) text() ([]byte, bool) {
 	if !j.skip('"') {
 		return nil, false
 	}
@@ -211,8 +207,8 @@ func (j *plainJSON) text() ([]byte, bool) {
 	return nil, false
 }
 
-// unsigned reads a whole number that surely fits.
-func (j *plainJSON) unsigned(to *uint64) bool {
+// unsigned reads an integer of at most 18 digits, which cannot overflow.
+func (j *jsonScanner) unsigned(to *uint64) bool {
 	digits := 0
 	for digits < len(j.rest) && '0' <= j.rest[digits] && j.rest[digits] <= '9' {
 		*to = *to*10 + uint64(j.rest[digits]-'0')
@@ -220,10 +216,10 @@ func (j *plainJSON) unsigned(to *uint64) bool {
 	}
 	fits := digits == 1 || digits > 1 && digits < 19 && j.rest[0] != '0'
 	j.rest = j.rest[digits:]
-	return fits // a fraction or an exponent is no comma
+	return fits // a fraction or exponent fails in the caller, which expects a comma
 }
 
-func (j *plainJSON) integer(to *int) bool {
+func (j *jsonScanner) integer(to *int) bool {
 	negative := j.skip('-')
 	var n uint64
 	ok := j.unsigned(&n)
@@ -233,7 +229,7 @@ func (j *plainJSON) integer(to *int) bool {
 	return ok
 }
 
-func (j *plainJSON) cid(to *Cid) bool {
+func (j *jsonScanner) cid(to *Cid) bool {
 	if j.null() {
 		return true
 	}
@@ -246,14 +242,14 @@ func (j *plainJSON) cid(to *Cid) bool {
 	return err == nil
 }
 
-func (j *plainJSON) time(to *time.Time) bool {
+func (j *jsonScanner) time(to *time.Time) bool {
 	quoted := j.rest
 	text, ok := j.text()
 	return ok && to.UnmarshalJSON(quoted[:len(text)+2]) == nil
 }
 
-// texts reads an object of strings.
-func (j *plainJSON) texts(to *map[string]string) bool {
+// stringMap reads an object whose values are strings.
+func (j *jsonScanner) stringMap(to *map[string]string) bool {
 	if j.null() {
 		return true
 	}
@@ -272,7 +268,7 @@ func (j *plainJSON) texts(to *map[string]string) bool {
 		if !ok {
 			return false
 		}
-		if _, twice := (*to)[string(key)]; twice {
+		if _, duplicate := (*to)[string(key)]; duplicate {
 			return false
 		}
 		if (*to)[string(key)] = string(value); !j.skip(',') {

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 )
 
-// listed are pins as listings and exports write them.
-func listed(t testing.TB) []api.Pin {
+// listedPins returns pins as listings and exports write them.
+func listedPins(t testing.TB) []api.Pin {
 	t.Helper()
 	c, err := api.DecodeCid("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy")
 	if err != nil {
@@ -32,17 +32,17 @@ func listed(t testing.TB) []api.Pin {
 	return []api.Pin{pin, held}
 }
 
-// All that listings write is plain, but for what few pins have.
-func TestListedPinsArePlain(t *testing.T) {
+// Listed pins take the fast path unless they use rare options.
+func TestListedPinsUseFastPath(t *testing.T) {
 	var r api.PinReader
-	for _, pin := range listed(t) {
+	for _, pin := range listedPins(t) {
 		text, err := json.Marshal(pin)
 		var got api.Pin
 		if err != nil || !r.ReadPlain(text, &got) || !reflect.DeepEqual(got, pin) {
 			t.Errorf("%s became %+v, %v", text, got, err)
 		}
 	}
-	every := listed(t)[0]
+	every := listedPins(t)[0]
 	every.PinOptions = apitest.EveryOption(t)
 	text, err := json.Marshal(every)
 	var got, want api.Pin
@@ -51,9 +51,9 @@ func TestListedPinsArePlain(t *testing.T) {
 	}
 }
 
-// FuzzPinReader compares what is read quickly with what encoding/json reads.
+// FuzzPinReader compares the fast path with encoding/json.
 func FuzzPinReader(f *testing.F) {
-	for _, pin := range listed(f) {
+	for _, pin := range listedPins(f) {
 		text, err := json.Marshal(pin)
 		if err != nil {
 			f.Fatal(err)
@@ -79,7 +79,7 @@ func FuzzPinReader(f *testing.F) {
 		if line.UnmarshalJSON([]byte(text)) != nil {
 			return
 		}
-		// A space makes it go the long way.
+		// A space forces the slow path.
 		if err := slow.UnmarshalJSON([]byte(" " + text)); err != nil || !reflect.DeepEqual(line, slow) {
 			t.Errorf("a line: got %+v, want %+v, %v", line, slow, err)
 		}

@@ -7,43 +7,45 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Policy is how often and where pins are held whose users say nothing about it.
+// Policy holds the default replication factors and placement constraints, for pins that do not set their
+// own.
 type Policy struct {
 	ReplicationFactorMin int      `json:"replication_factor_min"`
 	ReplicationFactorMax int      `json:"replication_factor_max"`
-	Require              []string `json:"require,omitempty"`   // TAG=VALUE that the holders must have
-	Avoid                []string `json:"avoid,omitempty"`     // TAG=VALUE that no holder shall have
-	SpreadBy             []string `json:"spread_by,omitempty"` // tags over whose values the replicas are spread
+	Require              []string `json:"require,omitempty"`   // TAG=VALUE pairs that holders must have
+	Avoid                []string `json:"avoid,omitempty"`     // TAG=VALUE pairs that holders must not have
+	SpreadBy             []string `json:"spread_by,omitempty"` // tags across whose values the replicas are spread
 }
 
-// Inherited says which options of a pin are those of the policy, because nobody named
-// them. Pins that were made before this was kept, or imported, have none.
+// Inherited records which options of a pin came from the policy rather than from the request. It is
+// zero for imported pins and for pins created by versions that did not record it.
 type Inherited struct{ Replication, Require, Avoid bool }
 
-// Still returns what is still inherited when a pin has other options.
+// Still returns the options that remain inherited after a pin's options change from before to after.
 func (i Inherited) Still(before, after PinOptions) Inherited {
 	return Inherited{
-		Replication: i.Replication && before.ReplicationFactorMin == after.ReplicationFactorMin && before.ReplicationFactorMax == after.ReplicationFactorMax,
-		Require:     i.Require && slices.Equal(before.Require, after.Require),
-		Avoid:       i.Avoid && slices.Equal(before.Avoid, after.Avoid),
+		Replication: i.Replication && before.ReplicationFactorMin == after.ReplicationFactorMin &&
+			before.ReplicationFactorMax == after.ReplicationFactorMax,
+		Require: i.Require && slices.Equal(before.Require, after.Require),
+		Avoid:   i.Avoid && slices.Equal(before.Avoid, after.Avoid),
 	}
 }
 
-// PolicyOrder is the wish of an operator that the pins that there are follow a policy.
+// PolicyOrder is an operator's request to apply a policy to existing pins.
 type PolicyOrder struct {
 	Since time.Time
-	Ended time.Time // zero: it goes on
+	Ended time.Time // zero while it is running
 	Policy
-	// FromMin and FromMax are replication factors. Pins that have just these follow, too,
-	// whoever chose them; 0: only those that inherited theirs do.
+	// FromMin and FromMax, if not 0, extend the order to pins with exactly these replication factors,
+	// even if they were set explicitly.
 	FromMin, FromMax int
 }
 
-// Running says whether pins shall change for it.
+// Running reports whether the order has started and not ended.
 func (o PolicyOrder) Running() bool { return !o.Since.IsZero() && o.Ended.IsZero() }
 
-// Adapt returns a pin as the order wants it, and whether it is another one then. The
-// pins of a peer's tree of files belong to that peer, and stay.
+// Adapt applies the policy to pin and reports whether that changed its options. MFS pins belong to
+// their peer and are never changed.
 func (o PolicyOrder) Adapt(pin Pin) (Pin, bool) {
 	if pin.IsFiles() {
 		return pin, false
@@ -52,7 +54,7 @@ func (o PolicyOrder) Adapt(pin Pin) (Pin, bool) {
 	if pin.Inherited.Replication || o.FromMin != 0 && pin.ReplicationFactorMin == o.FromMin && pin.ReplicationFactorMax == o.FromMax {
 		out.ReplicationFactorMin, out.ReplicationFactorMax, out.Inherited.Replication = o.ReplicationFactorMin, o.ReplicationFactorMax, true
 	}
-	if pin.Inherited.Require || len(pin.Require) == 0 { // who wants no tags cannot say so
+	if pin.Inherited.Require || len(pin.Require) == 0 { // a request cannot explicitly ask for no tags
 		out.Require, out.Inherited.Require = o.Require, len(o.Require) > 0
 	}
 	if pin.Inherited.Avoid || len(pin.Avoid) == 0 {
@@ -61,77 +63,74 @@ func (o PolicyOrder) Adapt(pin Pin) (Pin, bool) {
 	return out, !out.Same(pin.PinOptions)
 }
 
-// PolicyRequest asks how far the pins follow the policy, and may begin or end to change
-// those that do not, or ask what that would take.
+// PolicyRequest queries the progress of applying the policy to existing pins. It can also begin or
+// cancel that, or request a dry run (Diff).
 type PolicyRequest struct {
 	Diff   bool `json:",omitempty"`
 	Begin  bool `json:",omitempty"`
 	Cancel bool `json:",omitempty"`
-	// FromMin and FromMax are those of a PolicyOrder, for Diff and Begin.
+	// FromMin and FromMax are as in PolicyOrder. They apply to Diff and Begin.
 	FromMin int `json:",omitempty"`
 	FromMax int `json:",omitempty"`
 }
 
-// Validate refuses a request that makes no sense.
+// Validate rejects contradictory or out-of-range requests.
 func (r PolicyRequest) Validate() error {
-	asked := 0
+	actions := 0
 	for _, one := range []bool{r.Diff, r.Begin, r.Cancel} {
 		if one {
-			asked++
+			actions++
 		}
 	}
 	switch {
-	case asked > 1:
-		return Errorf(CodeInvalid, "a policy is compared, applied or cancelled, one at a time")
+	case actions > 1:
+		return Errorf(CodeInvalid, "only one of diff, apply and cancel can be requested at a time")
 	case (r.FromMin == 0) != (r.FromMax == 0):
-		return Errorf(CodeInvalid, "replication factors min %d and max %d: give both, or none", r.FromMin, r.FromMax)
+		return Errorf(CodeInvalid, "replication factors min %d and max %d: specify both or neither", r.FromMin, r.FromMax)
 	case r.FromMin != 0 && !r.Diff && !r.Begin:
-		return Errorf(CodeInvalid, "replication factors say which pins follow when a policy is compared or applied")
+		return Errorf(CodeInvalid, "replication factors can only be given for a policy diff or apply")
 	}
 	return ValidateFactors(r.FromMin, r.FromMax)
 }
 
-// PolicyChange is how far the pins follow the policy of the peer that leads, or what it
-// would take that they do.
+// PolicyChange is the progress of applying the leader's policy to existing pins, or the result of a dry
+// run.
 type PolicyChange struct {
 	Policy  Policy     `json:"policy"`
 	Running bool       `json:"running"`
-	Since   *time.Time `json:"since,omitempty"` // when it was applied last; nil: never
-	Ended   *time.Time `json:"ended,omitempty"` // when all pins followed, or it was cancelled
-	// Checked is how many pins of how many were looked at: in this round, or for the
-	// comparison.
+	Since   *time.Time `json:"since,omitempty"` // when the policy was last applied; nil if never
+	Ended   *time.Time `json:"ended,omitempty"` // when applying it finished or was cancelled
+	// Checked is the number of pins examined in the current pass or in the diff.
 	Checked uint64 `json:"checked"`
-	Pins    uint64 `json:"pins"`
-	// Changed is how many pins were changed by the peer that leads, of a comparison how
-	// many would be.
+	Pins    uint64 `json:"pins"` // total number of pins
+	// Changed is the number of pins changed by the current leader; in a diff, the number that would change.
 	Changed uint64 `json:"changed"`
 
-	// The rest is there for a comparison alone.
+	// The remaining fields, except Note, are set only in a diff.
 
-	// Asked counts the pins that keep other replication factors, by these: somebody asked
-	// for them, or it is not known that nobody did.
+	// Asked counts, by replication factors, the pins that would keep their own factors because these
+	// were set explicitly or their origin is unknown.
 	Asked []PolicyAsked `json:"asked,omitempty"`
-	// Peers are those that would get or lose copies, the most first.
+	// Peers lists the peers that would gain or lose replicas, most affected first.
 	Peers []PolicyPeer `json:"peers,omitempty"`
-	// Estimated says that there was no time to look at all pins. The numbers are for all,
-	// reckoned from those that were looked at.
+	// Estimated is true if the diff ran out of time and its numbers are extrapolated from the pins examined.
 	Estimated bool `json:"estimated,omitempty"`
 
-	Note string `json:"note,omitempty"` // what it waits for, or what to do
+	Note string `json:"note,omitempty"` // what the operation is waiting for, or what to do next
 }
 
-// PolicyAsked is how many pins have replication factors of their own.
+// PolicyAsked counts the pins that have one pair of explicit replication factors.
 type PolicyAsked struct {
 	ReplicationFactorMin int    `json:"replication_factor_min"`
 	ReplicationFactorMax int    `json:"replication_factor_max"`
 	Pins                 uint64 `json:"pins"`
 }
 
-// PolicyPeer is what a peer would get and lose. Bytes go by the mean size of a pin.
+// PolicyPeer is the effect of a policy on one peer.
 type PolicyPeer struct {
 	Peer     peer.ID `json:"peer,omitempty"`
 	PeerName string  `json:"peername"`
-	Gets     uint64  `json:"gets"`  // copies
-	Loses    uint64  `json:"loses"` // copies
-	GetBytes uint64  `json:"get_bytes"`
+	Gets     uint64  `json:"gets"`      // replicas gained
+	Loses    uint64  `json:"loses"`     // replicas lost
+	GetBytes uint64  `json:"get_bytes"` // bytes to fetch, estimated from the mean pin size
 }

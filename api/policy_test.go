@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Only what nobody named follows the defaults, or what the order names.
+// Only inherited options, or factors that the order names, follow the policy.
 func TestAdapt(t *testing.T) {
 	order := api.PolicyOrder{Policy: api.Policy{ReplicationFactorMin: 2, ReplicationFactorMax: 3, Require: []string{"region=eu"}, SpreadBy: []string{"zone"}}, FromMin: 1, FromMax: 1}
 	eu, us, tape := []string{"region=eu"}, []string{"region=us"}, []string{"disk=tape"}

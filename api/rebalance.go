@@ -7,24 +7,24 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// RebalanceOrder is the wish of an operator that the peers be equally full.
+// RebalanceOrder is an operator's request to even out the disk utilization of the peers.
 type RebalanceOrder struct {
 	Since  time.Time
-	Ended  time.Time // zero: it goes on
-	Shares []Share   // of the peers that are too full
+	Ended  time.Time // zero while it is running
+	Shares []Share   // targets of the overfull peers
 }
 
-// Share is how many bytes of pins a peer shall keep.
+// Share is the number of pinned bytes that a peer should hold after a rebalance.
 type Share struct {
 	Peer  peer.ID
 	Bytes uint64
 }
 
-// Running says whether copies shall move for it.
+// Running reports whether the order has started and not ended.
 func (r RebalanceOrder) Running() bool { return !r.Since.IsZero() && r.Ended.IsZero() }
 
-// Gives is the one of a pin's holders that gives it to another, if one does. It is the
-// same for every leader, also while the other is among the holders already.
+// Gives returns the holder that a pin should be moved off, if any holder is overfull. The choice is
+// deterministic, so it survives a leader change and the addition of the new holder.
 func (r RebalanceOrder) Gives(id Cid, holders []peer.ID) (from peer.ID, ok bool) {
 	if !r.Running() || !id.Defined() {
 		return "", false
@@ -43,37 +43,36 @@ func (r RebalanceOrder) Gives(id Cid, holders []peer.ID) (from peer.ID, ok bool)
 	return full[int(data[len(data)-1])%len(full)], true
 }
 
-// RebalanceRequest asks how full the peers are, and may begin or end to make them equally
-// full, or ask what that would take.
+// RebalanceRequest queries the utilization of the peers. It can also begin or cancel a rebalance,
+// or request a dry run (Plan).
 type RebalanceRequest struct {
 	Plan   bool `json:",omitempty"`
 	Begin  bool `json:",omitempty"`
 	Cancel bool `json:",omitempty"`
 }
 
-// Rebalance is how full the peers are, and what moves, or would move, to make them
-// equally full. Only pins go, so garbage does not count.
+// Rebalance is the utilization of the peers and the progress or plan of a rebalance. Only pinned
+// content is counted, not garbage.
 type Rebalance struct {
 	Running bool       `json:"running"`
-	Since   *time.Time `json:"since,omitempty"` // when it began last; nil: never
-	Ended   *time.Time `json:"ended,omitempty"` // when it ended or was cancelled
-	// PinsToMove and BytesToMove are what is left, or, of a plan, all. nil: the leader
-	// has just changed and has not looked yet.
+	Since   *time.Time `json:"since,omitempty"` // when the last rebalance began; nil if never
+	Ended   *time.Time `json:"ended,omitempty"` // when it finished or was cancelled
+	// PinsToMove is the number of pins left to move, or the total in a plan; nil if a new leader has
+	// not computed it yet.
 	PinsToMove  *uint64     `json:"pins_to_move,omitempty"`
-	BytesToMove *uint64     `json:"bytes_to_move,omitempty"`
-	Peers       []PeerLevel `json:"peers"` // the fullest first; those that can be given nothing are left out
-	// Partly says that the plan was not thought through to the end for want of time: more
-	// will move.
+	BytesToMove *uint64     `json:"bytes_to_move,omitempty"` // size of those pins
+	Peers       []PeerLevel `json:"peers"`                   // fullest first; peers that cannot take replicas are omitted
+	// Partly is true if planning ran out of time, so more will move than is shown.
 	Partly bool   `json:"partly,omitempty"`
-	Note   string `json:"note,omitempty"` // what it waits for, or why nothing moves
+	Note   string `json:"note,omitempty"` // what the rebalance is waiting for, or why nothing moves
 }
 
-// PeerLevel is how full a peer is, and would be.
+// PeerLevel is the current and planned utilization of a peer.
 type PeerLevel struct {
 	Peer          peer.ID `json:"peer,omitempty"`
 	PeerName      string  `json:"peername"`
 	UsedBytes     uint64  `json:"used_bytes"`
-	CapacityBytes uint64  `json:"capacity_bytes"` // used and free
-	// PlannedBytes is what it holds afterwards; nil: that was not asked.
+	CapacityBytes uint64  `json:"capacity_bytes"` // used plus free bytes
+	// PlannedBytes is the peer's usage after the rebalance; nil unless a plan was requested.
 	PlannedBytes *uint64 `json:"planned_bytes,omitempty"`
 }

@@ -2,55 +2,62 @@ package api
 
 import "github.com/libp2p/go-libp2p/core/peer"
 
-// Repair is what the leader does to have each pin on as many peers as it should be,
-// and on the right ones. What was moved is counted since the leader's process began.
+// Repair is the progress of the leader's work to give every pin the right number of replicas on the
+// right peers. Counters start when the leader's process does.
 type Repair struct {
 	Leader     peer.ID `json:"leader,omitempty"`
 	LeaderName string  `json:"leader_name"`
-	// Sources are the reasons for which copies move, in a fixed order. All share one
-	// budget, and of all their pins the one with the fewest live copies is the next.
+	// Sources lists the reasons for moving replicas, in a fixed order. They share one rate limit, and
+	// the pin with the fewest live copies goes first.
 	Sources []RepairSource `json:"sources"`
-	// QueuedPins is how many replicas the peers were given and did not fetch yet.
+	// QueuedPins is the number of replicas allocated but not yet fetched.
 	QueuedPins uint64 `json:"queued_pins"`
-	// The budget: what moves in a second at most. BytesPerSecond 0: no limit.
+	// PinsPerSecond is the rate limit for moves, in pins.
 	PinsPerSecond  uint64 `json:"pins_per_second"`
-	BytesPerSecond uint64 `json:"bytes_per_second"`
+	BytesPerSecond uint64 `json:"bytes_per_second"` // rate limit in bytes; 0 means no limit
 }
 
-// RepairReason names a source of moves.
+// RepairReason is a reason for moving replicas.
 type RepairReason string
 
-// The reasons, the most urgent first.
+// Repair reasons, most urgent first.
 const (
-	RepairLost    RepairReason = "lost"    // their peers are gone
-	RepairShort   RepairReason = "short"   // they have fewer replicas than they should have
-	RepairDoubt   RepairReason = "doubt"   // a peer says that it has them, and could not show it
-	RepairDrain   RepairReason = "drain"   // their peers are being drained
-	RepairWishes  RepairReason = "wishes"  // they want peers with other tags
-	RepairPolicy  RepairReason = "policy"  // they follow new defaults
-	RepairBalance RepairReason = "balance" // their peers are fuller than others
-	RepairSpare   RepairReason = "spare"   // they have more replicas than they should have
+	RepairLost    RepairReason = "lost"    // a holder is down or was removed
+	RepairShort   RepairReason = "short"   // the pin is under-replicated
+	RepairDoubt   RepairReason = "doubt"   // a holder failed a storage proof
+	RepairDrain   RepairReason = "drain"   // a holder is being drained
+	RepairWishes  RepairReason = "wishes"  // a holder violates the pin's placement constraints
+	RepairPolicy  RepairReason = "policy"  // a new policy is being applied
+	RepairBalance RepairReason = "balance" // a holder is overfull during a rebalance
+	RepairSpare   RepairReason = "spare"   // the pin is over-replicated
 )
 
-// RepairSource is how far the pins are that move for one reason.
+// RepairSource is the progress of the moves for one RepairReason.
 type RepairSource struct {
 	Reason RepairReason `json:"reason"`
-	// PinsLeft is how many pins wait, and BytesLeft what they take by the mean size of a
-	// pin. nil: to know it the whole pinset would have to be read.
+	// PinsLeft is the number of pins waiting; nil if counting them would need a scan of the entire pinset.
 	PinsLeft  *uint64 `json:"pins_left,omitempty"`
-	BytesLeft *uint64 `json:"bytes_left,omitempty"`
-	UnderWay  uint64  `json:"under_way"` // pins
-	// PinsMoved were given other holders, and BytesMoved is what these had to fetch, as
-	// far as it is known. Failed are attempts.
+	BytesLeft *uint64 `json:"bytes_left,omitempty"` // estimated from the mean pin size
+	UnderWay  uint64  `json:"under_way"`            // pins being moved now
+	// PinsMoved is the number of pins that were given new holders.
 	PinsMoved  uint64 `json:"pins_moved"`
-	BytesMoved uint64 `json:"bytes_moved"`
-	Failed     uint64 `json:"failed"`
-	// The rates are those of the last minute.
+	BytesMoved uint64 `json:"bytes_moved"` // bytes that the new holders had to fetch, where known
+	Failed     uint64 `json:"failed"`      // failed attempts
+	// PinsPerSecond is the rate over the last minute.
 	PinsPerSecond  float64 `json:"pins_per_second"`
-	BytesPerSecond float64 `json:"bytes_per_second"`
-	// SecondsLeft is how long the rest takes at that rate; nil: nothing is left, or
-	// nothing moves, and then nobody knows.
+	BytesPerSecond float64 `json:"bytes_per_second"` // rate over the last minute
+	// SecondsLeft is the estimated time remaining at the current rate; nil if nothing is left or
+	// nothing is moving.
 	SecondsLeft *float64 `json:"seconds_left,omitempty"`
-	// Blocked says why pins wait though there is a budget, and what to do.
+	// Blocked explains why pins are waiting other than for the rate limit, and how to fix it.
 	Blocked []string `json:"blocked,omitempty"`
+}
+
+// DeclineRequest reports to the leader that a peer cannot hold a replica, because its disk is full
+// or the pin exceeds its size limit. The leader then allocates another peer.
+type DeclineRequest struct {
+	Cid    Cid
+	Peer   peer.ID
+	Reason string
+	Bytes  uint64 `json:",omitempty"` // bytes fetched before the peer stopped, a lower bound on the pin's size; 0 if unknown
 }

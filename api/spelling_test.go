@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestParametersAsPeopleWriteThem(t *testing.T) {
+func TestLenientParameters(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	o, err := api.ReadPinOptions(url.Values{"max-size": {"1,5TB"}, "expire-in": {"30d"}, "require": {"zone:a, disk=ssd"}}, now)
 	if err != nil || o.MaxSize != 1.5e12 || !o.ExpireAt.Equal(now.AddDate(0, 0, 30)) || !slices.Equal(o.Require, []string{"zone=a", "disk=ssd"}) {
@@ -23,7 +23,7 @@ func TestParametersAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestJSONAsPeopleWriteIt(t *testing.T) {
+func TestLenientJSON(t *testing.T) {
 	const start = `{"cid":"bafkreigaknpexyvxt76zgkitavbwx6ejgfheup5oybpm77f3pxzrvwpfdi",`
 	data := []byte(start + `"expire_at":"2030-01-31","metadata":{"year":2024,"ok":true},"max_size":"1.5 GB","export_begins":true,"export_ends":1}`)
 	want := api.PinOptions{ExpireAt: time.Date(2030, 1, 31, 0, 0, 0, 0, time.UTC), Metadata: map[string]string{"year": "2024", "ok": "true"}, MaxSize: 1.5e9}

@@ -10,24 +10,24 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// TrackerStatus is how far one peer got with one pin. Values are bits, so that
-// a filter is an or of them; 0 as a filter selects everything.
+// TrackerStatus is the status of one pin on one peer. Values are bit flags, so a filter is their
+// bitwise OR. The filter 0 selects every status.
 type TrackerStatus uint32
 
-// The statuses, by the names of the incumbent.
+// Statuses, named as in IPFS Cluster.
 const (
-	StatusClusterError TrackerStatus = 1 << iota // the peer did not answer
+	StatusClusterError TrackerStatus = 1 << iota // the peer did not respond
 	StatusPinError
 	StatusUnpinError
 	StatusPinned
 	StatusPinning
 	StatusUnpinning
 	StatusUnpinned
-	StatusRemote // in the pinset, allocated to others
+	StatusRemote // in the pinset, but allocated to other peers
 	StatusPinQueued
 	StatusUnpinQueued
 	StatusSharded
-	StatusUnexpectedlyUnpinned // should be pinned, is not, and nothing is under way
+	StatusUnexpectedlyUnpinned // allocated, but neither pinned nor in progress
 	// StatusStuck is only a filter. It selects the pins for which GlobalPinInfo.Stuck is true.
 	StatusStuck
 
@@ -58,7 +58,7 @@ var statusNames = []struct {
 	{StatusStuck, "stuck"},
 }
 
-// String returns the name of a status, or of an or of several, joined by commas.
+// String returns the name of the status, or a comma-separated list for a combination.
 func (s TrackerStatus) String() string {
 	for _, row := range statusNames {
 		if row.status == s {
@@ -74,13 +74,13 @@ func (s TrackerStatus) String() string {
 	return strings.Join(names, ",")
 }
 
-// Match says whether a filter selects the status.
+// Match reports whether filter selects s.
 func (s TrackerStatus) Match(filter TrackerStatus) bool {
 	return filter == StatusUndefined || s&filter != 0
 }
 
-// ParseTrackerStatus reads one name, or several joined by commas, as a filter;
-// "" selects everything, an unknown name is invalid.
+// ParseTrackerStatus parses a comma-separated list of status names as a filter. The empty string
+// selects every status. Errors have code invalid.
 func ParseTrackerStatus(text string) (TrackerStatus, error) {
 	var out TrackerStatus
 	if text == "" {
@@ -99,7 +99,7 @@ next:
 	return out, nil
 }
 
-// StatusNames lists the names that a filter may have.
+// StatusNames returns the names allowed in a filter, separated by commas.
 func StatusNames() string {
 	var names []string
 	for _, row := range statusNames {
@@ -110,10 +110,10 @@ func StatusNames() string {
 	return strings.Join(names, ", ")
 }
 
-// MarshalJSON writes the name.
+// MarshalJSON encodes the status as its name.
 func (s TrackerStatus) MarshalJSON() ([]byte, error) { return json.Marshal(s.String()) }
 
-// UnmarshalJSON reads the name.
+// UnmarshalJSON decodes a status name.
 func (s *TrackerStatus) UnmarshalJSON(data []byte) error {
 	var text string
 	if err := json.Unmarshal(data, &text); err != nil {
@@ -131,7 +131,7 @@ func (s *TrackerStatus) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// PinInfoShort is one peer's status of one pin, as it stands in a peer map.
+// PinInfoShort is the status of one pin on one peer, as listed in GlobalPinInfo.PeerMap.
 type PinInfoShort struct {
 	PeerName      string                `json:"peername"`
 	IPFS          peer.ID               `json:"ipfs_peer_id,omitempty"`
@@ -141,19 +141,20 @@ type PinInfoShort struct {
 	Error         string                `json:"error"`
 	AttemptCount  int                   `json:"attempt_count"`
 	PriorityPin   bool                  `json:"priority_pin"`
-	// What the incumbent does not tell: what kind of error, how far, and when again.
+	// ErrorCode is the code of the error. This and the following fields are not in IPFS Cluster.
 	ErrorCode   Code       `json:"error_code,omitempty"`
-	Reason      PinReason  `json:"reason,omitempty"`        // why it is not pinned, in a word; see docs/deployment.md; none if nothing went wrong, or the peer is of an earlier version
-	Blocks      uint64     `json:"blocks,omitempty"`        // blocks in the local store so far
-	Bytes       uint64     `json:"bytes,omitempty"`         // their bytes
-	NextAttempt *time.Time `json:"next_attempt,omitempty"`  // when a failed pin is tried again
-	LastBlockAt *time.Time `json:"last_block_at,omitempty"` // when the last block came
-	// UnprovenSince is since when the peer could not show the leader that it has the pin,
-	// though it says so: another copy is made. Absent: nothing speaks against it.
+	Reason      PinReason  `json:"reason,omitempty"`        // machine-readable failure reason (see docs/operations/troubleshooting.md); absent if nothing failed, and from older versions
+	Blocks      uint64     `json:"blocks,omitempty"`        // blocks stored so far
+	Bytes       uint64     `json:"bytes,omitempty"`         // bytes stored so far
+	NextAttempt *time.Time `json:"next_attempt,omitempty"`  // when a failed pin will be retried
+	LastBlockAt *time.Time `json:"last_block_at,omitempty"` // when the last block was received
+	// UnprovenSince is when the peer first failed a storage proof for a pin that it reports as pinned,
+	// which makes the leader create another replica; nil if no proof is failing.
 	UnprovenSince *time.Time `json:"unproven_since,omitempty"`
 }
 
-// Trusted is the status as repair goes by it: a copy that was not shown is none.
+// Trusted returns the status as repair sees it: a replica that failed a storage proof counts as
+// StatusPinError.
 func (p PinInfoShort) Trusted() TrackerStatus {
 	if p.Status == StatusPinned && p.UnprovenSince != nil {
 		return StatusPinError
@@ -161,7 +162,7 @@ func (p PinInfoShort) Trusted() TrackerStatus {
 	return p.Status
 }
 
-// UnmarshalJSON reads the status; addresses are multiaddrs in text.
+// UnmarshalJSON decodes the status, parsing addresses as multiaddrs.
 func (p *PinInfoShort) UnmarshalJSON(data []byte) error {
 	type plain PinInfoShort
 	aux := struct {
@@ -176,19 +177,18 @@ func (p *PinInfoShort) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// PinInfo is one peer's status of one pin.
+// PinInfo is the status of one pin on one peer.
 type PinInfo struct {
 	Cid  Cid
 	Name string
 	Peer peer.ID `json:",omitempty"`
-	// Mode is how much of the DAG the peer speaks of: one that is behind may not know yet that
-	// more is wanted. Empty: it is of a version that does not tell.
+	// Mode is the pin mode that the status refers to. A lagging peer may not know yet that the mode has
+	// changed. It is empty from older versions.
 	Mode PinMode `json:",omitempty"`
 	PinInfoShort
 }
 
-// GlobalPinInfo is the status of one pin on every peer concerned. Keys of
-// PeerMap are cluster peer IDs in text.
+// GlobalPinInfo is the status of one pin on all relevant peers. PeerMap is keyed by peer ID.
 type GlobalPinInfo struct {
 	Cid         Cid                     `json:"cid"`
 	Name        string                  `json:"name"`
@@ -199,7 +199,7 @@ type GlobalPinInfo struct {
 	PeerMap     map[string]PinInfoShort `json:"peer_map"`
 }
 
-// UnmarshalJSON reads the status; origins are multiaddrs in text.
+// UnmarshalJSON decodes the status, parsing origins as multiaddrs.
 func (g *GlobalPinInfo) UnmarshalJSON(data []byte) error {
 	type plain GlobalPinInfo
 	aux := struct {
@@ -214,8 +214,8 @@ func (g *GlobalPinInfo) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// receivingTime is how recent a holder's last block must be for its retry to count as progress.
-const receivingTime = 10 * time.Second
+// progressWindow is how recent a holder's last block must be for its retry to count as progress.
+const progressWindow = 10 * time.Second
 
 // Stuck reports whether a pin has no reachable complete copy and no holder is making progress:
 // each one has failed, finds no provider, is down, or was removed. If a holder is lost, a
@@ -230,7 +230,7 @@ func (g GlobalPinInfo) Stuck(now time.Time) bool {
 		case StatusPinned:
 			return false
 		case StatusPinQueued, StatusPinning:
-			receiving := short.LastBlockAt != nil && now.Sub(*short.LastBlockAt) < receivingTime
+			receiving := short.LastBlockAt != nil && now.Sub(*short.LastBlockAt) < progressWindow
 			if receiving || short.Reason == "" && (!lost || short.Blocks > 0) {
 				return false
 			}
@@ -239,23 +239,22 @@ func (g GlobalPinInfo) Stuck(now time.Time) bool {
 	return true
 }
 
-// StatusQuery selects statuses. Results come in the order of their CIDs' bytes.
+// StatusQuery selects pin statuses. Results are in CID byte order.
 type StatusQuery struct {
-	Filter TrackerStatus // StatusUndefined: all
-	Cids   []Cid         // none: all
-	Local  bool          // only the asked peer's own
-	After  Cid           // undefined: from the start
-	Limit  int           // 0: no limit
-	// Pins selects by what stands in the pinset, and leaves out what does not.
-	// Its After and Limit are not looked at.
+	Filter TrackerStatus // StatusUndefined selects all
+	Cids   []Cid         // empty selects all
+	Local  bool          // report only the queried peer's own statuses
+	After  Cid           // if defined, start after this CID
+	Limit  int           // 0 means no limit
+	// Pins filters by pinset entry; with conditions, it excludes CIDs that are not in the pinset. Its
+	// After and Limit are ignored.
 	Pins PinFilter
-	// SignedOnce is asked by peers of peers: only the first status names who tells.
-	// An older one names itself in each.
+	// SignedOnce, set between peers, requests that only the first status carry the responding peer's
+	// identity. Older versions include it in every status.
 	SignedOnce bool
 }
 
-// GlobalInfo is what the pinset knows of a CID, without asking anyone: used to
-// begin a GlobalPinInfo.
+// GlobalInfo returns a GlobalPinInfo for p with an empty PeerMap.
 func (p Pin) GlobalInfo() GlobalPinInfo {
 	g := GlobalPinInfo{Cid: p.Cid, Name: p.Name, Allocations: p.Allocations, Origins: p.Origins,
 		Created: p.Timestamp, Metadata: p.Metadata, PeerMap: map[string]PinInfoShort{}}
@@ -268,8 +267,8 @@ func (p Pin) GlobalInfo() GlobalPinInfo {
 	return g
 }
 
-// parseAddrs keeps an empty list apart from an absent one, so that what was
-// read is written as it was.
+// parseAddrs parses multiaddrs. It preserves the difference between a nil and an empty list, so
+// that JSON round-trips.
 func parseAddrs(texts []string) ([]multiaddr.Multiaddr, error) {
 	if texts == nil {
 		return nil, nil

@@ -1,2 +1,3 @@
-// Package apitest has what tests of several packages hold against api: options in which nothing is left out, and texts that name content.
+// Package apitest provides shared test fixtures for package api: fully populated pin options, and
+// CID and path strings with their expected meaning.
 package apitest

@@ -16,30 +16,29 @@ const (
 	v1 = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 )
 
-// Name is a text that names content, and what it means: a CID, a path that is to
-// be looked up, or nothing.
+// Name is a test case for parsing a reference to content. Exactly one of Cid, Path and Err is set.
 type Name struct {
 	Text string
-	Cid  string   // what the text says by itself
-	Path api.Path // what it leads to must be looked up
-	Err  string   // part of the error
+	Cid  string   // expected CID, if Text needs no resolution
+	Path api.Path // expected path to resolve
+	Err  string   // substring of the expected error
 }
 
 var long = strings.Repeat("a", 50_000)
 
-// Names are good, odd and hostile ones.
-func Names() []Name { return slices.Concat(cids(), paths(), nothing()) }
+// Names returns valid, unusual and invalid test cases.
+func Names() []Name { return slices.Concat(cidNames(), pathNames(), invalidNames()) }
 
-func cids() []Name {
+func cidNames() []Name {
 	slashed, slashedText := "", ""
 	for i := byte(0); !strings.Contains(slashedText, "/"); i++ {
-		hash, _ := cid.V1Builder{Codec: cid.Raw, MhType: 0x12}.Sum([]byte{i}) // sha2-256 takes anything
+		hash, _ := cid.V1Builder{Codec: cid.Raw, MhType: 0x12}.Sum([]byte{i}) // sha2-256 cannot fail
 		slashed, slashedText = hash.String(), inBase(hash.String(), multibase.Base64)
 	}
 	return []Name{
 		{Text: v1, Cid: v1},
 		{Text: v0, Cid: v0},
-		{Text: "bafkqabtimvwgy3yk", Cid: "bafkqabtimvwgy3yk"}, // holds its content itself
+		{Text: "bafkqabtimvwgy3yk", Cid: "bafkqabtimvwgy3yk"}, // inline CID
 		{Text: inBase(v1, multibase.Base58BTC), Cid: v1},
 		{Text: slashedText, Cid: slashed},
 		{Text: "/ipfs/" + slashedText, Cid: slashed},
@@ -56,7 +55,7 @@ func cids() []Name {
 	}
 }
 
-func paths() []Name {
+func pathNames() []Name {
 	return []Name{
 		{Text: "/" + v0 + "/a", Path: "/ipfs/" + v0 + "/a"},
 		{Text: v0 + "/a/b", Path: "/ipfs/" + v0 + "/a/b"},
@@ -74,7 +73,7 @@ func paths() []Name {
 	}
 }
 
-func nothing() []Name {
+func invalidNames() []Name {
 	const neither = "is neither a CID nor a path that begins with /ipfs/, /ipns/ or /ipld/"
 	return []Name{
 		{Text: "nonsense", Err: `"nonsense" is not a CID`},
@@ -82,11 +81,11 @@ func nothing() []Name {
 		{Text: " " + v1, Err: `" ` + v1 + `" is not a CID`},
 		{Text: v1 + " ", Err: `" is not a CID`},
 		{Text: v1[:len(v1)-2], Err: "is not a CID"},
-		{Text: strings.ToUpper(v0), Err: "capital and small letters"},
-		{Text: "ipfs://" + strings.ToLower(v0) + "/a", Err: "capital and small letters"},
+		{Text: strings.ToUpper(v0), Err: "case-sensitive"},
+		{Text: "ipfs://" + strings.ToLower(v0) + "/a", Err: "case-sensitive"},
 		{Text: "Qm", Err: `"Qm" is not a CID`},
 		{Text: "é\x00\xff", Err: `is not a CID`},
-		{Text: "z" + long, Err: `"… is not a CID: it has 50001 letters`},
+		{Text: "z" + long, Err: `"… is not a CID: too long (50001 characters)`},
 		{Text: "/ipfs/nonsense/a", Err: `"nonsense" is not a CID`},
 		{Text: "ipfs/" + v1, Err: `"ipfs" is not a CID`},
 		{Text: "%2Fipfs%2F" + v1, Err: "is not a CID"},
@@ -103,41 +102,41 @@ func nothing() []Name {
 }
 
 func inBase(id string, base multibase.Encoding) string {
-	text, _ := cid.MustParse(id).StringOfBase(base) // version 1 has any
+	text, _ := cid.MustParse(id).StringOfBase(base) // a version 1 CID supports every base
 	return text
 }
 
-// Found is what every path of Names leads to.
+// Found is the CID to which CheckNames resolves every path.
 var Found = api.NewCid(cid.MustParse("bafkreigaknpexyvxt76zgkitavbwx6ejgfheup5oybpm77f3pxzrvwpfdi"))
 
-// Edge pins what a text names, through some API. It returns the CID that the
-// cluster got, or how the error reads. Paths are looked up with resolve.
+// Edge pins text through the API under test, resolving paths with resolve. It returns the CID that
+// reached the cluster, or the error shown to the user.
 type Edge func(text string, resolve func(api.Path) (api.Cid, error)) (api.Cid, error)
 
-// CheckNames tests that every text means the same at an edge as at all others.
+// CheckNames checks that an API interprets every case of Names as expected.
 func CheckNames(t *testing.T, pin Edge) {
 	t.Helper()
 	for _, name := range Names() {
-		var asked api.Path
-		got, err := pin(name.Text, func(path api.Path) (api.Cid, error) { asked = path; return Found, nil })
+		var resolved api.Path
+		got, err := pin(name.Text, func(path api.Path) (api.Cid, error) { resolved = path; return Found, nil })
 		want := name.Cid
 		if name.Path != "" {
 			want = Found.String()
 		}
 		shown := name.Text[:min(len(name.Text), 100)]
-		said := "" // what the user reads
+		message := ""
 		if err != nil {
-			said = err.Error()
+			message = err.Error()
 		}
 		switch {
-		case !strings.Contains(said, name.Err):
+		case !strings.Contains(message, name.Err):
 			t.Errorf("%q: error %v, want %q", shown, err, name.Err)
-		case len(said) > 1000:
-			t.Errorf("%q: the error has %d bytes", shown, len(said))
+		case len(message) > 1000:
+			t.Errorf("%q: the error has %d bytes", shown, len(message))
 		case name.Err == "" && err != nil:
 			t.Errorf("%q: %v", shown, err)
-		case got.String() != want || asked != name.Path:
-			t.Errorf("%q: pinned %q, looked up %q, want %q, %q", shown, got, asked, want, name.Path)
+		case got.String() != want || resolved != name.Path:
+			t.Errorf("%q: pinned %q, looked up %q, want %q, %q", shown, got, resolved, want, name.Path)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// EveryOption returns options in which every field has a value that is not the
-// default: the examples of api.Options. It fails for a field that has no row there.
+// EveryOption returns options in which every field has a non-default value, taken from the examples
+// in api.Options. It fails the test if a field has no example.
 func EveryOption(t testing.TB) api.PinOptions {
 	t.Helper()
 	q := url.Values{}
@@ -27,13 +27,13 @@ func EveryOption(t testing.TB) api.PinOptions {
 	}
 	for i, value := range reflect.ValueOf(o).Fields() {
 		if value.IsZero() {
-			t.Fatalf("%s has no row in api.Options, or that has no example with a value", i.Name)
+			t.Fatalf("%s has no entry in api.Options, or its entry has no example", i.Name)
 		}
 	}
 	return o
 }
 
-// Stored is what the pinset keeps of options.
+// Stored returns o without the options that the pinset does not store.
 func Stored(o api.PinOptions) api.PinOptions {
 	o.UserAllocations = nil
 	return o

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// However much is removed, what is listed of it has a bound, and says so.
+// The list of removed blocks is bounded and reports truncation.
 func TestRemovedBlocksAreBounded(t *testing.T) {
 	var list GCKeys
 	batch := make([]RepoGCKey, MaxGCKeys/4+1)

@@ -7,64 +7,63 @@ import (
 	"time"
 )
 
-// Option is one of the wishes that PinOptions hold: a row of Options.
+// Option describes one field of PinOptions. See Options.
 type Option struct {
-	Key    string  // in JSON
-	Params []Param // the parameters that say it; of several, the last that is there counts
+	Key    string  // JSON key
+	Params []Param // query parameters that set the option; the last one present wins
 	Update Update
-	// Since is the version of the log's commands that knows it; 0: the first. JSON
-	// has a later option only where it is set.
+	// Since is the first log command version that supports the option, or 0 if all do. Options added
+	// later appear in JSON only when set.
 	Since uint32
 
-	// InMeta says that clients of the Pinning Service API, which has no parameter for
-	// it, can give it in the metadata.
+	// InMeta reports whether Pinning Service API clients, which have no parameter for the option, can
+	// set it through metadata.
 	InMeta bool
 
-	// Open says that others may decide; nil: when the option has no value.
+	// Open reports whether the option is left to a default. It defaults to the negation of Given.
 	Open  func(*PinOptions) bool
-	Check func(*PinOptions) error       // nil: every value can be kept
-	Write func(*PinOptions, url.Values) // as parameters, when it has a value
-	Given func(*PinOptions) bool        // it has a value; nil: another than the default
+	Check func(*PinOptions) error       // validates the value; nil if every value is valid
+	Write func(*PinOptions, url.Values) // encodes an option that is set as query parameters
+	Given func(*PinOptions) bool        // reports whether the option is set; defaults to comparing with the zero value
 
-	// These follow from the type of the field.
+	// Accessors derived from the field by newOption.
 	Value func(*PinOptions) any
 	Copy  func(to, from *PinOptions)
 	Equal func(a, b *PinOptions) bool
 }
 
-// Update says where a pin that is to take the options of another (pin_update) has
-// this one from.
+// Update says where an option comes from when a pin inherits the options of another pin
+// (pin_update).
 type Update int
 
-// Sources of an option.
+// Sources of an option in a pin update.
 const (
-	Kept      Update = iota // the other pin, whatever is asked for
-	Asked                   // the request, or the other pin if that does not say it
-	OfRequest               // the request alone
+	Kept      Update = iota // always the other pin
+	Asked                   // the request if it sets the option, otherwise the other pin
+	OfRequest               // always the request
 )
 
-// Param is a parameter in the query of a request, and a flag of cluster-ctl.
+// Param describes a query parameter and the corresponding cluster-ctl flag.
 type Param struct {
-	Name    string // one that ends in "-KEY" stands for all that begin like it
+	Name    string // a name ending in "-KEY" matches every name with that prefix
 	Kind    Kind
-	Means   string // for the documents
-	Example string // a value; "": another parameter of the option has one
+	Means   string // description in the API reference
+	Example string // sample value; empty if another parameter of the option has one
 	Read    func(*PinOptions, Given) error
 
-	Flag    string   // "": cluster-ctl has none
-	Short   []string // other names of the flag
-	Default string   // that the help shows
-	Help    string   // its `VALUE` in backquotes
+	Flag    string   // empty if cluster-ctl has no such flag
+	Short   []string // flag aliases
+	Default string   // default shown in the help
+	Help    string   // flag help, with the `PLACEHOLDER` in backquotes
 }
 
-// Keyed says that the parameter stands for many, one for each key. Its flag takes
-// KEY=VALUE.
+// Keyed reports whether p is a family of parameters, one per key. Its flag takes KEY=VALUE.
 func (p *Param) Keyed() bool { return strings.HasSuffix(p.Name, "-KEY") }
 
-// Kind is what the text of a parameter can be, as documents call it.
+// Kind is the type of a parameter's value, as named in the API reference.
 type Kind string
 
-// The kinds.
+// Parameter types.
 const (
 	Words      Kind = "text"
 	Number     Kind = "whole number"
@@ -77,18 +76,18 @@ const (
 	Multiaddrs Kind = "multiaddrs"
 )
 
-// Given is what somebody gave for a parameter.
+// Given is the value supplied for a parameter.
 type Given struct {
-	Text string // "" only for metadata
-	Key  string // of metadata
+	Text string // can be empty only for metadata
+	Key  string // metadata key
 	Now  time.Time
 }
 
-// metaPrefix begins the parameters that each say one key of the metadata.
+// metaPrefix is the prefix of metadata query parameters.
 const metaPrefix = "meta-"
 
-// field fills in what follows from the type of an option's field.
-func field[T any](o Option, of func(*PinOptions) *T, equal func(a, b T) bool) *Option {
+// newOption completes o with accessors for the PinOptions field that of points to.
+func newOption[T any](o Option, of func(*PinOptions) *T, equal func(a, b T) bool) *Option {
 	var zero T
 	if o.Given == nil {
 		o.Given = func(p *PinOptions) bool { return !equal(*of(p), zero) }
@@ -102,9 +101,9 @@ func field[T any](o Option, of func(*PinOptions) *T, equal func(a, b T) bool) *O
 	return &o
 }
 
-func same[T comparable](a, b T) bool { return a == b }
+func equalValues[T comparable](a, b T) bool { return a == b }
 
-func commas[T interface{ String() string }](items []T) string {
+func joinCommas[T interface{ String() string }](items []T) string {
 	out := make([]string, len(items))
 	for i, item := range items {
 		out[i] = item.String()
@@ -112,25 +111,24 @@ func commas[T interface{ String() string }](items []T) string {
 	return strings.Join(out, ",")
 }
 
-// A ParamError says which parameter cannot be read.
+// ParamError reports an invalid query parameter.
 type ParamError struct {
 	Param *Param
-	Name  string // as it was given
+	Name  string // the name used in the request
 	Err   error
 }
 
-// Error returns the whole message.
+// Error returns the message, including the parameter name.
 func (e *ParamError) Error() string { return "parameter " + e.Name + " invalid: " + e.Err.Error() }
 
-// Unwrap returns what is wrong with the value.
+// Unwrap returns the underlying error.
 func (e *ParamError) Unwrap() error { return e.Err }
 
-// ReadPinOptions reads the wishes in the parameters of a request, and checks them;
-// an empty parameter is none. Other parameters are passed over. All errors have
-// code invalid.
+// ReadPinOptions parses and validates the pin options in a query. Empty and unrelated parameters
+// are ignored. Errors have code invalid.
 func ReadPinOptions(q url.Values, now time.Time) (PinOptions, error) {
 	if len(q) == 0 {
-		return PinOptions{Mode: ModeRecursive}, nil // most pins
+		return PinOptions{Mode: ModeRecursive}, nil // fast path for the common case
 	}
 	o := PinOptions{Mode: ModeRecursive}
 	for _, option := range Options {
@@ -164,7 +162,7 @@ func (p *Param) read(o *PinOptions, q url.Values, now time.Time) error {
 	return nil
 }
 
-// Query returns the parameters that ReadPinOptions reads as these options.
+// Query encodes the options as query parameters for ReadPinOptions.
 func (o PinOptions) Query() url.Values {
 	q := url.Values{}
 	for _, option := range Options {
@@ -175,8 +173,7 @@ func (o PinOptions) Query() url.Values {
 	return q
 }
 
-// Validate checks what can be checked without knowing the cluster. All errors
-// have code invalid and say what to do.
+// Validate performs the checks that do not depend on cluster state. Errors have code invalid.
 func (o *PinOptions) Validate() error {
 	for _, option := range Options {
 		if option.Check != nil {
@@ -188,12 +185,12 @@ func (o *PinOptions) Validate() error {
 	return nil
 }
 
-// Same says whether two pins have the same options.
+// Same reports whether o and other are equal.
 func (o PinOptions) Same(other PinOptions) bool {
 	return !slices.ContainsFunc(Options, func(option *Option) bool { return !option.Equal(&o, &other) })
 }
 
-// Under returns options with what they leave open taken from o.
+// Under returns options, using o as the default for every option that is not set.
 func (o PinOptions) Under(options PinOptions) PinOptions {
 	out := options
 	for _, option := range Options {
@@ -204,8 +201,8 @@ func (o PinOptions) Under(options PinOptions) PinOptions {
 	return out
 }
 
-// Updating returns the options of a pin that is asked for with o and is to take
-// those of another.
+// Updating returns the options of a pin that is requested with o and inherits from a pin whose
+// options are other.
 func (o PinOptions) Updating(other PinOptions) PinOptions {
 	for _, option := range Options {
 		if option.Update == OfRequest || option.Update == Asked && option.Given(&o) {
@@ -215,8 +212,7 @@ func (o PinOptions) Updating(other PinOptions) PinOptions {
 	return other
 }
 
-// Since is the lowest version of the log's commands that knows all that is asked
-// for.
+// Since returns the lowest log command version that supports all options set in o.
 func (o PinOptions) Since() uint32 {
 	version := uint32(1)
 	if o.Mode.MaxDepth() > 0 {
@@ -225,26 +221,25 @@ func (o PinOptions) Since() uint32 {
 	if !o.AsksNew() {
 		return version
 	}
-	return max(version, o.since())
+	return max(version, o.optionsVersion())
 }
 
-// The versions of the log's commands that brought pins of some levels, and of a largest size.
+// Log command versions that introduced depth-limited pins and max-size.
 const (
 	depthSince   = 6
 	maxSizeSince = 7
 )
 
-// AsksNew says whether an option is given that the first version of the log's
-// commands did not know. It spares the look at the table, for which the options
-// have to be copied into memory of their own, to nearly all pins.
+// AsksNew reports whether o sets an option that log command version 1 lacks. It lets most pins skip
+// the Options table, which would force a heap copy of o.
 func (o *PinOptions) AsksNew() bool {
 	return o.Priority != "" || o.Protect || o.MaxSize > 0 || o.Places()
 }
 
-// Places says whether a pin has wishes of its own about where it is held.
+// Places reports whether o has placement constraints.
 func (o *PinOptions) Places() bool { return len(o.Require)+len(o.Avoid)+len(o.SpreadBy) > 0 }
 
-func (o PinOptions) since() uint32 {
+func (o PinOptions) optionsVersion() uint32 {
 	version := uint32(1)
 	for _, option := range Options {
 		if option.Since > version && option.Given(&o) {

@@ -9,15 +9,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// RepoGCKey is one block that was collected, or an error.
+// RepoGCKey is one block removed by GC, or an error.
 type RepoGCKey struct {
 	Key   Cid    `json:"key"`
 	Error string `json:"error,omitempty"`
-	// Size is how many bytes the block had, told among peers; 0: not known.
+	// Size is the size of the block in bytes, or 0 if unknown. It is sent only between peers.
 	Size uint64 `json:"-" codec:"size,omitempty"`
 }
 
-// RepoGC is what garbage collection did on one peer.
+// RepoGC is the result of garbage collection on one peer.
 type RepoGC struct {
 	Peer     peer.ID     `json:"peer,omitempty"`
 	PeerName string      `json:"peername"`
@@ -25,66 +25,65 @@ type RepoGC struct {
 	Error    string      `json:"error,omitempty"`
 }
 
-// GlobalRepoGC is what garbage collection did, by cluster peer ID in text.
+// GlobalRepoGC is the result of garbage collection on all peers, keyed by peer ID.
 type GlobalRepoGC struct {
 	PeerMap map[string]RepoGC `json:"peer_map"`
 }
 
-// GCState says how far a peer is with a collection of garbage that somebody asked for.
+// GCState is a peer's progress in a manually started GC run.
 type GCState string
 
-// The states.
+// GC states.
 const (
-	GCWaiting    GCState = "waiting" // for those before it
+	GCWaiting    GCState = "waiting" // earlier peers are still collecting
 	GCCollecting GCState = "collecting"
 	GCDone       GCState = "done"
-	GCFailed     GCState = "failed" // it could not be asked, or not remove all
+	GCFailed     GCState = "failed" // the peer was unreachable or could not remove all garbage
 )
 
-// RepoGCStep is how far a peer is with its garbage, while the peers of a cluster collect
-// it one after the other.
+// RepoGCStep is a progress report of a cluster-wide GC run, in which peers collect one at a time.
 type RepoGCStep struct {
 	Peer     peer.ID     `json:"peer,omitempty"`
 	PeerName string      `json:"peername"`
 	State    GCState     `json:"state"`           // waiting, collecting, done or failed
-	Blocks   uint64      `json:"blocks"`          // that it has removed so far
-	Bytes    uint64      `json:"bytes"`           // of these; 0 with a peer of an earlier version
-	Keys     []RepoGCKey `json:"keys,omitempty"`  // what it has removed, or could not, since the step before
-	Error    string      `json:"error,omitempty"` // of a peer that failed
+	Blocks   uint64      `json:"blocks"`          // blocks removed so far
+	Bytes    uint64      `json:"bytes"`           // bytes removed so far; 0 for peers running an older version
+	Keys     []RepoGCKey `json:"keys,omitempty"`  // blocks removed, or errors, since the previous step
+	Error    string      `json:"error,omitempty"` // why the peer failed
 }
 
-// MaxGCKeys is how many blocks are listed that a peer has removed.
+// MaxGCKeys is the maximum number of removed blocks listed per peer.
 const MaxGCKeys = 1_000_000
 
-// GCKeys lists what a peer has removed, as far as there is room: the last entry says how
-// many further blocks went.
+// GCKeys accumulates up to MaxGCKeys removed blocks and counts the rest.
 type GCKeys struct {
-	kept []RepoGCKey
-	more int
+	keys    []RepoGCKey
+	dropped int
 }
 
-// Add appends to the list.
+// Add appends keys to the list.
 func (l *GCKeys) Add(keys ...RepoGCKey) {
-	room := min(MaxGCKeys-len(l.kept), len(keys))
-	l.kept = append(l.kept, keys[:room]...)
-	l.more += len(keys) - room
+	n := min(MaxGCKeys-len(l.keys), len(keys))
+	l.keys = append(l.keys, keys[:n]...)
+	l.dropped += len(keys) - n
 }
 
-// Take returns the list, never nil, and leaves an empty one.
+// Take returns the list, which is never nil, and resets l. If keys were dropped, a final entry says how
+// many.
 func (l *GCKeys) Take() []RepoGCKey {
-	keys := l.kept
+	keys := l.keys
 	if keys == nil {
 		keys = []RepoGCKey{}
 	}
-	if l.more > 0 {
-		keys = append(keys, RepoGCKey{Error: fmt.Sprintf("the list ends here; %d more blocks were removed", l.more)})
+	if l.dropped > 0 {
+		keys = append(keys, RepoGCKey{Error: fmt.Sprintf("list truncated; %d more blocks were removed", l.dropped)})
 	}
 	*l = GCKeys{}
 	return keys
 }
 
-// SumRepoGC is what the steps of a collection come to. The error is theirs, with what was
-// done before it.
+// SumRepoGC aggregates the steps of a GC run. If steps yields an error, SumRepoGC returns it with
+// the partial result.
 func SumRepoGC(steps iter.Seq2[RepoGCStep, error]) (GlobalRepoGC, error) {
 	sum, removed := GlobalRepoGC{PeerMap: map[string]RepoGC{}}, map[string]*GCKeys{}
 	var failed error
@@ -109,8 +108,7 @@ func SumRepoGC(steps iter.Seq2[RepoGCStep, error]) (GlobalRepoGC, error) {
 	return sum, failed
 }
 
-// Steps are those of a collection of which only the end is known, in the order of the
-// peers' IDs in text.
+// Steps yields one final step per peer of a finished GC run, ordered by peer ID string.
 func (g GlobalRepoGC) Steps() iter.Seq2[RepoGCStep, error] {
 	return func(yield func(RepoGCStep, error) bool) {
 		for _, id := range slices.Sorted(maps.Keys(g.PeerMap)) {
@@ -125,7 +123,7 @@ func (g GlobalRepoGC) Steps() iter.Seq2[RepoGCStep, error] {
 				step.State = GCFailed
 			}
 			if step.Peer == "" {
-				step.Peer, _ = peer.Decode(id) // as the map says, if it can be read
+				step.Peer, _ = peer.Decode(id) // stays empty if the key is malformed
 			}
 			if !yield(step, nil) {
 				return

@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// ServiceStatus is the one word that the Pinning Service API has for how far all
-// peers together got with a pin.
+// ServiceStatus is the overall status of a pin in the Pinning Service API.
 type ServiceStatus string
 
-// The statuses of the specification.
+// The statuses defined by the Pinning Service API specification.
 const (
 	ServiceQueued  ServiceStatus = "queued"
 	ServicePinning ServiceStatus = "pinning"
@@ -18,12 +17,11 @@ const (
 	ServiceFailed  ServiceStatus = "failed"
 )
 
-// ServiceStatuses are all of them.
+// ServiceStatuses lists all values of ServiceStatus.
 var ServiceStatuses = []ServiceStatus{ServiceQueued, ServicePinning, ServicePinned, ServiceFailed}
 
-// ServiceStatusOf says in one word how far the peers that shall hold the pin
-// got. The word is failed only when every one of them has failed: while one is
-// left, the cluster goes on trying.
+// ServiceStatusOf summarizes the statuses of a pin's holders. The result is failed only if all of
+// them have failed.
 func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	var have, working, waiting, broken, silent int
 	for _, p := range info.PeerMap {
@@ -37,15 +35,15 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 			broken++
 		case StatusClusterError:
 			silent++
-		default: // queued, or not known to the peer yet
+		default: // queued, or not yet known to the peer
 			waiting++
 		}
 	}
 	need := pin.ReplicationFactorMin
 	if n := len(pin.Allocations); n > 0 {
-		need = min(need, n) // the cluster has no room for more now
+		need = min(need, n) // the cluster could not allocate more holders
 	}
-	if need <= 0 { // everywhere: all who answer
+	if need <= 0 { // allocated to every peer: all that respond
 		need = max(1, have+working+waiting+broken)
 	}
 	switch {
@@ -59,9 +57,9 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	return ServiceFailed
 }
 
-// Requested is when the pin was asked for, to the microsecond. Clients page with
-// before=<created of the last result>, which loses pins of one and the same time. So
-// where only the second is known, as of an import, the rest is made of the CID.
+// Requested returns when the pin was requested, in microsecond precision. Pinning Service clients
+// paginate with before=<created time of the last result>, which would skip pins with equal times.
+// So if Timestamp has no fractional second, as after an import, one is derived from the CID.
 func (p Pin) Requested() time.Time {
 	at := p.Timestamp.UTC().Truncate(time.Microsecond)
 	if at.Nanosecond() > 0 {
@@ -72,42 +70,42 @@ func (p Pin) Requested() time.Time {
 	return at.Add(time.Duration(sum.Sum64() % uint64(time.Second))).Truncate(time.Microsecond)
 }
 
-// NameMatch says how the name of a pin is compared.
+// NameMatch is a strategy for matching pin names.
 type NameMatch string
 
-// The ways to compare of the Pinning Service API.
+// The matching strategies of the Pinning Service API.
 const (
 	MatchExact    NameMatch = "exact"
-	MatchIExact   NameMatch = "iexact" // in any case
+	MatchIExact   NameMatch = "iexact" // case-insensitive
 	MatchPartial  NameMatch = "partial"
 	MatchIPartial NameMatch = "ipartial"
 )
 
-// PinSearch asks for the latest pins that meet conditions, as users of the Pinning
-// Service API put them.
+// PinSearch is a Pinning Service API query for the most recent pins that meet its conditions.
 type PinSearch struct {
-	Cids          []Cid             // none: all
-	Name          string            // "": any
+	Cids          []Cid             // empty selects all
+	Name          string            // empty selects all
 	Match         NameMatch         // how Name is compared
-	Meta          map[string]string // each key with exactly this value
-	Before, After time.Time         // when it was Requested; zero: no bound
-	Statuses      []ServiceStatus   // one of them
+	Meta          map[string]string // each key must have exactly this value
+	Before, After time.Time         // bounds on Pin.Requested; zero means unbounded
+	Statuses      []ServiceStatus   // the pin must have one of these
 	Limit         int
 }
 
-// FoundPins are the latest pins that a search selects.
+// FoundPins is the result of a PinSearch.
 type FoundPins struct {
-	Pins  []FoundPin // the latest first
-	Count int        // of all, or if that is not known, more than there are Pins
+	Pins  []FoundPin // most recent first
+	Count int        // total number of matches; if that is unknown, a number above len(Pins)
 }
 
-// FoundPin is a pin with how far the peers got.
+// FoundPin is a pin and its status.
 type FoundPin struct {
 	Pin    Pin
 	Status GlobalPinInfo
 }
 
-// Selects says whether a pin is asked for; its status is looked at elsewhere.
+// Selects reports whether pin meets the time, metadata and name conditions. The caller checks Cids
+// and Statuses.
 func (q PinSearch) Selects(pin Pin) bool {
 	at := pin.Requested()
 	if (!q.Before.IsZero() && !at.Before(q.Before)) || (!q.After.IsZero() && !at.After(q.After)) {

@@ -1,0 +1,110 @@
+package api
+
+import (
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+)
+
+// PeerReport is the heartbeat that a peer sends to the leader every two seconds.
+type PeerReport struct {
+	Peer          peer.ID `json:",omitempty"`
+	Name          string
+	Addresses     []multiaddr.Multiaddr // cluster addresses, each ending in /p2p/<id>
+	Version       string
+	Commit        string
+	IPFS          peer.ID `json:",omitempty"`
+	IPFSAddresses []multiaddr.Multiaddr
+	FreeBytes     uint64  // space for new replicas: limited by the disk and StorageMax, minus the reserve
+	RepoBytes     uint64  // current size of the IPFS repository
+	PinMost       uint64  `json:",omitempty"` // size limit per pin in bytes; 0 means no limit
+	NoLevels      bool    `json:",omitempty"` // the node is external and cannot hold depth-limited pins
+	PinQueue      uint64  // pins queued or in progress
+	PinsKnown     *uint64 `json:",omitempty"` // allocated pins known to the tracker, in any status; nil from older versions
+	Held          *Held   `json:",omitempty"` // totals of pinned content; nil from older versions
+	Tags          map[string]string
+	NodeError     string    // why the IPFS node is not working; empty if it works
+	NodeAway      bool      `json:",omitempty"` // NodeError is due to an external node that is not responding
+	Applied       uint64    // last log index applied to the pinset
+	Looked        *uint64   `json:",omitempty"` // log index up to which the tracker has examined all pins; nil from older versions
+	Wall          time.Time // the peer's wall clock; zero from older versions
+	// Backup is the state of the peer's scheduled backups, or nil if they are disabled.
+	Backup *BackupReport
+	// Conditions lists the peer's other current problems.
+	Conditions []Condition `json:",omitempty"`
+	// Unpins is the state of the unpin guard. It is nil unless the peer is the leader.
+	Unpins []UnpinAccount `json:",omitempty"`
+	// Doubts lists up to 30 replicas that failed a storage proof, which repair does not count. A former
+	// leader reports those of its last term.
+	Doubts []Doubt `json:",omitempty"`
+	// Stopping marks the last report of a peer that is shutting down.
+	Stopping bool `json:",omitempty"`
+	// Process identifies the reporting process, and Seq numbers its reports, which can arrive out of
+	// order. Both are 0 from older versions.
+	Process, Seq uint64 `json:",omitempty"`
+	// Collecting is how long the current GC run has taken. It is 0 if none is running, and from older versions.
+	Collecting time.Duration `json:",omitempty"`
+	// Doubled lists peers with a duplicate identity: they told this peer that they have no leader,
+	// while the leader receives reports under the same ID.
+	Doubled []peer.ID `json:",omitempty"`
+	// Replica holds the digests of the peer's pinset. It is nil from older versions.
+	Replica *ReplicaReport `json:",omitempty"`
+}
+
+// BackupReport is the state of a peer's pinset backups.
+type BackupReport struct {
+	LastGood time.Time // when the latest complete backup was written or confirmed current; zero if never
+	Error    string    // why the last attempt failed; empty if it succeeded
+	Since    time.Time // time of the first of the consecutive failed attempts
+}
+
+// Digest is the leader's view of all peers. It is the response to a PeerReport.
+type Digest struct {
+	Leader peer.ID `json:",omitempty"`
+	Peers  []PeerView
+}
+
+// Absence returns the evidence that the peer is down. It is meaningless for a peer that is up.
+func (v PeerView) Absence() Absence {
+	switch {
+	case v.Refuses:
+		return AbsenceRefused
+	case v.Report.Stopping:
+		return AbsenceStopped
+	}
+	return AbsenceSilent
+}
+
+// PeerView is the leader's view of one peer.
+type PeerView struct {
+	Report PeerReport
+	State  PeerState
+	Since  time.Time     // when State began
+	Silent time.Duration // age of the peer's last report when the leader built this view
+	// Skew is how far the peer's clock is ahead of the leader's. It is set only if Report.Wall is.
+	Skew time.Duration
+	// Refuses reports that the peer is down because its host refuses connections, so its process is not
+	// running.
+	Refuses bool `json:",omitempty"`
+	// Twin is when two processes were last found using the peer's key, or zero if not recently.
+	Twin time.Time `json:",omitzero"`
+}
+
+// ReplicaReport is what a peer reports about its replica of the pinset, so that the
+// other peers can compare it with theirs.
+type ReplicaReport struct {
+	// Format says what the digests cover. Digests of different formats are not compared.
+	Format uint32
+	// Digests holds the current digest, followed by a few earlier ones. It is empty while the digest is
+	// being computed and while the peer resyncs.
+	Digests []PinsetDigest `json:",omitempty"`
+	// Resyncing reports that the peer has discarded its log and is waiting for a snapshot.
+	Resyncing bool `json:",omitempty"`
+}
+
+// PinsetDigest is the digest that a pinset had at every log index from First to Last.
+type PinsetDigest struct {
+	First, Last uint64
+	Sum         uint64
+}

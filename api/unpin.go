@@ -1,0 +1,54 @@
+package api
+
+import "time"
+
+// UnpinRequest is a request to remove a CID from the pinset.
+type UnpinRequest struct {
+	Cid       Cid
+	RequestID string
+	Force     bool `json:",omitempty"` // unpin even if the pin is protected
+	// Revision, if not 0, makes the request fail with a conflict unless the pin has this revision. Such
+	// a request is part of replacing a pin, so it bypasses the unpin guard.
+	Revision uint64 `json:",omitempty"`
+	// Confirm is the token from an unconfirmed error, set when retrying that request.
+	Confirm string `json:",omitempty"`
+	By      Caller // the caller
+}
+
+// UnpinPreview is the result of a dry run of an unpin.
+type UnpinPreview struct {
+	Pin       Pin  `json:"pin"`       // the pin that would be removed
+	Protected bool `json:"protected"` // whether unpinning requires force
+	// LastCopy is true if no other pin covers the content, so that the next GC would delete it
+	// permanently; null if checking would have taken too long.
+	LastCopy *bool `json:"last_copy"`
+	// KeptBy is another pin whose DAG contains the content.
+	KeptBy *Cid `json:"kept_by,omitempty"`
+
+	Line int    `json:"-"` // line number in the bulk write
+	Cid  Cid    `json:"-"` // the requested CID
+	Err  *Error `json:"-"` // why the unpin would fail
+}
+
+// UnpinAccount is the unpin guard's state for one user. The leader shares it with the other peers
+// so that it survives a leader change.
+type UnpinAccount struct {
+	By  Caller    // caller of the last unpin
+	Net float64   // unpins minus the user's new pins; decays over time
+	At  time.Time // when Net was last updated
+	// Token confirms further unpins. It is empty until an unpin is refused, and expires once it has not
+	// been issued or used for a while.
+	Token   string    `json:",omitempty"`
+	Used    time.Time // when Token was last issued or used
+	Asked   time.Time // when unpins began to be refused; zero if they are allowed
+	Refused uint64    `json:",omitempty"` // requests refused since Asked
+	Meant   time.Time // end of the confirmed period, in which no unpin is refused
+}
+
+// UnpinsConfirmed says whose unpins were confirmed, and until when they need no further
+// confirmation.
+type UnpinsConfirmed struct {
+	User  string    `json:"user"` // the user; empty for all unauthenticated clients
+	From  string    `json:"from"` // address of the client that was last refused
+	Until time.Time `json:"until"`
+}
