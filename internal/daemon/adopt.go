@@ -19,46 +19,46 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
-// Adopted is a Kubo repository that a new peer is to use in place.
-type Adopted struct {
-	Settings map[string]any // for service.json: keys with dots
-	ID       string         // of its IPFS node
-	Pins     int            // that it brings along
-	Notes    []string       // why the peer is private, and what was not carried over
+// Result describes a Kubo repository that a new peer can use in place.
+type Result struct {
+	Settings map[string]any // for service.json, by dotted key
+	ID       string         // peer ID of the repository's IPFS node
+	Pins     int            // number of pre-existing pins
+	Notes    []string       // why the peer is private, and which Kubo settings were not carried over
 }
 
-// Adopt inspects a repository and returns the settings with which a peer takes it over. The
-// error says why it cannot be used; Kubo can open it in any case. lookup reads the
-// environment, which decides where Kubo looks for denylists.
-func Adopt(ctx context.Context, path string, lookup func(string) (string, bool)) (Adopted, error) {
+// Inspect reads the Kubo repository at path and returns the settings with which a peer takes it
+// over. Even after an error, Kubo can still open the repository. lookup reads the environment,
+// which decides where Kubo looks for denylists.
+func Adopt(ctx context.Context, path string, lookup func(string) (string, bool)) (Result, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return Adopted{}, err
+		return Result{}, err
 	}
 	found, err := node.Inspect(ctx, path)
 	if err != nil {
-		return Adopted{}, err
+		return Result{}, err
 	}
-	out := Adopted{Settings: map[string]any{"ipfs.repo": path}, ID: found.ID.String(), Pins: found.Pins}
+	out := Result{Settings: map[string]any{"ipfs.repo": path}, ID: found.ID.String(), Pins: found.Pins}
 	out.setList("ipfs.swarm", found.Listen)
 	out.setList("ipfs.announce", found.Announce)
 	out.carryNetwork(found.Network, found.Private)
 	return out, out.carryDenylists(kuboDenylistDirs(path, lookup))
 }
 
-func (a *Adopted) setList(key string, values []string) {
+func (a *Result) setList(key string, values []string) {
 	if len(values) > 0 {
 		a.Settings[key] = values
 	}
 }
 
-// carryNetwork turns Kubo's network config into settings.
-func (a *Adopted) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
+// carryNetwork converts Kubo's network configuration into settings.
+func (a *Result) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 	bootstrap := a.valid(found.Bootstrap, func(c *config.Config, v string) { c.IPFSBootstrap = []string{v} })
 	peering := a.valid(found.Peering, func(c *config.Config, v string) { c.IPFSPeering = []string{v} })
 	switch {
 	case !found.DefaultBootstrap:
-		a.Settings["ipfs.bootstrap"] = bootstrap // also if empty
+		a.Settings["ipfs.bootstrap"] = bootstrap // even if empty
 	case len(bootstrap) > 0:
 		a.Settings["ipfs.bootstrap"] = append([]string{config.BootstrapAuto}, bootstrap...)
 	}
@@ -76,10 +76,11 @@ func (a *Adopted) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 		a.Settings["ipfs.public"] = false
 		a.Notes = append(a.Notes, "the peer is private because "+strings.Join(found.NotPublic, ", and ")+
 			". To join the public network and announce its pins there, set ipfs.public to true and check ipfs.bootstrap")
-		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // the key still decides who connects
+		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // the swarm key still restricts who can connect
 			a.setList("ipfs.admit", nodeIDs(nodes))
 		} else if len(nodes) > 0 {
-			a.Notes = append(a.Notes, "a private peer connects to its bootstrap and peering nodes only after you list them in ipfs.admit; they can then read all that it holds")
+			a.Notes = append(a.Notes, "a private peer connects to its bootstrap and peering nodes only if ipfs.admit lists them; "+
+				"they can then read all of its content")
 		}
 	}
 	for _, text := range found.Ignored {
@@ -87,8 +88,8 @@ func (a *Adopted) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 	}
 }
 
-// valid returns the values that pass validation when set is applied, and notes the others.
-func (a *Adopted) valid(values []string, set func(*config.Config, string)) []string {
+// valid returns the values that pass validation after set, and adds a note for each other one.
+func (a *Result) valid(values []string, set func(*config.Config, string)) []string {
 	out := []string{}
 	for _, value := range values {
 		c := config.New()
@@ -113,13 +114,13 @@ func nodeIDs(addresses []string) []string {
 	return ids
 }
 
-// repoDenylists is the directory of denylists in a Kubo repository.
-const repoDenylists = "denylists"
+// DenylistDir is the directory of denylists in a Kubo repository.
+const DenylistDir = "denylists"
 
 // kuboDenylistDirs returns where Kubo reads denylists. Kubo obeys the first list that matches
 // and a peer the last, so the order is the reverse of Kubo's.
 func kuboDenylistDirs(repo string, lookup func(string) (string, bool)) []string {
-	dirs := []string{filepath.Join(repo, repoDenylists), "/etc/ipfs/denylists"}
+	dirs := []string{filepath.Join(repo, DenylistDir), "/etc/ipfs/denylists"}
 	home, _ := lookup("HOME")
 	xdg, _ := lookup("XDG_CONFIG_HOME")
 	if base := cmp.Or(xdg, filepath.Join(home, ".config")); filepath.IsAbs(base) {
@@ -128,9 +129,9 @@ func kuboDenylistDirs(repo string, lookup func(string) (string, bool)) []string 
 	return dirs
 }
 
-// carryDenylists sets the directories that have denylists. A list that cannot be read is an
-// error: without it the peer would serve what Kubo blocked.
-func (a *Adopted) carryDenylists(dirs []string) error {
+// carryDenylists configures the directories that contain denylists. An unreadable list is an error,
+// because the peer would otherwise serve content that Kubo blocked.
+func (a *Result) carryDenylists(dirs []string) error {
 	var used []string
 	for _, dir := range dirs {
 		files, err := denylist.Files(dir)
@@ -151,10 +152,10 @@ func (a *Adopted) carryDenylists(dirs []string) error {
 	return nil
 }
 
-// openDenylists reads the denylists of a peer; nil: it has none. It warns about lists in the
-// IPFS repository that the settings do not name, since Kubo would have used them.
+// openDenylists returns the configured denylists, or nil if there are none. It warns about lists in
+// the IPFS repository that are not configured, because Kubo would have used them.
 func openDenylists(paths []string, repository string, logger *slog.Logger) (*denylist.Lists, error) {
-	own := filepath.Join(repository, repoDenylists)
+	own := filepath.Join(repository, DenylistDir)
 	if files, _ := denylist.Files(own); len(files) > 0 && !slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(filepath.Clean(p), own) }) {
 		logger.Warn("the IPFS repository has denylists that are not in use; add their directory to ipfs.gateway_denylists", "dir", own)
 	}

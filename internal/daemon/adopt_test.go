@@ -30,7 +30,7 @@ func TestCarryNetwork(t *testing.T) {
 		"swarm key": {found: node.ExistingNetwork{NotPublic: []string{"why"}, Bootstrap: own, Peering: own}, swarmKey: true, note: "private because why",
 			want: map[string]any{"ipfs.public": false, "ipfs.bootstrap": own, "ipfs.peering": own, "ipfs.admit": []string{id}}},
 	} {
-		got := Adopted{Settings: map[string]any{}}
+		got := Result{Settings: map[string]any{}}
 		got.carryNetwork(test.found, test.swarmKey)
 		if !reflect.DeepEqual(got.Settings, test.want) || !strings.Contains(strings.Join(got.Notes, "\n"), test.note) {
 			t.Errorf("%s: %v, notes %q", name, got.Settings, got.Notes)
@@ -45,7 +45,7 @@ func TestCarryDenylists(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(lists, "a.deny"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got := Adopted{Settings: map[string]any{}}
+		got := Result{Settings: map[string]any{}}
 		if err := got.carryDenylists(dirs); (err == nil) != usable || usable && !reflect.DeepEqual(got.Settings["ipfs.gateway_denylists"], dirs[:1]) {
 			t.Errorf("%q: %v, %v", text, got.Settings, err)
 		}

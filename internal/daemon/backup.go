@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// openBackups makes what backs the pinset up by the clock; nil: that is not asked for.
+// openBackups returns the scheduled pinset backups, or nil if they are not configured.
 func openBackups(o Options, fs vfs.FS, pinset *state.Pinset, catchUp func(context.Context) error, logger *slog.Logger) (*backup.Keeper, error) {
 	c := o.Config
 	if c.BackupFolder == "" {

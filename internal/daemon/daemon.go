@@ -40,75 +40,73 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Options say which peer to build.
+// Options configure a peer.
 type Options struct {
-	datadir.Folder // the peer's; must exist
+	datadir.Folder // the data directory, which must exist
 	Config         config.Config
-	// Deployment, when set, is the secret by which the founder's cluster admits
-	// further peers.
+	// Deployment, if set, is the secret with which the bootstrap peer's cluster admits new peers.
 	Deployment *join.Secret
 	Version    api.Version
-	Logger     *slog.Logger   // nil: nothing is logged
-	LogLevel   *slog.LevelVar // of the logger, so that it can be reloaded; nil: fixed
-	Peers      int            // that share this process and its file descriptors; 0: one
+	Logger     *slog.Logger   // nil disables logging
+	LogLevel   *slog.LevelVar // the level of Logger, if it can be reloaded
+	Peers      int            // peers that share this process's file descriptors; 0 means 1
 	Seams      Seams
 
-	reserve *reserve.Reserve // of the disk; nil: none
+	reserve *reserve.Reserve // nil in simulation
 }
 
 // Daemon is one peer.
 type Daemon struct {
-	opts   Options
-	logger *slog.Logger
-	ready  chan struct{}
-	stage  atomic.Pointer[string] // of its start; nil: not begun
-	// membership is this peer's part in its cluster.
+	opts       Options
+	logger     *slog.Logger
+	ready      chan struct{}
+	stage      atomic.Pointer[string] // current startup stage
 	membership *join.Membership
-	settings   *reloading
+	settings   *Settings
 	metrics    *telemetry.Metrics
 	parts      // complete once ready is closed
 }
 
 // parts are the packages that make a peer, plugged together.
 type parts struct {
-	seams       Seams
-	host        host.Host // nil in simulation
-	state       *state.Pinset
-	log         *consensus.Log
-	tracker     *pintracker.Tracker
-	declines    *capacity.Declines
-	monitor     *monitor.Monitor
-	cluster     *cluster.Cluster
-	node        Node
-	remote      *rpc.Client
-	adder       *adder.Adder
-	keeper      *backup.Keeper // nil: no backups by the clock
-	replacing   *pinupdate.List
-	rescue      *divergence.Rescue
-	checker     *divergence.Checker
-	files       *files.Keeper
-	guards      guards
-	alerts      *alertlog.History
-	trust       *swarm.Trust
-	guests      *swarm.Guests    // nil in simulation
-	vacancies   *swarm.Vacancies // nil in simulation
-	traffic     swarm.Traffic    // of the cluster swarm
-	disks       *disks           // nil in simulation
-	rest        *httpserver.Front
-	proxy       *httpserver.Front
-	pinsvc      *httpserver.Front
-	gateway     *httpserver.Front
-	spools      *spool.Store // of answers that wait; nil in simulation
-	descriptors descriptors
-	clusterCfg  cluster.Config
-	issuer      join.Issuer
-	remains     string // of a pinset that was damaged; "": it was not
-	// tell are the parts that know by themselves what is wrong with them; it is
+	seams         Seams
+	host          host.Host // nil in simulation
+	state         *state.Pinset
+	log           *consensus.Log
+	tracker       *pintracker.Tracker
+	declines      *capacity.Declines
+	monitor       *monitor.Monitor
+	cluster       *cluster.Cluster
+	node          Node
+	remote        *rpc.Client
+	adder         *adder.Adder
+	backups       *backup.Keeper // nil: no backups by the clock
+	updates       *pinupdate.List
+	rescue        *divergence.Rescue
+	checker       *divergence.Checker
+	files         *files.Keeper
+	guards        guards
+	alerts        *alertlog.History
+	trust         *swarm.Trust
+	gater         *swarm.Guests    // nil in simulation
+	prober        *swarm.Vacancies // nil in simulation
+	traffic       swarm.Traffic    // of the cluster swarm
+	disks         *Monitor         // nil in simulation
+	rest          *httpserver.Front
+	proxy         *httpserver.Front
+	pinsvc        *httpserver.Front
+	gateway       *httpserver.Front
+	spools        *spool.Store // of answers that wait; nil in simulation
+	descriptors   Budget
+	clusterCfg    cluster.Config
+	issuer        join.Issuer
+	corruptPinset string // directory that keeps a corrupt pinset, if any
+	// alertSources are the parts that know by themselves what is wrong with them; it is
 	// complete before the use cases run.
-	tell []func() []api.Condition
+	alertSources []func() []api.Condition
 }
 
-// New returns a peer that Run starts.
+// New validates opts and returns a peer; Run starts it.
 func New(opts Options) (*Daemon, error) {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
@@ -117,7 +115,7 @@ func New(opts Options) (*Daemon, error) {
 		return nil, err
 	}
 	if opts.Identity.ID == "" {
-		return nil, errors.New("a peer needs an identity; 'cluster-service init' makes one")
+		return nil, errors.New("the peer has no identity; create one with 'cluster-service init'")
 	}
 	logger := opts.Logger.With("peer", opts.Config.PeerName)
 	if !opts.Seams.simulated() {
@@ -125,19 +123,18 @@ func New(opts Options) (*Daemon, error) {
 	}
 	return &Daemon{opts: opts, logger: logger, ready: make(chan struct{}), metrics: telemetry.New(),
 		membership: join.NewMembership(opts.Folder, !opts.Seams.simulated(), logger),
-		settings:   &reloading{level: opts.LogLevel, current: opts.Config, secret: opts.Cluster.Secret, logger: logger}}, nil
+		settings:   &Settings{level: opts.LogLevel, current: opts.Config, secret: opts.Cluster.Secret, logger: logger}}, nil
 }
 
-// Ready is closed when the peer answers requests.
+// Ready is closed once the peer serves requests.
 func (d *Daemon) Ready() <-chan struct{} { return d.ready }
 
-// ID is the peer's identity in the cluster.
+// ID returns the peer's ID in the cluster.
 func (d *Daemon) ID() peer.ID { return d.opts.Identity.ID }
 
-// Run runs the peer until ctx ends and everything it started is gone. The HTTP
-// listeners open first and answer 503 until the rest is there; the stop goes
-// the other way round. Nothing but ctx, a failed disk or a state that cannot be
-// right ends it (INV-ALIVE).
+// Run runs the peer until ctx is done and all components have stopped. The HTTP listeners open
+// first and answer 503 until the peer is ready; they also close first. Only ctx, a failed disk or
+// inconsistent state ends Run (INV-ALIVE).
 func (d *Daemon) Run(ctx context.Context) (err error) {
 	if !d.opts.Seams.simulated() {
 		unlock, locked := datadir.Await(ctx, d.opts.Dir, d.logger)
@@ -146,39 +143,39 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 		}
 		defer func() { err = errors.Join(err, unlock()) }()
 		d.opts.setAside(d.logger) // the disk may have been full for long
-		noteEnd(d.opts.Dir, nil, d.logger)
-		defer func() { noteEnd(d.opts.Dir, err, d.logger) }()
+		recordExit(d.opts.Dir, nil, d.logger)
+		defer func() { recordExit(d.opts.Dir, err, d.logger) }()
 	}
 	if d.descriptors, err = d.opts.shareDescriptors(); err != nil {
 		return err
 	}
-	fronts := newStages(d.logger)
-	if err := d.openFronts(fronts); err != nil {
+	listeners := newGroup(d.logger)
+	if err := d.openListeners(listeners); err != nil {
 		return err
 	}
-	inner := newStages(d.logger)
-	err = d.startParts(ctx, inner)
+	components := newGroup(d.logger)
+	err = d.startParts(ctx, components)
 	if err == nil {
-		err = d.serve(ctx, fronts, inner)
+		err = d.serve(ctx, listeners, components)
 	}
-	return errors.Join(err, fronts.stop(), inner.stop())
+	return errors.Join(err, listeners.stop(), components.stop())
 }
 
-// noteEnd has the folder tell those who ask for the peer why there is none.
-func noteEnd(dir string, why error, logger *slog.Logger) {
+// recordExit stores why the peer stopped, so that later commands can report it.
+func recordExit(dir string, why error, logger *slog.Logger) {
 	if err := datadir.NoteEnd(dir, why); err != nil {
-		logger.Warn("the folder cannot remember how its peer ends", "err", err)
+		logger.Warn("cannot record the peer's exit reason in the data directory", "err", err)
 	}
 }
 
 // startParts builds the peer from the disk upwards and starts its parts; what
 // was started stands in s, also when it returns an error.
-func (d *Daemon) startParts(ctx context.Context, s *stages) error {
-	d.enter("the cluster swarm opens")
+func (d *Daemon) startParts(ctx context.Context, s *group) error {
+	d.setStage("the cluster swarm opens")
 	if !d.opts.Seams.simulated() {
-		d.guests = swarm.NewGuests()
+		d.gater = swarm.NewGuests()
 		h, err := swarm.Open(swarm.Config{Key: d.opts.Identity.Key, Secret: d.opts.Cluster.Secret, Listen: d.opts.Config.ClusterListen, Announce: d.opts.Config.ClusterAnnounce,
-			Connections: d.descriptors.cluster, Version: d.opts.Version.Version, Guests: d.guests, Traffic: &d.traffic})
+			Connections: d.descriptors.Cluster, Version: d.opts.Version.Version, Guests: d.gater, Traffic: &d.traffic})
 		if err != nil {
 			return err
 		}
@@ -186,9 +183,9 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 		s.atStop("cluster swarm", h.Close)
 	}
 	collects := collecting{d}
-	d.seams = d.opts.realSeams(d.host, d.descriptors.ipfs, func() blocktransfer.Lenders { return lenders(d) }, collects)
+	d.seams = d.opts.realSeams(d.host, d.descriptors.IPFS, func() blocktransfer.Lenders { return lenders(d) }, collects)
 	var err error
-	d.enter("the pinset opens")
+	d.setStage("the pinset opens")
 	if d.state, err = d.openPinset(); err != nil {
 		return err
 	}
@@ -198,25 +195,25 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 	if d.node, err = d.seams.Node(collects.wanted); err != nil {
 		return err
 	}
-	d.tell = append(d.tell, d.node.Conditions)
+	d.alertSources = append(d.alertSources, d.node.Conditions)
 	if err := d.openRescue(); err != nil {
 		return err
 	}
-	d.enter("the raft log opens")
+	d.setStage("the raft log opens")
 	if err := d.openLog(s); err != nil {
 		return err
 	}
 	d.openChecker()
-	d.trust.Follow(func() []peer.ID { return idsOf(d.log.Members()) })
-	if d.guests != nil {
-		d.guests.Trust(d.trust)
+	d.trust.Follow(func() []peer.ID { return memberIDs(d.log.Members()) })
+	if d.gater != nil {
+		d.gater.Trust(d.trust)
 	}
-	d.enter("the tracker's store opens")
+	d.setStage("the tracker's store opens")
 	if err := d.openTracker(s); err != nil {
 		return err
 	}
 	catchUp := func(ctx context.Context) error { return d.cluster.Barrier(ctx) } // the cluster is opened below
-	if d.keeper, err = openBackups(d.opts, d.seams.FS, d.state, catchUp, d.logger); err != nil {
+	if d.backups, err = openBackups(d.opts, d.seams.FS, d.state, catchUp, d.logger); err != nil {
 		return err
 	}
 	if err := d.openCluster(); err != nil {
@@ -226,7 +223,7 @@ func (d *Daemon) startParts(ctx context.Context, s *stages) error {
 }
 
 // run starts what is open.
-func (d *Daemon) run(ctx context.Context, s *stages) error {
+func (d *Daemon) run(ctx context.Context, s *group) error {
 	s.start("node", d.node.Run)
 	s.start("log", d.log.Run)
 	if d.host != nil {
@@ -236,7 +233,7 @@ func (d *Daemon) run(ctx context.Context, s *stages) error {
 		}
 		s.start("told addresses", hints.Run)
 		s.start("address book", swarm.NewAddressBook(d.trust, d.host, d.remote).Run)
-		s.start("vacancies", d.vacancies.Run)
+		s.start("vacancies", d.prober.Run)
 	}
 	s.start("vouching", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
 	s.start("monitor", d.monitor.Run)
@@ -259,17 +256,17 @@ func (d *Daemon) run(ctx context.Context, s *stages) error {
 		return err
 	}
 	s.start("replicas", d.checker.Run)
-	if d.keeper != nil {
-		s.start("backups", d.keeper.Run)
+	if d.backups != nil {
+		s.start("backups", d.backups.Run)
 	}
-	waiting, alerts := "", "" // in memory only
+	waiting, alerts := "", "" // empty paths mean in memory only
 	if !d.opts.Seams.simulated() {
 		waiting, alerts = filepath.Join(d.opts.Dir, datadir.ReplacingFile), filepath.Join(d.opts.Dir, datadir.AlertsFile)
 	}
 	d.alerts = alertlog.Open(alerts, alertlog.Deps{Self: d.ID(), Alerts: d.cluster.Alerts, Opened: d.node.Ready(), Wall: d.seams.Wall, Logger: d.logger.With("part", "alerts")})
 	s.start("alerts", d.alerts.Run)
-	d.replacing = pinupdate.Open(waiting, d.cluster, d.logger.With("part", "replacing"))
-	s.start("replacing", d.replacing.Run)
+	d.updates = pinupdate.Open(waiting, d.cluster, d.logger.With("part", "replacing"))
+	s.start("replacing", d.updates.Run)
 	d.files = files.New(files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}, d.node, d.cluster, d.logger.With("part", "files"))
 	s.start("files", func(ctx context.Context) error { return runWhen(ctx, d.node.Ready(), d.files.Run) })
 	s.start("GC guards", d.guards.run)
@@ -277,7 +274,7 @@ func (d *Daemon) run(ctx context.Context, s *stages) error {
 	return nil
 }
 
-// runWhen runs a part once another is ready.
+// runWhen calls run once ready is closed.
 func runWhen(ctx context.Context, ready <-chan struct{}, run func(context.Context) error) error {
 	select {
 	case <-ready:
@@ -288,7 +285,7 @@ func runWhen(ctx context.Context, ready <-chan struct{}, run func(context.Contex
 }
 
 // openLog opens the raft log, and founds the cluster if this peer may.
-func (d *Daemon) openLog(s *stages) error {
+func (d *Daemon) openLog(s *group) error {
 	a, err := d.seams.Agreement(d.trust.IsMember)
 	if err != nil {
 		return err
@@ -300,8 +297,8 @@ func (d *Daemon) openLog(s *stages) error {
 	if d.seams.Pace != nil {
 		d.seams.Pace(&pace)
 	}
-	d.log, err = consensus.New(pace, consensus.Deps{Machine: rescuing{measured{d.state, d.metrics}, d.rescue}, Transport: a.Transport, Logs: a.Logs, Stable: a.Stable, FS: d.seams.FS,
-		Lead: func(ctx context.Context) { d.cluster.Lead(ctx) }, Logger: raftLogger(d.logger)})
+	d.log, err = consensus.New(pace, consensus.Deps{Machine: stateMachine{measuredPinset{d.state, d.metrics}, d.rescue}, Transport: a.Transport, Logs: a.Logs, Stable: a.Stable, FS: d.seams.FS,
+		Lead: func(ctx context.Context) { d.cluster.Lead(ctx) }, Logger: ForRaft(d.logger)})
 	if err != nil || pace.Resync {
 		return err
 	}
@@ -320,10 +317,10 @@ func (d *Daemon) openLog(s *stages) error {
 	return nil
 }
 
-func (d *Daemon) openTracker(s *stages) error {
+func (d *Daemon) openTracker(s *group) error {
 	d.declines = newDeclines(d)
-	most := min(uint64(debug.SetMemoryLimit(-1)), memory.TotalMemory()) // of the process; this sets nothing
-	c := pintracker.Config{Self: d.ID(), KeepLayout: d.keepsFormats(), Workers: d.opts.Config.ConcurrentPins, Memory: int64(most), PinMost: uint64(d.opts.Config.PinMost), ScrubEvery: d.opts.Config.ScrubInterval, ScrubBytes: int(d.opts.Config.ScrubBytes)}
+	limit := min(uint64(debug.SetMemoryLimit(-1)), memory.TotalMemory()) // of the process; this sets nothing
+	c := pintracker.Config{Self: d.ID(), KeepLayout: d.keepsFormats(), Workers: d.opts.Config.ConcurrentPins, Memory: int64(limit), PinMost: uint64(d.opts.Config.PinMost), ScrubEvery: d.opts.Config.ScrubInterval, ScrubBytes: int(d.opts.Config.ScrubBytes)}
 	if c.Workers == 0 && d.opts.Config.IPFSNode != "" {
 		c.Workers = 32 // how much such a node has to do nobody knows
 	}
@@ -337,7 +334,7 @@ func (d *Daemon) openTracker(s *stages) error {
 	updater, _ := d.node.(pintracker.Updater) // one that runs elsewhere looks at all of it
 	var err error
 	d.tracker, err = pintracker.New(c,
-		pintracker.Deps{Source: d.state, Node: d.node, Updater: updater, Holders: func(pin api.Pin) []peer.AddrInfo { return holders(d.monitor.ViewOf(pin.AllocatedTo), d.ID(), pin) }, FS: d.seams.FS,
+		pintracker.Deps{Source: d.state, Node: d.node, Updater: updater, Holders: func(pin api.Pin) []peer.AddrInfo { return Holders(d.monitor.ViewOf(pin.AllocatedTo), d.ID(), pin) }, FS: d.seams.FS,
 			Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
 			Held:     func() int64 { return d.node.Stats().FetchHeld },
 			MayUnpin: d.checker.MayDelete,
@@ -348,7 +345,7 @@ func (d *Daemon) openTracker(s *stages) error {
 	if err != nil {
 		return fmt.Errorf("%w; if the disk can be read, remove %s: every pin is then looked at anew", err, filepath.Join(d.opts.Dir, "tracker"))
 	}
-	d.tell = append(d.tell, d.tracker.Conditions)
+	d.alertSources = append(d.alertSources, d.tracker.Conditions)
 	s.atStop("tracker store", d.tracker.Close)
 	if err := d.applyBlockFormat(); err != nil {
 		return err
@@ -370,27 +367,27 @@ func (d *Daemon) openCluster() error {
 	remote := &lateTransport{}
 	d.remote = rpc.NewClient(rpc.Observed(remote, services.Events))
 	if d.host != nil {
-		d.vacancies = swarm.NewVacancies(d.host, d.trust, d.opts.Cluster.Secret, func() []peer.ID { return watched(d.ID(), d.log) })
-		d.seams.Refuses = d.vacancies.Of
+		d.prober = swarm.NewVacancies(d.host, d.trust, d.opts.Cluster.Secret, func() []peer.ID { return probeTargets(d.ID(), d.log) })
+		d.seams.Refuses = d.prober.Of
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{Sender: d.remote, Leader: d.log.Leader, Refuses: d.seams.Refuses, Events: monitor.Events{StateChanged: d.metrics.PeerState},
 		Collect: d.report,
-		Members: func() []peer.ID { return idsOf(d.log.Members()) }, Logger: d.logger.With("part", "monitor"), Wall: d.seams.Wall})
+		Members: func() []peer.ID { return memberIDs(d.log.Members()) }, Logger: d.logger.With("part", "monitor"), Wall: d.seams.Wall})
 	deps := cluster.Deps{State: d.state, Log: d.log, Membership: d.log, Peers: d.monitor,
 		Tracker: d.tracker, Node: d.node, Remote: d.remote, Key: d.opts.Identity.Key, Addresses: d.seams.Addresses, Logger: d.logger.With("part", "cluster"), Wall: d.seams.Wall}
 	deps.Term = func() (uint64, uint64) { stats := d.log.Stats(); return stats.Term, stats.LeaderChanges }
-	if d.keeper != nil {
-		deps.Backup = d.keeper.Report
+	if d.backups != nil {
+		deps.Backup = d.backups.Report
 	}
 	deps.Conditions, deps.DrainWarnings = d.conditions, d.drainWarnings
 	deps.Guard = collecting{d}
-	d.tell = append(d.tell, d.membership.Conditions, damage{d.seams.FS, d.remains, d.log.Damaged}.Conditions)
+	d.alertSources = append(d.alertSources, d.membership.Conditions, Corruption{d.seams.FS, d.corruptPinset, d.log.Damaged}.Conditions)
 	if d.opts.Config.IPFSNode == "" { // another one gets through the peers what it does not reach
-		d.tell = append(d.tell, (&isolation{self: d.ID(), view: d.monitor.View, reaches: d.node.Reaches, opened: d.node.Ready()}).Conditions)
+		d.alertSources = append(d.alertSources, (&Isolation{Self: d.ID(), View: d.monitor.View, Reaches: d.node.Reaches, Opened: d.node.Ready()}).Conditions)
 	}
 	if !d.opts.Seams.simulated() {
 		d.disks = newDisks(d.opts, d.node)
-		d.tell = append(d.tell, d.disks.Conditions)
+		d.alertSources = append(d.alertSources, d.disks.Conditions)
 	}
 	if d.host != nil {
 		deps.Connected = func(id peer.ID) bool { return d.host.Network().Connectedness(id) == network.Connected }
@@ -400,8 +397,8 @@ func (d *Daemon) openCluster() error {
 		return err
 	}
 	d.openGuards()
-	services.Cluster, services.Tracker, services.Monitor = answers{d.cluster.AsLeader(), d.cluster, func(id peer.ID) api.Member { return swarm.Whereabouts(d.host, d.trust, id) }}, d.cluster, d.monitor
-	services.Joiner = joiner{d.cluster, d.monitor.Leaderless}
+	services.Cluster, services.Tracker, services.Monitor = clusterHandler{d.cluster.AsLeader(), d.cluster, func(id peer.ID) api.Member { return swarm.Whereabouts(d.host, d.trust, id) }}, d.cluster, d.monitor
+	services.Joiner = joinHandler{d.cluster, d.monitor.Leaderless}
 	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}
 	remote.Transport, err = d.seams.RPC(services, d.roleOf)
 	if err != nil {
@@ -412,5 +409,5 @@ func (d *Daemon) openCluster() error {
 	return nil
 }
 
-// lateTransport is filled in when the services that need it exist.
+// lateTransport lets the RPC client exist before the transport, whose services need that client.
 type lateTransport struct{ rpc.Transport }

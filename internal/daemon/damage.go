@@ -11,28 +11,29 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// damage is what this peer keeps of the cluster, and can do without for now, that
-// is not on its disk as it was written. A log that is damaged ends the peer with
-// the reason.
-type damage struct {
-	fs        vfs.FS
-	remains   string                  // of a pinset that was damaged; "": it was not
-	snapshots func() map[string]error // damaged ones, by path
+// Corruption reports corrupt Raft snapshots and a pinset that had to be rebuilt. The peer keeps
+// running in both cases, unlike with a corrupt Raft log.
+type Corruption struct {
+	FS        vfs.FS
+	Pinset    string                  // directory that keeps a corrupt pinset, if any
+	Snapshots func() map[string]error // corrupt snapshots, by path
 }
 
-// Conditions tells of it until it is gone from the disk.
-func (d damage) Conditions() []api.Condition {
+// Conditions returns an alert for each corrupt item until it is removed from the disk.
+func (d Corruption) Conditions() []api.Condition {
 	var found []api.Condition
-	if d.remains != "" {
-		if _, err := d.fs.Stat(d.remains); !oserror.IsNotExist(err) {
+	if d.Pinset != "" {
+		if _, err := d.FS.Stat(d.Pinset); !oserror.IsNotExist(err) {
 			found = append(found, api.Condition{Name: api.AlertPinset, Message: fmt.Sprintf(
-				"the pinset on this peer's disk was damaged, and was made anew from the snapshots and the log when the peer started: look at the disk, and replace it if that happens again. What was there is kept in %s; remove that when it is not needed", d.remains)})
+				"the pinset on this peer's disk was corrupt and was rebuilt from the snapshots and the Raft log at startup: "+
+					"check the disk, and replace it if this recurs. The corrupt copy is in %s; remove it to clear this alert", d.Pinset)})
 		}
 	}
-	snapshots := d.snapshots()
+	snapshots := d.Snapshots()
 	for _, path := range slices.Sorted(maps.Keys(snapshots)) {
 		found = append(found, api.Condition{Name: api.AlertSnapshot, Subject: path, Message: fmt.Sprintf(
-			"a snapshot on this peer's disk is damaged, and others serve: look at the disk, and replace it if that happens again. It is removed when two newer ones were made: %v", snapshots[path])})
+			"a snapshot on this peer's disk is corrupt and is not used: check the disk, and replace it if this recurs. "+
+				"It is removed once two newer snapshots exist: %v", snapshots[path])})
 	}
 	return found
 }

@@ -5,53 +5,49 @@ import (
 	"syscall"
 )
 
-// descriptors is how the file descriptors of a peer are shared out. Raft and
-// the stores must never meet EMFILE: it looks to them like a disk that fails,
-// and ends the process. So all that others can make this peer open is bounded.
-type descriptors struct {
-	perAPI  int  // connections of each HTTP API
-	cluster int  // connections of the cluster swarm
-	ipfs    int  // of the IPFS swarm; those over QUIC take none
-	scarce  bool // full stores may need more than is left
+// Budget divides the file descriptors of a peer.
+type Budget struct {
+	PerAPI  int  // connections of each HTTP API
+	Cluster int  // connections of the cluster swarm
+	IPFS    int  // connections of the IPFS swarm; QUIC needs no descriptors
+	Scarce  bool // large stores may need more descriptors than are left
 }
 
 const (
-	// fixedDescriptors is what a peer has open besides: logs, listeners, the
-	// files of a compaction, a snapshot or a backup that is being written.
+	// fixedDescriptors covers logs, listeners, and the files of a running compaction, snapshot or backup.
 	fixedDescriptors = 80
-	leastDescriptors = 256
-	mostPerAPI       = 4096
-	// storeDescriptors is what the stores of pinset, tracker and IPFS node open at
-	// most once they are large: 512 and twice 1000 tables.
+	minDescriptors   = 256
+	maxPerAPI        = 4096
+	// storeDescriptors is the most that the pinset (512), tracker and IPFS node (1000 each) keep open.
 	storeDescriptors = 2512
 )
 
-// shareDescriptors makes shares of the limit. Go's runtime has raised the soft
-// limit to the hard one.
-func (o Options) shareDescriptors() (descriptors, error) {
+// ForPeer returns the budget of one of the given number of peers in this process. The Go runtime
+// has already raised the soft limit to the hard limit.
+func (o Options) shareDescriptors() (Budget, error) {
 	if o.Seams.simulated() {
-		return descriptors{}, nil
+		return Budget{}, nil
 	}
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return descriptors{}, fmt.Errorf("ask for the limit of open files: %w", err)
+		return Budget{}, fmt.Errorf("read the open file limit: %w", err)
 	}
-	return share(int(min(limit.Cur, 1<<20)) / max(1, o.Peers))
+	return divide(int(min(limit.Cur, 1<<20)) / max(1, o.Peers))
 }
 
-func share(total int) (descriptors, error) {
-	if total < leastDescriptors {
-		return descriptors{}, fmt.Errorf("a peer needs to open at least %d files and connections, and better 65536; this one may open %d: "+
-			"raise LimitNOFILE of its systemd unit, 'ulimit -n', or --ulimit nofile of the container", leastDescriptors, total)
+func divide(total int) (Budget, error) {
+	if total < minDescriptors {
+		return Budget{}, fmt.Errorf("the open file limit allows %[2]d descriptors, but a peer needs at least %[1]d (65536 recommended): "+
+			"raise LimitNOFILE in the systemd unit, 'ulimit -n', or --ulimit nofile of the container", minDescriptors, total)
 	}
 	rest := total - fixedDescriptors
 	scarce := rest < storeDescriptors*3/2
-	// Large stores come first, but a peer that can serve nobody is of no use.
-	rest = max(rest-storeDescriptors, rest/3, leastDescriptors-fixedDescriptors)
-	return descriptors{
-		scarce:  scarce,
-		perAPI:  min(mostPerAPI, rest/16), // four of them
-		cluster: rest / 8,
-		ipfs:    rest / 4,
+	// The stores come first, but some descriptors are always left for connections.
+	rest = max(rest-storeDescriptors, rest/3, minDescriptors-fixedDescriptors)
+	return Budget{
+		Scarce:  scarce,
+		PerAPI:  min(maxPerAPI, rest/16), // there are four APIs
+		Cluster: rest / 8,
+		IPFS:    rest / 4,
 	}, nil
 }

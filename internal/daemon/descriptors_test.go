@@ -7,20 +7,20 @@ import (
 
 // Shares of any limit fit into it.
 func TestShareDescriptors(t *testing.T) {
-	for _, total := range []int{leastDescriptors, 300, 1024, 4096, 65536, 1 << 20} {
-		d, err := share(total)
+	for _, total := range []int{minDescriptors, 300, 1024, 4096, 65536, 1 << 20} {
+		d, err := divide(total)
 		if err != nil {
 			t.Fatal(err)
 		}
-		sum := fixedDescriptors + 4*d.perAPI + d.cluster + d.ipfs
-		if !d.scarce {
+		sum := fixedDescriptors + 4*d.PerAPI + d.Cluster + d.IPFS
+		if !d.Scarce {
 			sum += storeDescriptors
 		}
-		if sum > total || d.perAPI < 8 || d.cluster < 16 || d.ipfs < 32 || d.scarce != (total < 4096) {
+		if sum > total || d.PerAPI < 8 || d.Cluster < 16 || d.IPFS < 32 || d.Scarce != (total < 4096) {
 			t.Errorf("%d: %+v, together %d", total, d, sum)
 		}
 	}
-	if _, err := share(leastDescriptors - 1); err == nil || !strings.Contains(err.Error(), "LimitNOFILE") {
+	if _, err := divide(minDescriptors - 1); err == nil || !strings.Contains(err.Error(), "LimitNOFILE") {
 		t.Error(err)
 	}
 }

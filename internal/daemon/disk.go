@@ -21,36 +21,34 @@ import (
 )
 
 const (
-	// diskInterval is how often a peer tries its disks.
-	diskInterval = 10 * time.Second
-	// folderReserve is what pinset, raft log and tracker may need at any moment:
-	// Pebble and the log allocate their next files ahead.
-	folderReserve = 128 << 20
-	// openingRoom is what the databases of an IPFS repository may write before they are open.
-	openingRoom = 16 << 20
-	// lowShare is which part of the space for blocks is left when there is
-	// little, lowBytes how much there is little at most.
+	checkInterval = 10 * time.Second
+	// dataDirHeadroom is the space that the pinset, Raft log and tracker may need at once, because they
+	// preallocate files.
+	dataDirHeadroom = 128 << 20
+	// minFreeToOpen is how much the databases of an IPFS repository may write while opening.
+	minFreeToOpen = 16 << 20
+	// Space for blocks is low below 1/lowShare of the capacity, capped at lowBytes unless
+	// ipfs.storage_max is set.
 	lowShare = 20
 	lowBytes = 4 << 30
 )
 
-// disks tells what is wrong with the disks below a peer's folder. The raft log
-// and the pinset stand on them: a peer that cannot write there must end.
-type disks struct {
+// Monitor periodically checks the disks of the data directory and the IPFS repository.
+type Monitor struct {
 	dir        string
-	repository string                                // "": the node runs elsewhere
-	storageMax uint64                                // ipfs.storage_max; 0: none
-	nodeMax    func() uint64                         // Datastore.StorageMax of a node that runs elsewhere; else nil
-	free       func(context.Context) (uint64, error) // what new blocks may take
-	used       func(context.Context) (uint64, error) // what the IPFS repository takes
-	room       func(path string) (free, total uint64, err error)
-	noFiles    func(path string) bool
+	repository string                                // empty for an external node
+	storageMax uint64                                // ipfs.storage_max; 0 means no limit
+	nodeMax    func() uint64                         // Datastore.StorageMax of an external node, else nil
+	free       func(context.Context) (uint64, error) // bytes available for new blocks
+	used       func(context.Context) (uint64, error) // size of the IPFS repository
+	space      func(path string) (free, total uint64, err error)
+	noInodes   func(path string) bool
 	write      func(dir string) error
-	reserve    *reserve.Reserve // of the disk below dir; nil: none
-	found      atomic.Pointer[[]api.Condition]
+	reserve    *reserve.Reserve // on the disk of dir; may be nil
+	alerts     atomic.Pointer[[]api.Condition]
 }
 
-func newDisks(o Options, n Node) *disks {
+func newDisks(o Options, n Node) *Monitor {
 	repository := o.Config.Repository(o.Dir)
 	if o.Config.IPFSNode != "" {
 		repository = ""
@@ -59,12 +57,12 @@ func newDisks(o Options, n Node) *disks {
 	if external, ok := n.(interface{ StorageMax() uint64 }); ok {
 		nodeMax = external.StorageMax
 	}
-	return &disks{dir: o.Dir, repository: repository, nodeMax: nodeMax, storageMax: uint64(o.Config.IPFSStorageMax), free: n.Free, used: n.RepoSize, room: reserve.Room, noFiles: reserve.NoFiles, reserve: o.reserve,
+	return &Monitor{dir: o.Dir, repository: repository, nodeMax: nodeMax, storageMax: uint64(o.Config.IPFSStorageMax), free: n.Free, used: n.RepoSize, space: reserve.Room, noInodes: reserve.NoFiles, reserve: o.reserve,
 		write: func(dir string) error { return reserve.Again(o.reserve.Give, func() error { return tryWrite(dir) }) }}
 }
 
-// aside is how many bytes of the folder's disk are set aside. On a tmpfs they would be memory
-// that the peer lacks, so there it is nothing unless a size other than the default is set.
+// ReserveSize returns how many bytes to reserve on the disk of dir. On a tmpfs the reserve would
+// consume memory, so there it is 0 unless a non-default size is set.
 func (o Options) aside() uint64 {
 	if o.Config.DiskReserve == config.New().DiskReserve && reserve.InMemory(o.Dir) {
 		return 0
@@ -72,22 +70,22 @@ func (o Options) aside() uint64 {
 	return uint64(o.Config.DiskReserve)
 }
 
-// Cramped says where a peer that is yet to start would have so little space that it took no blocks, or
-// stopped soon.
+// Preflight returns a warning for each disk that is too full for a new peer in dir to accept blocks.
 func Cramped(c config.Config, dir string) []string {
-	return cramped(Options{Folder: datadir.Folder{Dir: dir}, Config: c}, reserve.Room)
+	return preflight(Options{Folder: datadir.Folder{Dir: dir}, Config: c}, reserve.Room)
 }
 
-func cramped(o Options, room func(path string) (free, total uint64, err error)) (out []string) {
+func preflight(o Options, space func(path string) (free, total uint64, err error)) (out []string) {
 	places := []string{o.Dir}
 	if repository := o.Config.Repository(o.Dir); o.Config.IPFSNode == "" && filepath.Dir(repository) != filepath.Clean(o.Dir) {
 		blocks, _ := node.DataDirs(repository)
 		places = append(places, blocks)
 	}
 	for _, place := range places {
-		free, total, err := room(place)
+		free, total, err := space(place)
 		if needs := reserve.Before(total, o.aside()); err == nil && free <= needs {
-			out = append(out, fmt.Sprintf("%s has %s of space left, and a peer needs %s there before it takes any blocks: make room, or choose a larger disk before you start it", place, humanize.IBytes(free), humanize.IBytes(needs)))
+			out = append(out, fmt.Sprintf("%s has %s free, but a peer needs %s there before it accepts any blocks: "+
+				"free some space or choose a larger disk before you start it", place, humanize.IBytes(free), humanize.IBytes(needs)))
 		}
 	}
 	return out
@@ -104,55 +102,55 @@ func (o Options) setAside(logger *slog.Logger) {
 	}
 }
 
-// Run looks at the disks until ctx ends.
-func (k *disks) Run(ctx context.Context) error {
+// Run checks the disks until ctx is done.
+func (k *Monitor) Run(ctx context.Context) error {
 	for {
-		found := k.look(ctx)
-		k.found.Store(&found)
-		if !backoff.Sleep(ctx, diskInterval) {
+		found := k.check(ctx)
+		k.alerts.Store(&found)
+		if !backoff.Sleep(ctx, checkInterval) {
 			return nil
 		}
 	}
 }
 
-// Conditions are what the last look found.
-func (k *disks) Conditions() []api.Condition {
-	if found := k.found.Load(); found != nil {
+// Conditions returns the alerts from the last check.
+func (k *Monitor) Conditions() []api.Condition {
+	if found := k.alerts.Load(); found != nil {
 		return append([]api.Condition{}, *found...)
 	}
 	return nil
 }
 
-func (k *disks) look(ctx context.Context) []api.Condition {
-	ctx, cancel := context.WithTimeout(ctx, diskInterval)
+func (k *Monitor) check(ctx context.Context) []api.Condition {
+	ctx, cancel := context.WithTimeout(ctx, checkInterval)
 	defer cancel()
-	return append(k.lookAtFolder(), k.lookAtBlocks(ctx)...)
+	return append(k.checkDataDir(), k.checkBlockSpace(ctx)...)
 }
 
-// lookAtFolder is about the disk that holds the raft log and the pinset.
-func (k *disks) lookAtFolder() []api.Condition {
+// checkDataDir checks the disk that holds the Raft log and the pinset.
+func (k *Monitor) checkDataDir() []api.Condition {
 	if err := k.write(k.dir); err != nil {
-		return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("the peer's folder cannot be written: %v; the peer stops with its next write. Repair the disk, or make room on it", err)}}
+		return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("the data directory is not writable: %v; the peer will stop at its next write. Repair the disk or free some space", err)}}
 	}
 	if full := k.reserve.Conditions(); len(full) > 0 {
 		return full
 	}
-	free, _, err := k.room(k.dir)
+	free, _, err := k.space(k.dir)
 	switch {
 	case err != nil:
-		return []api.Condition{{Name: api.AlertFolder, Message: "the disk below the peer's folder cannot be asked for its free space: " + err.Error()}}
-	case free < folderReserve/2:
-		return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("the disk below %s is full: %s are left for the raft log and the pinset, and %s are set aside for them; the peer stops when these are used up. Make room, or give it a larger disk", k.dir, humanize.IBytes(free), humanize.IBytes(k.reserve.Held()))}}
+		return []api.Condition{{Name: api.AlertFolder, Message: "cannot read the free space of the data directory's disk: " + err.Error()}}
+	case free < dataDirHeadroom/2:
+		return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("the disk of %s is full: %s free for the Raft log and the pinset, plus %s reserved; "+
+			"the peer stops when these are used up. Free some space or use a larger disk", k.dir, humanize.IBytes(free), humanize.IBytes(k.reserve.Held()))}}
 	}
 	return nil
 }
 
-// lookAtBlocks is about the space for blocks, which is limited by the disk and
-// by ipfs.storage_max.
-func (k *disks) lookAtBlocks(ctx context.Context) []api.Condition {
+// checkBlockSpace checks the space for blocks, which the disk and ipfs.storage_max limit.
+func (k *Monitor) checkBlockSpace(ctx context.Context) []api.Condition {
 	free, err := k.free(ctx)
 	if err != nil {
-		return k.lookAtClosed()
+		return k.checkClosedNode()
 	}
 	limit, cause, err := k.limit(ctx)
 	if err != nil {
@@ -162,82 +160,81 @@ func (k *disks) lookAtBlocks(ctx context.Context) []api.Condition {
 	if k.storageMax == 0 {
 		low = min(low, lowBytes)
 	}
-	const todo = ". Unpin what is not needed and collect garbage ('cluster-ctl ipfs gc'), raise the limit or give it a larger disk, or add a peer"
+	const todo = ". Unpin unneeded content and run 'cluster-ctl ipfs gc', raise the limit, use a larger disk, or add a peer"
 	switch {
 	case free == 0:
-		return []api.Condition{{Name: api.AlertDiskFull, Message: "no space for blocks is left: " + cause + "; pins and uploads go to other peers as far as they have space" + todo}}
+		return []api.Condition{{Name: api.AlertDiskFull, Message: "no space left for blocks: " + cause + "; pins and uploads go to other peers that have space" + todo}}
 	case free < low:
-		return []api.Condition{{Name: api.AlertDiskLow, Message: fmt.Sprintf("only %s are left for blocks: %s%s", humanize.IBytes(free), cause, todo)}}
+		return []api.Condition{{Name: api.AlertDiskLow, Message: fmt.Sprintf("only %s left for blocks: %s%s", humanize.IBytes(free), cause, todo)}}
 	}
 	return nil
 }
 
-// lookAtClosed is about the disk of a repository whose node does not work. That is an alert of its
-// own, which does not say that the node waits for room to open.
-func (k *disks) lookAtClosed() []api.Condition {
+// checkClosedNode reports a full disk that keeps the IPFS node from opening. The alert about the
+// failed node does not name that cause.
+func (k *Monitor) checkClosedNode() []api.Condition {
 	if k.repository == "" {
 		return nil
 	}
 	_, dir := node.DataDirs(k.repository)
-	disk, total, err := k.room(dir)
+	disk, total, err := k.space(dir)
 	if err != nil {
 		return nil
 	}
 	cause := ""
 	switch {
-	case k.noFiles(dir):
-		cause = crowded(dir)
-	case disk < openingRoom:
-		cause = fmt.Sprintf("the disk below %s has %s of %s left", dir, humanize.IBytes(disk), humanize.IBytes(total))
+	case k.noInodes(dir):
+		cause = noInodesMessage(dir)
+	case disk < minFreeToOpen:
+		cause = fmt.Sprintf("the disk of %s has %s of %s free", dir, humanize.IBytes(disk), humanize.IBytes(total))
 	default:
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertDiskFull, Message: "the IPFS node does not work, and cannot open without room: " + cause + ". It goes on by itself when there is some"}}
+	return []api.Condition{{Name: api.AlertDiskFull, Message: "the IPFS node cannot open because its disk is full: " + cause + ". It opens automatically once there is space"}}
 }
 
-func crowded(dir string) string {
-	return "the disk below " + dir + " takes no more files, for its inodes are used up: remove some files there"
+func noInodesMessage(dir string) string {
+	return "the disk of " + dir + " has no free inodes: remove some files from it"
 }
 
-// limit is how many bytes of blocks there can be, and what sets the limit.
-func (k *disks) limit(ctx context.Context) (uint64, string, error) {
+// limit returns the capacity for blocks in bytes, and a description of what limits it.
+func (k *Monitor) limit(ctx context.Context) (uint64, string, error) {
 	used, err := k.used(ctx)
 	if err != nil {
 		return 0, "", err
 	}
 	if k.nodeMax != nil {
-		most := k.nodeMax()
-		return most, fmt.Sprintf("the IPFS node, which runs elsewhere, has %s of %s (its Datastore.StorageMax, which Kubo sets to 10 GB by default whatever its disk has; "+
-			"to raise it, run 'ipfs config Datastore.StorageMax SIZE' there and restart the node)", humanize.Bytes(used), humanize.Bytes(most)), nil
+		limit := k.nodeMax()
+		return limit, fmt.Sprintf("the external IPFS node uses %s of %s (its Datastore.StorageMax, which Kubo sets to 10 GB by default; "+
+			"to raise it, run 'ipfs config Datastore.StorageMax SIZE' there and restart the node)", humanize.Bytes(used), humanize.Bytes(limit)), nil
 	}
 	dir := k.limitingDir()
-	disk, total, err := k.room(dir)
+	disk, total, err := k.space(dir)
 	if err != nil {
 		return 0, "", err
 	}
-	if k.noFiles(dir) {
-		return total, crowded(dir), nil
+	if k.noInodes(dir) {
+		return total, noInodesMessage(dir), nil
 	}
-	// The smaller one. What is free is not compared: it leaves out what is being written.
+	// Report the tighter limit. The node's free space is not used here, because it excludes writes in progress.
 	if k.storageMax > 0 && (used >= k.storageMax || k.storageMax-used <= disk) {
-		return k.storageMax, fmt.Sprintf("the repository has %s of %s (ipfs.storage_max)", humanize.IBytes(used), humanize.IBytes(k.storageMax)), nil
+		return k.storageMax, fmt.Sprintf("the repository uses %s of %s (ipfs.storage_max)", humanize.IBytes(used), humanize.IBytes(k.storageMax)), nil
 	}
-	return total, fmt.Sprintf("the disk below %s has %s of %s left, and a part of that is kept in reserve", dir, humanize.IBytes(disk), humanize.IBytes(total)), nil
+	return total, fmt.Sprintf("the disk of %s has %s of %s free, part of which is reserved", dir, humanize.IBytes(disk), humanize.IBytes(total)), nil
 }
 
-// limitingDir is the directory whose disk limits new blocks: that of the blocks, unless the disk of
-// the repository's database is full.
-func (k *disks) limitingDir() string {
+// limitingDir returns the blocks directory, or the database directory if that disk is full.
+func (k *Monitor) limitingDir() string {
 	blocks, database := node.DataDirs(k.repository)
-	free, total, err := k.room(database)
-	if err == nil && free <= reserve.NotForBlocks(total)+k.reserve.Missing(database) || k.noFiles(database) {
+	free, total, err := k.space(database)
+	if err == nil && free <= reserve.NotForBlocks(total)+k.reserve.Missing(database) || k.noInodes(database) {
 		return database
 	}
 	return blocks
 }
 
-// tryWrite writes a file and removes it: a file system that turned read-only
-// after an error would else be noticed by what it costs.
+// tryWrite writes and removes a file, to detect a file system that has become read-only before a
+// real write fails.
 func tryWrite(dir string) error {
 	path := filepath.Join(dir, "write-test")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)

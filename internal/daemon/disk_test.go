@@ -44,18 +44,18 @@ func TestDisks(t *testing.T) {
 			if c.folder == 0 {
 				c.folder = 50 << 30
 			}
-			k := &disks{dir: "peer", repository: "repository", storageMax: c.max,
+			k := &Monitor{dir: "peer", repository: "repository", storageMax: c.max,
 				free: func(context.Context) (uint64, error) { return c.free, c.node },
 				used: func(context.Context) (uint64, error) { return c.used, nil },
-				room: func(path string) (uint64, uint64, error) {
+				space: func(path string) (uint64, uint64, error) {
 					if path == "peer" {
 						return c.folder, 100 << 30, nil
 					}
 					return c.disk, 100 << 30, nil
 				},
-				noFiles: func(string) bool { return c.crowded },
-				write:   func(string) error { return c.write }}
-			got := k.look(t.Context())
+				noInodes: func(string) bool { return c.crowded },
+				write:    func(string) error { return c.write }}
+			got := k.check(t.Context())
 			switch {
 			case c.want == "":
 				if len(got) != 0 {
@@ -132,7 +132,7 @@ func TestCramped(t *testing.T) {
 	} {
 		o := Options{Folder: datadir.Folder{Dir: "peer"}, Config: config.New()}
 		o.Config.IPFSRepo, o.Config.IPFSNode = c.repo, c.node
-		got := cramped(o, func(path string) (free, total uint64, err error) {
+		got := preflight(o, func(path string) (free, total uint64, err error) {
 			if path == "peer" {
 				return c.peer, 10 << 30, nil
 			}
@@ -146,10 +146,10 @@ func TestCramped(t *testing.T) {
 
 // The alert names the limit of a node that runs elsewhere, also when the node is above it.
 func TestExternalStorageMax(t *testing.T) {
-	k := &disks{nodeMax: func() uint64 { return 10e9 },
+	k := &Monitor{nodeMax: func() uint64 { return 10e9 },
 		free: func(context.Context) (uint64, error) { return 0, nil },
 		used: func(context.Context) (uint64, error) { return 50e9, nil }}
-	got := k.lookAtBlocks(t.Context())
+	got := k.checkBlockSpace(t.Context())
 	if len(got) != 1 || !strings.Contains(got[0].Message, "50 GB of 10 GB") || !strings.Contains(got[0].Message, "ipfs config Datastore.StorageMax") {
 		t.Errorf("got %+v", got)
 	}

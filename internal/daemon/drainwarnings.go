@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 )
 
-// inventoryTimeout bounds the count of a node's own pins, which reads all of its pins.
+// inventoryTimeout bounds the scan of a node's pins.
 const inventoryTimeout = 3 * time.Second
 
 // nameKeeper is an IPFS node whose IPNS keys leave with its peer.
@@ -28,17 +28,19 @@ func (d *Daemon) drainWarnings(ctx context.Context, id peer.ID) []string {
 	ctx, cancel := context.WithTimeout(ctx, 2*inventoryTimeout)
 	defer cancel()
 	warnings, err := d.remote.DrainWarnings(ctx, id)
-	if err != nil { // it is down, or of an earlier version
+	if err != nil { // the peer is down or runs an older version
 		return []string{uncheckedWarning(err)}
 	}
 	return warnings
 }
 
 func uncheckedWarning(err error) string {
-	return fmt.Sprintf("a drain moves neither the IPFS node's own pins nor its IPNS keys, and the peer could not be checked for them (%v); 'cluster-ctl ipfs pins' and 'ipfs key list' on that peer show them", err)
+	return fmt.Sprintf("a drain moves neither the IPFS node's own pins nor its IPNS keys, and the peer could not be checked for them (%v); "+
+		"run 'cluster-ctl ipfs pins' and 'ipfs key list' on that peer to list them", err)
 }
 
-// DrainWarnings tells what only this peer's IPFS node has. An external node stays when its peer leaves.
+// DrainWarnings returns the warnings for this peer. An external node has none, because it outlives its
+// peer.
 func (b ownNode) DrainWarnings(ctx context.Context) (warnings []string) {
 	node, embedded := b.node.(nameKeeper)
 	if !embedded {
@@ -51,7 +53,8 @@ func (b ownNode) DrainWarnings(ctx context.Context) (warnings []string) {
 		return []string{uncheckedWarning(err)}
 	}
 	if n := len(keys); n > 0 {
-		warnings = append(warnings, fmt.Sprintf("the peer's IPNS keys (%d: %s) are not moved, and their names expire unless another peer has the key; keep its data directory, and import them elsewhere ('ipfs key import')", n, strings.Join(keys[:min(n, 10)], ", ")))
+		warnings = append(warnings, fmt.Sprintf("the peer's IPNS keys (%d: %s) are not moved, and their names expire unless another peer has the key; "+
+			"keep its data directory and import them elsewhere ('ipfs key import')", n, strings.Join(keys[:min(n, 10)], ", ")))
 	}
 	count, err := b.countNodePins(ctx)
 	if count > 0 {
@@ -59,7 +62,8 @@ func (b ownNode) DrainWarnings(ctx context.Context) (warnings []string) {
 		if err != nil {
 			number = "at least " + number
 		}
-		warnings = append(warnings, fmt.Sprintf("the peer's IPFS node has pins of its own (%s) that the cluster does not keep, and they are not moved; run 'cluster-ctl import-pins --from-node' against that peer before it is removed, or keep its data directory", number))
+		warnings = append(warnings, fmt.Sprintf("the peer's IPFS node has pins of its own (%s) that are not in the cluster and are not moved; "+
+			"run 'cluster-ctl import-pins --from-node' against that peer before it is removed, or keep its data directory", number))
 	} else if err != nil {
 		warnings = append(warnings, uncheckedWarning(err))
 	}

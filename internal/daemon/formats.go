@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
-// firstClusterVersion is the only cluster version that the first release knows.
+// firstClusterVersion is the only cluster version that the first release supports.
 const firstClusterVersion = 1
 
 // A data directory of the first release keeps that release's formats until the cluster version is

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// openFronts opens the HTTP listeners and the admin socket.
-func (d *Daemon) openFronts(s *stages) error {
+// openListeners opens the HTTP listeners and the admin socket.
+func (d *Daemon) openListeners(s *group) error {
 	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}
 	if d.opts.Seams.simulated() {
 		return nil
@@ -27,31 +27,31 @@ func (d *Daemon) openFronts(s *stages) error {
 	if d.spools, err = spool.Open(filepath.Join(d.opts.Dir, "spool"), spool.Limits{}); err != nil {
 		return err
 	}
-	if d.descriptors.scarce {
+	if d.descriptors.Scarce {
 		d.logger.Warn("the limit of open files is low: clients get few connections, and a large pinset may need more; set 65536 (LimitNOFILE of systemd, ulimit -n, --ulimit nofile of a container)")
 	}
 	for _, text := range append(c.Warnings(), datadir.UpgradeWarnings(d.opts.Dir, c)...) {
 		d.logger.Warn(text)
 	}
-	d.tell = append(d.tell, d.settings.Conditions)
+	d.alertSources = append(d.alertSources, d.settings.Conditions)
 	if err := checkSwarmPorts(c); err != nil {
 		return err
 	}
-	who, err := access(c, d.opts.Cluster.Secret)
+	rules, err := Access(c, d.opts.Cluster.Secret)
 	if err != nil {
 		return err
 	}
-	shared := httpserver.Shared{Guard: httpserver.NewGuard(who, d.logger.With("part", "http")), Outside: d.membership.Outside, Events: httpEvents(d.metrics), Logger: d.logger,
-		Limits: httpserver.Limits{Connections: d.descriptors.perAPI}, Timeouts: httpserver.Timeouts{Pause: c.UploadPause}}
+	shared := httpserver.Shared{Guard: httpserver.NewGuard(rules, d.logger.With("part", "http")), Outside: d.membership.Outside, Events: httpEvents(d.metrics), Logger: d.logger,
+		Limits: httpserver.Limits{Connections: d.descriptors.PerAPI}, Timeouts: httpserver.Timeouts{Pause: c.UploadPause}}
 	if c.TLSCert != "" {
 		certificate, err := httpserver.LoadCertificate(c.TLSCert, c.TLSKey, d.logger.With("part", "http"))
 		if err != nil {
 			return err
 		}
 		shared.Certificate = certificate
-		d.tell = append(d.tell, certificate.Conditions)
+		d.alertSources = append(d.alertSources, certificate.Conditions)
 	}
-	d.settings.serve(shared.Guard, shared.Certificate)
+	d.settings.Attach(shared.Guard, shared.Certificate)
 	if err := d.openAPIs(s, shared); err != nil {
 		return errors.Join(err, s.stop())
 	}
@@ -60,7 +60,7 @@ func (d *Daemon) openFronts(s *stages) error {
 }
 
 // openAPIs opens the listeners. Until the peer is ready they tell how it is.
-func (d *Daemon) openAPIs(s *stages, shared httpserver.Shared) error {
+func (d *Daemon) openAPIs(s *group, shared httpserver.Shared) error {
 	c := d.opts.Config
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
@@ -75,7 +75,7 @@ func (d *Daemon) openAPIs(s *stages, shared httpserver.Shared) error {
 			Patient: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }}},
 		{&d.proxy, httpserver.API{Name: "ipfsproxy", Listen: c.ProxyListen, Pages: c.ProxyOrigins, Deny: httpserver.DenyKubo, Open: health, Public: public, ChecksPages: true}},
 		{&d.pinsvc, httpserver.API{Name: "pinsvc", Listen: c.PinsvcListen, Tokens: true, Pages: c.PinsvcOrigins, Deny: httpserver.DenyPinning, Open: health, Public: public}},
-		{&d.gateway, httpserver.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: httpserver.DenyREST, Everybody: !c.GatewayAuth && !restricted, ChecksPages: !restricted, PerClient: c.GatewayPerClient, AtOnce: gatewayRequests(debug.SetMemoryLimit(-1))}},
+		{&d.gateway, httpserver.API{Name: "ipfs.gateway", Listen: c.IPFSGatewayListen, Deny: httpserver.DenyREST, Everybody: !c.GatewayAuth && !restricted, ChecksPages: !restricted, PerClient: c.GatewayPerClient, AtOnce: gatewayConcurrency(debug.SetMemoryLimit(-1))}},
 	}
 	for _, o := range open {
 		o.api.Hint = "; is another peer running? Choose another with " + config.Variable(o.api.Name+".listen")
@@ -94,19 +94,19 @@ func (d *Daemon) openAPIs(s *stages, shared httpserver.Shared) error {
 		if len(o.api.Listen)+len(o.api.Libp2p.Listen) > 0 {
 			d.metrics.HTTPListens(o.api.Name)
 			s.start(o.api.Name, f.Run)
-			d.tell = append(d.tell, f.Conditions)
+			d.alertSources = append(d.alertSources, f.Conditions)
 		}
 	}
 	return nil
 }
 
-// gatewayRequests is how many requests the gateway serves at once in a process that may
-// take limit bytes. For each, up to ten blocks are read ahead.
-func gatewayRequests(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
+// gatewayConcurrency returns how many gateway requests fit into a memory limit. Each reads up to
+// ten blocks ahead.
+func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
 
-// access is who may use the HTTP APIs by the settings. The members' secret makes
-// tokens count on every peer.
-func access(c config.Config, secret []byte) (httpserver.Access, error) {
+// Access returns the access rules of the HTTP APIs. Tokens are signed with the cluster secret, so
+// every peer accepts them.
+func Access(c config.Config, secret []byte) (httpserver.Access, error) {
 	a := httpserver.Access{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
 	if c.ClientCA != "" {
 		var err error

@@ -41,7 +41,7 @@ func (d *Daemon) openGuards() {
 		d.guards.unpins = gc.NewGuard(deps)
 	}
 	d.guards.gc = gc.NewGuard(deps)
-	d.tell = append(d.tell, d.guards.gc.Conditions)
+	d.alertSources = append(d.alertSources, d.guards.gc.Conditions)
 }
 
 func (d *Daemon) completedGCs() uint64 {
@@ -139,12 +139,12 @@ func newDeclines(d *Daemon) *capacity.Declines {
 		GiveUp: func(c cid.Cid, why string) (bool, error) { return d.tracker.GiveUp(c, why) },
 		Free:   d.node.Free, Collections: d.completedGCs, Littered: collecting{d}.littered,
 		Decline: func(ctx context.Context, req api.DeclineRequest) error { return d.cluster.Decline(ctx, req) },
-		Size:    func(ctx context.Context, id api.Cid) uint64 { return wholeSize(ctx, d.cluster, id) },
+		Size:    func(ctx context.Context, id api.Cid) uint64 { return completeSize(ctx, d.cluster, id) },
 	}, d.logger)
 }
 
-// wholeSize is how many bytes a pin has by those who have all of it; 0: nobody says.
-func wholeSize(ctx context.Context, c *cluster.Cluster, id api.Cid) uint64 {
+// completeSize returns the size of a pin as reported by a peer that has pinned it, or 0.
+func completeSize(ctx context.Context, c *cluster.Cluster, id api.Cid) uint64 {
 	info, err := c.Status(ctx, id, false)
 	if err != nil {
 		return 0

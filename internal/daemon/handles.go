@@ -17,23 +17,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Cluster answers requests to this peer without a network between. It may be
-// called once Ready is closed.
+// Cluster returns the peer's in-process API. It is valid once Ready is closed.
 func (d *Daemon) Cluster() *cluster.Cluster { return d.cluster }
 
-// Adder adds content through this peer. Valid once Ready is closed.
+// Adder returns the peer's adder. It is valid once Ready is closed.
 func (d *Daemon) Adder() *adder.Adder { return d.adder }
 
-// Pinset is this peer's own copy of all pins. It may be asked once Ready is closed.
+// Pinset returns the peer's copy of the pinset. It is valid once Ready is closed.
 func (d *Daemon) Pinset() *state.Pinset { return d.state }
 
-// CreateToken makes a join token that is valid for a time.
+// CreateToken creates a join token that is valid for ttl.
 func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
 	select {
 	case <-d.ready:
-		// The token carries the members' addresses, and this peer's may have changed at its start.
+		// The token contains the members' addresses, and this peer's may have changed at startup.
 		if d.cluster.Barrier(ctx) == nil && d.cluster.Announce(ctx) == nil {
-			_ = d.cluster.Barrier(ctx) // without a leader, the issuer fails and says why
+			_ = d.cluster.Barrier(ctx) // without a leader, the issuer reports the error
 		}
 		return d.issuer.CreateToken(ctx, ttl)
 	default:
@@ -41,13 +40,13 @@ func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.Token
 	}
 }
 
-// Mount shows this peer's content in a folder of its machine: "" is that of the
-// settings, and / without one, as Kubo has it.
+// Mount mounts the peer's content in a directory. An empty one means the configured directory, or / as in
+// Kubo.
 func (p *parts) Mount(ctx context.Context, folder string) (api.Mounts, error) {
 	return p.node.Mount(ctx, folder)
 }
 
-// Unmount takes that away.
+// Unmount undoes Mount.
 func (p *parts) Unmount(ctx context.Context) error { return p.node.Unmount(ctx) }
 
 // owned is a peer as its owner has it, on its own machine.
@@ -85,21 +84,19 @@ func (o owned) Leave(ctx context.Context, in *kube.Pod, tell func(api.Drain)) (s
 // may have much to give away.
 const startPatience = 10 * time.Minute
 
-// Log is this peer's part in the agreement. Valid once Ready is closed.
+// Log returns the peer's Raft log. It is valid once Ready is closed.
 func (d *Daemon) Log() *consensus.Log { return d.log }
 
-// REST is the REST API for this process, which needs no credentials. Valid once
-// Ready is closed.
+// REST returns the REST API without authentication. It is valid once Ready is closed.
 func (d *Daemon) REST() http.Handler { return d.rest }
 
-// Listening are the addresses at which this peer listens, by their setting. Valid
-// once Ready is closed.
+// Listening returns the listen addresses by setting name. It is valid once Ready is closed.
 func (d *Daemon) Listening() map[string][]string {
 	return map[string][]string{"restapi.listen": d.rest.Addrs(), "ipfsproxy.listen": d.proxy.Addrs(), "pinsvc.listen": d.pinsvc.Addrs(),
-		"ipfs.gateway_listen": d.gateway.Addrs(), "cluster.listen": texts(d.seams.Addresses()), "ipfs.swarm": texts(d.node.Addresses())}
+		"ipfs.gateway_listen": d.gateway.Addrs(), "cluster.listen": addrStrings(d.seams.Addresses()), "ipfs.swarm": addrStrings(d.node.Addresses())}
 }
 
-func texts(addrs []multiaddr.Multiaddr) []string {
+func addrStrings(addrs []multiaddr.Multiaddr) []string {
 	var out []string
 	for _, addr := range addrs {
 		out = append(out, addr.String())

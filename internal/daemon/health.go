@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// enter notes which stage the start has come to.
-func (d *Daemon) enter(stage string) { d.stage.Store(&stage) }
+// setStage records the current startup stage for Readiness.
+func (d *Daemon) setStage(stage string) { d.stage.Store(&stage) }
 
-// Readiness says whether this peer can take writes now, from its first moment
-// on. Errors of a start are told by Run, which ends.
+// Readiness reports whether this peer can accept writes. It may be called at any time; startup
+// errors are returned by Run.
 func (d *Daemon) Readiness(ctx context.Context) api.Readiness {
 	if outside := d.membership.Conditions(); len(outside) > 0 {
 		return api.NotReady(outside...)
@@ -20,11 +20,11 @@ func (d *Daemon) Readiness(ctx context.Context) api.Readiness {
 		return d.cluster.Readiness(ctx)
 	default:
 	}
-	stage := "the folder is locked"
+	stage := "locking the data directory"
 	if now := d.stage.Load(); now != nil {
 		stage = *now
 	}
-	out := api.NotReady(api.Condition{Name: api.AlertStarting, Message: "this peer is starting: " + stage + "; wait"})
+	out := api.NotReady(api.Condition{Name: api.AlertStarting, Message: "this peer is starting: " + stage + "; try again shortly"})
 	out.Stage = stage
 	return out
 }

@@ -24,7 +24,7 @@ func TestReadinessBeforeAndOutside(t *testing.T) {
 	if got := d.Readiness(t.Context()); got.Ready || got.Stage == "" || got.Reasons[0].Name != api.AlertStarting {
 		t.Errorf("a peer that does not even run is %+v", got)
 	}
-	d.enter("the pinset opens")
+	d.setStage("the pinset opens")
 	if got := d.Readiness(t.Context()); got.Ready || got.Stage != "the pinset opens" || !strings.Contains(got.Reasons[0].Message, "the pinset opens") {
 		t.Errorf("a peer that starts is %+v", got)
 	}

@@ -19,11 +19,11 @@ func TestIsolation(t *testing.T) {
 		reached := map[peer.ID]bool{}
 		opened := make(chan struct{})
 		close(opened)
-		i := &isolation{self: "self", opened: opened, view: func() []api.PeerView { return views }, reaches: func(id peer.ID) bool { return reached[id] }}
+		i := &Isolation{Self: "self", Opened: opened, View: func() []api.PeerView { return views }, Reaches: func(id peer.ID) bool { return reached[id] }}
 		expect := func(when string, want int) {
 			t.Helper()
 			i.Conditions()
-			time.Sleep(isolationTime)
+			time.Sleep(isolationDelay)
 			if got := i.Conditions(); len(got) != want || want > 0 && got[0].Name != api.AlertIsolated {
 				t.Errorf("%s: %+v", when, got)
 			}
@@ -39,7 +39,7 @@ func TestIsolation(t *testing.T) {
 		views = append(views, api.PeerView{Report: api.PeerReport{Peer: "b", IPFS: "node-b"}, State: api.PeerUp})
 		reached["node-b"] = true
 		expect("one of two is reached", 0)
-		reached["node-b"], i.opened = false, make(chan struct{})
+		reached["node-b"], i.Opened = false, make(chan struct{})
 		expect("its own node is not open", 0)
 	})
 }
@@ -50,7 +50,7 @@ func TestDuplicateNodeIsNamed(t *testing.T) {
 		{Report: api.PeerReport{Peer: "b", Name: "copy", IPFS: "node"}, State: api.PeerUp}}
 	opened := make(chan struct{})
 	close(opened)
-	i := &isolation{self: "self", opened: opened, view: func() []api.PeerView { return views }, reaches: func(id peer.ID) bool { return id == "node-a" }}
+	i := &Isolation{Self: "self", Opened: opened, View: func() []api.PeerView { return views }, Reaches: func(id peer.ID) bool { return id == "node-a" }}
 	if got := i.Conditions(); len(got) != 1 || !strings.Contains(got[0].Message, "same ID") || !strings.Contains(got[0].Message, "peer copy") {
 		t.Errorf("%+v", got)
 	}

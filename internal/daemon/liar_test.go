@@ -48,19 +48,19 @@ func newKeepers(t *testing.T, forged int) *keepers {
 	return h
 }
 
-func (h *keepers) lies(who peer.ID, c api.Cid) bool {
+func (h *keepers) lies(rules peer.ID, c api.Cid) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c == h.forged && h.liar == "" {
-		h.liar = who
+		h.liar = rules
 	}
-	return c == h.forged && h.liar == who
+	return c == h.forged && h.liar == rules
 }
 
-func (h *keepers) ask(_ context.Context, who peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+func (h *keepers) ask(_ context.Context, rules peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		for _, c := range wanted {
-			sent, lie := api.Block{Cid: c}, h.lies(who, c)
+			sent, lie := api.Block{Cid: c}, h.lies(rules, c)
 			for _, b := range h.all {
 				if b.Cid() == c.Cid {
 					sent.Data = bytes.Clone(b.RawData())

@@ -13,7 +13,7 @@ func NewLogger(level, format string, out io.Writer) *slog.Logger {
 	return NewLeveledLogger(ParseLevel(level), format, out)
 }
 
-// ParseLevel reads a setting; what is none is info.
+// ParseLevel parses the log.level setting. An unknown level means info.
 func ParseLevel(text string) slog.Level {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(text)); err != nil {
@@ -22,7 +22,7 @@ func ParseLevel(text string) slog.Level {
 	return level
 }
 
-// NewLeveledLogger is NewLogger with a level that may change.
+// New returns a logger that writes to out as JSON if format is "json", and as text otherwise.
 func NewLeveledLogger(level slog.Leveler, format string, out io.Writer) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if format == "json" {
@@ -31,60 +31,59 @@ func NewLeveledLogger(level slog.Leveler, format string, out io.Writer) *slog.Lo
 	return slog.New(slog.NewTextHandler(out, options))
 }
 
-// raftLogger takes raft's messages one level down and tells each only now and
-// then. To the library a peer that cannot be reached is an error, told ten
-// times a second; to an operator it is one event, and monitor tells it.
-func raftLogger(logger *slog.Logger) *slog.Logger {
-	return slog.New(quieter{logger.Handler(), &lastTold{at: map[string]time.Time{}}}).With("part", "raft")
+// ForRaft returns a logger that lowers Raft's messages by one level and rate-limits repeated
+// warnings. Raft logs an unreachable peer as an error ten times a second; the monitor already
+// reports that once.
+func ForRaft(logger *slog.Logger) *slog.Logger {
+	return slog.New(raftHandler{logger.Handler(), &repeatLimiter{at: map[string]time.Time{}}}).With("part", "raft")
 }
 
 const (
-	step       = 4 // distance of two levels of slog
-	toldAgain  = 30 * time.Second
-	maxRemarks = 1000 // different messages that are remembered
+	levelStep      = 4 // distance between two slog levels
+	repeatInterval = 30 * time.Second
+	maxMessages    = 1000 // distinct messages remembered
 )
 
-type quieter struct {
+type raftHandler struct {
 	slog.Handler
-	told *lastTold
+	repeats *repeatLimiter
 }
 
-// lastTold is when each message was last let through.
-type lastTold struct {
+// repeatLimiter records when each message was last logged.
+type repeatLimiter struct {
 	mu sync.Mutex
 	at map[string]time.Time
 }
 
-// again says whether a message may be told now.
-func (l *lastTold) again(message string, now time.Time) bool {
+func (l *repeatLimiter) allow(message string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if last, ok := l.at[message]; ok && now.Sub(last) < toldAgain {
+	if last, ok := l.at[message]; ok && now.Sub(last) < repeatInterval {
 		return false
 	}
-	if len(l.at) >= maxRemarks {
+	if len(l.at) >= maxMessages {
 		clear(l.at)
 	}
 	l.at[message] = now
 	return true
 }
 
-func (q quieter) Enabled(ctx context.Context, level slog.Level) bool {
-	return q.Handler.Enabled(ctx, level-step)
+func (q raftHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return q.Handler.Enabled(ctx, level-levelStep)
 }
 
-func (q quieter) Handle(ctx context.Context, record slog.Record) error {
-	if record.Level >= slog.LevelWarn && !q.told.again(record.Message, record.Time) {
+func (q raftHandler) Handle(ctx context.Context, record slog.Record) error {
+	if record.Level >= slog.LevelWarn && !q.repeats.allow(record.Message, record.Time) {
 		return nil
 	}
-	record.Level -= step
+	record.Level -= levelStep
 	return q.Handler.Handle(ctx, record)
 }
 
-func (q quieter) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return quieter{q.Handler.WithAttrs(attrs), q.told}
+func (q raftHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return raftHandler{q.Handler.WithAttrs(attrs), q.repeats}
 }
 
-func (q quieter) WithGroup(name string) slog.Handler {
-	return quieter{q.Handler.WithGroup(name), q.told}
+func (q raftHandler) WithGroup(name string) slog.Handler {
+	return raftHandler{q.Handler.WithGroup(name), q.repeats}
 }

@@ -13,7 +13,7 @@ import (
 func TestRaftLoggerIsQuieter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		logger := raftLogger(NewLogger("info", "text", &out))
+		logger := ForRaft(NewLogger("info", "text", &out))
 		for range 600 {
 			logger.Error("failed to heartbeat to", "peer", "a")
 			time.Sleep(100 * time.Millisecond)

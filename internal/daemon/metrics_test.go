@@ -232,7 +232,7 @@ func TestScrapesWhileItStops(t *testing.T) {
 	}
 	v.stop()
 	scrapers.Wait()
-	if picture := v.daemon.picture(); picture.Raft.State != "shutdown" || picture.Node.RepoBytes != nil {
+	if picture := v.daemon.snapshot(); picture.Raft.State != "shutdown" || picture.Node.RepoBytes != nil {
 		t.Errorf("after its end it says %+v, %+v", picture.Raft, picture.Node)
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// openPinset opens the pinset. One whose database is damaged is made anew from
-// this peer's snapshots and its log; if those do not reach so far, the log says
-// so when it starts, and what to do.
+// openPinset opens the pinset. A corrupt database is moved away and rebuilt from the snapshots and
+// the Raft log; if those are insufficient, the log fails at startup and names the fix.
 func (d *Daemon) openPinset() (*state.Pinset, error) {
 	dir := filepath.Join(d.opts.Dir, "state")
 	open := func() (*state.Pinset, error) { return state.OpenKnowing(d.seams.FS, dir, d.seams.CommandVersion) }
 	pinset, err := open()
 	if !errors.Is(err, state.ErrDamaged) {
-		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // of a later version, or whole
-			err = fmt.Errorf("%w; if the disk can be read, move %s away, and it is made anew from the snapshots and the log; if they do not reach so far, restore the folder or join again (docs/operations/backup.md)", err, dir)
+		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // in these two cases the database is intact
+			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
+				"if that fails, restore the data directory or join again (docs/operations/recovery.md)", err, dir)
 		}
 		return pinset, err
 	}
@@ -26,8 +26,9 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	if problem != nil {
 		return nil, errors.Join(err, problem)
 	}
-	d.logger.Error("the pinset on this disk is damaged, and is made anew from the snapshots and the log; look at the disk. What was there is kept, and can be removed",
+	d.logger.Error("the pinset is corrupt and is being rebuilt from the snapshots and the Raft log; check the disk. "+
+		"The corrupt copy is kept and can be removed",
 		"folder", kept, "error", err)
-	d.remains = kept
+	d.corruptPinset = kept
 	return open()
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// proxyOrigins are the web pages that may use the IPFS API proxy: those that the
-// settings name and, as with Kubo, those that this machine serves on its ports.
+// proxyOrigins returns the CORS origins of the IPFS API proxy: the configured ones and, as in Kubo,
+// localhost on the proxy's own ports.
 func proxyOrigins(c config.Config) []string {
 	out := slices.Clone(c.ProxyOrigins)
 	for _, text := range c.ProxyListen {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
-			continue // config.Validate has told of it
+			continue // reported by config.Validate
 		}
 		port, err := addr.ValueForProtocol(multiaddr.P_TCP)
 		if err != nil {
-			continue // a unix socket, which no page reaches
+			continue // a Unix socket, which browsers cannot reach
 		}
 		for _, host := range []string{"127.0.0.1", "[::1]", "localhost"} {
 			out = append(out, "http://"+host+":"+port, "https://"+host+":"+port)
@@ -29,7 +29,7 @@ func proxyOrigins(c config.Config) []string {
 	return out
 }
 
-// known are the addresses without those whose port is chosen when they are opened.
-func known(addresses []string) []string {
+// withFixedPorts returns the addresses whose port is not 0.
+func withFixedPorts(addresses []string) []string {
 	return slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return strings.HasSuffix(a, "/tcp/0") })
 }

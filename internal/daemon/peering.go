@@ -16,49 +16,47 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// peeringEvery is how often it is looked who the members are and which IPFS
-// nodes are theirs, at least.
-const peeringEvery = 2 * time.Second
+// pollInterval is the longest time between two checks of the membership.
+const pollInterval = 2 * time.Second
 
 // keepPeering keeps the IPFS nodes of the cluster connected to one another. In
 // a private cluster a node also admits no others than these. They are remembered
 // over a restart: while there is no leader nobody reports, and members that all
 // come back at once would refuse one another.
 func (d *Daemon) keepPeering(ctx context.Context) error {
-	again := time.NewTicker(peeringEvery)
-	defer again.Stop()
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
 	var last string
 	nodes, err := loadMemberNodes(d.opts.Dir)
 	if err != nil {
-		d.logger.Warn("which IPFS nodes are the members' is not known from before; they are admitted when they report", "err", err)
+		d.logger.Warn("cannot read the saved IPFS nodes of the members; each is admitted once its peer reports", "err", err)
 	}
 	for {
 		changed := d.monitor.Changed()
-		nodes.update(d.monitor.View(), idsOf(d.log.Members()))
+		nodes.update(d.monitor.View(), memberIDs(d.log.Members()))
 		delete(nodes, d.ID())
 		infos := nodes.list()
 		if now := fmt.Sprint(infos); now != last {
 			d.node.Peer(infos)
 			if err := nodes.save(d.opts.Dir); err != nil {
-				d.logger.Warn("which IPFS nodes are the members' cannot be remembered", "err", err)
+				d.logger.Warn("cannot save the IPFS nodes of the members", "err", err)
 			}
 			last = now
 		}
 		select {
 		case <-changed:
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// memberNodes are the IPFS nodes of the members, by member, as last reported.
+// memberNodes maps each member to its last reported IPFS node.
 type memberNodes map[peer.ID]peer.AddrInfo
 
-// loadMemberNodes reads what was last known. Where there is no such file, or it
-// is damaged, nothing is known. It needs no seal: a node proves its ID by its
-// key, so that an ID which was not written admits nobody.
+// loadMemberNodes reads the saved nodes. A missing or corrupt file yields an empty map. The file
+// needs no checksum: a node proves its ID with its key, so a corrupt ID admits no one.
 func loadMemberNodes(dir string) (memberNodes, error) {
 	var stored []memberNodeJSON
 	err := datadir.ReadJSON(filepath.Join(dir, datadir.NodesFile), &stored)
@@ -91,16 +89,14 @@ func (m memberNodes) save(dir string) error {
 	return datadir.WriteJSON(filepath.Join(dir, datadir.NodesFile), stored)
 }
 
-// update takes in what was reported. A new leader has heard nothing of some
-// members for a moment: they keep the node they had, as long as they are
-// members. A peer that knows no members yet, as its log has not come, believes
-// the leader.
+// update applies the latest reports. A member without a report, as after a leader change, keeps its
+// node. While this peer's Raft log is still empty, the leader's view decides who is a member.
 func (m memberNodes) update(views []api.PeerView, members []peer.ID) {
 	reported := map[peer.ID]bool{}
 	for _, view := range views {
 		reported[view.Report.Peer] = true
 		if view.Report.IPFS != "" {
-			m[view.Report.Peer] = ipfsInfo(view.Report)
+			m[view.Report.Peer] = nodeAddrInfo(view.Report)
 		}
 	}
 	for id := range m {

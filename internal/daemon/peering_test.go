@@ -80,18 +80,18 @@ func TestMemberNodesAreRemembered(t *testing.T) {
 	if err := nodes.save(dir); err != nil {
 		t.Fatal(err)
 	}
-	again := load()
-	again.update(nil, []peer.ID{a, b})
-	if fmt.Sprint(again.list()) != fmt.Sprint(nodes.list()) {
-		t.Errorf("known again are %v; want %v", again.list(), nodes.list())
+	ticker := load()
+	ticker.update(nil, []peer.ID{a, b})
+	if fmt.Sprint(ticker.list()) != fmt.Sprint(nodes.list()) {
+		t.Errorf("known again are %v; want %v", ticker.list(), nodes.list())
 	}
-	again.update(nil, nil) // not even the members are known
-	if len(again) != 2 {
-		t.Errorf("known without members are %v", again.list())
+	ticker.update(nil, nil) // not even the members are known
+	if len(ticker) != 2 {
+		t.Errorf("known without members are %v", ticker.list())
 	}
-	again.update(nil, []peer.ID{b})
-	if len(again) != 1 || again[b].ID != key(4) {
-		t.Errorf("after a removal %v are known", again.list())
+	ticker.update(nil, []peer.ID{b})
+	if len(ticker) != 1 || ticker[b].ID != key(4) {
+		t.Errorf("after a removal %v are known", ticker.list())
 	}
 	for _, damaged := range []string{"", "null", "[", "{}", `[{"member":"x"}]`, `[{"member":"` + a.String() + `"}]`, `[{"member":"` + a.String() + `","node":{"ID":"nobody","Addrs":[]}}]`} {
 		if err := os.WriteFile(filepath.Join(dir, datadir.NodesFile), []byte(damaged), 0o600); err != nil {

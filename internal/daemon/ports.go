@@ -10,14 +10,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// checkSwarmPorts returns an error that names every address of the two swarms
-// that another process uses. libp2p would not notice: it shares its TCP ports
-// (SO_REUSEPORT), so that two peers with one address would each get some of the
-// connections meant for the other.
+// checkSwarmPorts returns an error for each swarm address that is already in use. libp2p sets
+// SO_REUSEPORT and would silently share the port, so each process would get some of the other's
+// connections.
 func checkSwarmPorts(c config.Config) error {
 	var problems []error
 	if c.IPFSNode != "" {
-		c.IPFSSwarm = nil // it is that node's
+		c.IPFSSwarm = nil // an external node listens there itself
 	}
 	for _, swarm := range []struct {
 		name string
@@ -25,7 +24,7 @@ func checkSwarmPorts(c config.Config) error {
 	}{{"cluster.listen", c.ClusterListen}, {"ipfs.swarm", c.IPFSSwarm}} {
 		for _, text := range swarm.at {
 			if err := checkFree(text); err != nil {
-				problems = append(problems, fmt.Errorf("%s: cannot listen on %s: %w; is another peer running? Choose another with %s",
+				problems = append(problems, fmt.Errorf("%s: cannot listen on %s: %w; is another peer running? Choose another address with %s",
 					swarm.name, text, err, config.Variable(swarm.name)))
 			}
 		}
@@ -33,8 +32,7 @@ func checkSwarmPorts(c config.Config) error {
 	return errors.Join(problems...)
 }
 
-// checkFree listens on an address for a moment. What is no IP address with a
-// TCP or UDP port is left to libp2p.
+// checkFree briefly listens on a TCP or UDP address. Other addresses are left to libp2p.
 func checkFree(text string) error {
 	addr, err := multiaddr.NewMultiaddr(text)
 	if err != nil {

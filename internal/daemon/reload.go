@@ -11,60 +11,58 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 )
 
-// reloading is what a running peer takes from its settings when they are read
-// again.
-type reloading struct {
-	level  *slog.LevelVar // nil: fixed
+// Settings holds the settings in use by a running peer.
+type Settings struct {
+	level  *slog.LevelVar // nil if the level is fixed
 	logger *slog.Logger
-	secret []byte // of the cluster
+	secret []byte // cluster secret
 
 	mu          sync.Mutex
 	current     config.Config
-	sources     map[string]string       // where the values of current came from, by key
-	guard       *httpserver.Guard       // nil: nothing listens yet
-	certificate *httpserver.Certificate // nil: no TLS
-	problem     error                   // why the last ones are not in use; nil: they are
+	sources     map[string]string       // source of each value in current, by key
+	guard       *httpserver.Guard       // nil until the APIs listen
+	certificate *httpserver.Certificate // nil without TLS
+	err         error                   // error of the last reload
 }
 
-// serve says whom to tell of new settings.
-func (r *reloading) serve(guard *httpserver.Guard, certificate *httpserver.Certificate) {
+// Attach sets the HTTP components that Reload updates.
+func (r *Settings) Attach(guard *httpserver.Guard, certificate *httpserver.Certificate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.guard, r.certificate = guard, certificate
 }
 
 // Reload has the peer read its settings again. It may be called at any time.
-func (d *Daemon) Reload(load func() (config.Config, error)) { d.settings.reload(load) }
+func (d *Daemon) Reload(load func() (config.Config, error)) { d.settings.Reload(load) }
 
-// reload takes over what can change while the peer runs: the users, the names
-// that it answers to, the files of the TLS certificate and of the authorities of
-// clients, and the level of the log.
-// What cannot be used changes nothing, and is an alert until the next reload.
-func (r *reloading) reload(load func() (config.Config, error)) {
+// Reload applies the settings that can change at run time: users, allowed hosts, the TLS
+// certificate, the client CAs and the log level. Invalid settings change nothing and raise an alert
+// until the next reload.
+func (r *Settings) Reload(load func() (config.Config, error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next, err := load()
 	if err == nil {
-		err = r.takeOver(next)
+		err = r.apply(next)
 	}
-	r.problem = err
+	r.err = err
 	if err != nil {
-		r.logger.Error("the settings were not reloaded, those before stay in use", "err", err)
+		r.logger.Error("cannot reload the settings; the previous ones stay in use", "err", err)
 	}
 }
 
-func (r *reloading) takeOver(next config.Config) error {
+func (r *Settings) apply(next config.Config) error {
 	old := r.current
 	merged := old
 	merged.Users, merged.AllowedHosts, merged.TLSCert, merged.TLSKey, merged.ClientCA, merged.LogLevel = next.Users, next.AllowedHosts, next.TLSCert, next.TLSKey, next.ClientCA, next.LogLevel
-	// The listeners stay as they are: what is right with other ones may not be with these.
+	// Validate against the current listeners, which a reload does not change.
 	if err := errors.Join(merged.Validate()...); err != nil {
 		return err
 	}
 	if (old.TLSCert == "") != (next.TLSCert == "") {
-		return errors.New("TLS is turned on and off by a restart only")
+		return errors.New("turning TLS on or off requires a restart")
 	}
-	who, err := access(merged, r.secret)
+	rules, err := Access(merged, r.secret)
 	if err != nil {
 		return err
 	}
@@ -74,7 +72,7 @@ func (r *reloading) takeOver(next config.Config) error {
 		}
 	}
 	if r.guard != nil {
-		r.guard.Set(who)
+		r.guard.Set(rules)
 	}
 	if r.level != nil {
 		r.level.Set(ParseLevel(merged.LogLevel))
@@ -84,13 +82,13 @@ func (r *reloading) takeOver(next config.Config) error {
 	return nil
 }
 
-// Conditions tells of settings that could not be taken over.
-func (r *reloading) Conditions() []api.Condition {
+// Conditions returns an alert if the last reload failed.
+func (r *Settings) Conditions() []api.Condition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.problem == nil {
+	if r.err == nil {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertSettings, Message: fmt.Sprintf(
-		"the settings were not reloaded, those before stay in use: %v. Correct them and reload again (SIGHUP)", r.problem)}}
+		"cannot reload the settings; the previous ones stay in use: %v. Correct them and reload again (SIGHUP)", r.err)}}
 }

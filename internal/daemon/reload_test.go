@@ -19,11 +19,11 @@ func TestReload(t *testing.T) {
 	logger := NewLeveledLogger(level, "text", &log)
 	old := config.New()
 	old.RESTListen, old.Users = []string{"/ip4/0.0.0.0/tcp/1"}, map[string]string{"ann": "first"}
-	who, err := access(old, nil)
+	rules, err := Access(old, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &reloading{level: level, current: old, logger: logger, guard: httpserver.NewGuard(who, logger)}
+	r := &Settings{level: level, current: old, logger: logger, guard: httpserver.NewGuard(rules, logger)}
 	load := func(change func(*config.Config), err error) func() (config.Config, error) {
 		return func() (config.Config, error) {
 			next := old
@@ -37,7 +37,7 @@ func TestReload(t *testing.T) {
 		"no authorities":   load(func(c *config.Config) { c.TLSCert, c.TLSKey, c.ClientCA = "a", "b", "nowhere" }, nil),
 		"turns TLS on":     load(func(c *config.Config) { c.TLSCert, c.TLSKey = "a", "b" }, nil),
 	} {
-		r.reload(bad)
+		r.Reload(bad)
 		if problems := r.Conditions(); len(problems) != 1 || problems[0].Name != api.AlertSettings {
 			t.Errorf("%s: %v", name, problems)
 		}
@@ -45,7 +45,7 @@ func TestReload(t *testing.T) {
 			t.Errorf("%s: the users are gone", name)
 		}
 	}
-	r.reload(load(func(c *config.Config) {
+	r.Reload(load(func(c *config.Config) {
 		c.Users, c.LogLevel, c.Voters = map[string]string{"ann": "second", "bob": "x"}, "debug", 3
 	}, nil))
 	if problems := r.Conditions(); len(problems) > 0 {

@@ -13,14 +13,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// openRescue continues the replacement of a diverged pinset, if one is under way. It removes the
-// tracker's store, whose records follow the diverged pinset. A new tracker leaves the node's pins
-// that the cluster lacks to the node's user, so their content stays on this peer.
+// openRescue resumes the replacement of a diverged pinset, if one is pending, and removes the
+// tracker's store, whose records follow that pinset. The new tracker treats node pins that the
+// cluster lacks as the user's own, so their content stays on this peer.
 func (d *Daemon) openRescue() (err error) {
 	if d.rescue, err = divergence.OpenRescue(d.seams.FS, d.opts.Dir, d.state, d.seams.Wall, d.logger.With("part", "replicas")); err != nil {
 		return err
 	}
-	d.tell = append(d.tell, d.rescue.Conditions)
+	d.alertSources = append(d.alertSources, d.rescue.Conditions)
 	if !d.rescue.Pending() {
 		return nil
 	}
@@ -30,14 +30,14 @@ func (d *Daemon) openRescue() (err error) {
 	return nil
 }
 
-// rescuing is the state machine as the log sees it. It saves a diverged pinset before a snapshot replaces it.
-type rescuing struct {
-	measured
+// stateMachine is the pinset as the Raft log uses it. It saves a diverged pinset before a snapshot
+// replaces it.
+type stateMachine struct {
+	measuredPinset
 	rescue *divergence.Rescue
 }
 
-// Restore replaces the pinset by a checkpoint.
-func (m rescuing) Restore(dir string) error { return m.RestoreChecked(dir, m.rescue.BeforeRestore) }
+func (m stateMachine) Restore(dir string) error { return m.RestoreChecked(dir, m.rescue.BeforeRestore) }
 
 // openChecker builds the comparison of replicas. It may be called before the monitor exists.
 func (d *Daemon) openChecker() {
@@ -45,7 +45,7 @@ func (d *Daemon) openChecker() {
 		Applied:   func() uint64 { return d.log.Stats().AppliedIndex },
 		Views:     func() []api.PeerView { return d.monitor.View() },
 		ReadIndex: d.readIndex, Logger: d.logger.With("part", "replicas")})
-	d.tell = append(d.tell, d.checker.Conditions)
+	d.alertSources = append(d.alertSources, d.checker.Conditions)
 }
 
 // guardGC cancels a GC run, before it deletes anything, if the pinset that it was planned from may be wrong.
@@ -58,7 +58,7 @@ func (d *Daemon) guardGC(wanted contract.Wanted) contract.Wanted {
 	}
 }
 
-// readIndex asks the current leader, once, for an index that covers all committed entries.
+// readIndex makes one attempt to get from the leader an index that covers all committed entries.
 func (d *Daemon) readIndex(ctx context.Context) (uint64, error) {
 	if leader, known := d.log.Leader(); known && leader != d.ID() {
 		return d.remote.ReadIndex(ctx, leader)
@@ -66,7 +66,7 @@ func (d *Daemon) readIndex(ctx context.Context) (uint64, error) {
 	return d.log.ReadIndex(ctx)
 }
 
-// report is what this peer sends to the leader.
+// report returns the report that this peer sends to the leader.
 func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
@@ -74,19 +74,19 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 }
 
 const (
-	resyncAttempt = 5 * time.Second        // limits one wait for the leader's state
-	resyncRetry   = 100 * time.Millisecond // is the pause between two
+	resyncTimeout    = 5 * time.Second        // for one attempt to catch up with the leader
+	resyncRetryDelay = 100 * time.Millisecond // between attempts
 )
 
-// awaitResync returns once a diverged pinset has been replaced and has caught up, or at once if
-// there is none. The parts that act on the pinset, and the APIs, start after it.
-func (d *Daemon) awaitResync(ctx context.Context, s *stages) error {
+// awaitResync waits until a diverged pinset, if any, has been replaced and has caught up. The APIs
+// and the components that act on the pinset start afterwards.
+func (d *Daemon) awaitResync(ctx context.Context, s *group) error {
 	if !d.rescue.Pending() {
 		return nil
 	}
-	d.enter("its pinset diverged from the cluster's, was saved to " + d.rescue.Saved() + " and is being replaced, which needs a majority of the voters without this peer")
+	d.setStage("replacing its diverged pinset, which was saved to " + d.rescue.Saved() + "; this needs a quorum without this peer")
 	for {
-		attempt, cancel := context.WithTimeout(ctx, resyncAttempt)
+		attempt, cancel := context.WithTimeout(ctx, resyncTimeout)
 		err := d.cluster.Barrier(attempt)
 		cancel()
 		if err == nil {
@@ -97,7 +97,7 @@ func (d *Daemon) awaitResync(ctx context.Context, s *stages) error {
 			return err
 		default:
 		}
-		if !backoff.Sleep(ctx, resyncRetry) {
+		if !backoff.Sleep(ctx, resyncRetryDelay) {
 			return ctx.Err()
 		}
 	}

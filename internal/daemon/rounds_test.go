@@ -73,9 +73,9 @@ func TestStartsAndStops(t *testing.T) {
 	if raced {
 		kubosHeap = 3 << 20 // Pebble's last memtables are in the heap then
 	}
-	most := remains{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
+	limit := remains{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)
-	for tries := 0; now.goroutines > most.goroutines || now.files > most.files || now.heap > most.heap; tries++ {
+	for tries := 0; now.goroutines > limit.goroutines || now.files > limit.files || now.heap > limit.heap; tries++ {
 		if tries == 200 || !backoff.Sleep(t.Context(), 20*time.Millisecond) {
 			var running strings.Builder
 			_ = pprof.Lookup("goroutine").WriteTo(&running, 1) // into memory

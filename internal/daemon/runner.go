@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// Runner runs a peer, and restarts it within the process when its pinset has diverged.
+// Runner runs a peer and restarts it in-process when its pinset has diverged.
 type Runner struct {
 	opts    Options
 	current atomic.Pointer[Daemon]
@@ -25,7 +25,7 @@ type Runner struct {
 	ready   chan struct{}
 }
 
-// NewRunner returns a peer that Run starts.
+// NewRunner returns a Runner; Run starts it.
 func NewRunner(opts Options) (*Runner, error) {
 	d, err := New(opts)
 	if err != nil {
@@ -36,7 +36,7 @@ func NewRunner(opts Options) (*Runner, error) {
 	return r, nil
 }
 
-// Run is Daemon.Run, repeated after each replicas.ErrDiverged.
+// Run is Daemon.Run, repeated after each divergence.ErrDiverged.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		d := r.current.Load()
@@ -47,7 +47,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		d.logger.Warn("restarting to replace the pinset")
 		opts := r.opts
 		var sources map[string]string
-		opts.Config, sources = d.settings.inUse()
+		opts.Config, sources = d.settings.InUse()
 		if opts.Folder, err = datadir.Load(opts.Dir); err != nil {
 			return err
 		}
@@ -60,11 +60,11 @@ func (r *Runner) Run(ctx context.Context) error {
 }
 
 func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
-	var watching sync.WaitGroup
-	defer watching.Wait()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ended := make(chan struct{})
 	defer close(ended)
-	watching.Go(func() {
+	wg.Go(func() {
 		select {
 		case <-d.Ready():
 			if r.served.Swap(d) == nil {
@@ -76,14 +76,14 @@ func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
 	return d.Run(ctx)
 }
 
-// inUse returns the settings, including those that were reloaded, and their sources.
-func (r *reloading) inUse() (config.Config, map[string]string) {
+// InUse returns the current settings, including reloaded ones, and their sources.
+func (r *Settings) InUse() (config.Config, map[string]string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.current, maps.Clone(r.sources)
 }
 
-// Ready is closed when the peer answers requests for the first time.
+// Ready is closed when the peer first serves requests.
 func (r *Runner) Ready() <-chan struct{} { return r.ready }
 
 // Readiness is Daemon.Readiness.

@@ -30,46 +30,40 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Node is the IPFS node of a peer: the embedded one, one that runs elsewhere, or a fake.
+// Node is a peer's IPFS node: embedded, external or fake.
 type Node = contract.Node
 
-// Agreement is what raft stands on.
+// RaftBackend is the transport and the stores that Raft uses.
 type Agreement struct {
 	Transport raft.Transport
 	Logs      raft.LogStore
 	Stable    raft.StableStore
-	Close     func() error // of the stores
+	Close     func() error // closes the stores
 }
 
-// Seams are the edges of a peer that tests and simulation replace. A nil field
-// is the real thing.
+// Seams are the dependencies that tests and the simulation replace. A zero field selects the real one.
 type Seams struct {
-	FS vfs.FS // for the pinset, the tracker and raft's snapshots
-	// Agreement gives raft its stores and its way to the others; it is to
-	// accept nobody who is not allowed.
+	FS vfs.FS // for the pinset, the tracker and Raft snapshots
+	// Raft opens the backend. Its transport must accept only allowed peers.
 	Agreement func(allowed func(peer.ID) bool) (Agreement, error)
-	// Pace changes how often the log is compacted and the like; nil: the
-	// defaults. Simulation makes snapshots frequent.
+	// TuneRaft adjusts the Raft settings, for example to take snapshots more often.
 	Pace func(*consensus.Config)
-	// TrackerPace changes how fast the tracker looks at what is pinned; nil: the
-	// defaults.
+	// TuneTracker adjusts the tracker's settings.
 	TrackerPace func(*pintracker.Config)
-	// RPC serves this peer's services to the others and returns the way to them.
+	// RPC starts serving services and returns the transport to other peers.
 	RPC  func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error)
 	Node func(wanted contract.Wanted) (Node, error)
-	// Wall is the machine's clock, which may be wrong and may jump. What only
-	// measures how much time has passed does not ask it.
+	// Wall is the wall clock, which may be wrong or jump. Durations are not measured with it.
 	Wall func() time.Time
-	// CommandVersion is the highest version of commands that this program knows,
-	// so that simulation can mix versions; 0: the real one.
+	// CommandVersion is the highest supported command version, so that the simulation can mix versions.
 	CommandVersion uint32
-	// Refuses is for how long a peer certainly has had no process.
+	// Refuses returns for how long a peer has been refusing connections.
 	Refuses func(peer.ID) time.Duration
-	// Addresses are those of the cluster host, without /p2p.
+	// Addresses returns the cluster host's addresses, without /p2p.
 	Addresses func() []multiaddr.Multiaddr
 }
 
-// simulated says that no socket and no file outside FS is to be touched.
+// simulated reports whether the peer must use no sockets and no files outside FS.
 func (s Seams) simulated() bool { return s.FS != nil }
 
 // realSeams fills in what is not replaced.
@@ -79,7 +73,7 @@ func (o Options) realSeams(h host.Host, connections int, others func() blocktran
 		s.FS = o.reserve.On(vfs.Default)
 	}
 	if s.Agreement == nil {
-		s.Agreement = func(allowed func(peer.ID) bool) (Agreement, error) { return openAgreement(o, h, allowed) }
+		s.Agreement = func(allowed func(peer.ID) bool) (Agreement, error) { return openRaftBackend(o, h, allowed) }
 	}
 	if s.RPC == nil {
 		s.RPC = func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {
@@ -106,22 +100,22 @@ func (o Options) realSeams(h host.Host, connections int, others func() blocktran
 	return s
 }
 
-func openAgreement(o Options, h host.Host, allowed func(peer.ID) bool) (Agreement, error) {
+func openRaftBackend(o Options, h host.Host, allowed func(peer.ID) bool) (Agreement, error) {
 	logs, stable, closeStores, err := consensus.OpenStores(filepath.Join(o.Dir, "raft"), o.reserve)
 	if err != nil {
-		return Agreement{}, fmt.Errorf("open the raft log: %w", err)
+		return Agreement{}, fmt.Errorf("open the Raft log: %w", err)
 	}
 	layer, err := libp2ptransport.Listen(h, allowed)
 	if err != nil {
-		return Agreement{}, fmt.Errorf("raft transport: %w", err)
+		return Agreement{}, fmt.Errorf("open the Raft transport: %w", err)
 	}
-	transport := consensus.NewTransport(consensus.TransportConfig{Layer: layer, Logger: raftLogger(o.Logger)})
+	transport := consensus.NewTransport(consensus.TransportConfig{Layer: layer, Logger: ForRaft(o.Logger)})
 	return Agreement{Transport: transport, Logs: logs, Stable: stable, Close: closeStores}, nil
 }
 
 // reachNode is the way to a node that runs elsewhere.
 func reachNode(o Options, elsewhere func() contract.Reading, current func(context.Context) error) (Node, error) {
-	c, err := nodeElsewhere(o.Config, o.Identity.ID)
+	c, err := externalNodeConfig(o.Config, o.Identity.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +123,7 @@ func reachNode(o Options, elsewhere func() contract.Reading, current func(contex
 	return remote.New(c, o.Logger.With("part", "node"))
 }
 
-func nodeElsewhere(c config.Config, owner peer.ID) (remote.Config, error) {
+func externalNodeConfig(c config.Config, owner peer.ID) (remote.Config, error) {
 	at, err := c.NodeURL()
 	if err != nil {
 		return remote.Config{}, api.Errorf(api.CodeInvalid, "ipfs.node: %w", err)
@@ -137,10 +131,10 @@ func nodeElsewhere(c config.Config, owner peer.ID) (remote.Config, error) {
 	return remote.Config{URL: at, Authorization: string(c.IPFSNodeAuth), Owner: owner, Origins: proxyOrigins(c)}, nil
 }
 
-// ProbeNode looks whether a new peer can use the IPFS node that its settings name, and
-// returns that node's ID and version. owner is the peer, if it has a key already.
+// ProbeNode checks that a new peer can use the external IPFS node in its settings, and returns the
+// node's ID and version. owner is the peer's ID, if it already has one.
 func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID, version string, err error) {
-	at, err := nodeElsewhere(c, owner)
+	at, err := externalNodeConfig(c, owner)
 	if err != nil {
 		return "", "", err
 	}
@@ -175,8 +169,8 @@ func openNode(o Options, connections int, others func() blocktransfer.Lenders, c
 		Private:    !c.IPFSPublic && node.InPrivateSwarm(repository),
 		Admit:      admit,
 		Origins:    proxyOrigins(c),
-		RPCAt:      known(c.ProxyListen),
-		GatewayAt:  known(c.IPFSGatewayListen),
+		RPCAt:      withFixedPorts(c.ProxyListen),
+		GatewayAt:  withFixedPorts(c.IPFSGatewayListen),
 		StorageMax: uint64(c.IPFSStorageMax),
 		Aside:      o.reserve.Missing,
 		Wanted:     collects.watch,
@@ -204,8 +198,8 @@ func openNode(o Options, connections int, others func() blocktransfer.Lenders, c
 	}, o.Logger.With("part", "node"))
 }
 
-// repository is the folder of the peer's IPFS repository. One that the settings name is
-// made for a new peer only: later a disk that is not mounted would become an empty one.
+// repository returns the path of the IPFS repository. A repository named by ipfs.repo is created
+// only for a new peer; later, an unmounted disk would silently become an empty repository.
 func (o Options) repository() (string, error) {
 	path := o.Config.Repository(o.Dir)
 	if o.Config.IPFSRepo == "" {
@@ -216,7 +210,8 @@ func (o Options) repository() (string, error) {
 		return path, nil
 	}
 	if _, err := os.Stat(filepath.Join(path, "config")); errors.Is(err, os.ErrNotExist) {
-		return "", api.Errorf(api.CodeNotFound, "the IPFS repository %s (ipfs.repo) is gone: is its disk mounted? To go on with an empty one, which fetches every pin again, remove %s", path, tracker)
+		return "", api.Errorf(api.CodeNotFound, "the IPFS repository %s (ipfs.repo) is missing: is its disk mounted? "+
+			"To continue with an empty one and fetch every pin again, remove %s", path, tracker)
 	}
 	return path, nil
 }

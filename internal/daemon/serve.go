@@ -10,50 +10,50 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 )
 
-// serve lets requests in once node and log work, and waits for the end.
-func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
-	opening := "the IPFS node opens its repository"
+// serve opens the APIs once the node and the Raft log are ready, and then waits for shutdown or a failure.
+func (d *Daemon) serve(ctx context.Context, listeners, components *group) error {
+	opening := "opening the IPFS repository"
 	if at := d.opts.Config.IPFSNode; at != "" {
-		opening = "the IPFS node at " + at + " is to answer"
+		opening = "waiting for the IPFS node at " + at + " is to answer"
 	}
 	for _, part := range []struct {
 		stage string
 		ready <-chan struct{}
-	}{{"raft reads its log", d.log.Ready()}, {opening, d.node.Ready()},
-		{"the tracker looks whether the repository is still its own", d.tracker.Recognized()}} {
-		d.enter(part.stage)
+	}{{"reading the Raft log", d.log.Ready()}, {opening, d.node.Ready()},
+		{"checking that the IPFS repository belongs to this peer", d.tracker.Recognized()}} {
+		d.setStage(part.stage)
 		select {
 		case <-part.ready:
-		case err := <-inner.failed:
+		case err := <-components.failed:
 			return err
-		case err := <-fronts.failed:
+		case err := <-listeners.failed:
 			return err
 		case <-ctx.Done():
 			return nil
 		}
 	}
-	heard := time.Now().Add(max(leaderCalls, d.opts.Config.HeartbeatTimeout))
-	d.enter("the pinset takes in what the log holds")
+	leaderDeadline := time.Now().Add(max(leaderContactTime, d.opts.Config.HeartbeatTimeout))
+	d.setStage("applying the Raft log to the pinset")
 	d.catchUp(ctx)
-	d.enter("the leader is told that this peer is there")
+	d.setStage("reporting to the leader")
 	expected := func() bool {
-		return len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(heard)
+		return len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(leaderDeadline)
 	}
-	if err := introduce(ctx, d.monitor.Report, expected); err != nil {
-		d.logger.Debug("the leader is told later that this node works", "err", err)
+	if err := firstReport(ctx, d.monitor.Report, expected); err != nil {
+		d.logger.Debug("first report to the leader failed; will retry", "err", err)
 	}
-	if err := d.checker.Compare(ctx); err != nil { // with the reports that the leader has just sent
+	if err := d.checker.Compare(ctx); err != nil { // uses the reports that the leader just sent
 		return err
 	}
-	d.openGates()
+	d.openHandlers()
 	close(d.ready)
 	if d.membership.Outside() == nil {
 		d.logger.Info("ready", "id", d.ID(), "rest", d.rest.Addrs(), "proxy", d.proxy.Addrs())
 	}
 	select {
-	case err := <-inner.failed:
+	case err := <-components.failed:
 		return err
-	case err := <-fronts.failed:
+	case err := <-listeners.failed:
 		return err
 	case <-ctx.Done():
 		d.logger.Info("stopping")
@@ -64,66 +64,62 @@ func (d *Daemon) serve(ctx context.Context, fronts, inner *stages) error {
 	}
 }
 
-// introduce tells the leader that this node works, before the first client asks for a place here:
-// a peer that was down is refused one until then (docs/internals/decisions/membership.md). It tries for as long as a
-// leader is expected to make itself known. One that comes later is told by the clock.
-func introduce(ctx context.Context, report func(context.Context) error, expected func() bool) error {
+// firstReport reports to the leader before the APIs open, because the leader allocates no pins to a
+// peer that was down until it reports (docs/internals/decisions/membership.md). It retries while a
+// leader is expected; after that the periodic reports take over.
+func firstReport(ctx context.Context, report func(context.Context) error, expected func() bool) error {
 	for {
 		err := report(ctx)
-		if err == nil || !expected() || !backoff.Sleep(ctx, introduceLook) {
+		if err == nil || !expected() || !backoff.Sleep(ctx, firstReportRetry) {
 			return err
 		}
 	}
 }
 
 const (
-	// leaderCalls is the time in which a leader reaches a peer that has started: for a connection,
-	// and for the next heartbeat, which raft sends to an absent peer twice in a heartbeat timeout.
-	leaderCalls = 2 * time.Second
-	// introduceLook is how often that peer looks for a leader to report to.
-	introduceLook = 50 * time.Millisecond
+	// leaderContactTime is how long a leader needs to reach a peer that just started: one connection
+	// and the next heartbeat, which Raft sends to an absent peer twice per heartbeat timeout.
+	leaderContactTime = 2 * time.Second
+	firstReportRetry  = 50 * time.Millisecond
 )
 
-// catchUp waits until the pinset holds what this peer's own log holds, so that
-// the first reads after a crash do not show the past. Without a leader it gives that
-// up after a while, for then old answers are better than none. So they are
-// for a peer that turns out to be no member. One that has just joined has an empty
-// log, and waits for the first entry: before it knows no other member.
+// catchUp waits until the pinset has applied this peer's own Raft log, so that the first reads
+// after a crash are not stale. It gives up, preferring stale reads to none, if there is no leader
+// for a while or the peer is no longer a member. A peer that just joined waits for its first entry.
 func (d *Daemon) catchUp(ctx context.Context) {
 	last := max(1, d.log.Reach())
-	for alone := 0; d.membership.Outside() == nil; alone++ {
-		last = min(last, max(1, d.log.Reach())) // a leader may cut off what was never agreed on
-		bounded, cancel := context.WithTimeout(ctx, catchUpLook)
+	for leaderless := 0; d.membership.Outside() == nil; leaderless++ {
+		last = min(last, max(1, d.log.Reach())) // a leader may truncate uncommitted entries
+		bounded, cancel := context.WithTimeout(ctx, catchUpPoll)
 		err := d.log.WaitApplied(bounded, last)
-		looking := bounded.Err() != nil // the wait ended with its time, and not with the log
+		timedOut := bounded.Err() != nil // as opposed to a stopped log
 		cancel()
 		if _, known := d.log.Leader(); known {
-			alone = 0
+			leaderless = 0
 		}
 		switch {
-		case err == nil || ctx.Err() != nil || !looking:
+		case err == nil || ctx.Err() != nil || !timedOut:
 			return
-		case alone >= catchUpLooks:
-			d.logger.Warn("answering from an old pinset: the cluster has no leader that could tell what is committed", "err", err)
+		case leaderless >= maxLeaderlessPolls:
+			d.logger.Warn("serving a possibly stale pinset: the cluster has no leader to confirm what is committed", "err", err)
 			return
 		}
 	}
 }
 
-// catchUpLook is how often a peer that catches up looks whether it is a member, and whether
-// there is a leader; after catchUpLooks without one it gives up. These are counted, and not
-// the seconds: a machine may have stood still.
+// catchUp gives up after maxLeaderlessPolls polls without a leader. It counts polls, not time,
+// because the machine may have been suspended.
 const (
-	catchUpLook  = 250 * time.Millisecond
-	catchUpLooks = 40
+	catchUpPoll        = 250 * time.Millisecond
+	maxLeaderlessPolls = 40
 )
 
-// openGates gives the HTTP APIs their handlers.
-func (d *Daemon) openGates() {
-	d.metrics.Show(d.picture)
+// openHandlers gives the HTTP APIs their handlers.
+func (d *Daemon) openHandlers() {
+	d.metrics.Show(d.snapshot)
 	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{Logger: d.logger.With("part", "restapi"), Stopping: d.rest.Stopping(), Spools: d.spools, Metrics: d.metrics.Handler(), Observer: d.observer(), AlertHistory: d.alerts.Records}))
 	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{Service: d.cluster, Adder: d.adder, Node: d.node.RPC(), WebUI: d.node.WebUI(), HoldOff: d.node.HoldOff, RegisterMFS: d.files.Register,
-		Replacements: d.replacing, Spools: d.spools, Logger: d.logger.With("part", "proxy")}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.logger.With("part", "pinsvc"), Replacements: d.replacing}))
+		Replacements: d.updates, Spools: d.spools, Logger: d.logger.With("part", "proxy")}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
+	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.logger.With("part", "pinsvc"), Replacements: d.updates}))
 	d.gateway.Ready(d.node.Gateway(lenders(d).Reading))
 }

@@ -17,36 +17,34 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// answers are what this peer tells others: as the leader, if it leads, and as a
-// member.
-type answers struct {
+// clusterHandler implements rpc.Cluster.
+type clusterHandler struct {
 	cluster.Leader
-	member
+	memberHandler
 	whereabouts func(peer.ID) api.Member
 }
 
-// member knows itself and the other members.
-type member interface {
+type memberHandler interface {
 	LocalID(context.Context) (api.ID, error)
 	IsMember(context.Context, peer.ID) (bool, error)
 }
 
-func (a answers) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
+func (a clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
 	return a.whereabouts(id), nil
 }
 
-// joiner answers those that are no members, or do not know whether they are.
-type joiner struct {
+// joinHandler implements rpc.Joiner.
+type joinHandler struct {
 	rpc.Joiner
-	leaderless func(peer.ID) // is told who asks, as one does that hears of no leader
+	leaderless func(peer.ID) // notes that the caller has no leader, which is why peers call Standing
 }
 
-func (j joiner) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {
+func (j joinHandler) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {
 	j.leaderless(id)
 	return j.Joiner.Standing(ctx, id)
 }
 
-// roleOf says what another peer is to this one.
+// roleOf returns the RPC role of another peer.
 func (d *Daemon) roleOf(id peer.ID) rpc.Role {
 	if !d.trust.IsMember(id) {
 		return rpc.Stranger
@@ -78,9 +76,8 @@ func (b ownNode) CollectGarbage(ctx context.Context, emit func(api.RepoGCKey)) e
 func (b ownNode) Lease(ctx context.Context) (func(), error) { return b.node.Lease(ctx) }
 func (b ownNode) Sync(ctx context.Context) error            { return b.node.Sync(ctx) }
 
-// Blocks reads from the node's own store alone: others ask every peer. They compare what they
-// get with the CIDs, and ask again for the one block that was wrong; so of one alone it is
-// compared here, and damage noticed.
+// Blocks reads from the local store only. Receivers verify the blocks and request a corrupt one
+// again on its own, so a single block is verified here, which detects the corruption.
 func (b ownNode) Blocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	if len(wanted) == 1 {
 		return contract.EachBlock(ctx, wanted, b.node.LocalBlock)
@@ -88,9 +85,9 @@ func (b ownNode) Blocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Blo
 	return b.node.LentBlocks(ctx, wanted)
 }
 
-// watched are the peers whose end this one has to notice at once: all others if it
-// leads, else the one that does. None: it is not known who leads.
-func watched(self peer.ID, log *consensus.Log) []peer.ID {
+// probeTargets returns the peers whose exit must be noticed quickly: all others on the leader, the
+// leader on a follower, and none while the leader is unknown.
+func probeTargets(self peer.ID, log *consensus.Log) []peer.ID {
 	leader, known := log.Leader()
 	switch {
 	case !known:
@@ -98,13 +95,13 @@ func watched(self peer.ID, log *consensus.Log) []peer.ID {
 	case leader != self:
 		return []peer.ID{leader}
 	}
-	return slices.DeleteFunc(idsOf(log.Members()), func(id peer.ID) bool { return id == self })
+	return slices.DeleteFunc(memberIDs(log.Members()), func(id peer.ID) bool { return id == self })
 }
 
 // lenders are the other peers that may have what a peer's gateway is asked for.
 func lenders(d *Daemon) blocktransfer.Lenders {
 	return blocktransfer.Lenders{Ask: d.remote.Blocks, Up: func() (up []peer.ID, all bool) {
-		return askable(d.ID(), idsOf(d.log.Members()), d.monitor.View())
+		return candidates(d.ID(), memberIDs(d.log.Members()), d.monitor.View())
 	}, WithNode: func(node peer.ID) peer.ID {
 		for _, v := range d.monitor.View() {
 			if v.Report.IPFS == node && !v.State.Lost() {
@@ -115,10 +112,10 @@ func lenders(d *Daemon) blocktransfer.Lenders {
 	}}
 }
 
-// askable are the other members but for those that are known to be down. One that
-// was not heard of yet, such as soon after a start, may well answer.
-func askable(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.ID, all bool) {
-	all = len(members) > 0 // else this peer does not know its cluster yet
+// candidates returns the other members that are not known to be down, and whether that is all of
+// them. A member without a report yet is included.
+func candidates(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.ID, all bool) {
+	all = len(members) > 0 // otherwise the membership is not known yet
 	for _, id := range members {
 		down := slices.ContainsFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id && v.State.Lost() })
 		switch {
@@ -132,7 +129,7 @@ func askable(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.I
 	return up, all
 }
 
-// PutBlocks checks each block against its CID, for it comes from elsewhere.
+// PutBlocks verifies blocks from another peer against their CIDs and stores them.
 func (b ownNode) PutBlocks(ctx context.Context, batch []api.Block) error {
 	verified := make([]blocks.Block, 0, len(batch))
 	for _, in := range batch {
@@ -141,7 +138,7 @@ func (b ownNode) PutBlocks(ctx context.Context, batch []api.Block) error {
 			return api.Errorf(api.CodeInvalid, "block %s: %w", in.Cid, err)
 		}
 		if !sum.Equals(in.Cid.Cid) {
-			return api.Errorf(api.CodeInvalid, "block %s arrived damaged: its content has CID %s", in.Cid, sum)
+			return api.Errorf(api.CodeInvalid, "block %s is corrupt: its content has CID %s", in.Cid, sum)
 		}
 		block, err := blocks.NewBlockWithCid(in.Data, in.Cid.Cid)
 		if err != nil {
@@ -192,16 +189,16 @@ func (l *localDestination) Flush() error { return l.sync() }
 // Close has nothing to do: the add itself holds the lease of this peer.
 func (l *localDestination) Close() bool { return false }
 
-// holders are the IPFS nodes that surely or likely have a pin's blocks: those
-// of the other peers it is allocated to, and its origins.
-func holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
+// Holders returns the IPFS nodes that probably have a pin's blocks: those of the other allocated
+// peers, and the pin's origins.
+func Holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
 	var out []peer.AddrInfo
 	for _, view := range views {
 		r := view.Report
 		if r.Peer == self || r.IPFS == "" || view.State.Lost() || !pin.AllocatedTo(r.Peer) {
 			continue
 		}
-		out = append(out, ipfsInfo(r))
+		out = append(out, nodeAddrInfo(r))
 	}
 	for _, origin := range pin.Origins {
 		if info, err := peer.AddrInfoFromP2pAddr(origin); err == nil {
@@ -211,8 +208,7 @@ func holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
 	return out
 }
 
-// ipfsInfo is how to reach a peer's IPFS node.
-func ipfsInfo(r api.PeerReport) peer.AddrInfo {
+func nodeAddrInfo(r api.PeerReport) peer.AddrInfo {
 	info := peer.AddrInfo{ID: r.IPFS}
 	for _, addr := range r.IPFSAddresses {
 		if transport, _ := peer.SplitAddr(addr); transport != nil {
@@ -222,8 +218,7 @@ func ipfsInfo(r api.PeerReport) peer.AddrInfo {
 	return info
 }
 
-// idsOf are the members by the raft log.
-func idsOf(members []api.RaftMember) []peer.ID {
+func memberIDs(members []api.RaftMember) []peer.ID {
 	var ids []peer.ID
 	for _, m := range members {
 		ids = append(ids, m.ID)

@@ -29,7 +29,7 @@ func TestAskable(t *testing.T) {
 		{"alone", members[:1], nil, nil, true},
 		{"the members are not known yet", nil, nil, nil, false},
 	} {
-		if up, all := askable("self", row.members, row.views); !slices.Equal(up, row.up) || all != row.all {
+		if up, all := candidates("self", row.members, row.views); !slices.Equal(up, row.up) || all != row.all {
 			t.Errorf("%s: %q, all %v, want %q, %v", row.name, up, all, row.up, row.all)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 )
 
-// RecordSources records where the settings in use came from. A loaded value that the peer
-// does not use, because it needs a restart or was refused, leaves the recorded source as it is.
+// RecordSources records where the settings in use came from. A loaded value that is not in use,
+// because it needs a restart or was rejected, keeps its previous source.
 func (d *Daemon) RecordSources(loaded config.Effective) {
 	r := d.settings
 	r.mu.Lock()
@@ -24,7 +24,7 @@ func (d *Daemon) RecordSources(loaded config.Effective) {
 	}
 }
 
-// Settings returns the settings in use.
+// Describe returns the settings in use, for the admin socket.
 func (o owned) Settings() admin.Settings {
 	r := o.settings
 	r.mu.Lock()
@@ -34,7 +34,7 @@ func (o owned) Settings() admin.Settings {
 		if source, known := r.sources[line.Key]; known {
 			lines[i].Source = source
 		} else if slices.Contains(changed, line.Key) {
-			lines[i].Source = "program" // that embeds the peer
+			lines[i].Source = "program" // set by the program that embeds the peer
 		}
 	}
 	return admin.Settings{Lines: lines, Warnings: r.current.Warnings()}

@@ -9,34 +9,31 @@ import (
 	"time"
 )
 
-// stages are the running parts of a peer, in the order of their start. They
-// are stopped in the reverse order, each after all that depend on it are gone.
-type stages struct {
+// group holds running components in start order and stops them in reverse order.
+type group struct {
 	logger  *slog.Logger
-	running []*stage
+	running []*component
 	failed  chan error
 }
 
-type stage struct {
+type component struct {
 	name   string
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error
 }
 
-// stopTimeout is how long one part may take to stop before the others are
-// stopped without it.
+// stopTimeout is how long shutdown waits for one component before it continues with the rest.
 const stopTimeout = 20 * time.Second
 
-func newStages(logger *slog.Logger) *stages {
-	return &stages{logger: logger, failed: make(chan error, 1)}
+func newGroup(logger *slog.Logger) *group {
+	return &group{logger: logger, failed: make(chan error, 1)}
 }
 
-// start runs a part until stop. A part that ends before is a failure of the
-// whole peer.
-func (s *stages) start(name string, run func(context.Context) error) {
+// start runs a component until stop. If it returns earlier, the peer fails.
+func (s *group) start(name string, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	st := &stage{name: name, cancel: cancel, done: make(chan struct{})}
+	st := &component{name: name, cancel: cancel, done: make(chan struct{})}
 	s.running = append(s.running, st)
 	go func() {
 		defer close(st.done)
@@ -45,7 +42,7 @@ func (s *stages) start(name string, run func(context.Context) error) {
 			return
 		}
 		if err == nil {
-			err = errors.New("ended by itself")
+			err = errors.New("stopped unexpectedly")
 		}
 		st.err = fmt.Errorf("%s: %w", name, err)
 		select {
@@ -55,16 +52,16 @@ func (s *stages) start(name string, run func(context.Context) error) {
 	}()
 }
 
-// atStop registers a step of the shutdown that is no running part.
-func (s *stages) atStop(name string, close func() error) {
+// atStop registers a cleanup step.
+func (s *group) atStop(name string, close func() error) {
 	s.start(name, func(ctx context.Context) error {
 		<-ctx.Done()
 		return close()
 	})
 }
 
-// stop ends all parts in reverse order and joins their errors.
-func (s *stages) stop() error {
+// stop stops all components and joins their errors.
+func (s *group) stop() error {
 	var problems []error
 	for i := len(s.running) - 1; i >= 0; i-- {
 		st := s.running[i]
@@ -74,7 +71,7 @@ func (s *stages) stop() error {
 		case <-st.done:
 			problems = append(problems, st.err)
 		case <-time.After(stopTimeout):
-			s.logger.Error("a part does not stop; this is a defect, please report it with what follows", "part", st.name, "goroutines", goroutines())
+			s.logger.Error("a component did not stop; this is a bug, please report it with this goroutine dump", "part", st.name, "goroutines", goroutines())
 			problems = append(problems, fmt.Errorf("%s did not stop within %s", st.name, stopTimeout))
 		}
 		s.logger.Debug("stopped", "part", st.name, "took", time.Since(begun))
@@ -82,7 +79,7 @@ func (s *stages) stop() error {
 	return errors.Join(problems...)
 }
 
-// goroutines tells what every goroutine does, up to 256 KiB of it.
+// goroutines returns up to 256 KiB of goroutine stacks.
 func goroutines() string {
 	buf := make([]byte, 256<<10)
 	return string(buf[:runtime.Stack(buf, true)])

@@ -11,24 +11,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 )
 
-// WaitWhole waits until this peer sees the given peers as up, and so many of
-// them as voters as there shall be.
+// WaitMembers waits until the given peers are members and up, and enough of them are voters.
 func (d *Daemon) WaitWhole(ctx context.Context, ids []peer.ID) error {
 	for {
 		changed := d.monitor.Changed()
-		if whole(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters) {
+		if membersReady(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters) {
 			return nil
 		}
 		select {
 		case <-changed:
-		case <-time.After(100 * time.Millisecond): // memberships have no such signal
+		case <-time.After(100 * time.Millisecond): // membership changes have no notification
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-func whole(view []api.PeerView, members []api.RaftMember, ids []peer.ID, wanted int) bool {
+func membersReady(view []api.PeerView, members []api.RaftMember, ids []peer.ID, wanted int) bool {
 	voters := 0
 	for _, m := range members {
 		if m.Voter {
