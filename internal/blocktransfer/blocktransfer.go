@@ -185,3 +185,30 @@ func (l Lenders) search(ctx context.Context, c cid.Cid) (blocks.Block, peer.ID, 
 	}
 	return nil, "", api.Errorf(api.CodeNotFound, "no peer of the cluster has block %s", c)
 }
+
+// Candidates returns the other members that are not known to be down, and whether that is all of
+// them. A member without a report yet is included.
+func Candidates(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.ID, all bool) {
+	all = len(members) > 0 // otherwise the membership is not known yet
+	for _, id := range members {
+		down := slices.ContainsFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id && v.State.Lost() })
+		switch {
+		case id == self:
+		case down:
+			all = false
+		default:
+			up = append(up, id)
+		}
+	}
+	return up, all
+}
+
+// PeerOfNode returns the peer that runs an IPFS node, or "" if it is unknown or lost.
+func PeerOfNode(views []api.PeerView, node peer.ID) peer.ID {
+	for _, v := range views {
+		if v.Report.IPFS == node && !v.State.Lost() {
+			return v.Report.Peer
+		}
+	}
+	return ""
+}

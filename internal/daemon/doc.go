@@ -1,5 +1,4 @@
-// Package daemon is the wiring: it builds one peer from its settings and runs it.
-//
-// Production, the dev cluster, tests and simulation use the same constructor;
-// Seams say which edges of a peer are not the real ones.
+// Package daemon builds one peer from its settings, and starts and stops its components in order.
+// It only wires other packages together. Production, tests and the simulation share one
+// constructor; Seams lists the dependencies that they can replace.
 package daemon

@@ -90,7 +90,8 @@ func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
 	others := func() blocktransfer.Lenders {
 		return blocktransfer.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
 	}
-	n, err := openNode(Options{Folder: datadir.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}, 0, others, collecting{})
+	d := &Daemon{opts: Options{Folder: datadir.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}}
+	n, err := d.openEmbeddedNode(others)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -46,15 +45,13 @@ func (r *Runner) Run(ctx context.Context) error {
 		}
 		d.logger.Warn("restarting to replace the pinset")
 		opts := r.opts
-		var sources map[string]string
-		opts.Config, sources = d.settings.InUse()
+		opts.Config, opts.sources = d.settings.InUse()
 		if opts.Folder, err = datadir.Load(opts.Dir); err != nil {
 			return err
 		}
 		if d, err = New(opts); err != nil {
 			return err
 		}
-		d.settings.sources = sources
 		r.current.Store(d)
 	}
 }
@@ -74,13 +71,6 @@ func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
 		}
 	})
 	return d.Run(ctx)
-}
-
-// InUse returns the current settings, including reloaded ones, and their sources.
-func (r *Settings) InUse() (config.Config, map[string]string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.current, maps.Clone(r.sources)
 }
 
 // Ready is closed when the peer first serves requests.

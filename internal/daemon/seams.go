@@ -1,30 +1,20 @@
 package daemon
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"iter"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
-	blocks "github.com/ipfs/go-block-format"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
-	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
-	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
-	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/remote"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -66,9 +56,9 @@ type Seams struct {
 // simulated reports whether the peer must use no sockets and no files outside FS.
 func (s Seams) simulated() bool { return s.FS != nil }
 
-// realSeams fills in what is not replaced.
-func (o Options) realSeams(h host.Host, connections int, others func() blocktransfer.Lenders, collects collecting) Seams {
-	s := o.Seams
+// resolveSeams returns the seams with each zero field set to the real dependency.
+func (d *Daemon) resolveSeams() Seams {
+	o, h, s := d.opts, d.host, d.opts.Seams
 	if s.FS == nil {
 		s.FS = o.reserve.On(vfs.Default)
 	}
@@ -81,12 +71,7 @@ func (o Options) realSeams(h host.Host, connections int, others func() blocktran
 		}
 	}
 	if s.Node == nil {
-		s.Node = func(contract.Wanted) (Node, error) {
-			if o.Config.IPFSNode != "" {
-				return reachNode(o, func() contract.Reading { return others().Reading() }, collects.current)
-			}
-			return openNode(o, connections, others, collects)
-		}
+		s.Node = d.openNode
 	}
 	if s.CommandVersion == 0 {
 		s.CommandVersion = state.CommandVersion
@@ -109,109 +94,6 @@ func openRaftBackend(o Options, h host.Host, allowed func(peer.ID) bool) (Agreem
 	if err != nil {
 		return Agreement{}, fmt.Errorf("open the Raft transport: %w", err)
 	}
-	transport := consensus.NewTransport(consensus.TransportConfig{Layer: layer, Logger: ForRaft(o.Logger)})
+	transport := consensus.NewTransport(consensus.TransportConfig{Layer: layer, Logger: logging.ForRaft(o.Logger)})
 	return Agreement{Transport: transport, Logs: logs, Stable: stable, Close: closeStores}, nil
-}
-
-// reachNode is the way to a node that runs elsewhere.
-func reachNode(o Options, elsewhere func() contract.Reading, current func(context.Context) error) (Node, error) {
-	c, err := externalNodeConfig(o.Config, o.Identity.ID)
-	if err != nil {
-		return nil, err
-	}
-	c.Elsewhere, c.Current = elsewhere, current
-	return remote.New(c, o.Logger.With("part", "node"))
-}
-
-func externalNodeConfig(c config.Config, owner peer.ID) (remote.Config, error) {
-	at, err := c.NodeURL()
-	if err != nil {
-		return remote.Config{}, api.Errorf(api.CodeInvalid, "ipfs.node: %w", err)
-	}
-	return remote.Config{URL: at, Authorization: string(c.IPFSNodeAuth), Owner: owner, Origins: proxyOrigins(c)}, nil
-}
-
-// ProbeNode checks that a new peer can use the external IPFS node in its settings, and returns the
-// node's ID and version. owner is the peer's ID, if it already has one.
-func ProbeNode(ctx context.Context, c config.Config, owner peer.ID) (id peer.ID, version string, err error) {
-	at, err := externalNodeConfig(c, owner)
-	if err != nil {
-		return "", "", err
-	}
-	return remote.Probe(ctx, at)
-}
-
-func openNode(o Options, connections int, others func() blocktransfer.Lenders, collects collecting) (Node, error) {
-	c := o.Config
-	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
-	for _, text := range c.IPFSAdmit {
-		id, err := peer.Decode(text)
-		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "ipfs.admit: %q: %w", text, err)
-		}
-		admit = append(admit, id)
-	}
-	repository, err := o.repository()
-	if err != nil {
-		return nil, err
-	}
-	denied, err := openDenylists(c.GatewayDenylists, repository, o.Logger.With("part", "denylists"))
-	if err != nil {
-		return nil, err
-	}
-	network := c.Network()
-	return node.New(node.Config{
-		Dir:         repository,
-		SwarmListen: c.IPFSSwarm,
-		Announce:    c.IPFSAnnounce,
-		Public:      c.IPFSPublic,
-		Provide:     node.Provide(c.IPFSProvide), ProvideInterval: c.ProvideInterval,
-		Private:    !c.IPFSPublic && node.InPrivateSwarm(repository),
-		Admit:      admit,
-		Origins:    proxyOrigins(c),
-		RPCAt:      withFixedPorts(c.ProxyListen),
-		GatewayAt:  withFixedPorts(c.IPFSGatewayListen),
-		StorageMax: uint64(c.IPFSStorageMax),
-		Aside:      o.reserve.Missing,
-		Wanted:     collects.watch,
-		Turn:       collects.turn,
-		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-			return others().OfNode(ctx, node, wanted)
-		},
-		FetchRate: uint64(c.FetchBytes),
-		PinMost:   uint64(c.PinMost),
-
-		Bootstrap:          network.Bootstrap,
-		NoDefaultBootstrap: true,
-		Peering:            network.Peering,
-		DelegatedRouters:   network.DelegatedRouters,
-		HTTPRetrieval:      network.HTTPRetrieval,
-		DNSResolvers:       network.DNSResolvers,
-
-		Mount:           c.IPFSMount,
-		MountAllowOther: c.MountAllowOther,
-
-		GatewayFetch:   c.GatewayFetch,
-		GatewayDomains: c.GatewayDomains,
-		Denied:         denied,
-		MaxConnections: connections,
-	}, o.Logger.With("part", "node"))
-}
-
-// repository returns the path of the IPFS repository. A repository named by ipfs.repo is created
-// only for a new peer; later, an unmounted disk would silently become an empty repository.
-func (o Options) repository() (string, error) {
-	path := o.Config.Repository(o.Dir)
-	if o.Config.IPFSRepo == "" {
-		return path, nil
-	}
-	tracker := filepath.Join(o.Dir, "tracker")
-	if _, err := os.Stat(tracker); err != nil {
-		return path, nil
-	}
-	if _, err := os.Stat(filepath.Join(path, "config")); errors.Is(err, os.ErrNotExist) {
-		return "", api.Errorf(api.CodeNotFound, "the IPFS repository %s (ipfs.repo) is missing: is its disk mounted? "+
-			"To continue with an empty one and fetch every pin again, remove %s", path, tracker)
-	}
-	return path, nil
 }

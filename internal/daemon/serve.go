@@ -5,16 +5,13 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
-	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
-	"github.com/holdfast-ipfs/holdfast/restapi"
-	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 )
 
 // serve opens the APIs once the node and the Raft log are ready, and then waits for shutdown or a failure.
 func (d *Daemon) serve(ctx context.Context, listeners, components *group) error {
 	opening := "opening the IPFS repository"
 	if at := d.opts.Config.IPFSNode; at != "" {
-		opening = "waiting for the IPFS node at " + at + " is to answer"
+		opening = "waiting for the IPFS node at " + at
 	}
 	for _, part := range []struct {
 		stage string
@@ -113,13 +110,3 @@ const (
 	catchUpPoll        = 250 * time.Millisecond
 	maxLeaderlessPolls = 40
 )
-
-// openHandlers gives the HTTP APIs their handlers.
-func (d *Daemon) openHandlers() {
-	d.metrics.Show(d.snapshot)
-	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{Logger: d.logger.With("part", "restapi"), Stopping: d.rest.Stopping(), Spools: d.spools, Metrics: d.metrics.Handler(), Observer: d.observer(), AlertHistory: d.alerts.Records}))
-	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{Service: d.cluster, Adder: d.adder, Node: d.node.RPC(), WebUI: d.node.WebUI(), HoldOff: d.node.HoldOff, RegisterMFS: d.files.Register,
-		Replacements: d.updates, Spools: d.spools, Logger: d.logger.With("part", "proxy")}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.logger.With("part", "pinsvc"), Replacements: d.updates}))
-	d.gateway.Ready(d.node.Gateway(lenders(d).Reading))
-}

@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -164,4 +165,50 @@ func (m *Membership) Return(ctx context.Context, heirs Heirs) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// startTimeout is how long a scaled-down pod waits for its peer to start.
+const startTimeout = 10 * time.Minute
+
+// DepartWhenReady is Depart for a peer that may still be starting; heirs is valid once ready is
+// closed. A peer in a pod departs only if the pod was scaled down, and then waits for the start.
+func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-chan struct{}, heirs func() Heirs) (string, error) {
+	var timeout time.Duration
+	if d.ScaledDown != nil {
+		if stays := m.WhyStay(ctx, d.ScaledDown); stays != "" {
+			return stays, nil
+		}
+		timeout = startTimeout
+	}
+	for start := time.Now(); ; {
+		select {
+		case <-ready:
+			d.Heirs = warningReporter{heirs(), m.logger, d.Tell}
+			return m.Depart(ctx, d)
+		default:
+		}
+		if time.Since(start) >= timeout || !backoff.Sleep(ctx, time.Second) {
+			return "", api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
+		}
+	}
+}
+
+// warningReporter reports drain warnings immediately, because an empty peer leaves before it
+// reports any progress. It also logs them, because the output of a preStop hook is discarded.
+type warningReporter struct {
+	Heirs
+	logger *slog.Logger
+	report func(api.Drain)
+}
+
+func (w warningReporter) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
+	drain, err := w.Heirs.Drain(ctx, req)
+	for _, text := range drain.Warnings {
+		w.logger.Warn(text)
+	}
+	if len(drain.Warnings) > 0 {
+		w.report(drain)
+		drain.Warnings = nil
+	}
+	return drain, err
 }

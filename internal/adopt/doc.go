@@ -1,0 +1,2 @@
+// Package adopt derives the settings with which a peer takes over an existing Kubo repository.
+package adopt

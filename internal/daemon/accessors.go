@@ -1,0 +1,96 @@
+package daemon
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/adder"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Cluster returns the peer's in-process API. It is valid once Ready is closed.
+func (d *Daemon) Cluster() *cluster.Cluster { return d.cluster }
+
+// Adder returns the peer's adder. It is valid once Ready is closed.
+func (d *Daemon) Adder() *adder.Adder { return d.adder }
+
+// Pinset returns the peer's copy of the pinset. It is valid once Ready is closed.
+func (d *Daemon) Pinset() *state.Pinset { return d.state }
+
+// CreateToken creates a join token that is valid for ttl.
+func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
+	select {
+	case <-d.ready:
+		// The token contains the members' addresses, and this peer's may have changed at startup.
+		if d.cluster.Barrier(ctx) == nil && d.cluster.Announce(ctx) == nil {
+			_ = d.cluster.Barrier(ctx) // without a leader, the issuer reports the error
+		}
+		return d.issuer.CreateToken(ctx, ttl)
+	default:
+		return join.TokenAnswer{}, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
+	}
+}
+
+// Mount mounts the peer's content in a directory. An empty one means the configured directory, or / as in
+// Kubo.
+func (d *Daemon) Mount(ctx context.Context, dir string) (api.Mounts, error) {
+	return d.node.Mount(ctx, dir)
+}
+
+// Unmount undoes Mount.
+func (d *Daemon) Unmount(ctx context.Context) error { return d.node.Unmount(ctx) }
+
+// Leave drains this peer and removes it from the cluster. With a pod, it does so only if the pod
+// was scaled down. stays is the reason if the peer remains a member.
+func (d *Daemon) Leave(ctx context.Context, pod *kube.Pod, progress func(api.Drain)) (stays string, err error) {
+	departure := join.Departure{Tell: progress}
+	if pod != nil {
+		departure.ScaledDown = pod.ScaledDown
+	}
+	return d.membership.DepartWhenReady(ctx, departure, d.ready, func() join.Heirs { return d.cluster })
+}
+
+// Reload applies the settings that load returns. It may be called at any time.
+func (d *Daemon) Reload(load func() (config.Config, error)) { d.settings.Reload(load) }
+
+// RecordSources records where the settings in use came from.
+func (d *Daemon) RecordSources(loaded config.Effective) { d.settings.RecordSources(loaded) }
+
+// Settings returns the settings in use.
+func (d *Daemon) Settings() admin.Settings { return d.settings.Describe() }
+
+// Log returns the peer's Raft log. It is valid once Ready is closed.
+func (d *Daemon) Log() *consensus.Log { return d.log }
+
+// REST returns the REST API without authentication. It is valid once Ready is closed.
+func (d *Daemon) REST() http.Handler { return d.rest }
+
+// Listening returns the listen addresses by setting name. It is valid once Ready is closed.
+func (d *Daemon) Listening() map[string][]string {
+	return map[string][]string{
+		"restapi.listen":      d.rest.Addrs(),
+		"ipfsproxy.listen":    d.proxy.Addrs(),
+		"pinsvc.listen":       d.pinsvc.Addrs(),
+		"ipfs.gateway_listen": d.gateway.Addrs(),
+		"cluster.listen":      addrStrings(d.seams.Addresses()),
+		"ipfs.swarm":          addrStrings(d.node.Addresses()),
+	}
+}
+
+func addrStrings(addrs []multiaddr.Multiaddr) []string {
+	var out []string
+	for _, addr := range addrs {
+		out = append(out, addr.String())
+	}
+	return out
+}

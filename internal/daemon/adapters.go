@@ -1,0 +1,159 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/adder"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/drainwarning"
+	"github.com/holdfast-ipfs/holdfast/rpc"
+)
+
+// clusterHandler implements rpc.Cluster.
+type clusterHandler struct {
+	cluster.Leader
+	memberHandler
+	whereabouts func(peer.ID) api.Member
+}
+
+type memberHandler interface {
+	LocalID(context.Context) (api.ID, error)
+	IsMember(context.Context, peer.ID) (bool, error)
+}
+
+func (a clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
+	return a.whereabouts(id), nil
+}
+
+// joinHandler implements rpc.Joiner.
+type joinHandler struct {
+	rpc.Joiner
+	leaderless func(peer.ID) // notes that the caller has no leader, which is why peers call Standing
+}
+
+func (j joinHandler) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {
+	j.leaderless(id)
+	return j.Joiner.Standing(ctx, id)
+}
+
+// roleOf returns the RPC role of another peer.
+func (d *Daemon) roleOf(id peer.ID) rpc.Role {
+	if !d.trust.IsMember(id) {
+		return rpc.Stranger
+	}
+	if leader, led := d.log.Leader(); led && leader == id {
+		return rpc.Leader
+	}
+	if slices.ContainsFunc(d.log.Members(), func(m api.RaftMember) bool { return m.ID == id && m.Voter }) {
+		return rpc.Voter
+	}
+	return rpc.Learner
+}
+
+// nodeHandler implements rpc.Node and rpc.DrainWarner.
+type nodeHandler struct {
+	repoHandler
+	blocktransfer.Server
+	drainwarning.Checker
+	node Node
+}
+
+type repoHandler interface {
+	LocalRepoStat(context.Context) (api.RepoStat, error)
+	LocalRepoGC(context.Context) (api.RepoGC, error)
+	CollectGarbage(ctx context.Context, emit func(api.RepoGCKey)) error
+}
+
+func (h nodeHandler) Lease(ctx context.Context) (func(), error) { return h.node.Lease(ctx) }
+func (h nodeHandler) Sync(ctx context.Context) error            { return h.node.Sync(ctx) }
+func (h nodeHandler) Connected(context.Context) ([]peer.ID, error) {
+	return h.node.Stats().Connected, nil
+}
+
+// ConnectedNodes returns the IPFS nodes that a peer's node is connected to.
+func (d *Daemon) ConnectedNodes(ctx context.Context, id peer.ID) ([]peer.ID, error) {
+	if id == d.ID() {
+		return d.node.Stats().Connected, nil
+	}
+	return d.remote.ConnectedNodes(ctx, id)
+}
+
+// probeTargets returns the peers whose exit must be noticed quickly: all others on the leader, the
+// leader on a follower, and none while the leader is unknown.
+func (d *Daemon) probeTargets() []peer.ID {
+	leader, known := d.log.Leader()
+	switch {
+	case !known:
+		return nil
+	case leader != d.ID():
+		return []peer.ID{leader}
+	}
+	return slices.DeleteFunc(d.members(), func(id peer.ID) bool { return id == d.ID() })
+}
+
+// blockSources returns the other peers as sources of blocks.
+func (d *Daemon) blockSources() blocktransfer.Lenders {
+	return blocktransfer.Lenders{
+		Ask:      d.remote.Blocks,
+		Up:       func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
+		WithNode: func(node peer.ID) peer.ID { return blocktransfer.PeerOfNode(d.monitor.View(), node) },
+	}
+}
+
+// openDestination returns where an add writes its blocks for a peer.
+func (d *Daemon) openDestination(ctx context.Context, to peer.ID) (adder.Destination, error) {
+	if to == d.ID() {
+		return localDestination{blocktransfer.Server{Store: d.node}, func() error { return d.node.Sync(ctx) }}, nil
+	}
+	return remoteDestination{d.remote.OpenBlocks(ctx, to)}, nil
+}
+
+type remoteDestination struct{ *rpc.BlockStream }
+
+func (r remoteDestination) Put(_ context.Context, batch []api.Block) error {
+	return r.BlockStream.Put(batch)
+}
+
+func (r remoteDestination) Close() bool { return r.BlockStream.Close() != nil || r.Broke() }
+
+// localDestination writes to this peer's node. The add itself holds the GC lease.
+type localDestination struct {
+	server blocktransfer.Server
+	sync   func() error
+}
+
+func (l localDestination) Put(ctx context.Context, batch []api.Block) error {
+	return l.server.PutUnverified(ctx, batch)
+}
+func (l localDestination) Flush() error { return l.sync() }
+func (l localDestination) Close() bool  { return false }
+
+func (d *Daemon) members() []peer.ID {
+	var ids []peer.ID
+	for _, m := range d.log.Members() {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
+// completeSize returns the size of a pin as reported by a peer that has pinned it, or 0.
+func completeSize(ctx context.Context, c *cluster.Cluster, id api.Cid) uint64 {
+	info, err := c.Status(ctx, id, false)
+	if err != nil {
+		return 0
+	}
+	for _, short := range info.PeerMap {
+		if short.Status == api.StatusPinned {
+			return short.Bytes
+		}
+	}
+	return 0
+}
+
+// lateTransport lets the RPC client exist before the transport, whose services need that client.
+type lateTransport struct{ rpc.Transport }

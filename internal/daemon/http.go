@@ -1,0 +1,183 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path/filepath"
+	"runtime/debug"
+
+	"github.com/holdfast-ipfs/holdfast/cluster/observing"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/reload"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
+	"github.com/holdfast-ipfs/holdfast/restapi"
+	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
+)
+
+// openListeners opens the HTTP listeners and the admin socket.
+func (d *Daemon) openListeners(g *group) error {
+	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}
+	if d.opts.Seams.simulated() {
+		return nil
+	}
+	c := d.opts.Config
+	var err error
+	if d.spools, err = spool.Open(filepath.Join(d.opts.Dir, "spool"), spool.Limits{}); err != nil {
+		return err
+	}
+	if d.fds.Scarce {
+		d.logger.Warn("the open file limit is low: few client connections are allowed, and a large pinset may need more descriptors; " +
+			"raise it to 65536 (LimitNOFILE in systemd, ulimit -n, or --ulimit nofile of a container)")
+	}
+	for _, text := range append(c.Warnings(), datadir.UpgradeWarnings(d.opts.Dir, c)...) {
+		d.logger.Warn(text)
+	}
+	d.alertSources = append(d.alertSources, d.settings.Conditions)
+	if err := checkSwarmPorts(c); err != nil {
+		return err
+	}
+	rules, err := reload.Access(c, d.opts.Cluster.Secret)
+	if err != nil {
+		return err
+	}
+	shared := httpserver.Shared{
+		Guard:    httpserver.NewGuard(rules, d.loggerFor("http")),
+		Outside:  d.membership.Outside,
+		Events:   httpEvents(d.metrics),
+		Logger:   d.logger,
+		Limits:   httpserver.Limits{Connections: d.fds.PerAPI},
+		Timeouts: httpserver.Timeouts{Pause: c.UploadPause},
+	}
+	if c.TLSCert != "" {
+		certificate, err := httpserver.LoadCertificate(c.TLSCert, c.TLSKey, d.loggerFor("http"))
+		if err != nil {
+			return err
+		}
+		shared.Certificate = certificate
+		d.alertSources = append(d.alertSources, certificate.Conditions)
+	}
+	d.settings.Attach(shared.Guard, shared.Certificate)
+	if err := d.openAPIs(g, shared); err != nil {
+		return errors.Join(err, g.stop())
+	}
+	g.start("admin socket", func(ctx context.Context) error { return admin.Serve(ctx, d.opts.Dir, d) })
+	return nil
+}
+
+// listener is an HTTP API and the field that receives its server.
+type listener struct {
+	into **httpserver.Front
+	api  httpserver.API
+}
+
+func (d *Daemon) listeners() []listener {
+	c := d.opts.Config
+	public := restapi.NewPublicHealth(d)
+	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
+	restricted := c.GatewayDefault == config.GatewayRestricted
+	return []listener{{&d.rest, httpserver.API{
+		Name:   "restapi",
+		Listen: c.RESTListen,
+		Libp2p: httpserver.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()},
+		Tokens: true,
+		Pages:  c.RESTOrigins,
+		Deny:   httpserver.DenyREST,
+		Open:   func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
+		Health: restapi.NewHealth(d),
+		Public: public,
+		Tells:  func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
+		// An idle bulk write holds no resources, so it needs no body timeout.
+		Patient: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" },
+	}}, {&d.proxy, httpserver.API{
+		Name:        "ipfsproxy",
+		Listen:      c.ProxyListen,
+		Pages:       c.ProxyOrigins,
+		Deny:        httpserver.DenyKubo,
+		Open:        health,
+		Public:      public,
+		ChecksPages: true,
+	}}, {&d.pinsvc, httpserver.API{
+		Name:   "pinsvc",
+		Listen: c.PinsvcListen,
+		Tokens: true,
+		Pages:  c.PinsvcOrigins,
+		Deny:   httpserver.DenyPinning,
+		Open:   health,
+		Public: public,
+	}}, {&d.gateway, httpserver.API{
+		Name:        "ipfs.gateway",
+		Listen:      c.IPFSGatewayListen,
+		Deny:        httpserver.DenyREST,
+		Everybody:   !c.GatewayAuth && !restricted,
+		ChecksPages: !restricted,
+		PerClient:   c.GatewayPerClient,
+		AtOnce:      gatewayConcurrency(debug.SetMemoryLimit(-1)),
+	}}}
+}
+
+// openAPIs opens the HTTP listeners. Until the peer is ready they serve only health checks.
+func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
+	for _, o := range d.listeners() {
+		o.api.Hint = "; is another peer running? Choose another address with " + config.Variable(o.api.Name+".listen")
+		if len(o.api.Libp2p.Listen) > 0 {
+			o.api.Hint += " or " + config.Variable(o.api.Name+".libp2p_listen")
+		}
+		shared := shared
+		if !d.opts.Config.ServesTLS(o.api.Name) {
+			shared.Certificate = nil
+		}
+		f, err := httpserver.Open(o.api, shared)
+		if err != nil {
+			return err
+		}
+		*o.into = f
+		if len(o.api.Listen)+len(o.api.Libp2p.Listen) > 0 {
+			d.metrics.HTTPListens(o.api.Name)
+			g.start(o.api.Name, f.Run)
+			d.alertSources = append(d.alertSources, f.Conditions)
+		}
+	}
+	return nil
+}
+
+// gatewayConcurrency returns how many gateway requests fit into a memory limit. Each reads up to
+// ten blocks ahead.
+func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
+
+// openHandlers installs the handlers of the HTTP APIs.
+func (d *Daemon) openHandlers() {
+	d.metrics.Show(d.snapshot)
+	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{
+		Logger:   d.loggerFor("restapi"),
+		Stopping: d.rest.Stopping(),
+		Spools:   d.spools,
+		Metrics:  d.metrics.Handler(),
+		Observer: observing.New(observing.Deps{
+			Self:      d.ID(),
+			Cluster:   d.cluster,
+			Reports:   d.monitor,
+			Nodes:     d,
+			Bandwidth: d.traffic.ByProtocol,
+			Wall:      d.seams.Wall,
+		}),
+		AlertHistory: d.alerts.Records,
+	}))
+	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{
+		Service:      d.cluster,
+		Adder:        d.adder,
+		Node:         d.node.RPC(),
+		WebUI:        d.node.WebUI(),
+		HoldOff:      d.node.HoldOff,
+		RegisterMFS:  d.files.Register,
+		Replacements: d.updates,
+		Spools:       d.spools,
+		Logger:       d.loggerFor("proxy"),
+	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
+	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates}))
+	d.gateway.Ready(d.node.Gateway(d.blockSources().Reading))
+}

@@ -1,0 +1,362 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"runtime/debug"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/pbnjay/memory"
+
+	"github.com/holdfast-ipfs/holdfast/adder"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/diskformat"
+	"github.com/holdfast-ipfs/holdfast/internal/diskmonitor"
+	"github.com/holdfast-ipfs/holdfast/internal/drainwarning"
+	"github.com/holdfast-ipfs/holdfast/internal/gc"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/peering"
+	"github.com/holdfast-ipfs/holdfast/monitor"
+	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/pintracker"
+	"github.com/holdfast-ipfs/holdfast/rpc"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+func (d *Daemon) openSwarm(g *group) (err error) {
+	if d.opts.Seams.simulated() {
+		return nil
+	}
+	d.gater = swarm.NewGuests()
+	d.host, err = swarm.Open(swarm.Config{
+		Key:         d.opts.Identity.Key,
+		Secret:      d.opts.Cluster.Secret,
+		Listen:      d.opts.Config.ClusterListen,
+		Announce:    d.opts.Config.ClusterAnnounce,
+		Connections: d.fds.Cluster,
+		Version:     d.opts.Version.Version,
+		Guests:      d.gater,
+		Traffic:     &d.traffic,
+	})
+	if err == nil {
+		g.atStop("cluster swarm", d.host.Close)
+	}
+	return err
+}
+
+// openPinset opens the pinset. A corrupt database is moved away and rebuilt from the snapshots and
+// the Raft log; if those are insufficient, the log fails at startup and names the fix.
+func (d *Daemon) openPinset() (*state.Pinset, error) {
+	dir := filepath.Join(d.opts.Dir, "state")
+	open := func() (*state.Pinset, error) { return state.OpenKnowing(d.seams.FS, dir, d.seams.CommandVersion) }
+	pinset, err := open()
+	if !errors.Is(err, state.ErrDamaged) {
+		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // in these two cases the database is intact
+			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
+				"if that fails, restore the data directory or join again (docs/operations/recovery.md)", err, dir)
+		}
+		return pinset, err
+	}
+	kept, problem := state.StartOver(d.seams.FS, dir)
+	if problem != nil {
+		return nil, errors.Join(err, problem)
+	}
+	d.logger.Error("the pinset is corrupt and is being rebuilt from the snapshots and the Raft log; check the disk. "+
+		"The corrupt copy is kept and can be removed",
+		"folder", kept, "error", err)
+	d.corruptPinset = kept
+	return open()
+}
+
+// openLog opens the Raft log, and bootstraps the cluster at the first start of its first peer.
+func (d *Daemon) openLog(g *group) error {
+	backend, err := d.seams.Agreement(d.trust.IsMember)
+	if err != nil {
+		return err
+	}
+	g.atStop("raft log", backend.Close)
+	c := consensus.Config{
+		ID:               d.ID(),
+		Dir:              filepath.Join(d.opts.Dir, "raft"),
+		HeartbeatTimeout: d.opts.Config.HeartbeatTimeout,
+		ElectionTimeout:  d.opts.Config.ElectionTimeout,
+		Resync:           d.rescue.Resyncing(),
+	}
+	if d.seams.Pace != nil {
+		d.seams.Pace(&c)
+	}
+	d.log, err = consensus.New(c, consensus.Deps{
+		Machine:   stateMachine{measuredPinset{d.state, d.metrics}, d.rescue},
+		Transport: backend.Transport,
+		Logs:      backend.Logs,
+		Stable:    backend.Stable,
+		FS:        d.seams.FS,
+		Lead:      func(ctx context.Context) { d.cluster.Lead(ctx) },
+		Logger:    logging.ForRaft(d.logger),
+	})
+	if err != nil || c.Resync {
+		return err
+	}
+	switch hasState, err := d.log.HasState(); {
+	case err != nil:
+		return fmt.Errorf("read the Raft log: %w", err)
+	case !hasState && d.opts.Cluster.Founded:
+		return api.Errorf(api.CodeInternal, "the Raft log in %s is missing, and this peer must not bootstrap its cluster a second time. "+
+			"Remove it with 'cluster-ctl peers rm' on another peer, move %s away and join again with 'cluster-service join TOKEN'; "+
+			"if it was the only peer, create a new cluster from a backup (docs/operations/backup.md)", filepath.Join(d.opts.Dir, "raft"), d.opts.Dir)
+	case !hasState && d.opts.Cluster.Founder:
+		return d.log.Bootstrap([]peer.ID{d.ID()})
+	}
+	return nil
+}
+
+func (d *Daemon) trackerConfig() pintracker.Config {
+	c := pintracker.Config{
+		Self:       d.ID(),
+		KeepLayout: d.state.Version() == diskformat.FirstClusterVersion,
+		Workers:    d.opts.Config.ConcurrentPins,
+		Memory:     int64(min(uint64(debug.SetMemoryLimit(-1)), memory.TotalMemory())), // -1 only reads the limit
+		PinMost:    uint64(d.opts.Config.PinMost),
+		ScrubEvery: cmp.Or(d.opts.Config.ScrubInterval, -1), // -1 disables scheduled scrubs
+		ScrubBytes: int(d.opts.Config.ScrubBytes),
+	}
+	if c.Workers == 0 && d.opts.Config.IPFSNode != "" {
+		c.Workers = 32 // the load of an external node cannot be measured
+	}
+	if d.seams.TrackerPace != nil {
+		d.seams.TrackerPace(&c)
+	}
+	return c
+}
+
+func (d *Daemon) openTracker(g *group) (err error) {
+	d.declines = capacity.New(capacity.Deps{
+		Self: d.ID(),
+		Wall: d.seams.Wall,
+		Failed: func() iter.Seq2[api.PinInfo, error] {
+			return d.tracker.StatusAll(api.StatusQuery{Filter: api.StatusPinError})
+		},
+		Status:      func(c cid.Cid) (api.PinInfoShort, bool, error) { return d.tracker.Status(c) },
+		Retry:       func(c cid.Cid) (bool, error) { return d.tracker.Recover(c) },
+		GiveUp:      func(c cid.Cid, why string) (bool, error) { return d.tracker.GiveUp(c, why) },
+		Free:        d.node.Free,
+		Collections: d.completedGCs,
+		Littered:    d.noteGarbage,
+		Decline:     func(ctx context.Context, req api.DeclineRequest) error { return d.cluster.Decline(ctx, req) },
+		Size:        func(ctx context.Context, id api.Cid) uint64 { return completeSize(ctx, d.cluster, id) },
+	}, d.logger)
+	dir := filepath.Join(d.opts.Dir, "tracker")
+	orphans, _ := d.node.(pintracker.Strays)  // nil for an external node, whose pins may belong to others
+	updater, _ := d.node.(pintracker.Updater) // nil for an external node, which walks the complete DAG
+	d.tracker, err = pintracker.New(d.trackerConfig(), pintracker.Deps{
+		Source:  d.state,
+		Node:    d.node,
+		Updater: updater,
+		Holders: func(pin api.Pin) []peer.AddrInfo {
+			return peering.Holders(d.monitor.ViewOf(pin.AllocatedTo), d.ID(), pin)
+		},
+		FS:       d.seams.FS,
+		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
+		Held:     func() int64 { return d.node.Stats().FetchHeld },
+		MayUnpin: d.checker.MayDelete,
+		Needed:   d.gc.Needed,
+		Strays:   orphans,
+		Current:  d.barrier,
+		Dir:      dir,
+		Logger:   d.loggerFor("tracker"),
+		Wall:     d.seams.Wall,
+		Events:   pintracker.Events{Failed: d.declines.Note},
+	})
+	if err != nil {
+		return fmt.Errorf("%w; if the disk is readable, remove %s: every pin is then checked again", err, dir)
+	}
+	d.alertSources = append(d.alertSources, d.tracker.Conditions)
+	g.atStop("tracker store", d.tracker.Close)
+	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // before the node runs
+		return err
+	}
+	g.start("disk formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run)
+	return nil
+}
+
+func (d *Daemon) allowPacks(allow bool) error {
+	if d.opts.Seams.simulated() || d.opts.Config.IPFSNode != "" {
+		return nil
+	}
+	return node.AllowPacks(d.opts.Config.Repository(d.opts.Dir), allow)
+}
+
+// barrier is Cluster.Barrier for components that are built before the cluster.
+func (d *Daemon) barrier(ctx context.Context) error { return d.cluster.Barrier(ctx) }
+
+func (d *Daemon) openBackups() (err error) {
+	c := d.opts.Config
+	if c.BackupFolder == "" {
+		return nil
+	}
+	schedule := backup.KeeperConfig{Folder: c.BackupFolder, Interval: c.BackupInterval, Keep: c.BackupKeep, CatchUp: d.barrier}
+	if !filepath.IsAbs(schedule.Folder) {
+		schedule.Folder = filepath.Join(d.opts.Dir, schedule.Folder)
+	}
+	d.backups, err = backup.NewKeeper(schedule, d.state, d.seams.FS, d.loggerFor("backup"))
+	return err
+}
+
+func (d *Daemon) clusterConfig() cluster.Config {
+	c := d.opts.Config
+	out := cluster.Config{
+		Self:           d.ID(),
+		Name:           c.PeerName,
+		Version:        d.opts.Version,
+		Tags:           c.Tags,
+		PinMost:        uint64(c.PinMost),
+		Voters:         c.Voters,
+		HoldVersion:    c.HoldVersion,
+		DefaultMin:     c.ReplicationMin,
+		DefaultMax:     c.ReplicationMax,
+		SpreadBy:       c.SpreadBy,
+		Require:        c.Require,
+		Avoid:          c.Avoid,
+		Recovered:      d.opts.Cluster.Recovered,
+		KeepsWanted:    c.IPFSNode == "",
+		NoLevels:       c.IPFSNode != "",
+		BelowMinGrace:  c.BelowMinGrace,
+		BelowMaxGrace:  c.BelowMaxGrace,
+		RepairRate:     c.RepairRate,
+		RepairBytes:    uint64(c.RepairBytes),
+		RebalanceAbove: float64(c.RebalanceAbove) / 100,
+		Unpins:         cluster.UnpinGuard{Percent: c.UnpinPercent, Free: c.UnpinFree, Window: c.UnpinWindow},
+	}
+	if d.opts.Cluster.Founder {
+		out.ClusterID = d.opts.Cluster.ID
+	}
+	return out
+}
+
+// openMonitor builds the failure detector and the checks that raise local alerts.
+func (d *Daemon) openMonitor() {
+	if d.host != nil {
+		d.prober = swarm.NewVacancies(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets)
+		d.seams.Refuses = d.prober.Of
+	}
+	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{
+		Sender:  d.remote,
+		Leader:  d.log.Leader,
+		Refuses: d.seams.Refuses,
+		Events:  monitor.Events{StateChanged: d.metrics.PeerState},
+		Collect: d.report,
+		Members: d.members,
+		Logger:  d.loggerFor("monitor"),
+		Wall:    d.seams.Wall,
+	})
+	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
+	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions)
+	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
+		isolation := &peering.Isolation{Self: d.ID(), View: d.monitor.View, Reaches: d.node.Reaches, Opened: d.node.Ready()}
+		d.alertSources = append(d.alertSources, isolation.Conditions)
+	}
+	if !d.opts.Seams.simulated() {
+		d.disks = diskmonitor.New(d.opts.Config, d.opts.Dir, d.node, d.opts.reserve)
+		d.alertSources = append(d.alertSources, d.disks.Conditions)
+	}
+}
+
+// openCluster builds the cluster and starts serving RPC.
+func (d *Daemon) openCluster() (err error) {
+	transport, events := &lateTransport{}, rpcEvents(d.metrics)
+	d.remote = rpc.NewClient(rpc.Observed(transport, events))
+	d.openMonitor()
+	warnings := drainwarning.Checker{Self: d.ID(), Node: d.node, GetPin: d.state.Get, Remote: d.remote.DrainWarnings}
+	deps := cluster.Deps{
+		State:         d.state,
+		Log:           d.log,
+		Membership:    d.log,
+		Peers:         d.monitor,
+		Tracker:       d.tracker,
+		Node:          d.node,
+		Remote:        d.remote,
+		Key:           d.opts.Identity.Key,
+		Addresses:     d.seams.Addresses,
+		Logger:        d.loggerFor("cluster"),
+		Wall:          d.seams.Wall,
+		Term:          func() (uint64, uint64) { stats := d.log.Stats(); return stats.Term, stats.LeaderChanges },
+		Conditions:    d.conditions,
+		DrainWarnings: warnings.Of,
+		Guard:         &d.gc,
+	}
+	if d.backups != nil {
+		deps.Backup = d.backups.Report
+	}
+	if d.host != nil {
+		deps.Connected = func(id peer.ID) bool { return d.host.Network().Connectedness(id) == network.Connected }
+	}
+	if d.cluster, err = cluster.New(d.clusterConfig(), deps); err != nil {
+		return err
+	}
+	d.initGC()
+	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}
+	d.adder = adder.New(adder.Deps{
+		Self:    d.ID(),
+		Cluster: d.cluster,
+		Open:    d.openDestination,
+		Lease:   d.node.Lease,
+		Block:   d.node.Block,
+		Logger:  d.loggerFor("adder"),
+	}, adder.Config{})
+	transport.Transport, err = d.seams.RPC(rpc.Services{
+		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, func(id peer.ID) api.Member { return swarm.Whereabouts(d.host, d.trust, id) }},
+		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless},
+		Tracker: d.cluster,
+		Monitor: d.monitor,
+		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},
+		Events:  events,
+	}, d.roleOf)
+	return err
+}
+
+func (d *Daemon) initGC() {
+	d.gc.Init(gc.CoordinatorDeps{
+		GuardDeps: gc.GuardDeps{
+			Pinset:     d.state,
+			Tracker:    d.tracker,
+			Cluster:    d.cluster,
+			Node:       d.node,
+			View:       d.monitor.View,
+			Collecting: func() bool { return d.cluster.Collecting() > 0 },
+			Completed:  d.completedGCs,
+			Logger:     d.loggerFor("gc"),
+		},
+		Self:      d.ID(),
+		Progress:  d.tracker,
+		External:  d.opts.Config.IPFSNode != "",
+		MayDelete: d.checker.MayDelete,
+		Retry:     d.noteGarbage,
+		Wall:      d.seams.Wall,
+	})
+	d.alertSources = append(d.alertSources, d.gc.Conditions)
+}
+
+func (d *Daemon) completedGCs() uint64 {
+	stats := d.node.Stats()
+	return stats.Collections - stats.CollectionsFailed
+}
+
+// noteGarbage lets a full node run GC again although nothing was unpinned.
+func (d *Daemon) noteGarbage() {
+	if n, ok := d.node.(interface{ Littered() }); ok {
+		n.Littered()
+	}
+}

@@ -1,0 +1,150 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"path/filepath"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/files"
+	"github.com/holdfast-ipfs/holdfast/internal/alertlog"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/peering"
+	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+)
+
+// startComponents builds the peer from the disk upwards and starts it. Even after an error, the
+// caller must stop g.
+func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
+	d.setStage("opening the cluster swarm")
+	if err := d.openSwarm(g); err != nil {
+		return err
+	}
+	d.seams = d.resolveSeams()
+	d.setStage("opening the pinset")
+	if d.state, err = d.openPinset(); err != nil {
+		return err
+	}
+	g.atStop("pinset", d.state.Close)
+	g.start("pinset survey", d.state.Survey)
+	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
+	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
+		return err
+	}
+	d.alertSources = append(d.alertSources, d.node.Conditions)
+	if err := d.openRescue(); err != nil {
+		return err
+	}
+	d.setStage("opening the Raft log")
+	if err := d.openLog(g); err != nil {
+		return err
+	}
+	d.openChecker()
+	d.trust.Follow(d.members)
+	if d.gater != nil {
+		d.gater.Trust(d.trust)
+	}
+	d.setStage("opening the tracker's store")
+	if err := d.openTracker(g); err != nil {
+		return err
+	}
+	if err := d.openBackups(); err != nil {
+		return err
+	}
+	if err := d.openCluster(); err != nil {
+		return err
+	}
+	if err = d.startCore(g); err == nil {
+		err = d.awaitResync(ctx, g)
+	}
+	if err == nil {
+		d.startPinsetUsers(g)
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+// startCore starts the components that also run while a diverged pinset is being replaced.
+func (d *Daemon) startCore(g *group) error {
+	g.start("node", d.node.Run)
+	g.start("log", d.log.Run)
+	if d.host != nil {
+		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.opts.Cluster.Secret, d.logger)
+		if err != nil {
+			return err
+		}
+		g.start("address hints", hints.Run)
+		g.start("address book", swarm.NewAddressBook(d.trust, d.host, d.remote).Run)
+		g.start("prober", d.prober.Run)
+	}
+	g.start("membership lookups", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
+	g.start("monitor", d.monitor.Run)
+	if d.opts.Deployment != nil && d.opts.Cluster.Founder {
+		g.start("deployment credential", func(ctx context.Context) error { return d.issuer.KeepCredential(ctx, *d.opts.Deployment) })
+	}
+	g.start("cluster", d.cluster.Run)
+	if d.opts.Config.IPFSRepo != "" { // an external node's pins are imported only on request
+		g.start("handover", d.afterNode(func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }))
+	}
+	g.start("peering", peering.Updater{
+		Self:     d.ID(),
+		Dir:      d.opts.Dir,
+		Monitor:  d.monitor,
+		Members:  d.members,
+		SetPeers: d.node.Peer,
+		Logger:   d.logger,
+	}.Run)
+	g.start("declines", d.declines.Run)
+	g.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
+	g.start("cancel departure", func(ctx context.Context) error { return d.membership.Return(ctx, d.cluster) })
+	others := join.Others{Known: d.trust.Known, Led: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
+	g.start("membership status", func(ctx context.Context) error { return d.membership.WatchStanding(ctx, d.state, others) })
+	if d.disks != nil {
+		g.start("disks", d.disks.Run)
+		g.start("reserve", d.opts.reserve.Run)
+	}
+	return nil
+}
+
+// startPinsetUsers starts the components that act on the pinset.
+func (d *Daemon) startPinsetUsers(g *group) {
+	g.start("replicas", d.checker.Run)
+	if d.backups != nil {
+		g.start("backups", d.backups.Run)
+	}
+	var updatesFile, alertsFile string // empty means in memory only
+	if !d.opts.Seams.simulated() {
+		updatesFile, alertsFile = filepath.Join(d.opts.Dir, datadir.ReplacingFile), filepath.Join(d.opts.Dir, datadir.AlertsFile)
+	}
+	d.alerts = alertlog.Open(alertsFile, alertlog.Deps{
+		Self:   d.ID(),
+		Alerts: d.cluster.Alerts,
+		Opened: d.node.Ready(),
+		Wall:   d.seams.Wall,
+		Logger: d.loggerFor("alerts"),
+	})
+	g.start("alerts", d.alerts.Run)
+	d.updates = pinupdate.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
+	g.start("pin updates", d.updates.Run)
+	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
+	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))
+	g.start("files", d.afterNode(d.files.Run))
+	g.start("GC guards", d.gc.Run)
+	g.start("tracker", d.afterNode(d.tracker.Run))
+}
+
+// afterNode returns a component that calls run once the node is ready.
+func (d *Daemon) afterNode(run func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-d.node.Ready():
+			return run(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}

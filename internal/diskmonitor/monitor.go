@@ -1,0 +1,262 @@
+package diskmonitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node"
+)
+
+const (
+	checkInterval = 10 * time.Second
+	// dataDirHeadroom is the space that the pinset, Raft log and tracker may need at once, because they
+	// preallocate files.
+	dataDirHeadroom = 128 << 20
+	// minFreeToOpen is how much the databases of an IPFS repository may write while opening.
+	minFreeToOpen = 16 << 20
+	// Space for blocks is low below 1/lowShare of the capacity, capped at lowBytes unless
+	// ipfs.storage_max is set.
+	lowShare = 20
+	lowBytes = 4 << 30
+)
+
+// Monitor periodically checks the disks of the data directory and the IPFS repository.
+type Monitor struct {
+	dir        string
+	repository string                                // empty for an external node
+	storageMax uint64                                // ipfs.storage_max; 0 means no limit
+	nodeMax    func() uint64                         // Datastore.StorageMax of an external node, else nil
+	free       func(context.Context) (uint64, error) // bytes available for new blocks
+	used       func(context.Context) (uint64, error) // size of the IPFS repository
+	space      func(path string) (free, total uint64, err error)
+	noInodes   func(path string) bool
+	write      func(dir string) error
+	reserve    *reserve.Reserve // on the disk of dir; may be nil
+	alerts     atomic.Pointer[[]api.Condition]
+}
+
+// Node is the IPFS node whose space is monitored.
+type Node interface {
+	Free(context.Context) (uint64, error)
+	RepoSize(context.Context) (uint64, error)
+}
+
+// New returns a Monitor for the peer in dir; Run starts it. r may be nil.
+func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
+	m := &Monitor{
+		dir:        dir,
+		storageMax: uint64(c.IPFSStorageMax),
+		free:       n.Free,
+		used:       n.RepoSize,
+		space:      reserve.Room,
+		noInodes:   reserve.NoFiles,
+		write:      func(dir string) error { return reserve.Again(r.Give, func() error { return tryWrite(dir) }) },
+		reserve:    r,
+	}
+	if c.IPFSNode == "" {
+		m.repository = c.Repository(dir)
+	}
+	if external, ok := n.(interface{ StorageMax() uint64 }); ok {
+		m.nodeMax = external.StorageMax
+	}
+	return m
+}
+
+// ReserveSize returns how many bytes to reserve on the disk of dir. On a tmpfs the reserve would
+// consume memory, so there it is 0 unless a non-default size is set.
+func ReserveSize(c config.Config, dir string) uint64 {
+	if c.DiskReserve == config.New().DiskReserve && reserve.InMemory(dir) {
+		return 0
+	}
+	return uint64(c.DiskReserve)
+}
+
+// Preflight returns a warning for each disk that is too full for a new peer in dir to accept blocks.
+func Preflight(c config.Config, dir string) []string {
+	return preflight(c, dir, reserve.Room)
+}
+
+func preflight(c config.Config, dir string, space func(path string) (free, total uint64, err error)) (out []string) {
+	places := []string{dir}
+	if repository := c.Repository(dir); c.IPFSNode == "" && filepath.Dir(repository) != filepath.Clean(dir) {
+		blocks, _ := node.DataDirs(repository)
+		places = append(places, blocks)
+	}
+	for _, place := range places {
+		free, total, err := space(place)
+		if needs := reserve.Before(total, ReserveSize(c, dir)); err == nil && free <= needs {
+			out = append(out, fmt.Sprintf("%s has %s free, but a peer needs %s there before it accepts any blocks: "+
+				"free some space or choose a larger disk before you start it", place, humanize.IBytes(free), humanize.IBytes(needs)))
+		}
+	}
+	return out
+}
+
+// InitReserve creates the reserve file in the locked directory dir, or removes it if r is nil.
+func InitReserve(r *reserve.Reserve, dir string, logger *slog.Logger) {
+	if r != nil {
+		r.Look()
+	} else if err := reserve.Drop(filepath.Join(dir, datadir.ReserveFile)); err != nil {
+		logger.Warn("cannot remove the unused disk reserve", "err", err)
+	}
+}
+
+// Run checks the disks until ctx is done.
+func (m *Monitor) Run(ctx context.Context) error {
+	for {
+		found := m.check(ctx)
+		m.alerts.Store(&found)
+		if !backoff.Sleep(ctx, checkInterval) {
+			return nil
+		}
+	}
+}
+
+// Conditions returns the alerts from the last check.
+func (m *Monitor) Conditions() []api.Condition {
+	if found := m.alerts.Load(); found != nil {
+		return append([]api.Condition{}, *found...)
+	}
+	return nil
+}
+
+func (m *Monitor) check(ctx context.Context) []api.Condition {
+	ctx, cancel := context.WithTimeout(ctx, checkInterval)
+	defer cancel()
+	return append(m.checkDataDir(), m.checkBlockSpace(ctx)...)
+}
+
+// checkDataDir checks the disk that holds the Raft log and the pinset.
+func (m *Monitor) checkDataDir() []api.Condition {
+	if err := m.write(m.dir); err != nil {
+		return alert(api.AlertFolder, fmt.Sprintf("the data directory is not writable: %v; the peer will stop at its next write. Repair the disk or free some space", err))
+	}
+	if full := m.reserve.Conditions(); len(full) > 0 {
+		return full
+	}
+	free, _, err := m.space(m.dir)
+	switch {
+	case err != nil:
+		return alert(api.AlertFolder, "cannot read the free space of the data directory's disk: "+err.Error())
+	case free < dataDirHeadroom/2:
+		return alert(api.AlertFolder, fmt.Sprintf("the disk of %s is full: %s free for the Raft log and the pinset, plus %s reserved; "+
+			"the peer stops when these are used up. Free some space or use a larger disk", m.dir, humanize.IBytes(free), humanize.IBytes(m.reserve.Held())))
+	}
+	return nil
+}
+
+// checkBlockSpace checks the space for blocks, which the disk and ipfs.storage_max limit.
+func (m *Monitor) checkBlockSpace(ctx context.Context) []api.Condition {
+	free, err := m.free(ctx)
+	if err != nil {
+		return m.checkClosedNode()
+	}
+	limit, cause, err := m.limit(ctx)
+	if err != nil {
+		return nil
+	}
+	low := limit / lowShare
+	if m.storageMax == 0 {
+		low = min(low, lowBytes)
+	}
+	const fix = ". Unpin unneeded content and run 'cluster-ctl ipfs gc', raise the limit, use a larger disk, or add a peer"
+	switch {
+	case free == 0:
+		return alert(api.AlertDiskFull, "no space left for blocks: "+cause+"; pins and uploads go to other peers that have space"+fix)
+	case free < low:
+		return alert(api.AlertDiskLow, fmt.Sprintf("only %s left for blocks: %s%s", humanize.IBytes(free), cause, fix))
+	}
+	return nil
+}
+
+// checkClosedNode reports a full disk that keeps the IPFS node from opening. The alert about the
+// failed node does not name that cause.
+func (m *Monitor) checkClosedNode() []api.Condition {
+	if m.repository == "" {
+		return nil
+	}
+	_, dir := node.DataDirs(m.repository)
+	disk, total, err := m.space(dir)
+	if err != nil {
+		return nil
+	}
+	cause := ""
+	switch {
+	case m.noInodes(dir):
+		cause = noInodesMessage(dir)
+	case disk < minFreeToOpen:
+		cause = fmt.Sprintf("the disk of %s has %s of %s free", dir, humanize.IBytes(disk), humanize.IBytes(total))
+	default:
+		return nil
+	}
+	return alert(api.AlertDiskFull, "the IPFS node cannot open because its disk is full: "+cause+". It opens automatically once there is space")
+}
+
+func noInodesMessage(dir string) string {
+	return "the disk of " + dir + " has no free inodes: remove some files from it"
+}
+
+// limit returns the capacity for blocks in bytes, and a description of what limits it.
+func (m *Monitor) limit(ctx context.Context) (uint64, string, error) {
+	used, err := m.used(ctx)
+	if err != nil {
+		return 0, "", err
+	}
+	if m.nodeMax != nil {
+		limit := m.nodeMax()
+		return limit, fmt.Sprintf("the external IPFS node uses %s of %s (its Datastore.StorageMax, which Kubo sets to 10 GB by default; "+
+			"to raise it, run 'ipfs config Datastore.StorageMax SIZE' there and restart the node)", humanize.Bytes(used), humanize.Bytes(limit)), nil
+	}
+	dir := m.limitingDir()
+	disk, total, err := m.space(dir)
+	if err != nil {
+		return 0, "", err
+	}
+	if m.noInodes(dir) {
+		return total, noInodesMessage(dir), nil
+	}
+	// Report the tighter limit. The node's free space is not used here, because it excludes writes in progress.
+	if m.storageMax > 0 && (used >= m.storageMax || m.storageMax-used <= disk) {
+		return m.storageMax, fmt.Sprintf("the repository uses %s of %s (ipfs.storage_max)", humanize.IBytes(used), humanize.IBytes(m.storageMax)), nil
+	}
+	return total, fmt.Sprintf("the disk of %s has %s of %s free, part of which is reserved", dir, humanize.IBytes(disk), humanize.IBytes(total)), nil
+}
+
+// limitingDir returns the blocks directory, or the database directory if that disk is full.
+func (m *Monitor) limitingDir() string {
+	blocks, database := node.DataDirs(m.repository)
+	free, total, err := m.space(database)
+	if err == nil && free <= reserve.NotForBlocks(total)+m.reserve.Missing(database) || m.noInodes(database) {
+		return database
+	}
+	return blocks
+}
+
+// tryWrite writes and removes a file, to detect a file system that has become read-only before a
+// real write fails.
+func tryWrite(dir string) error {
+	path := filepath.Join(dir, "write-test")
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write([]byte("this peer tries whether its folder can be written\n"))
+	return errors.Join(err, f.Close(), os.Remove(path))
+}
+
+func alert(name, message string) []api.Condition {
+	return []api.Condition{{Name: name, Message: message}}
+}

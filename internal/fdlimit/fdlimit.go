@@ -1,0 +1,50 @@
+package fdlimit
+
+import (
+	"fmt"
+	"syscall"
+)
+
+// Budget divides the file descriptors of a peer.
+type Budget struct {
+	PerAPI  int  // connections of each HTTP API
+	Cluster int  // connections of the cluster swarm
+	IPFS    int  // connections of the IPFS swarm; QUIC needs no descriptors
+	Scarce  bool // large stores may need more descriptors than are left
+}
+
+const (
+	// fixedDescriptors covers logs, listeners, and the files of a running compaction, snapshot or backup.
+	fixedDescriptors = 80
+	minDescriptors   = 256
+	maxPerAPI        = 4096
+	// storeDescriptors is the most that the pinset (512), tracker and IPFS node (1000 each) keep open.
+	storeDescriptors = 2512
+)
+
+// ForPeer returns the budget of one of the given number of peers in this process. The Go runtime
+// has already raised the soft limit to the hard limit.
+func ForPeer(peers int) (Budget, error) {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		return Budget{}, fmt.Errorf("read the open file limit: %w", err)
+	}
+	return divide(int(min(limit.Cur, 1<<20)) / max(1, peers))
+}
+
+func divide(total int) (Budget, error) {
+	if total < minDescriptors {
+		return Budget{}, fmt.Errorf("the open file limit allows %d descriptors, but a peer needs at least %d (65536 recommended): "+
+			"raise LimitNOFILE in the systemd unit, 'ulimit -n', or --ulimit nofile of the container", total, minDescriptors)
+	}
+	rest := total - fixedDescriptors
+	scarce := rest < storeDescriptors*3/2
+	// The stores come first, but some descriptors are always left for connections.
+	rest = max(rest-storeDescriptors, rest/3, minDescriptors-fixedDescriptors)
+	return Budget{
+		Scarce:  scarce,
+		PerAPI:  min(maxPerAPI, rest/16), // there are four APIs
+		Cluster: rest / 8,
+		IPFS:    rest / 4,
+	}, nil
+}

@@ -1,0 +1,2 @@
+// Package logging builds a peer's loggers.
+package logging

@@ -1,0 +1,165 @@
+package peering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+)
+
+// pollInterval is the longest time between two checks of the membership.
+const pollInterval = 2 * time.Second
+
+// Monitor provides the leader's view of the members.
+type Monitor interface {
+	View() []api.PeerView
+	Changed() <-chan struct{}
+}
+
+// Updater passes the other members' IPFS nodes to this peer's node. A private node admits only
+// these, so they are saved in Dir: no reports arrive without a leader, and members that restart
+// together would otherwise refuse one another.
+type Updater struct {
+	Self     peer.ID
+	Dir      string
+	Monitor  Monitor
+	Members  func() []peer.ID
+	SetPeers func([]peer.AddrInfo)
+	Logger   *slog.Logger
+}
+
+// Run follows the membership until ctx is done.
+func (u Updater) Run(ctx context.Context) error {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	var last string
+	nodes, err := loadMemberNodes(u.Dir)
+	if err != nil {
+		u.Logger.Warn("cannot read the saved IPFS nodes of the members; each is admitted once its peer reports", "err", err)
+	}
+	for {
+		changed := u.Monitor.Changed()
+		nodes.update(u.Monitor.View(), u.Members())
+		delete(nodes, u.Self)
+		infos := nodes.list()
+		if now := fmt.Sprint(infos); now != last {
+			u.SetPeers(infos)
+			if err := nodes.save(u.Dir); err != nil {
+				u.Logger.Warn("cannot save the IPFS nodes of the members", "err", err)
+			}
+			last = now
+		}
+		select {
+		case <-changed:
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// memberNodes maps each member to its last reported IPFS node.
+type memberNodes map[peer.ID]peer.AddrInfo
+
+// loadMemberNodes reads the saved nodes. A missing or corrupt file yields an empty map. The file
+// needs no checksum: a node proves its ID with its key, so a corrupt ID admits no one.
+func loadMemberNodes(dir string) (memberNodes, error) {
+	var stored []memberNodeJSON
+	err := datadir.ReadJSON(filepath.Join(dir, datadir.NodesFile), &stored)
+	if errors.Is(err, os.ErrNotExist) {
+		return memberNodes{}, nil
+	}
+	if err != nil {
+		return memberNodes{}, err
+	}
+	nodes := memberNodes{}
+	for _, s := range stored {
+		if s.Member != "" && s.Node.ID != "" {
+			nodes[s.Member] = s.Node
+		}
+	}
+	return nodes, nil
+}
+
+type memberNodeJSON struct {
+	Member peer.ID       `json:"member"`
+	Node   peer.AddrInfo `json:"node"`
+}
+
+func (m memberNodes) save(dir string) error {
+	stored := []memberNodeJSON{}
+	for member, node := range m {
+		stored = append(stored, memberNodeJSON{member, node})
+	}
+	slices.SortFunc(stored, func(a, b memberNodeJSON) int { return cmp.Compare(a.Member, b.Member) })
+	return datadir.WriteJSON(filepath.Join(dir, datadir.NodesFile), stored)
+}
+
+// update applies the latest reports. A member without a report, as after a leader change, keeps its
+// node. While this peer's Raft log is still empty, the leader's view decides who is a member.
+func (m memberNodes) update(views []api.PeerView, members []peer.ID) {
+	reported := map[peer.ID]bool{}
+	for _, view := range views {
+		reported[view.Report.Peer] = true
+		if view.Report.IPFS != "" {
+			m[view.Report.Peer] = nodeAddrInfo(view.Report)
+		}
+	}
+	for id := range m {
+		gone := !slices.Contains(members, id)
+		if len(members) == 0 {
+			gone = len(views) > 0 && !reported[id]
+		}
+		if gone {
+			delete(m, id)
+		}
+	}
+}
+
+func (m memberNodes) list() []peer.AddrInfo {
+	infos := make([]peer.AddrInfo, 0, len(m))
+	for _, info := range m {
+		infos = append(infos, info)
+	}
+	slices.SortFunc(infos, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })
+	return infos
+}
+
+// Holders returns the IPFS nodes that probably have a pin's blocks: those of the other allocated
+// peers, and the pin's origins.
+func Holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
+	var out []peer.AddrInfo
+	for _, view := range views {
+		r := view.Report
+		if r.Peer == self || r.IPFS == "" || view.State.Lost() || !pin.AllocatedTo(r.Peer) {
+			continue
+		}
+		out = append(out, nodeAddrInfo(r))
+	}
+	for _, origin := range pin.Origins {
+		if info, err := peer.AddrInfoFromP2pAddr(origin); err == nil {
+			out = append(out, *info)
+		}
+	}
+	return out
+}
+
+func nodeAddrInfo(r api.PeerReport) peer.AddrInfo {
+	info := peer.AddrInfo{ID: r.IPFS}
+	for _, addr := range r.IPFSAddresses {
+		if transport, _ := peer.SplitAddr(addr); transport != nil {
+			info.Addrs = append(info.Addrs, transport)
+		}
+	}
+	return info
+}
