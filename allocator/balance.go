@@ -6,92 +6,89 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// slack is how far from the mean fill a peer is left alone, as a part of its capacity.
-const slack = 0.02
+// balanceTolerance is how far above the mean fill a peer may be without giving up replicas, as a
+// fraction of its capacity.
+const balanceTolerance = 0.02
 
-// Balance makes peers equally full, on paper: it says to whom a replica of a fuller peer
-// can go, and takes it as moved. Peers that can be given nothing take no part. It is not
-// safe for concurrent use.
+// Balance plans a rebalance. It finds destinations for the replicas of overfull peers and accounts
+// for each planned move. Peers that cannot take replicas are ignored. It is not safe for concurrent use.
 type Balance struct {
-	peers *Peers
-	used  []float64 // by place in peers
-	room  []float64 // the capacity; 0: it takes no part
-	gives []bool    // it takes nothing
+	peers      *Peers
+	used       []float64 // indexed like peers.all
+	capacity   []float64 // 0 for an ignored peer
+	sourceOnly []bool    // the peer receives no replicas
 }
 
-// Level is how full a peer is, in bytes.
+// Level is a peer's disk usage in bytes.
 type Level struct {
 	ID             peer.ID
 	Used, Capacity uint64
 }
 
-// NewBalance begins with what the candidates hold.
+// NewBalance returns a Balance that starts from the candidates' current usage.
 func NewBalance(p *Peers) *Balance {
-	b := &Balance{peers: p, used: make([]float64, len(p.all)), room: make([]float64, len(p.all)), gives: make([]bool, len(p.all))}
+	b := &Balance{peers: p, used: make([]float64, len(p.all)), capacity: make([]float64, len(p.all)), sourceOnly: make([]bool, len(p.all))}
 	for i := range p.all {
-		if c := &p.all[i]; !c.refused() {
-			b.used[i], b.room[i] = float64(c.Used), float64(c.Used)+float64(c.Free)
+		if c := &p.all[i]; !c.ineligible() {
+			b.used[i], b.capacity[i] = float64(c.Used), float64(c.Used)+float64(c.Free)
 		}
 	}
 	return b
 }
 
-// Holds corrects what a peer holds: garbage does not count, for it goes by itself.
+// Holds caps a peer's usage at the bytes of its pins, since GC will free the rest.
 func (b *Balance) Holds(id peer.ID, bytes uint64) {
 	if i, known := b.peers.at[id]; known {
 		b.used[i] = min(b.used[i], float64(bytes))
 	}
 }
 
-// GivesOnly says that a peer is one of those that are too full. It takes nothing in
-// return, also when it has given a little too much: else that would move twice.
+// GivesOnly marks a peer as a source. It receives no replicas even if it ends up below the mean, so
+// that no data moves twice.
 func (b *Balance) GivesOnly(id peer.ID) {
 	if i, known := b.peers.at[id]; known {
-		b.gives[i] = true
+		b.sourceOnly[i] = true
 	}
 }
 
-// mean is how full all peers are together.
+// mean returns the fill of all peers combined.
 func (b *Balance) mean() float64 {
-	used, room := 0.0, 0.0
-	for i := range b.room {
-		if b.room[i] > 0 {
-			used, room = used+b.used[i], room+b.room[i]
+	used, space := 0.0, 0.0
+	for i := range b.capacity {
+		if b.capacity[i] > 0 {
+			used, space = used+b.used[i], space+b.capacity[i]
 		}
 	}
-	return used / max(room, 1)
+	return used / max(space, 1)
 }
 
-// Surplus is how much a peer shall give away, because it is fuller than the mean; 0: it
-// is not, or by too little to matter. It stays above the mean a little, so that the
-// others have room for all of it below.
+// Surplus returns the bytes that a peer should give up, or 0 if it is within the tolerance. It
+// leaves the peer slightly above the mean, so that the others can take everything and stay below it.
 func (b *Balance) Surplus(id peer.ID) uint64 {
 	i, known := b.peers.at[id]
-	if !known || b.room[i] == 0 {
+	if !known || b.capacity[i] == 0 {
 		return 0
 	}
-	if over := b.used[i] - b.mean()*b.room[i]; over > slack*b.room[i] {
-		return uint64(over - slack/2*b.room[i])
+	if over := b.used[i] - b.mean()*b.capacity[i]; over > balanceTolerance*b.capacity[i] {
+		return uint64(over - balanceTolerance/2*b.capacity[i])
 	}
 	return 0
 }
 
-// Imbalance is by how much of its capacity the fullest peer is above the mean, from 0
-// to 1.
+// Imbalance returns how far the fullest peer is above the mean fill, from 0 to 1.
 func (b *Balance) Imbalance() float64 {
-	mean, most := b.mean(), 0.0
-	for i := range b.room {
-		if b.room[i] > 0 {
-			most = max(most, b.used[i]/b.room[i]-mean)
+	mean, limit := b.mean(), 0.0
+	for i := range b.capacity {
+		if b.capacity[i] > 0 {
+			limit = max(limit, b.used[i]/b.capacity[i]-mean)
 		}
 	}
-	return most
+	return limit
 }
 
-// Give finds who can take the replica of so many bytes that one of a pin's holders has,
-// and counts it there. It is a peer that stays below the mean with it, complies with
-// what the pin wishes for, and shares no more with the other holders than the one that
-// gives. Of several it is the one that shares least, then that with the highest score.
+// Give picks a destination for the replica on from, and accounts for the move. The destination
+// stays below the mean fill, meets the pin's constraints, and shares no more failure domains with
+// the other holders than from does. The least overlap wins, then the highest score.
 func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found bool) {
 	giver, known := b.peers.at[from]
 	if !known {
@@ -105,15 +102,15 @@ func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found
 		}
 	}
 	mean, size := b.mean(), float64(bytes)
-	best, least, top := -1, s.crowd(giver), 0.0
-	for i := range b.room {
-		gap := mean*b.room[i] - b.used[i]
-		if b.gives[i] || i == giver || gap < size || gap <= 0 || s.all[i].Resting || s.weights[i] == 0 || s.misfit(i) || s.has(i) {
+	best, minPenalty, top := -1, s.penalty(giver), 0.0
+	for i := range b.capacity {
+		gap := mean*b.capacity[i] - b.used[i]
+		if b.sourceOnly[i] || i == giver || gap < size || gap <= 0 || s.all[i].Resting || s.weights[i] == 0 || s.violates(i) || s.has(i) {
 			continue
 		}
-		near, score := s.crowd(i), score(gap, draw(s.key, s.hashes[i]))
-		if near < least || near == least && score > top {
-			best, least, top = i, near, score
+		penalty, score := s.penalty(i), score(gap, draw(s.key, s.hashes[i]))
+		if penalty < minPenalty || penalty == minPenalty && score > top {
+			best, minPenalty, top = i, penalty, score
 		}
 	}
 	if best < 0 {
@@ -124,12 +121,12 @@ func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found
 	return s.all[best].ID, true
 }
 
-// Levels are how full the peers are that take part.
+// Levels returns the planned usage of the participating peers.
 func (b *Balance) Levels() []Level {
 	var out []Level
-	for i := range b.room {
-		if b.room[i] > 0 {
-			out = append(out, Level{ID: b.peers.all[i].ID, Used: uint64(math.Max(0, b.used[i])), Capacity: uint64(b.room[i])})
+	for i := range b.capacity {
+		if b.capacity[i] > 0 {
+			out = append(out, Level{ID: b.peers.all[i].ID, Used: uint64(math.Max(0, b.used[i])), Capacity: uint64(b.capacity[i])})
 		}
 	}
 	return out

@@ -12,20 +12,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Reason says why one peer holds the pin or does not.
+// Reason explains why one peer was or was not chosen.
 type Reason struct {
 	Peer   peer.ID
 	Tags   map[string]string
 	Chosen bool
-	Score  int // of this pin; 100 for the highest, 0 if it can be given nothing
+	Score  int // relative to the best peer's 100; 0 if the peer is not eligible
 	Text   string
 }
 
-// Explain says why Place decides as it does: for each candidate, in their order,
-// then for peers of the request that are none. Errors: those of Place, with the
-// reasons as far as there are any.
+// Explain returns the reasons for Place's decision: one per candidate, in order, then one per
+// unknown peer named in the request. On error it returns Place's error along with the reasons it has.
 func (p *Peers) Explain(r Request) ([]Reason, error) {
-	s, err := p.settle(r)
+	s, err := p.place(r)
 	var out []Reason
 	if s == nil {
 		for i := range p.all {
@@ -42,7 +41,7 @@ func (p *Peers) Explain(r Request) ([]Reason, error) {
 		}
 	}
 	for i := range s.all {
-		reason := Reason{Peer: s.all[i].ID, Tags: s.all[i].Tags, Chosen: s.has(i), Text: s.text(i)}
+		reason := Reason{Peer: s.all[i].ID, Tags: s.all[i].Tags, Chosen: s.has(i), Text: s.reasonText(i)}
 		if s.weights[i] > 0 {
 			reason.Score = max(1, int(100*s.score(i)/top))
 		}
@@ -54,7 +53,7 @@ func (p *Peers) Explain(r Request) ([]Reason, error) {
 		case s.Copied:
 			out = append(out, Reason{Peer: id, Text: "dropped: it is not a peer of this cluster"})
 		default:
-			out = append(out, Reason{Peer: id, Chosen: true, Text: "kept: it is not a peer of this cluster any more, but may have the last copy"})
+			out = append(out, Reason{Peer: id, Chosen: true, Text: "kept: it is no longer a peer of this cluster, but may have the last copy"})
 		}
 	}
 	for _, id := range s.Prefer {
@@ -65,11 +64,11 @@ func (p *Peers) Explain(r Request) ([]Reason, error) {
 	return out, err
 }
 
-// text is what became of a peer, in words.
-func (s *placement) text(i int) string {
+// reasonText explains the outcome for peer i.
+func (s *placement) reasonText(i int) string {
 	for _, c := range slices.Concat(s.chosen, s.dropped) {
 		if c.peer == i {
-			return s.verdict(c)
+			return s.verdictText(c)
 		}
 	}
 	switch c := &s.all[i]; {
@@ -80,26 +79,26 @@ func (s *placement) text(i int) string {
 	case c.Free == 0:
 		return "not usable: it has no free space"
 	case s.Levels && c.NoLevels:
-		return "not usable: its IPFS node runs elsewhere and cannot keep some levels of a DAG"
+		return "not usable: its external IPFS node does not support depth-limited pins"
 	case !c.HasRoom(&s.Request):
-		return fmt.Sprintf("not usable: it has %s free%s, and the pin has %s", humanize.IBytes(c.Free), c.litter(), s.Size())
-	case !c.takes(&s.Request):
-		return fmt.Sprintf("not usable: it fetches pins of %s at most (pins.max_size), and this one is larger", humanize.IBytes(c.Most))
+		return fmt.Sprintf("not usable: it has %s free%s, and the pin's size is %s", humanize.IBytes(c.Free), c.spaceDetails(), s.Size())
+	case !c.accepts(&s.Request):
+		return fmt.Sprintf("not usable: the pin exceeds its size limit of %s (pins.max_size)", humanize.IBytes(c.Most))
 	}
-	if s.misfit(i) {
-		return "not chosen: the pin requires or avoids other tags"
+	if s.violates(i) {
+		return "not chosen: its tags do not meet the pin's require or avoid constraints"
 	}
 	if s.all[i].Resting {
-		return "not chosen: it is in maintenance, and others are enough for the minimum"
+		return "not chosen: it is in maintenance, and other peers meet the minimum"
 	}
-	text := fmt.Sprintf("not chosen: %d %s enough, and others come before it", s.Max, english.PluralWord(s.Max, "replica is", "replicas are"))
+	text := fmt.Sprintf("not chosen: %d %s enough, and other peers rank higher", s.Max, english.PluralWord(s.Max, "replica is", "replicas are"))
 	if shared := s.sharedWith(i); shared != "" {
 		text += "; it shares " + shared + " with another holder"
 	}
 	return text
 }
 
-// sharedWith names the smallest domain that a peer has in common with a holder.
+// sharedWith names the smallest failure domain that peer i shares with a holder.
 func (s *placement) sharedWith(i int) string {
 	level := 0
 	for _, c := range s.chosen {
@@ -110,7 +109,7 @@ func (s *placement) sharedWith(i int) string {
 			}
 		}
 	}
-	for ; level > 0; level-- { // a tag that it lacks says nothing
+	for ; level > 0; level-- { // skip tags that the peer lacks
 		if tag := s.domains.tags[level-1]; s.all[i].Tags[tag] != "" {
 			return tag + " " + s.all[i].Tags[tag]
 		}
@@ -118,7 +117,7 @@ func (s *placement) sharedWith(i int) string {
 	return ""
 }
 
-func (s *placement) verdict(c choice) string {
+func (s *placement) verdictText(c choice) string {
 	switch c.why {
 	case keptLive:
 		if holder := &s.all[c.peer]; !holder.Usable && holder.Why != "" {
@@ -126,71 +125,71 @@ func (s *placement) verdict(c choice) string {
 		}
 		return "kept: it was chosen before, and is up"
 	case keptAbsent:
-		return "kept: it is not live, but nobody can take its place"
+		return "kept: it is not live, but no peer can replace it"
 	case keptLast:
 		return "kept: it is not live, but may have the last copy"
 	case keptLeaving:
-		return "kept: it is leaving, and holds its replica until others have it"
+		return "kept: it is leaving, and keeps its replica until other peers have a copy"
 	case keptDoubted:
-		return "kept: it says that it has the pin, and could not show it; others are chosen as if it had none"
+		return "kept: it failed storage proofs, so other peers are chosen as if it had no copy"
 	case keptMisplaced:
-		return "kept: the pin shall be elsewhere, and stays here until others have it"
-	case keptMisfit:
-		return "kept: the pin requires or avoids other tags, but too few peers comply"
-	case chosenMisfit:
-		return "chosen: the pin requires or avoids other tags, but too few peers comply"
+		return "kept: the pin is moving off it, and stays until other peers have a copy"
+	case keptViolating:
+		return "kept: its tags do not meet the pin's constraints, but too few peers do"
+	case chosenViolating:
+		return "chosen: its tags do not meet the pin's constraints, but too few peers do"
 	case chosenPreferred:
 		return "chosen: the request prefers it"
-	case droppedSpare:
-		return fmt.Sprintf("dropped: there are more than %d live replicas, and others come before it", s.Max)
+	case droppedExcess:
+		return fmt.Sprintf("dropped: there are more than %d live replicas, and other peers rank higher", s.Max)
 	case droppedAbsent:
-		return "dropped: it is not live, and others took its place"
+		return "dropped: it is not live, and other peers replaced it"
 	}
 	for i, weight := range s.weights {
-		if weight > 0 && !s.has(i) && s.before(i, c.peer) {
-			return "chosen: the highest score of those that share least with the other holders"
+		if weight > 0 && !s.has(i) && s.outscores(i, c.peer) {
+			return "chosen: the highest score among the peers that share the fewest failure domains with other holders"
 		}
 	}
 	return "chosen: the highest score by content and free space"
 }
 
-// maxNamed bounds the peers that an error names.
-const maxNamed = 8
+// maxPeersInError limits the peers listed in an error.
+const maxPeersInError = 8
 
-func (s *placement) notEnough() error {
+func (s *placement) notEnoughPeersError() error {
 	var able, refused []string
 	for i := range s.all {
 		if id := s.all[i].ID; s.has(i) {
 			able = append(able, id.String())
 		} else {
-			refused = append(refused, fmt.Sprintf("%s is %s", id, s.text(i)))
+			refused = append(refused, fmt.Sprintf("%s is %s", id, s.reasonText(i)))
 		}
 	}
 	for _, id := range s.Have {
 		if _, known := s.at[id]; !known {
-			refused = append(refused, fmt.Sprintf("%s is not a peer of this cluster any more", id))
+			refused = append(refused, fmt.Sprintf("%s is no longer a peer of this cluster", id))
 		}
 	}
 	what := "pin " + s.Cid.String()
 	if s.Near != "" {
-		what = "what is added" // its CID comes later, and this one is nobody's
+		what = "the added content" // s.Cid is only a placeholder
 	}
 	text := fmt.Sprintf("%s needs at least %d peers, but %d can hold it", what, s.Min, len(able))
 	if len(able) > 0 {
-		text += ": " + named(able, ", ")
+		text += ": " + joinLimited(able, ", ")
 	}
 	if len(refused) > 0 {
-		text += "; " + named(refused, "; ")
+		text += "; " + joinLimited(refused, "; ")
 	}
 	if free, lacks := s.emptiest(); lacks {
-		text += fmt.Sprintf("; it has %s; the emptiest of the others has %s free", s.Size(), humanize.IBytes(free))
+		text += fmt.Sprintf("; its size is %s; the emptiest other peer has %s free", s.Size(), humanize.IBytes(free))
 	}
-	return api.Errorf(api.CodeNotEnoughPeers, "%s. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' shows them)", text)
+	return api.Errorf(api.CodeNotEnoughPeers, "%s. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", text)
 }
 
-func named(texts []string, separator string) string {
-	if more := len(texts) - maxNamed; more > 0 {
-		texts = append(slices.Clone(texts[:maxNamed]), fmt.Sprintf("and %d more", more))
+func joinLimited(texts []string, separator string) string {
+	if more := len(texts) - maxPeersInError; more > 0 {
+		texts = append(slices.Clone(texts[:maxPeersInError]), fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(texts, separator)
 }

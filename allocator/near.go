@@ -1,19 +1,19 @@
 package allocator
 
-// nearShare is what part of its share of new pins a peer must be due, and of the mean free
-// space it must have, to hold what comes in at it.
-const nearShare = 0.5
+// minLocalShare is the fraction of its normal weight, and of the mean free space, that a peer needs
+// to be preferred for content added through it.
+const minLocalShare = 0.5
 
-// roomy says whether a peer can hold what comes in at it: one that takes all of a cluster's
-// adds must not be full before the others, and a small one not end what fits elsewhere.
-func (s *placement) roomy(i int) bool {
+// canKeepLocal reports whether peer i should hold content added through it. A peer that receives
+// all adds must not fill up first, and a small peer must not fail an add that fits elsewhere.
+func (s *placement) canKeepLocal(i int) bool {
 	free, peers := 0.0, 0.0
 	for j := range s.all {
-		if !s.all[j].refused() {
+		if !s.all[j].ineligible() {
 			free += float64(s.all[j].Free)
 			peers++
 		}
 	}
 	own := float64(s.all[i].Free)
-	return s.weights[i] >= own*nearShare && own*peers >= free*nearShare
+	return s.weights[i] >= own*minLocalShare && own*peers >= free*minLocalShare
 }

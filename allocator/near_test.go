@@ -17,9 +17,9 @@ func TestNearKeepsPeersEven(t *testing.T) {
 	for i := range all {
 		all[i].Free = capacity
 	}
-	near, held := all[0].ID, 0
+	penalty, held := all[0].ID, 0
 	for n := range adds {
-		decision, err := allocator.NewPeers(all, nil).Place(allocator.Request{Cid: testCid(n), Min: 2, Max: 2, Near: near})
+		decision, err := allocator.NewPeers(all, nil).Place(allocator.Request{Cid: testCid(n), Min: 2, Max: 2, Near: penalty})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +28,7 @@ func TestNearKeepsPeersEven(t *testing.T) {
 				all[i].Free, all[i].Used = all[i].Free-size, all[i].Used+size
 			}
 		}
-		if slices.Contains(decision.Allocations, near) {
+		if slices.Contains(decision.Allocations, penalty) {
 			held++
 		}
 		if n == 20 && held < n {

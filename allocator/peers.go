@@ -10,97 +10,93 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Candidate is one peer as the one who decides sees it.
+// Candidate is the allocator's view of one peer.
 type Candidate struct {
 	ID     peer.ID
-	Free   uint64 // bytes that new replicas may take
-	Coming uint64 // bytes that it was given and has not fetched yet, about: these are not free for others
-	// Garbage are bytes that a collection may free, when replicas need them. It does not
-	// make a full peer one that gets replicas.
+	Free   uint64 // bytes available for new replicas
+	Coming uint64 // estimated bytes allocated but not yet fetched; they reduce Free
+	// Garbage is the bytes that GC could free. It does not make a peer with no free space eligible.
 	Garbage uint64
-	Used    uint64 // bytes that it holds, or was given and will fetch; 0: not known
-	Usable  bool   // may be given new replicas: up, healthy, not excluded
-	Live    bool   // what it holds counts: it has its replicas now, or will be back in time
-	// Leaving says that its replicas go to others. It gets none, and others are
-	// chosen as if it held none; but what it holds while it is live stays, beside
-	// them, until whoever moves it has seen that they have it.
+	Used    uint64 // bytes stored plus Coming; 0 if unknown
+	Usable  bool   // may get new replicas: up, healthy and not excluded
+	Live    bool   // its replicas count: it is up, or expected back soon
+	// Leaving marks a peer that is being drained. It gets no new replicas and its own do not count, but
+	// while it is live it stays allocated until the caller has seen the new copies complete.
 	Leaving bool
-	// Resting says that it may be away for a while soon. It keeps what it holds, and
-	// gets new replicas only as far as the minimum of a pin needs it.
+	// Resting marks a peer in maintenance. It keeps its replicas and gets new ones only to meet a pin's
+	// minimum.
 	Resting bool
-	Most    uint64 // bytes of the largest pin that it fetches; 0: any
-	// NoLevels says that it cannot have pins of some levels of a DAG.
+	Most    uint64 // size limit in bytes for pins that it fetches; 0 means no limit
+	// NoLevels is true if the peer does not support depth-limited pins.
 	NoLevels bool
 	Tags     map[string]string
-	Silent   bool   // it has not told its tags yet, which are taken for right
-	Why      string // why it is not Usable, for the messages; may be empty
+	Silent   bool   // it has not reported its tags, and is assumed to meet any constraint
+	Why      string // why it is not Usable, for messages; may be empty
 }
 
-// refused says that the peer may not be given a new replica.
-func (c *Candidate) refused() bool { return !c.Usable || c.Free == 0 || c.Leaving }
+// ineligible reports whether the peer can take no new replicas.
+func (c *Candidate) ineligible() bool { return !c.Usable || c.Free == 0 || c.Leaving }
 
-// Peers are the candidates of many decisions. Making them costs as much as some
-// decisions do, so who has many pins to place makes them once. They are safe for
-// concurrent use.
+// Peers is a set of candidates prepared for placement. Preparation costs as much as several
+// decisions, so reuse it for many pins. It is safe for concurrent use.
 type Peers struct {
 	all     []Candidate
-	at      map[peer.ID]int // the place of each in all
-	weights []float64       // 0: it gets nothing new
-	taken   uint64          // bytes of a pin that each takes which gets anything new
-	hashes  []uint64        // of the IDs
+	at      map[peer.ID]int // index into all
+	weights []float64       // 0 for an ineligible peer
+	fitsAll uint64          // largest pin size that every eligible peer accepts
+	hashes  []uint64        // hashes of the peer IDs
 	domains domains
 }
 
-// NewPeers prepares the candidates. Replicas are spread over the values of the
-// first tag in spread, then, where two share one, over those of the next.
+// NewPeers prepares candidates for placement. Replicas are spread across the values of the first
+// tag in spread, then of the next tag within each value.
 func NewPeers(candidates []Candidate, spread []string) *Peers {
-	p := &Peers{all: make([]Candidate, 0, len(candidates)), at: make(map[peer.ID]int, len(candidates)), taken: math.MaxUint64}
+	p := &Peers{all: make([]Candidate, 0, len(candidates)), at: make(map[peer.ID]int, len(candidates)), fitsAll: math.MaxUint64}
 	for _, c := range candidates {
 		if _, twice := p.at[c.ID]; twice {
-			continue // a peer counts once; what was said first holds
+			continue // the first entry wins
 		}
-		if !c.refused() {
-			p.taken = min(p.taken, c.atMost())
+		if !c.ineligible() {
+			p.fitsAll = min(p.fitsAll, c.maxAccepted())
 		}
 		p.at[c.ID] = len(p.all)
 		p.all = append(p.all, c)
 		p.hashes = append(p.hashes, mix(fnv64(string(c.ID))))
 	}
-	p.weights = weigh(p.all)
-	p.domains = divide(p.all, spread)
+	p.weights = computeWeights(p.all)
+	p.domains = newDomains(p.all, spread)
 	return p
 }
 
 const (
-	// pull is how hard peers are drawn to one fill: one that is a hundredth of its capacity
-	// behind gets half as much again as its share.
-	pull = 50
-	// most bounds that: a new peer shall not have to take all new pins at once.
-	most = 2
-	// least is for who is ahead. It is not nothing: a pin may want just these peers.
-	least = 1.0 / 20
+	// fillGain scales the weight correction: a peer that is 1% of its capacity below the common fill
+	// gets 50% more than its share.
+	fillGain = 50
+	// maxWeightFactor keeps a new, empty peer from getting all new pins.
+	maxWeightFactor = 2
+	// minWeightFactor is above zero because a pin may need exactly the fullest peers.
+	minWeightFactor = 1.0 / 20
 )
 
-// weigh returns the weight of each peer: its free bytes, and more for those that are
-// less full than the others. Free space alone evens out too late: as long as there is
-// much of it everywhere, those who got large pins go on getting as many as the others.
+// computeWeights returns each peer's free space, scaled up for emptier peers and down for fuller
+// ones. Free space alone converges too slowly: while all disks are mostly empty, a peer that got
+// large pins would keep getting as many as the others.
 //
-// What some get more the others get less: together they weigh as much as their free bytes.
-// So no peer gets more than most times its share, however many are ahead, and these are
-// still told apart while a new one fills up.
-func weigh(all []Candidate) []float64 {
+// The weights sum to the total free space. So no peer gets more than maxWeightFactor times its
+// share, and the fuller peers still differ in weight while a new one fills up.
+func computeWeights(all []Candidate) []float64 {
 	out, fill, free := make([]float64, len(all)), make([]float64, len(all)), 0.0
 	for i := range all {
-		if c := &all[i]; !c.refused() {
+		if c := &all[i]; !c.ineligible() {
 			fill[i] = float64(c.Used) / (float64(c.Used) + float64(c.Free))
 			free += float64(c.Free)
 		}
 	}
-	for low, high := 0.0, 1.0; high-low > 1e-5; { // looks for the fill at which a peer gets its share
+	for low, high := 0.0, 1.0; high-low > 1e-5; { // bisect for the fill at which the factor is 1
 		level, sum := (low+high)/2, 0.0
 		for i := range all {
-			if c := &all[i]; !c.refused() {
-				out[i] = float64(c.Free) * min(max(1+pull*(level-fill[i]), least), most)
+			if c := &all[i]; !c.ineligible() {
+				out[i] = float64(c.Free) * min(max(1+fillGain*(level-fill[i]), minWeightFactor), maxWeightFactor)
 				sum += out[i]
 			}
 		}
@@ -113,19 +109,17 @@ func weigh(all []Candidate) []float64 {
 	return out
 }
 
-// domains say which peers fail together, on each of some levels: the first is the
-// largest, such as a zone, and those of the next are within it.
+// domains assigns peers to nested failure domains, largest first (for example zone, then rack).
 type domains struct {
-	tags []string // one for each level
-	of   []int32  // as many numbers for each peer; who shares one shares those before it
+	tags []string // one per level
+	of   []int32  // len(tags) domain IDs per peer; equal IDs imply equal outer domains
 }
 
-// at are the domains of a peer.
+// at returns the domain IDs of peer i.
 func (d *domains) at(i int) []int32 { return d.of[i*len(d.tags) : (i+1)*len(d.tags)] }
 
-// divide puts the peers into the domains that their tags name. Peers without a tag
-// are one domain together: nothing says that they do not share a rack.
-func divide(all []Candidate, tags []string) domains {
+// newDomains groups peers by their tags. Peers without a tag form one domain, since they may share a rack.
+func newDomains(all []Candidate, tags []string) domains {
 	tags = tags[:min(len(tags), api.MaxSpreadBy)]
 	type domain struct {
 		within int32
@@ -149,28 +143,28 @@ func divide(all []Candidate, tags []string) domains {
 	return out
 }
 
-// shared says how near two peers are: 0 if they have no domain in common. Sums
-// of it compare by the largest domain first.
-func (d *domains) shared(a, b int) (near uint64) {
+// overlap scores the domains that two peers share; 0 means none. In a sum of overlaps, a larger
+// domain outweighs all smaller ones.
+func (d *domains) overlap(a, b int) (penalty uint64) {
 	x, y := d.at(a), d.at(b)
 	for level := range x {
 		if x[level] != y[level] {
 			break
 		}
-		near += 1 << (levelBits * (api.MaxSpreadBy - 1 - level))
+		penalty += 1 << (levelBits * (api.MaxSpreadBy - 1 - level))
 	}
-	return near
+	return penalty
 }
 
 const (
-	levelBits = 15 // room for so many replicas, on each level
-	// misfit is worse than any nearness: the pin does not want to be there.
-	misfit = 1 << 62
+	levelBits = 15 // bits for counting replicas at each level
+	// violationPenalty exceeds any overlap. It is added for a peer that violates the pin's constraints.
+	violationPenalty = 1 << 62
 )
 
-// fits says whether tags have what a pin requires, and nothing that it avoids. Both
-// are TAG=VALUE; of several required values of one tag each will do.
-func fits(tags map[string]string, require, avoid []string) bool {
+// tagsMatch reports whether tags meet the TAG=VALUE constraints. If require lists several values
+// for a tag, any of them matches.
+func tagsMatch(tags map[string]string, require, avoid []string) bool {
 	for _, term := range avoid {
 		if name, value, _ := strings.Cut(term, "="); tags[name] == value {
 			return false
@@ -185,5 +179,5 @@ func fits(tags map[string]string, require, avoid []string) bool {
 	return true
 }
 
-// Candidates returns what the peers were made from, each once.
+// Candidates returns a copy of the candidates, without duplicates.
 func (p *Peers) Candidates() []Candidate { return slices.Clone(p.all) }

@@ -9,69 +9,64 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Request is what is known of a pin.
+// Request describes the pin to place.
 type Request struct {
 	Cid      cid.Cid
-	Min, Max int       // replicas, defaults resolved: both above 0, or both -1 for every peer
-	Prefer   []peer.ID // the user's wish: these first, in this order, as far as they are usable
-	Near     peer.ID   // where content is added, whose Cid nobody knows yet: first where there is no such wish, unless it is fuller than others
-	Have     []peer.ID // present allocations
-	Bytes    uint64    // that the pin has, at least; 0: not known
-	More     bool      // it has more than Bytes, and nobody knows how much
-	Levels   bool      // it keeps some levels of a DAG
-	// Copied says that a live holder has all of the content. Else those that are not
-	// live may have the last copy, and stay, also when they are no peers any more.
+	Min, Max int       // replication factors: both positive, or both -1 for every peer
+	Prefer   []peer.ID // peers requested by the user, chosen first and in order if usable
+	Near     peer.ID   // the peer that content is added through; preferred if Prefer is empty and it has space
+	Have     []peer.ID // current allocations
+	Bytes    uint64    // the pin's size; 0 if unknown
+	More     bool      // Bytes is only a lower bound
+	Levels   bool      // the pin is depth-limited
+	// Copied is true if a live holder has a complete copy. Otherwise holders that are not live, even
+	// removed ones, stay allocated because they may have the last copy.
 	Copied bool
-	// Status is how far a holder is with the pin, as it says itself; nil: none was asked.
-	// When there are too many, those go first that do not have it whole, and those that do
-	// not say only when one that stays has it.
+	// Status returns a holder's reported status; it may be nil. If there are too many holders,
+	// incomplete ones are dropped first, and those with unknown status only if a remaining holder is complete.
 	Status func(peer.ID) api.TrackerStatus
-	// Giving is a holder that gives its replica to another one of Have. Like one that is
-	// leaving it counts as if it held none, and stays beside the others until they have it.
+	// Giving is a holder whose replica a rebalance is moving to another peer in Have. It is treated
+	// like a Leaving peer.
 	Giving peer.ID
-	// Doubted are those of Have that say that they have the pin, and could not show it. Each
-	// counts as if it held none, and stays beside the others.
+	// Doubted lists the holders that failed storage proofs. They stay allocated but do not count as replicas.
 	Doubted []peer.ID
 
-	// What the pin wishes of its holders' tags. Holders that do not comply go to
-	// others that do, and new ones do not comply only as far as Min needs them.
+	// Placement constraints. Holders that violate them are replaced, and violating peers are chosen
+	// only to reach Min.
 	Require, Avoid []string // TAG=VALUE
-	SpreadBy       []string // instead of the tags that the peers were made with
+	SpreadBy       []string // overrides the tags given to NewPeers
 }
 
-// Decision says who should hold the pin. Allocations are the kept peers in the
-// order of Have, then the added ones, best first; empty for every peer.
+// Decision is the result of Place. Allocations lists the kept peers in the order of Have, then the
+// added ones, best first. It is empty for a pin on every peer.
 type Decision struct {
 	Allocations    []peer.ID
-	Added, Dropped []peer.ID // the difference to Have
-	// Misplaced are those of Allocations that can go when the others have the pin.
+	Added, Dropped []peer.ID // relative to Have
+	// Misplaced lists the allocations that can be dropped once the others are complete.
 	Misplaced []peer.ID
-	// Unmet are those that stay although the pin requires or avoids other tags.
+	// Unmet lists the allocations that violate the pin's constraints and have no replacement.
 	Unmet []peer.ID
-	// Unsized says that the size of the pin is not known, and that one of Added would not
-	// take it if it was as large as what some holder has.
+	// Unsized is true if the pin's size is unknown and it might not fit on a peer in Added.
 	Unsized bool
 }
 
-// Place decides. It keeps live replicas unless there are more than Max, and
-// fills up to Max with usable peers, spread over domains. Of content that is Copied a
-// replica that is not live is kept only while nobody takes its place. Beyond Max are
-// kept the replicas of peers that are leaving, and those that may be the last.
-// Errors: invalid for factors that make no sense, not_enough_peers when fewer than
-// Min peers can hold it.
+// Place chooses the holders of a pin. It keeps up to Max live replicas and fills up to Max with
+// usable peers, spread across failure domains. Beyond Max it keeps leaving peers and those that may
+// have the last copy. If the pin is Copied, a holder that is not live is kept only until it is replaced.
 //
-// The answer depends on the peers and the request alone.
+// The result depends only on the peers and the request. Errors: invalid for bad replication
+// factors; not_enough_peers if fewer than Min peers qualify.
 func (p *Peers) Place(r Request) (Decision, error) {
-	s, err := p.settle(r)
+	s, err := p.place(r)
 	if s == nil || err != nil {
 		return Decision{}, err
 	}
 	return s.decision(), nil
 }
 
-// settle decides; nil: every peer holds the pin. What it came to is there with
-// not_enough_peers, too.
-func (p *Peers) settle(r Request) (*placement, error) {
+// place runs the placement steps. It returns nil for a pin on every peer, and the partial placement
+// along with not_enough_peers.
+func (p *Peers) place(r Request) (*placement, error) {
 	if r.Min == api.Everywhere && r.Max == api.Everywhere {
 		return nil, nil
 	}
@@ -84,40 +79,39 @@ func (p *Peers) settle(r Request) (*placement, error) {
 	s.addByScore()
 	leaving := s.keepLeaving()
 	if len(s.chosen) < r.Min {
-		return s, s.notEnough()
+		return s, s.notEnoughPeersError()
 	}
 	s.keepAbsent(r.Max + leaving)
 	return s, nil
 }
 
-// placement is one decision while it is made. Peers are named by their place in
-// Peers.all.
+// placement is the state of one decision. Peers are identified by their index in Peers.all.
 type placement struct {
 	*Peers
 	Request
-	domains domains
-	weights []float64 // 0: it does not get this pin anew
-	misfits []bool    // nil: none
-	key     uint64
-	chosen  []choice
-	dropped []choice
+	domains    domains
+	weights    []float64 // 0 if the peer cannot get a new replica of this pin
+	violations []bool    // peers that violate the constraints; nil if there are no constraints
+	key        uint64
+	chosen     []choice
+	dropped    []choice
 }
 
 func newPlacement(p *Peers, r Request) *placement {
 	s := &placement{Peers: p, Request: r, domains: p.domains, weights: p.weightsFor(&r), key: contentKey(r.Cid), chosen: make([]choice, 0, min(r.Max, len(p.all)))}
 	if len(r.SpreadBy) > 0 {
-		s.domains = divide(p.all, r.SpreadBy)
+		s.domains = newDomains(p.all, r.SpreadBy)
 	}
 	if len(r.Require)+len(r.Avoid) > 0 {
-		s.misfits = make([]bool, len(p.all))
+		s.violations = make([]bool, len(p.all))
 		for i := range p.all {
-			s.misfits[i] = !p.all[i].Silent && !fits(p.all[i].Tags, r.Require, r.Avoid)
+			s.violations[i] = !p.all[i].Silent && !tagsMatch(p.all[i].Tags, r.Require, r.Avoid)
 		}
 	}
 	return s
 }
 
-// choice is what became of a peer, and why.
+// choice is the outcome for one peer.
 type choice struct {
 	peer int
 	why  verdict
@@ -132,11 +126,11 @@ const (
 	keptLeaving
 	keptDoubted
 	keptMisplaced
-	keptMisfit
+	keptViolating
 	chosenPreferred
 	chosenByScore
-	chosenMisfit
-	droppedSpare
+	chosenViolating
+	droppedExcess
 	droppedAbsent
 )
 
@@ -146,9 +140,11 @@ func (s *placement) has(i int) bool {
 	return slices.ContainsFunc(s.chosen, func(c choice) bool { return c.peer == i })
 }
 
-func (s *placement) was(why verdict, i int) bool { return slices.Contains(s.dropped, choice{i, why}) }
+func (s *placement) wasDropped(why verdict, i int) bool {
+	return slices.Contains(s.dropped, choice{i, why})
+}
 
-// holders yields the present holders that are candidates and not chosen yet.
+// holders yields the current holders that are candidates and not yet chosen.
 func (s *placement) holders(yield func(int) bool) {
 	for n, id := range s.Have {
 		i, known := s.at[id]
@@ -158,37 +154,35 @@ func (s *placement) holders(yield func(int) bool) {
 	}
 }
 
-// score is that of a peer for this pin.
+// score returns peer i's rendezvous score for this pin.
 func (s *placement) score(i int) float64 {
 	weight := s.weights[i]
-	if weight == 0 { // it holds the pin, and gets nothing new
+	if weight == 0 { // a current holder that takes no new replicas
 		weight = float64(s.all[i].Free)
 	}
 	return score(weight, draw(s.key, s.hashes[i]))
 }
 
-func (s *placement) misfit(i int) bool { return s.misfits != nil && s.misfits[i] }
+func (s *placement) violates(i int) bool { return s.violations != nil && s.violations[i] }
 
-// crowd says how near a peer is to those that are chosen, and whether the pin does
-// not want to be there at all.
-func (s *placement) crowd(i int) (near uint64) {
-	if s.misfit(i) {
-		near = misfit
+// penalty returns peer i's domain overlap with the chosen peers, plus violationPenalty if it
+// violates the constraints.
+func (s *placement) penalty(i int) (penalty uint64) {
+	if s.violates(i) {
+		penalty = violationPenalty
 	}
 	for _, c := range s.chosen {
-		near += s.domains.shared(i, c.peer)
+		penalty += s.domains.overlap(i, c.peer)
 	}
-	return near
+	return penalty
 }
 
-// keepLive keeps what the pin has, as far as it counts. Above Max those go
-// first that do not have it whole, then those that could not be chosen again, then
-// those that nobody asked for, then those that are near others, then those of the
-// lowest score.
+// keepLive keeps the live holders. Above Max it drops, in order: incomplete copies, ineligible
+// peers, peers that the user did not request, peers that share a failure domain, and the lowest scores.
 func (s *placement) keepLive() {
 	var live []int
 	for i := range s.holders {
-		if s.all[i].Live && !s.leaves(i) && !s.misfit(i) {
+		if s.all[i].Live && !s.isLeaving(i) && !s.violates(i) {
 			live = append(live, i)
 		}
 	}
@@ -198,56 +192,55 @@ func (s *placement) keepLive() {
 		}
 		return
 	}
-	tooMany := len(s.SpreadBy)+len(s.Require)+len(s.Avoid) == 0 // else they stay until the others have it
+	dropExcess := len(s.SpreadBy)+len(s.Require)+len(s.Avoid) == 0 // with constraints, extra holders stay until the others are complete
 	for len(s.chosen) < s.Max && len(live) > 0 {
 		best := slices.MinFunc(live, func(a, b int) int {
 			switch {
-			case tooMany && s.lacks(a) != s.lacks(b):
-				return s.lacks(a) - s.lacks(b)
-			case tooMany && s.all[a].refused() != s.all[b].refused():
-				if s.all[b].refused() {
+			case dropExcess && s.incompleteness(a) != s.incompleteness(b):
+				return s.incompleteness(a) - s.incompleteness(b)
+			case dropExcess && s.all[a].ineligible() != s.all[b].ineligible():
+				if s.all[b].ineligible() {
 					return -1
 				}
 				return 1
-			case tooMany && s.rank(a) != s.rank(b):
+			case dropExcess && s.rank(a) != s.rank(b):
 				return s.rank(a) - s.rank(b)
-			case s.crowd(a) < s.crowd(b) || s.crowd(a) == s.crowd(b) && s.before(a, b):
+			case s.penalty(a) < s.penalty(b) || s.penalty(a) == s.penalty(b) && s.outscores(a, b):
 				return -1
 			}
 			return 1
 		})
-		if s.crowded(best) { // it may be kept beside who comes in its place
+		if s.canSpreadBetter(best) { // keepLeaving keeps it until its replacement is complete
 			s.choose(s.next(), chosenByScore)
 			continue
 		}
 		s.choose(best, keptLive)
 		live = slices.DeleteFunc(live, func(i int) bool { return i == best })
 	}
-	if !tooMany {
+	if !dropExcess {
 		return
 	}
-	whole := slices.ContainsFunc(s.chosen, func(c choice) bool { return s.lacks(c.peer) == 0 })
+	hasComplete := slices.ContainsFunc(s.chosen, func(c choice) bool { return s.incompleteness(c.peer) == 0 })
 	for _, i := range live {
-		if !whole && s.lacks(i) == 1 { // it may have the last copy (INV-LAST)
+		if !hasComplete && s.incompleteness(i) == 1 { // it may have the last copy (INV-LAST)
 			s.choose(i, keptLast)
 		} else {
-			s.dropped = append(s.dropped, choice{i, droppedSpare})
+			s.dropped = append(s.dropped, choice{i, droppedExcess})
 		}
 	}
 }
 
-// crowded says that the pin wants its replicas spread, and that there is a peer which
-// shares less with those that are chosen.
-func (s *placement) crowded(i int) bool {
+// canSpreadBetter reports whether the pin has its own SpreadBy and some free peer overlaps less
+// with the chosen ones than peer i.
+func (s *placement) canSpreadBetter(i int) bool {
 	if len(s.SpreadBy) == 0 {
 		return false
 	}
 	next := s.next()
-	return next >= 0 && !s.all[next].Resting && s.crowd(next) < s.crowd(i)
+	return next >= 0 && !s.all[next].Resting && s.penalty(next) < s.penalty(i)
 }
 
-// rank is the place of a peer among those that the user asked for; the others
-// come after them.
+// rank returns peer i's position in Prefer. Other peers rank last.
 func (s *placement) rank(i int) int {
 	if n := slices.Index(s.Prefer, s.all[i].ID); n >= 0 {
 		return n
@@ -255,34 +248,33 @@ func (s *placement) rank(i int) int {
 	return len(s.Prefer)
 }
 
-// before says that a peer has a higher score than another.
-func (s *placement) before(a, b int) bool {
+// outscores reports whether peer a has a higher score than peer b.
+func (s *placement) outscores(a, b int) bool {
 	x, y := s.score(a), s.score(b)
 	return x > y || x == y && s.all[a].ID < s.all[b].ID
 }
 
-// addPreferred takes the peers that the user asked for, or the one at hand.
+// addPreferred adds the peers in Prefer, or else Near.
 func (s *placement) addPreferred() {
-	wishes := s.Prefer
-	if i, known := s.at[s.Near]; known && len(wishes) == 0 && !s.all[i].Resting && s.roomy(i) {
-		wishes = []peer.ID{s.Near}
+	preferred := s.Prefer
+	if i, known := s.at[s.Near]; known && len(preferred) == 0 && !s.all[i].Resting && s.canKeepLocal(i) {
+		preferred = []peer.ID{s.Near}
 	}
-	for _, id := range wishes {
+	for _, id := range preferred {
 		i, known := s.at[id]
-		if len(s.chosen) >= s.Max || !known || !s.gets(i) || s.misfit(i) || s.doubted(i) || s.has(i) || s.crowded(i) {
+		if len(s.chosen) >= s.Max || !known || !s.canPrefer(i) || s.violates(i) || s.doubted(i) || s.has(i) || s.canSpreadBetter(i) {
 			continue
 		}
 		s.choose(i, chosenPreferred)
 	}
 }
 
-// addByScore fills up, each time with the peer that is least near to those that
-// are chosen; of several, with that of the highest score. When too few comply with
-// what the pin requires, who holds it stays, and others come up to the minimum.
+// addByScore fills up to Max with the best remaining peers. If too few meet the constraints to
+// reach Min, it keeps violating holders and then adds violating or resting peers up to Min.
 func (s *placement) addByScore() {
 	next := -1
 	for len(s.chosen) < s.Max {
-		if next = s.next(); next < 0 || s.misfit(next) || s.all[next].Resting {
+		if next = s.next(); next < 0 || s.violates(next) || s.all[next].Resting {
 			break
 		}
 		s.choose(next, chosenByScore)
@@ -291,8 +283,8 @@ func (s *placement) addByScore() {
 		return
 	}
 	for i := range s.holders {
-		if s.all[i].Live && !s.leaves(i) && s.misfit(i) && len(s.chosen) < s.Max {
-			s.choose(i, keptMisfit)
+		if s.all[i].Live && !s.isLeaving(i) && s.violates(i) && len(s.chosen) < s.Max {
+			s.choose(i, keptViolating)
 		}
 	}
 	for len(s.chosen) < s.Min {
@@ -300,44 +292,44 @@ func (s *placement) addByScore() {
 			return
 		}
 		why := chosenByScore
-		if s.misfit(next) {
-			why = chosenMisfit
+		if s.violates(next) {
+			why = chosenViolating
 		}
 		s.choose(next, why)
 	}
 }
 
-// next looks at every peer; all time of a decision is spent here.
+// next returns the unchosen peer with the lowest penalty and then the highest score, or -1. It is
+// the hot loop of placement.
 func (s *placement) next() int {
-	best, least, top := -1, ^uint64(0), 0.0
+	best, minPenalty, top := -1, ^uint64(0), 0.0
 	for i, weight := range s.weights {
 		if weight == 0 {
 			continue
 		}
 		u := draw(s.key, s.hashes[i])
-		lower := below(weight, u, top)
-		if lower && least == 0 { // nearly all end here
+		lower := surelyBelow(weight, u, top)
+		if lower && minPenalty == 0 { // fast path for nearly all peers
 			continue
 		}
-		near := s.crowd(i)
+		penalty := s.penalty(i)
 		if s.all[i].Resting {
-			near += misfit
+			penalty += violationPenalty
 		}
-		if near > least || near == least && lower || s.has(i) || s.leaves(i) {
+		if penalty > minPenalty || penalty == minPenalty && lower || s.has(i) || s.isLeaving(i) {
 			continue
 		}
 		score := score(weight, u)
-		if near < least || score > top || score == top && s.all[i].ID < s.all[best].ID {
-			best, least, top = i, near, score
+		if penalty < minPenalty || score > top || score == top && s.all[i].ID < s.all[best].ID {
+			best, minPenalty, top = i, penalty, score
 		}
 	}
 	return best
 }
 
-// keepAbsent keeps peers that are members but not live, where nobody came in
-// their place: they may return with their replica. There are at most so many
-// replicas in all, unless those that are not live may have the last one.
-func (s *placement) keepAbsent(most int) {
+// keepAbsent keeps holders that are not live, up to limit replicas in total, since they may return.
+// If the pin is not Copied it keeps all of them.
+func (s *placement) keepAbsent(limit int) {
 	for i := range s.holders {
 		if s.all[i].Live {
 			continue
@@ -345,7 +337,7 @@ func (s *placement) keepAbsent(most int) {
 		switch {
 		case !s.Copied:
 			s.choose(i, keptLast)
-		case len(s.chosen) >= most:
+		case len(s.chosen) >= limit:
 			s.dropped = append(s.dropped, choice{i, droppedAbsent})
 		default:
 			s.choose(i, keptAbsent)
@@ -369,7 +361,7 @@ func (s *placement) decision() Decision {
 	for _, c := range s.chosen {
 		if id := s.all[c.peer].ID; !slices.Contains(s.Have, id) {
 			d.Allocations = append(d.Allocations, id)
-			d.Unsized = d.Unsized || s.Bytes == 0 && s.mayLack(c.peer)
+			d.Unsized = d.Unsized || s.Bytes == 0 && s.mayNotFit(c.peer)
 		}
 	}
 	d.Added = slices.Clip(d.Allocations[kept:])
@@ -377,7 +369,7 @@ func (s *placement) decision() Decision {
 		switch c.why {
 		case keptMisplaced:
 			d.Misplaced = append(d.Misplaced, s.all[c.peer].ID)
-		case keptMisfit, chosenMisfit:
+		case keptViolating, chosenViolating:
 			d.Unmet = append(d.Unmet, s.all[c.peer].ID)
 		}
 	}

@@ -70,11 +70,11 @@ func takes(r request, c allocator.Candidate) bool {
 }
 
 func fetches(r request, c allocator.Candidate) bool {
-	least := r.Bytes
+	minPenalty := r.Bytes
 	if r.More {
-		least++
+		minPenalty++
 	}
-	return c.Most == 0 || least <= c.Most
+	return c.Most == 0 || minPenalty <= c.Most
 }
 
 // dumbScore is the score by its definition, written a second time.
@@ -126,7 +126,7 @@ func dumb(r request) []peer.ID {
 	}
 	able := func(c allocator.Candidate) bool { return c.Usable && c.Free > 0 && !c.Leaving }
 	gets := func(c allocator.Candidate) bool { return able(c) && takes(r, c) }
-	most := r.Max
+	limit := r.Max
 	higher := func(a, b allocator.Candidate) bool {
 		x, y := dumbScore(r, a), dumbScore(r, b)
 		return x > y || x == y && a.ID < b.ID
@@ -138,7 +138,7 @@ func dumb(r request) []peer.ID {
 				best = i
 			}
 		}
-		if best < 0 || len(chosen) == most {
+		if best < 0 || len(chosen) == limit {
 			return false
 		}
 		chosen = append(chosen, r.Candidates[best])
@@ -168,7 +168,7 @@ func dumb(r request) []peer.ID {
 	}
 	for _, c := range r.Candidates {
 		if is(r.Have, c) && c.Live && c.Leaving {
-			most++
+			limit++
 			chosen = append(chosen, c)
 		}
 	}

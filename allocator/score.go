@@ -8,28 +8,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// score is weighted rendezvous hashing: with u a number in (0,1) that content
-// and peer draw together, the peer with the largest w/-ln(u) is the one whose
-// exponentially distributed arrival, at rate w, comes first. So each peer wins
-// with probability w over the sum of all weights, and the scores of the others
-// do not change when one comes or goes.
+// score implements weighted rendezvous hashing. u in (0,1) is a hash of content and peer. The
+// largest weight/-ln(u) wins with probability weight over the sum of weights, and adding or
+// removing a peer does not change the other scores.
 //
-// Logarithms may differ in the last bit between processors. That is harmless:
-// only the leader decides, and its decision travels in the log.
+// Logarithms can differ in the last bit between CPUs. That is harmless, because only the leader decides.
 func score(weight, u float64) float64 { return weight / -math.Log(u) }
 
-// below says, without the logarithm, that a score is surely less than another:
-// -ln(u) is more than 1-u. That settles nearly all comparisons of a search for the
-// highest.
-func below(weight, u, other float64) bool { return weight < other*(1-u) }
+// surelyBelow reports, without a logarithm, that score(weight, u) < other, using -ln(u) > 1-u. That
+// settles nearly all comparisons.
+func surelyBelow(weight, u, other float64) bool { return weight < other*(1-u) }
 
-// draw returns u for content and peer: 53 bits, never 0 or 1.
+// draw returns u for a content key and a peer hash: 53 bits, never 0 or 1.
 func draw(content, id uint64) float64 { return (float64(mix(content^id)>>11) + 0.5) / (1 << 53) }
 
-// contentKey is the part of the draw that a CID gives.
+// contentKey hashes a CID for draw.
 func contentKey(c cid.Cid) uint64 { return mix(fnv64(c.KeyString())) }
 
-// fnv64 is FNV-1a, which hash/fnv has only for writers.
+// fnv64 is FNV-1a for strings; hash/fnv has only a Writer interface.
 func fnv64(s string) uint64 {
 	hash := uint64(14695981039346656037)
 	for i := range len(s) {
@@ -38,8 +34,7 @@ func fnv64(s string) uint64 {
 	return hash
 }
 
-// mix spreads every bit of x over all bits of the result (the finalizer of
-// SplitMix64). FNV alone leaves the high bits of similar inputs alike.
+// mix is the SplitMix64 finalizer. FNV alone leaves the high bits of similar inputs alike.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -47,9 +42,9 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// lacks is 0 for a holder that has the pin whole, or when none was asked, 1 for one that
-// does not say, and 2 for one that says that it does not have it.
-func (s *placement) lacks(i int) int {
+// incompleteness ranks a holder: 0 if it is complete or Status is nil, 1 if its status is unknown,
+// 2 if it is incomplete.
+func (s *placement) incompleteness(i int) int {
 	if s.Status == nil {
 		return 0
 	}

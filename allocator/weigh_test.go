@@ -25,7 +25,7 @@ func TestWeights(t *testing.T) {
 				used := uint64(fill * gib)
 				all = append(all, Candidate{ID: peer.ID(rune('a' + i)), Used: used, Free: gib - used, Usable: true, Live: true})
 			}
-			got := weigh(all)
+			got := computeWeights(all)
 			if got[0] != 0 {
 				t.Errorf("who is full weighs %v", got[0])
 			}

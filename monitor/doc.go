@@ -1,2 +1,4 @@
-// Package monitor knows which peers are alive and what they last reported.
+// Package monitor is the cluster's failure detector. Every peer sends periodic reports to the
+// leader, which marks peers up, suspect or down and replies with its view of all peers. It also
+// detects two processes that run with the same identity.
 package monitor

@@ -12,65 +12,62 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Receive takes a peer's report on the leader, and returns the leader's view of
-// all peers. from is who sent it, as the connection proves it. The error has
-// code forbidden for a report about somebody else or from a stranger, and
-// no_leader when this peer does not lead.
+// Receive handles a peer's report on the leader and returns the leader's view of all peers. from is
+// the authenticated sender. Errors: forbidden for a non-member or a report about another peer;
+// no_leader on a follower.
 func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport) (api.Digest, error) {
 	if report.Peer != from {
-		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer reports about itself", from, report.Peer)
+		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer may only report about itself", from, report.Peer)
 	}
 	leader, _ := m.leader()
 	members := m.members()
 	if report.Stopping && slices.Contains(members, from) {
-		m.part(report)
+		m.recordShutdown(report)
 	}
 	if leader != m.cfg.Self {
-		return api.Digest{}, api.Errorf(api.CodeNoLeader, "peer %s does not lead", m.cfg.Self)
+		return api.Digest{}, api.Errorf(api.CodeNoLeader, "peer %s is not the leader", m.cfg.Self)
 	}
 	if !slices.Contains(members, from) {
 		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s is not a member of the cluster", from)
 	}
-	defer m.tell()
+	defer m.emitEvents()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	m.lead(true, now)
-	m.enroll(members, now)
-	m.notice(report, now)
-	if !m.late(m.peers[from], report, now) {
-		m.hear(m.peers[from], report, now)
+	m.setLeading(true, now)
+	m.syncMembers(members, now)
+	m.detectDuplicates(report, now)
+	if !m.isStale(m.peers[from], report, now) {
+		m.applyReport(m.peers[from], report, now)
 	}
 	return api.Digest{Leader: m.cfg.Self, Peers: m.views(everyone)}, nil
 }
 
-// View returns all peers that are known, in the order of their IDs. While this
-// peer leads it is its own judgement, else what the leader said last, which is
-// nothing before the first report came through. What is told ages: a peer is
-// silent for as long as the leader's word is old, too, and its state is unknown
-// once that is older than SuspectAfter.
+// View returns all known peers, ordered by ID. On a follower it is the leader's last reply, or
+// empty before the first. The reply's age is added to each peer's Silent, and all states become
+// unknown once it is older than SuspectAfter.
 func (m *Monitor) View() []api.PeerView {
 	return m.ViewOf(everyone)
 }
 
-// ViewOf is View of some peers, without the cost of copying what is known of the others.
-func (m *Monitor) ViewOf(these func(peer.ID) bool) []api.PeerView {
+// ViewOf is View for the selected peers only, which avoids copying the others.
+func (m *Monitor) ViewOf(selected func(peer.ID) bool) []api.PeerView {
 	leader, _ := m.leader()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.leading {
-		return m.views(these)
+		return m.views(selected)
 	}
 	var out []api.PeerView
 	for i := range m.digest {
-		if these(m.digest[i].Report.Peer) {
+		if selected(m.digest[i].Report.Peer) {
 			out = append(out, m.digest[i])
 		}
 	}
 	age := time.Since(m.digestAt)
 	for i := range out {
 		if out[i].Silent += age; leader == m.cfg.Self {
-			out[i].Silent = 0 // it has just been elected, and has not listened yet: see lead
+			out[i].Silent = 0 // just elected; setLeading restarts the timers
 		}
 		if age >= m.cfg.SuspectAfter {
 			out[i].State, out[i].Since = api.PeerUnknown, m.digestAt.Add(m.cfg.SuspectAfter)
@@ -79,8 +76,8 @@ func (m *Monitor) ViewOf(these func(peer.ID) bool) []api.PeerView {
 	return out
 }
 
-// Confirmed returns how long ago a leader answered this peer's report: 0 while
-// this peer leads. false: none ever did.
+// Confirmed returns the time since a leader last answered this peer's report, or 0 on the leader.
+// It returns false if no leader ever has.
 func (m *Monitor) Confirmed() (time.Duration, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,170 +87,168 @@ func (m *Monitor) Confirmed() (time.Duration, bool) {
 	return time.Since(m.digestAt), !m.digestAt.IsZero()
 }
 
-// Changed returns a channel that is closed when next a peer in View comes,
-// goes or changes its state. Get it before reading View.
+// Changed returns a channel that is closed when a peer next joins, leaves or changes state. Call it
+// before View.
 func (m *Monitor) Changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.changed
 }
 
-// judge looks at the clock: who has been silent for how long. It also notices
-// that leadership began or ended. Under mu.
-func (m *Monitor) judge(leading bool, members []peer.ID, now time.Time) {
-	m.lead(leading, now)
+// checkTimeouts tracks leadership and, on the leader, marks silent peers suspect or down. The
+// caller holds m.mu.
+func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) {
+	m.setLeading(leading, now)
 	if !leading {
 		return
 	}
-	m.enroll(members, now)
+	m.syncMembers(members, now)
 	for id, s := range m.peers {
-		// One that said that it stops is most likely started again.
+		// A peer that announced its shutdown is probably restarting.
 		s.view.Refuses = !s.view.Report.Stopping && m.refuses(id) >= m.cfg.RefusedAfter
-		switch silent := now.Sub(s.heard); {
+		switch silent := now.Sub(s.lastReport); {
 		case silent >= m.cfg.DownAfter, s.view.Refuses:
-			s.good = 0
-			s.early = silent < m.cfg.DownAfter && (s.early || s.view.State != api.PeerDown)
-			m.become(s, api.PeerDown, now)
-		case s.early:
-			// It has a process again, which gets the time that any other has to report.
-			s.early = false
-			m.become(s, api.PeerSuspect, now)
-		case silent >= m.cfg.SuspectAfter && !s.mute && s.view.State == api.PeerUp:
-			// One that this leader has not heard yet has the whole of DownAfter: it
-			// may not know who leads.
-			s.good = 0
-			m.become(s, api.PeerSuspect, now)
+			s.goodReports = 0
+			s.downEarly = silent < m.cfg.DownAfter && (s.downEarly || s.view.State != api.PeerDown)
+			m.setState(s, api.PeerDown, now)
+		case s.downEarly:
+			// Its process is back, so it gets the normal time to report.
+			s.downEarly = false
+			m.setState(s, api.PeerSuspect, now)
+		case silent >= m.cfg.SuspectAfter && !s.unreported && s.view.State == api.PeerUp:
+			// A peer that has not reported to this leader yet gets all of DownAfter: it may not know the new leader.
+			s.goodReports = 0
+			m.setState(s, api.PeerSuspect, now)
 		case silent >= m.cfg.SuspectAfter:
-			s.good = 0
+			s.goodReports = 0
 		}
 	}
 }
 
-// lead begins or ends leadership. A new leader starts from what the last one
-// said, and with everyone's clock at zero; who leads no longer goes on with
-// its own judgement until the new leader sends one. Under mu.
-func (m *Monitor) lead(leading bool, now time.Time) {
+// setLeading handles a change of leadership. A new leader starts from the last leader's view with
+// all timers reset. A former leader keeps its own view until the new one replies. The caller holds m.mu.
+func (m *Monitor) setLeading(leading bool, now time.Time) {
 	switch {
 	case leading == m.leading:
 		return
 	case leading:
-		m.leading, m.peers = true, make(map[peer.ID]*subject)
-		for _, view := range m.digest { // as the last leader judged them, however long ago
-			view.Report.Wall, view.Skew = time.Time{}, 0 // until it tells what time it is
-			if last := m.goodbyes[view.Report.Peer]; last.process == view.Report.Process && !last.said.IsZero() && now.Sub(last.said) < m.cfg.DownAfter {
+		m.leading, m.peers = true, make(map[peer.ID]*peerStatus)
+		for _, view := range m.digest { // the last leader's view, however old
+			view.Report.Wall, view.Skew = time.Time{}, 0 // unknown until the next report
+			if last := m.shutdowns[view.Report.Peer]; last.process == view.Report.Process && !last.at.IsZero() && now.Sub(last.at) < m.cfg.DownAfter {
 				view.Report.Stopping = true
 			}
-			m.peers[view.Report.Peer] = &subject{view: view, heard: now, mute: true}
+			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
 		}
 	default:
 		m.leading, m.digest, m.digestAt, m.peers = false, m.views(everyone), now, nil
 	}
 }
 
-// enroll makes the subjects those who are members. Under mu.
-func (m *Monitor) enroll(members []peer.ID, now time.Time) {
+// syncMembers makes m.peers match members. The caller holds m.mu.
+func (m *Monitor) syncMembers(members []peer.ID, now time.Time) {
 	for id := range m.peers {
 		if !slices.Contains(members, id) {
 			delete(m.peers, id)
-			m.change()
+			m.signalChange()
 		}
 	}
 	for _, id := range members {
 		if m.peers[id] == nil {
-			s := &subject{view: api.PeerView{Report: api.PeerReport{Peer: id}}, heard: now, mute: true, fresh: true}
+			s := &peerStatus{view: api.PeerView{Report: api.PeerReport{Peer: id}}, lastReport: now, unreported: true, neverUp: true}
 			m.peers[id] = s
-			m.become(s, api.PeerSuspect, now) // until it says something
+			m.setState(s, api.PeerSuspect, now) // until its first report
 		}
 	}
 }
 
-// part notes that a peer stops: this one may lead before it is back.
-func (m *Monitor) part(report api.PeerReport) {
+// recordShutdown remembers that a peer is stopping, in case this peer becomes leader before it returns.
+func (m *Monitor) recordShutdown(report api.PeerReport) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(m.goodbyes, func(_ peer.ID, last goodbye) bool { return now.Sub(last.said) >= m.cfg.DownAfter })
-	m.goodbyes[report.Peer] = goodbye{process: report.Process, said: now}
+	maps.DeleteFunc(m.shutdowns, func(_ peer.ID, last shutdown) bool { return now.Sub(last.at) >= m.cfg.DownAfter })
+	m.shutdowns[report.Peer] = shutdown{process: report.Process, at: now}
 }
 
-// late says whether a report was overtaken by a newer one of its process, or by the
-// goodbye, which is the last word of a process. What the clocks say does not count: they
-// can be set back while a peer restarts. No report is on its way for long: what comes after
-// a silence is of the twin that is left. Under mu.
-func (m *Monitor) late(s *subject, report api.PeerReport, now time.Time) bool {
-	if report.Process == 0 || report.Stopping || now.Sub(s.heard) >= m.cfg.DownAfter {
+// isStale reports whether a report was overtaken by a newer one from the same process or by its
+// shutdown report. It compares sequence numbers, because clocks can be set back across a restart.
+// After a long silence no report is stale: it comes from the surviving one of two duplicate
+// processes. The caller holds m.mu.
+func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) bool {
+	if report.Process == 0 || report.Stopping || now.Sub(s.lastReport) >= m.cfg.DownAfter {
 		return false
 	}
-	last, parted := s.view.Report, m.goodbyes[report.Peer]
-	return report.Process == parted.process && now.Sub(parted.said) < m.cfg.DownAfter || report.Process == last.Process && (last.Stopping || report.Seq <= last.Seq)
+	last, stopped := s.view.Report, m.shutdowns[report.Peer]
+	return report.Process == stopped.process && now.Sub(stopped.at) < m.cfg.DownAfter || report.Process == last.Process && (last.Stopping || report.Seq <= last.Seq)
 }
 
-// hear judges a report. Under mu.
-func (m *Monitor) hear(s *subject, report api.PeerReport, now time.Time) {
-	s.view.Report, s.heard, s.mute = report, now, false
+// applyReport updates a peer's state from its report. The caller holds m.mu.
+func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Time) {
+	s.view.Report, s.lastReport, s.unreported = report, now, false
 	if report.NodeError != "" {
-		s.good = 0
-		m.become(s, s.withoutNode(report, now, m.cfg.DownAfter), now)
+		s.goodReports = 0
+		m.setState(s, s.stateWithoutNode(report, now, m.cfg.DownAfter), now)
 		return
 	}
-	s.broken = time.Time{}
-	s.good++
-	first := s.fresh && s.view.State != api.PeerDown
-	s.fresh = false
-	if first || s.good >= trusted {
-		m.become(s, api.PeerUp, now)
+	s.nodeErrorSince = time.Time{}
+	s.goodReports++
+	first := s.neverUp && s.view.State != api.PeerDown
+	s.neverUp = false
+	if first || s.goodReports >= reportsToRecover {
+		m.setState(s, api.PeerUp, now)
 	}
 }
 
-// withoutNode is the state of a peer whose IPFS node does not work. One in the peer's
-// process opens, or the process ends; one that runs elsewhere, or whose repository was
-// taken away, may be gone for good.
-func (s *subject) withoutNode(report api.PeerReport, now time.Time, limit time.Duration) api.PeerState {
-	if s.broken.IsZero() || !report.NodeAway {
-		s.broken = now
+// stateWithoutNode returns the state of a peer whose IPFS node is not working. An embedded node
+// either starts or ends the process. An external node, or one whose repository was removed, may be
+// gone permanently.
+func (s *peerStatus) stateWithoutNode(report api.PeerReport, now time.Time, limit time.Duration) api.PeerState {
+	if s.nodeErrorSince.IsZero() || !report.NodeAway {
+		s.nodeErrorSince = now
 	}
-	if report.NodeAway && (s.view.State == api.PeerNodeDown || now.Sub(s.broken) >= limit) {
+	if report.NodeAway && (s.view.State == api.PeerNodeDown || now.Sub(s.nodeErrorSince) >= limit) {
 		return api.PeerNodeDown
 	}
 	return api.PeerSuspect
 }
 
-// become changes a state, once. Under mu.
-func (m *Monitor) become(s *subject, state api.PeerState, now time.Time) {
+// setState changes a peer's state and queues the event. The caller holds m.mu.
+func (m *Monitor) setState(s *peerStatus, state api.PeerState, now time.Time) {
 	if s.view.State == state {
 		return
 	}
 	before := s.view.State
 	s.view.State, s.view.Since = state, now
-	m.untold = append(m.untold, transition{view: s.view, before: before})
-	m.change()
+	m.pendingEvents = append(m.pendingEvents, transition{view: s.view, before: before})
+	m.signalChange()
 }
 
-// awake forgives everyone the time for which this process itself stood still:
-// it was not they who were silent. Under mu.
-func (m *Monitor) awake(now time.Time) {
+// discountPause does not count time during which this process was suspended as the other peers'
+// silence. The caller holds m.mu.
+func (m *Monitor) discountPause(now time.Time) {
 	if slept := now.Sub(m.polled); !m.polled.IsZero() && slept > m.cfg.SuspectAfter/2 {
 		for _, s := range m.peers {
-			if s.heard = s.heard.Add(slept); s.heard.After(now) {
-				s.heard = now
+			if s.lastReport = s.lastReport.Add(slept); s.lastReport.After(now) {
+				s.lastReport = now
 			}
 		}
 	}
 	m.polled = now
 }
 
-// views returns the leader's judgement in the order of peer IDs. Under mu.
-func (m *Monitor) views(these func(peer.ID) bool) []api.PeerView {
+// views returns the leader's view, ordered by peer ID. The caller holds m.mu.
+func (m *Monitor) views(selected func(peer.ID) bool) []api.PeerView {
 	var out []api.PeerView
 	now := time.Now()
 	for id, s := range m.peers {
-		if !these(id) {
+		if !selected(id) {
 			continue
 		}
 		view := s.view
-		view.Silent = now.Sub(s.heard)
+		view.Silent = now.Sub(s.lastReport)
 		if wall := view.Report.Wall; !wall.IsZero() && view.Report.Peer != m.cfg.Self {
-			// Its clock has gone on since; ours may have been set just now.
+			// Advance the reported time by its age and compare it with the current clock, which may just have been set.
 			view.Skew = wall.Add(view.Silent).Sub(m.wall())
 		}
 		out = append(out, view)
@@ -264,23 +259,23 @@ func (m *Monitor) views(these func(peer.ID) bool) []api.PeerView {
 	return out
 }
 
-// change wakes those who wait for Changed. Under mu.
-func (m *Monitor) change() {
+// signalChange wakes the waiters on Changed. The caller holds m.mu.
+func (m *Monitor) signalChange() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
 
-// tell calls the event for each transition, in their order, one at a time.
-func (m *Monitor) tell() {
+// emitEvents logs the queued transitions and calls StateChanged for each, in order and one at a time.
+func (m *Monitor) emitEvents() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.telling {
-		return // whoever does it will see ours, too
+	if m.emitting {
+		return // the goroutine that is emitting will drain the queue
 	}
-	m.telling = true
-	for len(m.untold) > 0 {
-		next := m.untold[0]
-		m.untold = m.untold[1:]
+	m.emitting = true
+	for len(m.pendingEvents) > 0 {
+		next := m.pendingEvents[0]
+		m.pendingEvents = m.pendingEvents[1:]
 		m.mu.Unlock()
 		m.logger.Info("peer state changed", "peer", next.view.Report.Peer, "state", next.view.State,
 			"before", next.before, "node_error", next.view.Report.NodeError, "refuses", next.view.Refuses)
@@ -289,7 +284,7 @@ func (m *Monitor) tell() {
 		}
 		m.mu.Lock()
 	}
-	m.telling = false
+	m.emitting = false
 }
 
 func everyone(peer.ID) bool { return true }

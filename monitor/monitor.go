@@ -13,51 +13,50 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Sender takes a report to the leader, and brings back its view of all peers.
+// Sender sends a report to the leader and returns the leader's view of all peers.
 type Sender interface {
 	Report(ctx context.Context, to peer.ID, report api.PeerReport) (api.Digest, error)
 }
 
-// Config sets the pace. The zero value of a field takes its default.
+// Config holds the failure detector's timings. Zero values take the defaults.
 type Config struct {
 	Self         peer.ID       // this peer; required
-	Interval     time.Duration // between reports; 2 s
-	SuspectAfter time.Duration // a peer silent for so long is suspect; 5 s. Below two intervals, one lost report is enough
-	DownAfter    time.Duration // a peer silent for so long is down; 8 s. Shorter finds failures sooner and takes more pauses for them
-	RefusedAfter time.Duration // a peer that has no process for so long is down; 3 s. Shorter takes restarts for failures
+	Interval     time.Duration // between reports; default 2s
+	SuspectAfter time.Duration // silence until suspect; default 5s. Below two intervals, one lost report triggers it
+	DownAfter    time.Duration // silence until down; default 8s. Lower values mistake more pauses for failures
+	RefusedAfter time.Duration // refused connections until down; default 3s. Lower values mistake restarts for failures
 }
 
-// trusted is how many good reports in a row make a suspect or down peer up
-// again, so that one that flaps is not given work in between.
-const trusted = 2
+// reportsToRecover is the number of consecutive good reports after which a suspect or down peer is
+// up again. It keeps a flapping peer from being given work.
+const reportsToRecover = 2
 
-// Events are told what happened; each may be nil. They are called from the
-// monitor's goroutines and from Receive, without locks, and must be quick.
+// Events holds optional callbacks. They run without locks, on the monitor's goroutines or in
+// Receive, and must return quickly.
 type Events struct {
-	// StateChanged tells, on the leader only, of each change of a peer's state
-	// once. before is "" for a peer that was not known to this leader.
+	// StateChanged is called on the leader once per state change. before is "" for a peer that is new
+	// to this leader.
 	StateChanged func(view api.PeerView, before api.PeerState)
-	// ReportFailed tells that a report did not reach the leader.
+	// ReportFailed is called when a report does not reach the leader.
 	ReportFailed func(error)
 }
 
-// Deps are what a Monitor works with.
+// Deps holds the dependencies of a Monitor.
 type Deps struct {
 	Sender  Sender
-	Collect func(ctx context.Context) api.PeerReport // what to report of this peer
-	Leader  func() (peer.ID, bool)                   // who leads now; false: nobody
-	Members func() []peer.ID                         // who belongs to the cluster
-	// Refuses says for how long a peer certainly has had no process, because its
-	// machine refuses connections in its place; 0: that is not known. nil: it never is.
+	Collect func(ctx context.Context) api.PeerReport // builds this peer's report
+	Leader  func() (peer.ID, bool)                   // the current leader; false if there is none
+	Members func() []peer.ID                         // the current members
+	// Refuses returns how long a peer's host has refused connections, which shows that its process is
+	// not running, or 0 if unknown. It may be nil.
 	Refuses func(peer.ID) time.Duration
 	Events  Events
 	Logger  *slog.Logger
-	Wall    func() time.Time // the machine's clock, with which those of the others are compared; nil: time.Now
+	Wall    func() time.Time // for measuring clock skew; defaults to time.Now
 }
 
-// Monitor sends this peer's reports, judges all peers while this one leads,
-// and keeps the leader's judgement otherwise. Its methods may be called at any
-// time from any goroutine.
+// Monitor sends this peer's reports. On the leader it tracks the state of all peers; on a follower
+// it caches the leader's view. It is safe for concurrent use.
 type Monitor struct {
 	cfg     Config
 	sender  Sender
@@ -68,26 +67,26 @@ type Monitor struct {
 	events  Events
 	logger  *slog.Logger
 	wall    func() time.Time
-	process uint64        // names this one in its reports
-	reports atomic.Uint64 // that it has begun
+	process uint64        // random ID of this process, sent in reports
+	seq     atomic.Uint64 // sequence number of the last report
 
-	mu         sync.Mutex
-	changed    chan struct{}
-	leading    bool
-	peers      map[peer.ID]*subject // while it leads
-	digest     []api.PeerView       // while another leads: what it said last
-	digestAt   time.Time            // when the digest was true; zero: there is none
-	goodbyes   map[peer.ID]goodbye  // the last ones; those who do not lead are told, too
-	leaderless map[peer.ID]leaderless
-	polled     time.Time
-	untold     []transition
-	telling    bool
+	mu            sync.Mutex
+	changed       chan struct{}
+	leading       bool
+	peers         map[peer.ID]*peerStatus // only on the leader
+	digest        []api.PeerView          // on a follower, the leader's last view
+	digestAt      time.Time               // when digest was current; zero if there is none
+	shutdowns     map[peer.ID]shutdown    // recent shutdown reports, which followers receive too
+	leaderless    map[peer.ID]leaderless
+	polled        time.Time
+	pendingEvents []transition
+	emitting      bool
 }
 
-// goodbye is the last report of a process.
-type goodbye struct {
+// shutdown records the final report of a process.
+type shutdown struct {
 	process uint64
-	said    time.Time
+	at      time.Time
 }
 
 type transition struct {
@@ -95,20 +94,19 @@ type transition struct {
 	before api.PeerState
 }
 
-// subject is a peer that is judged.
-type subject struct {
-	view   api.PeerView
-	heard  time.Time // when its last report came; when it became a member or this peer leader, if none came
-	mute   bool      // this leader has not heard of it yet
-	fresh  bool      // no leader has had a report of a working node of it: the first one is enough
-	early  bool      // it was called down before DownAfter, because it had no process
-	broken time.Time // since when its reports say that its node does not work; zero: the last one does not
-	good   int       // reports in a row, without a gap and from a working node
-	twins  twins
+// peerStatus is the leader's record of one peer.
+type peerStatus struct {
+	view           api.PeerView
+	lastReport     time.Time // time of the last report, or else when it joined or this peer became leader
+	unreported     bool      // it has not reported to this leader yet
+	neverUp        bool      // it has never reported a working node, so one good report suffices
+	downEarly      bool      // marked down before DownAfter, because it refused connections
+	nodeErrorSince time.Time // since when it has reported a node error; zero if the last report had none
+	goodReports    int       // consecutive reports with a working node
+	duplicates     duplicateDetector
 }
 
-// New makes a Monitor; Run starts it. All Deps but Refuses, Events,
-// Logger and Wall are required.
+// New returns a Monitor. Call Run to start it. Refuses, Events, Logger and Wall are optional.
 func New(cfg Config, deps Deps) *Monitor {
 	if cfg.Interval == 0 {
 		cfg.Interval = 2 * time.Second
@@ -131,6 +129,6 @@ func New(cfg Config, deps Deps) *Monitor {
 	if deps.Refuses == nil {
 		deps.Refuses = func(peer.ID) time.Duration { return 0 }
 	}
-	return &Monitor{refuses: deps.Refuses, goodbyes: map[peer.ID]goodbye{}, leaderless: map[peer.ID]leaderless{}, process: rand.Uint64(), wall: deps.Wall, cfg: cfg, sender: deps.Sender, collect: deps.Collect, leader: deps.Leader,
+	return &Monitor{refuses: deps.Refuses, shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}, process: rand.Uint64(), wall: deps.Wall, cfg: cfg, sender: deps.Sender, collect: deps.Collect, leader: deps.Leader,
 		members: deps.Members, events: deps.Events, logger: deps.Logger, changed: make(chan struct{})}
 }

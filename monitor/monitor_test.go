@@ -343,8 +343,8 @@ func TestSleepingLeader(t *testing.T) {
 		look := func() {
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			m.awake(time.Now())
-			m.judge(true, n.members, time.Now())
+			m.discountPause(time.Now())
+			m.checkTimeouts(true, n.members, time.Now())
 		}
 		look()
 		time.Sleep(time.Minute)
@@ -353,7 +353,7 @@ func TestSleepingLeader(t *testing.T) {
 			t.Fatalf("after a sleep: %q, want %q", got, want)
 		}
 		for range 100 {
-			time.Sleep(poll)
+			time.Sleep(pollInterval)
 			look()
 		}
 		if got, want := n.states("a"), "a down b down "; got != want {

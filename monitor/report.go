@@ -12,22 +12,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// poll is how often the clock and the leader are looked at: both cost nothing,
-// and a failure is found that much sooner.
-const poll = 100 * time.Millisecond
+// pollInterval is how often timeouts and leadership are checked. The checks are cheap, so it is short.
+const pollInterval = 100 * time.Millisecond
 
-// Run reports and judges until ctx ends; then it returns nil, when everything
-// it started is gone.
+// Run sends reports and detects failures until ctx is cancelled. It returns nil after its
+// goroutines have exited.
 func (m *Monitor) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	ticker := time.NewTicker(poll)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	var (
-		last    peer.ID            // the leader that was reported to
-		due     time.Time          // of the next report
-		cancel  = func() {}        // ends the report under way
-		result  = make(chan error) // of the report under way
+		last    peer.ID            // the leader last reported to
+		due     time.Time          // time of the next report
+		cancel  = func() {}        // cancels the report in flight
+		result  = make(chan error) // result of the report in flight
 		busy    bool
 		failing bool
 	)
@@ -37,19 +36,19 @@ func (m *Monitor) Run(ctx context.Context) error {
 		members := m.members()
 		now := time.Now()
 		m.mu.Lock()
-		m.awake(now)
-		m.judge(known && leader == m.cfg.Self, members, now)
+		m.discountPause(now)
+		m.checkTimeouts(known && leader == m.cfg.Self, members, now)
 		m.mu.Unlock()
-		m.tell()
+		m.emitEvents()
 		if known && leader != last {
-			// A new leader knows nothing of us: it shall, at once.
+			// Report to a new leader immediately.
 			cancel()
 			last, due = leader, now
 		}
 		if known && !busy && !now.Before(due) {
 			busy, due = true, now.Add(m.cfg.Interval)
 			var rctx context.Context
-			// A report that takes longer is worth less than the next one.
+			// Abandon a slow report in favor of the next one.
 			rctx, cancel = context.WithTimeout(ctx, max(m.cfg.Interval, m.cfg.SuspectAfter/2))
 			done := cancel
 			sending.Go(func() {
@@ -65,49 +64,49 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-ticker.C:
 		case err := <-result:
 			busy = false
-			failing = m.note(err, failing, last)
+			failing = m.logResult(err, failing, last)
 		case <-ctx.Done():
-			m.farewell(ctx)
+			m.reportShutdown(ctx)
 			return nil
 		}
 	}
 }
 
-// farewellTime bounds how long a peer that stops waits for others to hear of it.
-const farewellTime = time.Second
+// shutdownReportTimeout bounds the sending of the shutdown report.
+const shutdownReportTimeout = time.Second
 
-// farewell tells that this peer stops, so that it is not taken for one that broke
-// down: it tells the leader, or all that may lead next.
-func (m *Monitor) farewell(ctx context.Context) {
+// reportShutdown announces a clean shutdown, so that it is not mistaken for a crash. A follower
+// notifies the leader; the leader notifies all possible successors.
+func (m *Monitor) reportShutdown(ctx context.Context) {
 	leader, known := m.leader()
 	if !known {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewellTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownReportTimeout)
 	defer cancel()
-	report := m.next(ctx)
+	report := m.nextReport(ctx)
 	report.Stopping = true
-	var telling sync.WaitGroup
-	defer telling.Wait()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for _, view := range m.View() {
 		id := view.Report.Peer
 		if id == m.cfg.Self || view.State == api.PeerDown || leader != m.cfg.Self && id != leader {
 			continue
 		}
-		telling.Go(func() { _, _ = m.sender.Report(ctx, id, report) }) // who does not hear it finds out later
+		wg.Go(func() { _, _ = m.sender.Report(ctx, id, report) }) // best effort
 	}
 }
 
-// note tells of the first report that failed and of the first that came
-// through again, so that a long absence of the leader fills no log.
-func (m *Monitor) note(err error, failing bool, leader peer.ID) bool {
+// logResult logs only the first failure and the first success after it, and returns whether reports
+// are now failing.
+func (m *Monitor) logResult(err error, failing bool, leader peer.ID) bool {
 	switch {
 	case errors.Is(err, context.Canceled):
-		return failing // called off because the leader changed
+		return failing // cancelled because the leader changed
 	case err != nil && !failing:
-		m.logger.Warn("report did not reach the leader; trying on", "leader", leader, "error", err)
+		m.logger.Warn("cannot send the health report to the leader; retrying", "leader", leader, "error", err)
 	case err == nil && failing:
-		m.logger.Info("reports reach the leader again", "leader", leader)
+		m.logger.Info("health reports reach the leader again", "leader", leader)
 	}
 	if err != nil && m.events.ReportFailed != nil {
 		m.events.ReportFailed(err)
@@ -115,19 +114,19 @@ func (m *Monitor) note(err error, failing bool, leader peer.ID) bool {
 	return err != nil
 }
 
-// next makes the next report of this peer. Its number is taken before it is collected, so
-// that a higher one never says what was so earlier.
-func (m *Monitor) next(ctx context.Context) api.PeerReport {
-	seq := m.reports.Add(1)
+// nextReport builds this peer's next report. The sequence number is taken first, so that a higher
+// number never carries older data.
+func (m *Monitor) nextReport(ctx context.Context) api.PeerReport {
+	seq := m.seq.Add(1)
 	report := m.collect(ctx)
 	report.Peer, report.Process, report.Seq = m.cfg.Self, m.process, seq
 	report.Doubled = m.doubled()
 	return report
 }
 
-// report sends one report to the leader and keeps what comes back.
+// report sends one report to the leader and caches the reply.
 func (m *Monitor) report(ctx context.Context, leader peer.ID) error {
-	report := m.next(ctx)
+	report := m.nextReport(ctx)
 	if leader == m.cfg.Self {
 		_, err := m.Receive(ctx, m.cfg.Self, report)
 		return err
@@ -137,12 +136,12 @@ func (m *Monitor) report(ctx context.Context, leader peer.ID) error {
 	if err != nil {
 		return err
 	}
-	m.keep(digest, sent)
+	m.storeDigest(digest, sent)
 	return nil
 }
 
-// Report tells the leader of this peer now, and not by the clock: something has
-// changed that decisions rest on. Errors: no_leader, or what became of it.
+// Report sends a report immediately, for a change that affects the leader's decisions. It returns
+// no_leader or the error of the call.
 func (m *Monitor) Report(ctx context.Context) error {
 	leader, known := m.leader()
 	if !known {
@@ -153,19 +152,19 @@ func (m *Monitor) Report(ctx context.Context) error {
 	return m.report(ctx, leader)
 }
 
-// keep stores the leader's view, unless this peer leads by now. It is as old as
-// the question, for the answer may have been long on its way.
-func (m *Monitor) keep(digest api.Digest, asked time.Time) {
+// storeDigest caches the leader's view unless this peer now leads. The view is dated from the
+// request, because the reply may have been delayed.
+func (m *Monitor) storeDigest(digest api.Digest, sent time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.leading || asked.Before(m.digestAt) {
+	if m.leading || sent.Before(m.digestAt) {
 		return
 	}
 	same := slices.EqualFunc(m.digest, digest.Peers, func(a, b api.PeerView) bool {
 		return a.Report.Peer == b.Report.Peer && a.State == b.State
 	})
-	m.digest, m.digestAt = digest.Peers, asked
+	m.digest, m.digestAt = digest.Peers, sent
 	if !same {
-		m.change()
+		m.signalChange()
 	}
 }

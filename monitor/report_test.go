@@ -43,7 +43,7 @@ func TestElectedBetweenTwoLooks(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
 		n.leader, n.cut["c"] = "a", true
 		defer n.run()()
-		n.after(30*time.Second + poll/2)
+		n.after(30*time.Second + pollInterval/2)
 		if c := n.monitors["b"].View()[2]; c.State != api.PeerDown || c.Silent < 29*time.Second {
 			t.Fatalf("before the election it is %s, and silent for %s", c.State, c.Silent)
 		}

@@ -11,77 +11,76 @@ import (
 )
 
 const (
-	// twinReturns is how often each of two processes has to report after the other until
-	// it is certain that both run. One that was restarted never comes back after the next,
-	// but for a report that was on its way.
-	twinReturns = 2
-	// twinRepeats is how often in a row a number has to come again: a machine that was
-	// copied while it ran has one process twice, and both count on.
-	twinRepeats = 3
-	// twinNumbers is for how many reports their numbers are remembered.
-	twinNumbers = 32
-	// twinTold is how long it is told of that there were two.
-	twinTold = 10 * time.Minute
-	// leaderlessGap is the most that lies between two questions of a peer without a leader.
+	// minAlternations is how often each of two processes must report after the other to prove that both
+	// are running. After a restart the old process can appear once more, through a delayed report.
+	minAlternations = 2
+	// minRepeats is how many repeated sequence numbers in a row prove a duplicate. A machine cloned
+	// while running has two processes with the same process ID and counter.
+	minRepeats = 3
+	// seqHistory is the number of sequence numbers remembered per process.
+	seqHistory = 32
+	// duplicateAlertTTL is how long a duplicate identity stays reported.
+	duplicateAlertTTL = 10 * time.Minute
+	// leaderlessGap is the longest time between two membership queries of a peer without a leader.
 	leaderlessGap = 6 * time.Second
-	// leaderlessUp is for how long such a peer has to stay up: it sends no reports, so these
-	// are another's. Its own of before count for a few seconds.
+	// leaderlessUp is how long such a peer must stay up to prove a duplicate. It sends no reports, and
+	// its earlier ones keep it up for only a few seconds.
 	leaderlessUp = 20 * time.Second
 )
 
-// twins are the processes that report with one key. There is one, unless a machine or a
-// peer's folder was copied.
-type twins struct {
-	last  uint64 // who reported last
-	heard map[uint64]*heardProcess
+// duplicateDetector tracks the processes that report with one peer key. There is only one unless a
+// machine or data directory was copied.
+type duplicateDetector struct {
+	last      uint64 // the process that reported last
+	processes map[uint64]*processHistory
 }
 
-type heardProcess struct {
-	numbers  []uint64 // of its last reports
-	at       time.Time
-	returns  int // how often it reported after another
-	repeats  int // how often a number came again
-	repeated time.Time
+type processHistory struct {
+	seqs         []uint64 // recent sequence numbers
+	at           time.Time
+	alternations int // times it reported after another process
+	repeats      int // times a sequence number was repeated
+	repeated     time.Time
 }
 
-// hear takes a report, and forgets those that were silent for a while. It says whether
-// there are two for certain.
-func (t *twins) hear(report api.PeerReport, now time.Time, silent time.Duration) (two bool) {
+// observe records a report, forgets processes that have been silent for too long, and reports
+// whether two are certainly running.
+func (t *duplicateDetector) observe(report api.PeerReport, now time.Time, silent time.Duration) (duplicate bool) {
 	if report.Process == 0 {
 		return false
 	}
-	if t.heard == nil {
-		t.heard = map[uint64]*heardProcess{}
+	if t.processes == nil {
+		t.processes = map[uint64]*processHistory{}
 	}
-	maps.DeleteFunc(t.heard, func(_ uint64, p *heardProcess) bool { return now.Sub(p.at) >= silent })
-	p := t.heard[report.Process]
+	maps.DeleteFunc(t.processes, func(_ uint64, p *processHistory) bool { return now.Sub(p.at) >= silent })
+	p := t.processes[report.Process]
 	if p == nil {
-		p = &heardProcess{}
-		t.heard[report.Process] = p
-	} else if t.last != report.Process && report.Seq > slices.Max(p.numbers) {
-		p.returns++
+		p = &processHistory{}
+		t.processes[report.Process] = p
+	} else if t.last != report.Process && report.Seq > slices.Max(p.seqs) {
+		p.alternations++
 	}
 	if now.Sub(p.repeated) >= silent {
 		p.repeats = 0
 	}
-	if slices.Contains(p.numbers, report.Seq) {
+	if slices.Contains(p.seqs, report.Seq) {
 		p.repeats, p.repeated = p.repeats+1, now
 	}
-	p.numbers = append(p.numbers[max(0, len(p.numbers)-twinNumbers+1):], report.Seq)
+	p.seqs = append(p.seqs[max(0, len(p.seqs)-seqHistory+1):], report.Seq)
 	p.at, t.last = now, report.Process
-	two = p.repeats >= twinRepeats
-	for process, other := range t.heard {
-		two = two || process != report.Process && other.returns >= twinReturns && p.returns >= twinReturns
+	duplicate = p.repeats >= minRepeats
+	for process, other := range t.processes {
+		duplicate = duplicate || process != report.Process && other.alternations >= minAlternations && p.alternations >= minAlternations
 	}
-	return two
+	return duplicate
 }
 
-// leaderless is a peer that asks again and again whether it is a member.
+// leaderless is a period in which a peer keeps querying its membership.
 type leaderless struct{ since, last time.Time }
 
-// Leaderless notes that a peer asks whether it is a member, as one does that hears of no
-// leader. If the leader hears that peer all the same, there are two of it, and the next
-// report of this peer says so. That finds a copy that the leader never speaks to.
+// Leaderless records that a peer queried its membership, as peers do when they have no leader. If
+// the leader receives that peer's reports all the while, it runs twice, and this peer's next report
+// says so. This finds a duplicate that the leader never talks to.
 func (m *Monitor) Leaderless(id peer.ID) {
 	up := slices.ContainsFunc(m.View(), func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
 	now := time.Now()
@@ -100,7 +99,7 @@ func (m *Monitor) Leaderless(id peer.ID) {
 	m.leaderless[id] = l
 }
 
-// doubled are the peers that the leader hears though they hear of none.
+// doubled returns the peers that have no leader although the leader receives reports under their ID.
 func (m *Monitor) doubled() []peer.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,30 +112,29 @@ func (m *Monitor) doubled() []peer.ID {
 	return found
 }
 
-// notice looks whether a report tells of two processes of one peer, be it who reports or
-// another. It only tells: whoever has a copied key shall not be able to stop the other.
-// Under mu.
-func (m *Monitor) notice(report api.PeerReport, now time.Time) {
+// detectDuplicates checks a report for evidence that its sender or another peer runs twice. It only
+// raises an alert, so that a copied key cannot be used to stop the original. The caller holds m.mu.
+func (m *Monitor) detectDuplicates(report api.PeerReport, now time.Time) {
 	s := m.peers[report.Peer]
-	two := s.twins.hear(report, now, m.cfg.DownAfter)
-	if !two && now.Sub(s.view.Twin) >= twinTold {
+	duplicate := s.duplicates.observe(report, now, m.cfg.DownAfter)
+	if !duplicate && now.Sub(s.view.Twin) >= duplicateAlertTTL {
 		s.view.Twin = time.Time{}
 	}
-	if two {
-		m.alarm(s, now)
+	if duplicate {
+		m.flagDuplicate(s, now)
 	}
 	for _, id := range report.Doubled {
 		if other := m.peers[id]; other != nil && other.view.State == api.PeerUp {
-			m.alarm(other, now)
+			m.flagDuplicate(other, now)
 		}
 	}
 }
 
-func (m *Monitor) alarm(s *subject, now time.Time) {
-	if now.Sub(s.view.Twin) < twinTold {
+func (m *Monitor) flagDuplicate(s *peerStatus, now time.Time) {
+	if now.Sub(s.view.Twin) < duplicateAlertTTL {
 		return
 	}
-	m.logger.Error("two processes run with the key of one peer, as when its machine or folder was copied; stop the copy", "peer", s.view.Report.Peer, "name", s.view.Report.Name)
+	m.logger.Error("duplicate identity: two processes are using one peer's key, probably from a copied machine or data directory; stop the copy", "peer", s.view.Report.Peer, "name", s.view.Report.Name)
 	s.view.Twin = now
-	m.change()
+	m.signalChange()
 }

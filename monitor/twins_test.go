@@ -32,7 +32,7 @@ func TestTwins(t *testing.T) {
 			copied := n.monitors["b"]
 			if cloned { // with what the process had in its memory, some seconds ago
 				copied.process = original.process
-				copied.reports.Store(original.reports.Load() - 3)
+				copied.seq.Store(original.seq.Load() - 3)
 			}
 			n.do(func() { n.monitors["b"] = original })
 			ctx, stop := context.WithCancel(t.Context())
@@ -49,7 +49,7 @@ func TestTwins(t *testing.T) {
 			if err := <-ended; err != nil {
 				t.Error(err)
 			}
-			n.after(twinTold + time.Minute)
+			n.after(duplicateAlertTTL + time.Minute)
 			if n.told("c", "b") {
 				t.Error("they are told for ever")
 			}

@@ -1,2 +1,3 @@
-// Package forecast plays a pinset through the allocator and tells how full each peer gets.
+// Package forecast simulates placing a pinset on a hypothetical cluster and reports how full each
+// peer gets. It backs 'cluster-ctl allocations simulate'.
 package forecast

@@ -11,27 +11,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Peer is one of a cluster that need not exist.
+// Peer is a simulated peer.
 type Peer struct {
 	Name     string            `json:"name"`
 	Capacity uint64            `json:"capacity_bytes"`
-	Used     uint64            `json:"used_bytes"` // of it, before the pins come
+	Used     uint64            `json:"used_bytes"` // before the simulation
 	Tags     map[string]string `json:"tags,omitempty"`
 }
 
-// Pin is one that is placed.
+// Pin is a simulated pin.
 type Pin struct {
 	Cid   cid.Cid
 	Bytes uint64
 }
 
-// Pins are so many, made or read one by one: there may be more than fit into memory.
+// Pins is a list of pins generated on demand, so that it need not fit in memory.
 type Pins struct {
 	Count int
 	At    func(int) Pin
 }
 
-// Config is what is played.
+// Config describes a simulation.
 type Config struct {
 	Peers    []Peer
 	Pins     Pins
@@ -39,55 +39,53 @@ type Config struct {
 	SpreadBy []string // tags, as for allocator.NewPeers
 }
 
-// SizeToFill is the mean size with which so many pins fill the peers to a part of
-// their capacity.
+// SizeToFill returns the mean pin size at which the given number of pins fills the peers to the
+// fraction part of their capacity.
 func (c Config) SizeToFill(part float64, pins int) uint64 {
-	room := 0.0
+	space := 0.0
 	for _, p := range c.Peers {
-		room += part*float64(p.Capacity) - float64(p.Used)
+		space += part*float64(p.Capacity) - float64(p.Used)
 	}
-	return uint64(max(room, 0) / float64(max(pins*c.Replicas, 1)))
+	return uint64(max(space, 0) / float64(max(pins*c.Replicas, 1)))
 }
 
-// look is after how many pins the fill of the peers is looked at anew: a chunk of
-// a bulk write sees it once.
-const look = 1024
+// snapshotEvery is the number of pins placed per peer snapshot, like a chunk of a bulk write.
+const snapshotEvery = 1024
 
-// Cluster is one that has all pins.
+// Cluster is a simulated cluster after all pins were placed.
 type Cluster struct {
 	cfg     Config
 	ids     []peer.ID
 	at      map[peer.ID]int32
-	used    []uint64 // of each peer
+	used    []uint64 // bytes per peer
 	pins    []uint64
-	holders []int32 // Replicas of each pin
-	bytes   uint64  // of all replicas
+	holders []int32 // cfg.Replicas peer indexes per pin
+	bytes   uint64  // total of all replicas
 }
 
-// nobody holds a replica that found no place.
-const nobody = -1
+// unplaced marks a replica that found no peer.
+const unplaced = -1
 
-// maxReplicas take a gigabyte.
+// maxReplicas limits the simulation's memory to 1 GB.
 const maxReplicas = 250_000_000
 
-// Play places all pins, one after the other. Errors: invalid, for what can never
-// be placed.
+// Play runs the simulation, placing the pins in order. Errors: invalid.
 func Play(cfg Config) (*Cluster, error) {
 	if cfg.Replicas > 0 && cfg.Pins.Count > maxReplicas/cfg.Replicas {
-		return nil, api.Errorf(api.CodeInvalid, "%d pins with %d replicas each are more than the %d replicas that can be played; take fewer and larger pins", cfg.Pins.Count, cfg.Replicas, maxReplicas)
+		return nil, api.Errorf(api.CodeInvalid, "%d pins with %d replicas each exceed the simulation's limit of %d replicas; use fewer, larger pins", cfg.Pins.Count, cfg.Replicas, maxReplicas)
 	}
 	c := &Cluster{cfg: cfg, at: map[peer.ID]int32{}, used: make([]uint64, len(cfg.Peers)), pins: make([]uint64, len(cfg.Peers)),
 		holders: make([]int32, 0, cfg.Pins.Count*cfg.Replicas)}
 	for i, p := range cfg.Peers {
-		id := peer.ID(p.Name) // nobody dials it
+		id := peer.ID(p.Name) // never dialed, so it need not be valid
 		if _, twice := c.at[id]; twice {
-			return nil, api.Errorf(api.CodeInvalid, "two peers are called %q", p.Name)
+			return nil, api.Errorf(api.CodeInvalid, "duplicate peer name %q", p.Name)
 		}
 		c.ids, c.at[id], c.used[i] = append(c.ids, id), int32(i), p.Used
 	}
 	var peers *allocator.Peers
 	for n := range cfg.Pins.Count {
-		if n%look == 0 {
+		if n%snapshotEvery == 0 {
 			peers = c.see(-1)
 		}
 		pin := cfg.Pins.At(n)
@@ -98,12 +96,12 @@ func Play(cfg Config) (*Cluster, error) {
 		for _, id := range got.Allocations {
 			i := c.at[id]
 			c.holders = append(c.holders, i)
-			c.give(c.used, i, pin.Bytes)
+			c.addUsage(c.used, i, pin.Bytes)
 			c.pins[i]++
 			c.bytes += pin.Bytes
 		}
 		for len(c.holders) < (n+1)*cfg.Replicas {
-			c.holders = append(c.holders, nobody)
+			c.holders = append(c.holders, unplaced)
 		}
 	}
 	return c, nil
@@ -113,15 +111,15 @@ func (c *Cluster) request(pin Pin, have []peer.ID) allocator.Request {
 	return allocator.Request{Cid: pin.Cid, Min: c.cfg.Replicas, Max: c.cfg.Replicas, Have: have, Copied: true}
 }
 
-// give fills a peer, at most up to its capacity.
-func (c *Cluster) give(used []uint64, i int32, bytes uint64) {
+// addUsage adds bytes to a peer's usage, up to its capacity.
+func (c *Cluster) addUsage(used []uint64, i int32, bytes uint64) {
 	used[i] = min(used[i]+bytes, c.cfg.Peers[i].Capacity)
 }
 
-// see shows the peers as full as they are, one of them lost, or -1.
-func (c *Cluster) see(lost int) *allocator.Peers { return c.seeAs(c.used, lost) }
+// snapshot returns the peers with the given usage. lost is the index of a lost peer, or -1.
+func (c *Cluster) see(lost int) *allocator.Peers { return c.snapshot(c.used, lost) }
 
-func (c *Cluster) seeAs(used []uint64, lost int) *allocator.Peers {
+func (c *Cluster) snapshot(used []uint64, lost int) *allocator.Peers {
 	out := make([]allocator.Candidate, len(c.ids))
 	for i, p := range c.cfg.Peers {
 		out[i] = allocator.Candidate{ID: c.ids[i], Free: p.Capacity - used[i], Used: used[i], Usable: i != lost, Live: i != lost, Tags: p.Tags, Why: "it is lost"}
@@ -129,17 +127,17 @@ func (c *Cluster) seeAs(used []uint64, lost int) *allocator.Peers {
 	return allocator.NewPeers(out, c.cfg.SpreadBy)
 }
 
-// Move is what the loss or the coming of a peer does.
+// Move is the data movement caused by losing or adding a peer.
 type Move struct {
 	Peer  string  `json:"peer"`
-	Added bool    `json:"added"`       // false: lost
-	Bytes uint64  `json:"moved_bytes"` // that go to other peers than before
-	Ideal uint64  `json:"ideal_bytes"` // that have to: what the lost peer held, or what the new one gets
-	Ratio float64 `json:"ratio"`       // of both; 1: nothing moves that need not
-	Share float64 `json:"share"`       // of all replicas that move, by bytes
+	Added bool    `json:"added"`       // false if the peer was lost
+	Bytes uint64  `json:"moved_bytes"` // bytes that change peers
+	Ideal uint64  `json:"ideal_bytes"` // the minimum: what the lost peer held or the new peer gets
+	Ratio float64 `json:"ratio"`       // Bytes/Ideal; 1 means no needless movement
+	Share float64 `json:"share"`       // Bytes as a fraction of all replicas
 	// Highest is the fill of the fullest peer after a loss.
 	Highest float64 `json:"highest_fill,omitempty"`
-	// Unplaced pins lack a replica after a loss, for want of peers with room.
+	// Unplaced counts the pins that lack a replica after a loss because no peer has space.
 	Unplaced int `json:"unplaced_pins,omitempty"`
 }
 
@@ -148,7 +146,7 @@ func (m *Move) finish(all uint64) {
 	m.Share = float64(m.Bytes) / float64(max(all, 1))
 }
 
-// Lose tells what moves when a peer is lost.
+// Lose simulates the loss of the peer with index lost.
 func (c *Cluster) Lose(lost int) (Move, error) {
 	out := Move{Peer: c.cfg.Peers[lost].Name}
 	used := slices.Clone(c.used)
@@ -170,10 +168,10 @@ func (c *Cluster) Lose(lost int) (Move, error) {
 		out.Ideal += pin.Bytes
 		for _, id := range got.Added {
 			out.Bytes += pin.Bytes
-			c.give(used, c.at[id], pin.Bytes)
+			c.addUsage(used, c.at[id], pin.Bytes)
 		}
-		if moved++; moved%look == 0 {
-			peers = c.seeAs(used, lost)
+		if moved++; moved%snapshotEvery == 0 {
+			peers = c.snapshot(used, lost)
 		}
 	}
 	out.finish(c.bytes)
@@ -185,23 +183,22 @@ func (c *Cluster) Lose(lost int) (Move, error) {
 	return out, nil
 }
 
-// compared is how many pins a coming peer is tried with, at most.
-const compared = 100_000
+// maxAddSample limits the pins that Add simulates; the result is scaled up.
+const maxAddSample = 100_000
 
-// Add tells what would move if all pins were placed anew after a peer came. By
-// itself nothing does: who has a pin keeps it, and the new peer gets more of those
-// that come.
+// Add reports what would move if all pins were placed from scratch with one more peer. A real
+// cluster moves nothing automatically: the new peer gets a larger share of new pins.
 func (c *Cluster) Add(p Peer) (Move, error) {
 	out := Move{Peer: p.Name, Added: true}
 	cfg := c.cfg
-	cfg.Pins.Count = min(cfg.Pins.Count, compared)
-	before, after := empty(cfg, nil), empty(cfg, &p)
+	cfg.Pins.Count = min(cfg.Pins.Count, maxAddSample)
+	before, after := emptyPeers(cfg, nil), emptyPeers(cfg, &p)
 	total := uint64(0)
 	for n := range cfg.Pins.Count {
 		pin := cfg.Pins.At(n)
 		old, err := before.Place(c.request(pin, nil))
 		if err != nil {
-			continue // there are fewer peers than replicas
+			continue // fewer peers than replicas
 		}
 		now, err := after.Place(c.request(pin, nil))
 		if err != nil {
@@ -213,7 +210,7 @@ func (c *Cluster) Add(p Peer) (Move, error) {
 				continue
 			}
 			out.Bytes += pin.Bytes
-			if id == newcomer {
+			if id == newPeerID {
 				out.Ideal += pin.Bytes
 			}
 		}
@@ -224,16 +221,16 @@ func (c *Cluster) Add(p Peer) (Move, error) {
 	return out, nil
 }
 
-const newcomer = peer.ID("\x00new")
+const newPeerID = peer.ID("\x00new")
 
-// empty shows the peers without what they hold, and one more.
-func empty(cfg Config, more *Peer) *allocator.Peers {
+// emptyPeers returns the configured peers with no usage, plus more if it is not nil.
+func emptyPeers(cfg Config, more *Peer) *allocator.Peers {
 	var out []allocator.Candidate
 	for _, p := range cfg.Peers {
 		out = append(out, allocator.Candidate{ID: peer.ID(p.Name), Free: p.Capacity, Usable: true, Live: true, Tags: p.Tags})
 	}
 	if more != nil {
-		out = append(out, allocator.Candidate{ID: newcomer, Free: more.Capacity, Usable: true, Live: true, Tags: more.Tags})
+		out = append(out, allocator.Candidate{ID: newPeerID, Free: more.Capacity, Usable: true, Live: true, Tags: more.Tags})
 	}
 	return allocator.NewPeers(out, cfg.SpreadBy)
 }

@@ -8,41 +8,39 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// The sizes of made-up pins are as uneven as those of what people pin: log-normal,
-// cut off at the top. One pin in a hundred has more than fifteen times the mean,
-// and the largest have 140 times as much.
+// Synthetic pin sizes follow a truncated log-normal distribution, like real ones. One pin in a
+// hundred exceeds 15 times the mean, and the largest are 140 times the mean.
 const (
-	unevenness = 2    // standard deviation of the logarithm
-	largest    = 1000 // of the median
-	meanSize   = 7.126022049438604
+	sizeSigma = 2    // standard deviation of the logarithm
+	maxSize   = 1000 // as a multiple of the median
+	meanSize  = 7.126022049438604
 )
 
-// MadeUp returns pins of content that does not exist, whose sizes have about that
-// mean. The same seed makes the same pins.
+// MadeUp returns count synthetic pins with roughly the given mean size. The same seed gives the same pins.
 func MadeUp(count int, mean, seed uint64) Pins {
 	return Pins{Count: count, At: func(i int) Pin {
 		r := random(mix(seed) + uint64(i)*8)
-		normal := math.Sqrt(-2*math.Log(r.part(0))) * math.Cos(2*math.Pi*r.part(1)) // Box and Muller's
-		size := min(math.Exp(unevenness*normal), largest) / meanSize * float64(mean)
+		normal := math.Sqrt(-2*math.Log(r.float(0))) * math.Cos(2*math.Pi*r.float(1)) // Box-Muller transform
+		size := min(math.Exp(sizeSigma*normal), maxSize) / meanSize * float64(mean)
 		var digest [32]byte
 		for part := range 4 {
 			binary.BigEndian.PutUint64(digest[part*8:], r.bits(2+part))
 		}
 		hash, err := multihash.Encode(digest[:], multihash.SHA2_256)
 		if err != nil {
-			return Pin{} // cannot happen: the length fits the code
+			return Pin{} // unreachable: the length matches the hash function
 		}
 		return Pin{Cid: cid.NewCidV1(cid.Raw, hash), Bytes: uint64(size)}
 	}}
 }
 
-// random is a place in a row of numbers that look drawn by chance.
+// random is a position in a counter-based pseudorandom sequence.
 type random uint64
 
 func (r random) bits(n int) uint64 { return mix(uint64(r) + uint64(n)) }
 
-// part is between 0 and 1, and neither.
-func (r random) part(n int) float64 { return (float64(r.bits(n)>>11) + 0.5) / (1 << 53) }
+// float returns a number in (0,1).
+func (r random) float(n int) float64 { return (float64(r.bits(n)>>11) + 0.5) / (1 << 53) }
 
 // mix is SplitMix64.
 func mix(x uint64) uint64 {

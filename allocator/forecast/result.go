@@ -2,27 +2,26 @@ package forecast
 
 import "math"
 
-// Result is how a cluster looks that has all pins.
+// Result summarizes a simulation.
 type Result struct {
 	Peers    []Filled `json:"peers"`
 	Pins     int      `json:"pins"`
-	Replicas int      `json:"replicas"`       // of each pin
-	Bytes    uint64   `json:"replicas_bytes"` // of all of them
-	Unplaced int      `json:"unplaced_pins"`  // for want of peers with room
-	Mean     float64  `json:"mean_fill"`      // of all capacity together, from 0 to 1
+	Replicas int      `json:"replicas"`       // per pin
+	Bytes    uint64   `json:"replicas_bytes"` // total of all replicas
+	Unplaced int      `json:"unplaced_pins"`  // pins for which too few peers had space
+	Mean     float64  `json:"mean_fill"`      // of the total capacity, from 0 to 1
 	Lowest   float64  `json:"lowest_fill"`
 	Highest  float64  `json:"highest_fill"`
-	// Apart is how far the peer that is farthest from the mean is from it, as a
-	// part of the mean.
+	// Apart is the largest deviation of a peer's fill from the mean, relative to the mean.
 	Apart float64 `json:"apart"`
-	// Domains are the values of each tag that replicas are spread over, and Together
-	// the pins that have two replicas in one of them.
+	// For each SpreadBy tag, Domains counts its failure domains and Together the pins with two replicas
+	// in one domain.
 	Domains  map[string]int `json:"domains,omitempty"`
 	Together map[string]int `json:"together,omitempty"`
 	Moves    []Move         `json:"moves,omitempty"`
 }
 
-// Filled is a peer with what it holds.
+// Filled is a peer with its simulated usage.
 type Filled struct {
 	Peer
 	Pins uint64  `json:"pins"`
@@ -31,7 +30,7 @@ type Filled struct {
 
 func fill(used, capacity uint64) float64 { return float64(used) / float64(max(capacity, 1)) }
 
-// Result tells how the cluster looks.
+// Result returns the summary of the simulation.
 func (c *Cluster) Result() Result {
 	out := Result{Pins: c.cfg.Pins.Count, Replicas: c.cfg.Replicas, Bytes: c.bytes, Lowest: 1,
 		Domains: map[string]int{}, Together: map[string]int{}}
@@ -48,7 +47,7 @@ func (c *Cluster) Result() Result {
 		out.Apart = math.Max(out.Highest-out.Mean, out.Mean-out.Lowest) / out.Mean
 	}
 	for n := range c.cfg.Pins.Count {
-		if c.holders[n*c.cfg.Replicas] == nobody {
+		if c.holders[n*c.cfg.Replicas] == unplaced {
 			out.Unplaced++
 		}
 	}
@@ -58,8 +57,8 @@ func (c *Cluster) Result() Result {
 	return out
 }
 
-// countTogether looks how well the replicas are spread over the last of some tags,
-// within the others. One that no peer has is left out.
+// countTogether fills in Domains and Together for the last of tags, nested within the others. A tag
+// that no peer has is omitted.
 func (c *Cluster) countTogether(out *Result, tags []string) {
 	tag := tags[len(tags)-1]
 	numbers, of, tagged := map[string]int{}, make([]int, len(c.cfg.Peers)), false
@@ -79,10 +78,10 @@ func (c *Cluster) countTogether(out *Result, tags []string) {
 		return
 	}
 	out.Domains[tag] = len(numbers)
-	last := make([]int, len(numbers)) // pin that was last seen there, from 1
+	last := make([]int, len(numbers)) // per domain, the last pin seen there, counted from 1
 	for n := range c.cfg.Pins.Count {
 		for _, i := range c.holders[n*c.cfg.Replicas : (n+1)*c.cfg.Replicas] {
-			if i == nobody {
+			if i == unplaced {
 				break
 			}
 			if last[of[i]] == n+1 {

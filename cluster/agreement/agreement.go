@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Log agrees with the other peers on an order of commands.
+// Log is the replicated Raft log.
 type Log interface {
 	Propose(ctx context.Context, command []byte) (index uint64, result any, err error)
 	Leader() (peer.ID, bool)
@@ -20,25 +20,26 @@ type Log interface {
 	WaitApplied(ctx context.Context, index uint64) error
 }
 
-// Remote asks the leader, when that is another peer.
+// Remote calls the leader when it is another peer.
 type Remote interface {
 	ReadIndex(ctx context.Context, to peer.ID) (uint64, error)
 }
 
-// Deps are what an agreement works with.
+// Deps holds the dependencies and settings of an Agreement.
 type Deps struct {
 	Self   peer.ID
 	State  *state.Pinset
 	Log    Log
 	Remote Remote
 	Logger *slog.Logger
-	// LeaderWait is how long a request waits for a leader, through an election.
+	// LeaderWait is how long a request is retried while there is no leader.
 	LeaderWait time.Duration
-	// HoldVersion keeps the cluster at its current version of commands.
+	// HoldVersion keeps the cluster at its current command version.
 	HoldVersion bool
 }
 
-// Agreement is this peer's part in what the peers agree on.
+// Agreement is this peer's access to consensus: it proposes commands, forwards requests to the
+// leader and orders reads.
 type Agreement struct {
 	self        peer.ID
 	state       *state.Pinset
@@ -47,17 +48,17 @@ type Agreement struct {
 	logger      *slog.Logger
 	leaderWait  time.Duration
 	holdVersion bool
-	leading     *confirmations // for refusals: this peer leads
-	standing    *confirmations // for strangers: what a majority knows
+	leaderReads *readIndexBatcher // confirms that this peer still leads
+	sharedReads *readIndexBatcher // read indexes for non-members' requests
 
-	// written is the highest index that a write through this peer was told,
-	// so that its next reads here can wait for it (read your writes).
+	// written is the highest log index of a write made through this peer. Local reads wait for it
+	// (read-your-writes).
 	written atomic.Uint64
 }
 
-// New returns the agreement of one peer; it starts nothing.
+// New returns an Agreement.
 func New(deps Deps) *Agreement {
 	c := &Agreement{self: deps.Self, state: deps.State, log: deps.Log, remote: deps.Remote, logger: deps.Logger, leaderWait: deps.LeaderWait, holdVersion: deps.HoldVersion}
-	c.leading, c.standing = newConfirmations(c.log.ReadIndex), newConfirmations(c.ReadIndex)
+	c.leaderReads, c.sharedReads = newReadIndexBatcher(c.log.ReadIndex), newReadIndexBatcher(c.ReadIndex)
 	return c
 }

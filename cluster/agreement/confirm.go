@@ -9,92 +9,92 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// confirmPause is the least time between two confirmations. Each is an entry of
-// the log, and whoever asks for nonsense in a loop would fill it.
-const confirmPause = 100 * time.Millisecond
+// minConfirmInterval rate-limits leadership confirmations. Each adds a log entry, so a client that
+// repeats invalid requests could otherwise fill the log.
+const minConfirmInterval = 100 * time.Millisecond
 
-// confirmations answer whether this peer still leads, and up to which index its
-// pinset is sure to hold all that was acknowledged. Many questions share one
-// entry of the log: the first that is begun after they came.
-type confirmations struct {
-	ask  func(context.Context) (uint64, error) // Log.ReadIndex
-	turn chan struct{}                         // has room for the one who asks
-	last time.Time                             // when the last was begun; under turn
+// readIndexBatcher lets concurrent callers share one ReadIndex call, and so one log entry. Each
+// caller gets the result of the first call that starts after it arrived.
+type readIndexBatcher struct {
+	readIndex func(context.Context) (uint64, error)
+	running   chan struct{} // one-slot lock, held by the caller that runs the batch
+	last      time.Time     // start of the last batch; guarded by running
 
 	mu   sync.Mutex
-	next *confirmation // not begun yet: whoever comes now waits for it
+	next *readIndexBatch // the batch that new callers join; not started yet
 }
 
-func newConfirmations(ask func(context.Context) (uint64, error)) *confirmations {
-	return &confirmations{ask: ask, turn: make(chan struct{}, 1)}
+func newReadIndexBatcher(readIndex func(context.Context) (uint64, error)) *readIndexBatcher {
+	return &readIndexBatcher{readIndex: readIndex, running: make(chan struct{}, 1)}
 }
 
-type confirmation struct {
-	done  chan struct{} // closed when the rest is known
-	index uint64
-	err   error
-	off   bool // who asked for all gave up
+type readIndexBatch struct {
+	done      chan struct{} // closed when the other fields are set
+	index     uint64
+	err       error
+	abandoned bool // the caller that ran the batch was cancelled
 }
 
-// get returns an index as Log.ReadIndex does, of a question that was put to the
-// log after this call. Errors: no_leader, unavailable.
-func (c *confirmations) get(ctx context.Context) (uint64, error) {
+// get returns the result of a ReadIndex call that started after get was called. Errors: no_leader,
+// unavailable.
+func (c *readIndexBatcher) get(ctx context.Context) (uint64, error) {
 	for ctx.Err() == nil {
-		mine := c.join()
+		batch := c.join()
 		select {
-		case <-mine.done:
-		case c.turn <- struct{}{}:
-			c.run(ctx, mine)
-			<-c.turn
+		case <-batch.done:
+		case c.running <- struct{}{}:
+			c.run(ctx, batch)
+			<-c.running
 		case <-ctx.Done():
 		}
 		select {
-		case <-mine.done:
-			if !mine.off {
-				return mine.index, mine.err
+		case <-batch.done:
+			if !batch.abandoned {
+				return batch.index, batch.err
 			}
-		default: // ctx ended before it was begun; others go on with it
+		default: // ctx ended before the batch finished; another caller runs it
 		}
 	}
-	return 0, api.Errorf(api.CodeUnavailable, "waiting for a majority to confirm who leads ended, and nothing was logged: %w", context.Cause(ctx))
+	return 0, api.Errorf(api.CodeUnavailable, "gave up waiting for a quorum to confirm the leader; nothing was changed: %w", context.Cause(ctx))
 }
 
-func (c *confirmations) join() *confirmation {
+func (c *readIndexBatcher) join() *readIndexBatch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next == nil {
-		c.next = &confirmation{done: make(chan struct{})}
+		c.next = &readIndexBatch{done: make(chan struct{})}
 	}
 	return c.next
 }
 
-// run asks for all who have joined, unless that was done meanwhile. It is called
-// by one at a time.
-func (c *confirmations) run(ctx context.Context, mine *confirmation) {
+// run executes a batch unless another caller already has. The caller holds c.running.
+func (c *readIndexBatcher) run(ctx context.Context, batch *readIndexBatch) {
 	begun := func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.next != mine
+		return c.next != batch
 	}
 	if begun() {
 		return
 	}
-	if wait := confirmPause - time.Since(c.last); wait > 0 && !backoff.Sleep(ctx, wait) {
+	if wait := minConfirmInterval - time.Since(c.last); wait > 0 && !backoff.Sleep(ctx, wait) {
 		return
 	}
 	c.mu.Lock()
 	c.next = nil
 	c.mu.Unlock()
 	c.last = time.Now()
-	mine.index, mine.err = c.ask(ctx)
-	mine.off = mine.err != nil && ctx.Err() != nil
-	close(mine.done)
+	batch.index, batch.err = c.readIndex(ctx)
+	batch.abandoned = batch.err != nil && ctx.Err() != nil
+	close(batch.done)
 }
 
-// StillLeads returns an index as Log.ReadIndex does, if this peer leads. Those
-// who ask at one time share an entry of the log. Errors: no_leader, unavailable.
-func (c *Agreement) StillLeads(ctx context.Context) (uint64, error) { return c.leading.get(ctx) }
+// StillLeads confirms with a quorum that this peer is the leader and returns the read index.
+// Concurrent callers share one log entry. Errors: no_leader, unavailable.
+func (c *Agreement) StillLeads(ctx context.Context) (uint64, error) { return c.leaderReads.get(ctx) }
 
-// SharedReadIndex is ReadIndex for questions of strangers, who may ask as often
-// as they like.
-func (c *Agreement) SharedReadIndex(ctx context.Context) (uint64, error) { return c.standing.get(ctx) }
+// SharedReadIndex is ReadIndex, batched and rate-limited so that it is safe to serve to
+// non-members.
+func (c *Agreement) SharedReadIndex(ctx context.Context) (uint64, error) {
+	return c.sharedReads.get(ctx)
+}

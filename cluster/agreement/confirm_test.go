@@ -18,7 +18,7 @@ import (
 func TestConfirmations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var begun uint64
-		c := newConfirmations(func(ctx context.Context) (uint64, error) {
+		c := newReadIndexBatcher(func(ctx context.Context) (uint64, error) {
 			begun++
 			index := begun
 			if !backoff.Sleep(ctx, time.Second) {
@@ -51,13 +51,13 @@ func TestConfirmations(t *testing.T) {
 				t.Errorf("who gave up got %v", err)
 			}
 		})
-		time.Sleep(confirmPause / 2) // its turn, and it waits or asks
+		time.Sleep(minConfirmInterval / 2) // its turn, and it waits or asks
 		for range 10 {
 			asking.Go(get(t.Context(), 4))
 		}
 		asking.Wait()
 
-		deposed := newConfirmations(func(context.Context) (uint64, error) {
+		deposed := newReadIndexBatcher(func(context.Context) (uint64, error) {
 			return 0, api.Errorf(api.CodeNoLeader, "deposed")
 		})
 		if _, err := deposed.get(t.Context()); api.CodeOf(err) != api.CodeNoLeader || !strings.Contains(err.Error(), "deposed") {

@@ -13,19 +13,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Ask has a request carried out by the leader: here if that is this peer, and
-// there otherwise. A request may be repeated: it carries an id, so the second of
-// two returns the first one's result. It gives up after LeaderWait, and then says
-// unknown_outcome if the request may have been carried out. So does it for the
-// refusal of a later attempt, unless the code is one of those that are certain:
-// the log remembers them by the id.
+// Ask runs a request on the leader: through here if this peer leads, otherwise through there. It
+// retries for up to LeaderWait, so the request must be idempotent; writes carry a request ID for that.
+//
+// If an attempt may have been applied, a later failure is reported as unknown_outcome. The codes in
+// certain are exempt: the log remembers results by request ID, so these rejections are definite.
 func Ask[In, Out any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) (Out, error), there func(context.Context, peer.ID, In) (Out, error), certain ...api.Code) (Out, error) {
 	return onLeader(ctx, c,
 		func(ctx context.Context) (Out, error) { return here(ctx, in) },
 		func(ctx context.Context, leader peer.ID) (Out, error) { return there(ctx, leader, in) }, certain...)
 }
 
-// Tell is Ask for what has no answer.
+// Tell is Ask for a request without a result.
 func Tell[In any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) error, there func(context.Context, peer.ID, In) error) error {
 	_, err := onLeader(ctx, c,
 		func(ctx context.Context) (struct{}, error) { return struct{}{}, here(ctx, in) },
@@ -37,12 +36,12 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 	var result T
 	var err error
 	ambiguous := false
-	patience := time.Now().Add(c.leaderWait)
-	for again := backoff.New(20*time.Millisecond, 500*time.Millisecond); ; {
+	deadline := time.Now().Add(c.leaderWait)
+	for retry := backoff.New(20*time.Millisecond, 500*time.Millisecond); ; {
 		leader, known := c.log.Leader()
 		switch {
 		case !known:
-			err = api.Errorf(api.CodeNoLeader, "the cluster has no leader now: a majority of its voters must be reachable; 'cluster-ctl peers ls' shows who is")
+			err = api.Errorf(api.CodeNoLeader, "the cluster has no leader: a majority of the voters must be reachable; check them with 'cluster-ctl peers ls'")
 		case leader == c.self:
 			result, err = here(ctx)
 		default:
@@ -56,19 +55,19 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 			if err == nil || !ambiguous || slices.Contains(certain, code) {
 				return result, err
 			}
-			// This attempt was refused; an earlier one may have been carried out.
+			// This attempt was rejected, but an earlier one may have been applied.
 			return result, Unknown(err)
 		}
-		if time.Now().Add(again.Next()).After(patience) || !again.Wait(ctx) {
+		if time.Now().Add(retry.Next()).After(deadline) || !retry.Wait(ctx) {
 			break
 		}
 	}
-	return result, gaveUp(ctx, err, ambiguous)
+	return result, finalError(ctx, err, ambiguous)
 }
 
-// gaveUp returns the error of a request that is not retried again. last is the error of its last
-// attempt; ambiguous says that some attempt may have been carried out.
-func gaveUp(ctx context.Context, last error, ambiguous bool) error {
+// finalError returns the error of a request that will not be retried again. last is the error of
+// the last attempt; ambiguous means that some attempt may have been applied.
+func finalError(ctx context.Context, last error, ambiguous bool) error {
 	switch expired := errors.Is(ctx.Err(), context.DeadlineExceeded); {
 	case expired && ambiguous:
 		return Unknown(ctx.Err()) // last only says where the deadline interrupted the attempt
@@ -80,7 +79,7 @@ func gaveUp(ctx context.Context, last error, ambiguous bool) error {
 	return last
 }
 
-// Leads refuses with no_leader where another peer has to be asked.
+// Leads returns a no_leader error unless this peer is the leader.
 func (c *Agreement) Leads() error {
 	if !c.log.IsLeader() {
 		return NotLeader()
@@ -88,30 +87,30 @@ func (c *Agreement) Leads() error {
 	return nil
 }
 
-// Unknown says that a change may or may not have been made.
+// Unknown wraps err as unknown_outcome: the change may or may not have been applied.
 func Unknown(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return api.Errorf(api.CodeUnknownOutcome, "the request timed out; the change may or may not have been made, and it is safe to ask again: %w", err)
+		return api.Errorf(api.CodeUnknownOutcome, "the request timed out; the change may or may not have been made, and it is safe to retry: %w", err)
 	}
-	return api.Errorf(api.CodeUnknownOutcome, "the leader was lost while it worked on this; the change may or may not have been made, and it is safe to ask again: %w", err)
+	return api.Errorf(api.CodeUnknownOutcome, "the leader was lost during the request; the change may or may not have been made, and it is safe to retry: %w", err)
 }
 
-// leaderPoll is how often a forwarded request looks who leads.
-const leaderPoll = 100 * time.Millisecond
+// leaderPollInterval is how often a forwarded request checks for a new leader.
+const leaderPollInterval = 100 * time.Millisecond
 
-// forward asks the leader, and gives up on it when the log knows another one:
-// of a machine that is dead or cut off nobody would say so for a long time.
+// forward calls the leader and cancels the call when another peer becomes leader. A call to a dead
+// or partitioned machine would otherwise take long to fail.
 func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there func(context.Context, peer.ID) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for backoff.Sleep(ctx, leaderPoll) {
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for backoff.Sleep(ctx, leaderPollInterval) {
 			if now, known := c.log.Leader(); known && now != leader {
 				cancel()
 			}
 		}
 	})
-	defer watching.Wait()
+	defer wg.Wait()
 	defer cancel()
 	return there(ctx, leader)
 }

@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Command is a change of the replicated state.
+// Command is a change to the replicated state.
 type Command interface{ Encode() []byte }
 
-// ErrNothingToDo is what a decision returns that wants no change.
+// ErrNothingToDo is returned by a decision that needs no command.
 var ErrNothingToDo = errors.New("nothing to do")
 
-// NotLeader is the refusal of a peer that does not lead.
+// NotLeader returns the no_leader error of a peer that is not the leader.
 func NotLeader() error { return api.Errorf(api.CodeNoLeader, "this peer is not the leader") }
 
-// Propose puts one command into the log and returns its result.
+// Propose commits one command to the log and returns its result.
 func (c *Agreement) Propose(ctx context.Context, cmd Command) (*state.Result, error) {
 	if err := c.Allowed(cmd); err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (c *Agreement) Propose(ctx context.Context, cmd Command) (*state.Result, er
 	}
 	result, ok := value.(*state.Result)
 	if !ok {
-		return nil, api.Errorf(api.CodeInternal, "the log answered %T to a command", value)
+		return nil, api.Errorf(api.CodeInternal, "unexpected result of type %T from the Raft log", value)
 	}
 	if result.Err != nil {
 		return nil, result.Err
@@ -49,20 +49,19 @@ func (c *Agreement) ProposeHere(ctx context.Context, cmd Command) (*state.Result
 	return c.Propose(ctx, cmd)
 }
 
-// Certain returns a refusal for what the pinset holds only if this peer still
-// leads. One that was deposed and does not know it yet would speak of the past.
-// Refusals share what that costs, and so wait for a moment when there are many.
+// Certain confirms leadership before it returns a rejection that is based on the pinset, because a
+// deposed leader could be reading stale state. Confirmations are batched, so it may wait briefly.
 func (c *Agreement) Certain(ctx context.Context, refusal error) error {
 	switch api.CodeOf(refusal) {
 	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected:
-		if _, err := c.leading.get(ctx); err != nil {
+		if _, err := c.leaderReads.get(ctx); err != nil {
 			return err
 		}
 	}
 	return refusal
 }
 
-// NewRequestID returns a random id for a request that brought none.
+// NewRequestID returns a random request ID.
 func NewRequestID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)

@@ -7,12 +7,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// versioned is a command that not every version of the program knows. Those
-// without a version are known to all.
+// versioned is a command that older releases may not know. All releases know unversioned commands.
 type versioned interface{ Version() uint32 }
 
-// Allowed refuses a command that the cluster has not agreed on yet: a peer that
-// does not know it would have to stop.
+// Allowed rejects a command that is newer than the cluster's command version. A peer that cannot
+// decode a committed command would have to stop.
 func (c *Agreement) Allowed(cmd Command) error {
 	if v, ok := cmd.(versioned); ok {
 		return c.allows(v.Version())
@@ -24,25 +23,25 @@ func (c *Agreement) allows(version uint32) error {
 	if version <= c.state.Version() {
 		return nil
 	}
-	return api.Errorf(api.CodeUnsupported, "this needs commands of version %d, and the cluster uses version %d until every peer runs a program that knows the newer; upgrade all peers, and turn cluster.hold_version off on all of them", version, c.state.Version())
+	return api.Errorf(api.CodeUnsupported, "this feature needs command version %d, but the cluster uses version %d; "+
+		"upgrade all peers and turn off cluster.hold_version on all of them", version, c.state.Version())
 }
 
-// AllowsOptions refuses options that the cluster has not agreed on yet. The peer
-// that is asked has to see to it: the leader may be of a version that does not
-// know them, and would store the pin without.
+// AllowsOptions rejects pin options that are newer than the cluster's command version. The
+// receiving peer must check this, because an older leader would silently drop them.
 func (c *Agreement) AllowsOptions(ctx context.Context, options api.PinOptions) error {
 	version := options.Since()
 	if c.allows(version) == nil {
 		return nil
 	}
-	if _, err := c.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil { // it may have been agreed on meanwhile
+	if _, err := c.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil { // the version may just have been raised
 		return err
 	}
 	return c.allows(version)
 }
 
-// Offered is the highest version of commands that this peer lets the cluster use. A peer that holds
-// the version announces the current one, so that a leader of any release does not raise it.
+// Offered returns the highest command version that this peer allows. With HoldVersion it is the
+// current version, so that no leader of any release raises it.
 func (c *Agreement) Offered() uint32 {
 	if c.holdVersion {
 		return c.state.Version()
@@ -50,7 +49,7 @@ func (c *Agreement) Offered() uint32 {
 	return c.state.Known()
 }
 
-// MinVersion is the highest version of commands that all members offer.
+// MinVersion returns the highest command version that all members offer.
 func (c *Agreement) MinVersion() (uint32, error) {
 	members, err := c.state.Members()
 	if err != nil || len(members) == 0 {
@@ -63,19 +62,19 @@ func (c *Agreement) MinVersion() (uint32, error) {
 	return lowest, nil
 }
 
-// RaiseVersion lets the cluster use newer commands once all members know them.
+// RaiseVersion raises the cluster's command version once all members support it.
 func (c *Agreement) RaiseVersion(ctx context.Context) {
 	version, err := c.MinVersion()
 	if err != nil {
-		c.logger.Error("members not read", "err", err)
+		c.logger.Error("cannot read the member list", "err", err)
 		return
 	}
 	if version <= c.state.Version() {
 		return
 	}
 	if _, err := c.Propose(ctx, state.RaiseVersionCommand{Version: version}); err != nil {
-		c.logger.Warn("newer commands not allowed yet", "version", version, "err", err)
+		c.logger.Warn("cannot raise the command version", "version", version, "err", err)
 		return
 	}
-	c.logger.Info("all peers know newer commands, which are used from now on", "version", version)
+	c.logger.Info("raised the command version: all peers support it", "version", version)
 }

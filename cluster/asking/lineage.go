@@ -15,76 +15,74 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// LineageNode knows what leads to what in this peer's IPFS repository.
+// LineageNode traverses DAGs in this peer's IPFS repository.
 type LineageNode interface {
 	Has(ctx context.Context, cids []cid.Cid) ([]bool, error)
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 }
 
-// LineageRemote asks other peers the same.
+// LineageRemote runs a descendant query on another peer.
 type LineageRemote interface {
 	Below(ctx context.Context, to peer.ID, q api.BelowQuery) iter.Seq2[api.Below, error]
 }
 
-// Lineage finds what the cluster keeps though it is not in the pinset: the blocks
-// below pins. Only the holders can tell; they walk their pins for it, which costs a
-// read of each block that has links.
+// Lineage finds indirectly pinned blocks: the descendants of recursive pins. Only the holders know
+// them, and must traverse their pins, reading every block that has links.
 type Lineage struct {
-	cfg    Config
-	state  *state.Pinset
-	node   LineageNode
-	remote LineageRemote
-	peers  *peers.Peers
-	lists  chan struct{} // has room for one: the rest of the node's strength is for searches
+	cfg      Config
+	state    *state.Pinset
+	node     LineageNode
+	remote   LineageRemote
+	peers    *peers.Peers
+	listSlot chan struct{} // allows one full listing at a time, to leave capacity for searches
 
-	mu    sync.Mutex
-	found []cid.Cid // the pins that searches here have ended at, the last one last
+	mu          sync.Mutex
+	recentRoots []cid.Cid // roots that matched recent searches, most recent last
 }
 
-// NewLineage returns what one peer can find out.
+// NewLineage returns a Lineage.
 func NewLineage(cfg Config, pinset *state.Pinset, node LineageNode, remote LineageRemote, others *peers.Peers) *Lineage {
-	return &Lineage{cfg: cfg, state: pinset, node: node, remote: remote, peers: others, lists: make(chan struct{}, 1)}
+	return &Lineage{cfg: cfg, state: pinset, node: node, remote: remote, peers: others, listSlot: make(chan struct{}, 1)}
 }
 
-// Above tells for each block a recursive pin that keeps it, and that it is not the
-// root of; undefined: there is none. All peers that have the block search at a time.
+// Above returns, for each block, a recursive pin that has it as a descendant, or an undefined CID
+// if there is none. The peers search in parallel.
 func (c *Lineage) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
 	return c.above(ctx, api.BelowQuery{Sought: sought})
 }
 
-// above is Above, which may look at some pins alone.
+// above is Above with a query that may restrict the pins searched.
 func (c *Lineage) above(ctx context.Context, q api.BelowQuery) ([]api.Cid, error) {
 	sought := q.Sought
-	through, left := make([]api.Cid, len(sought)), len(sought)
+	ancestors, left := make([]api.Cid, len(sought)), len(sought)
 	var failed error
-	for item, err := range c.ask(ctx, q) {
+	for item, err := range c.queryPeers(ctx, q) {
 		if err != nil {
 			failed = errors.Join(failed, err)
 			continue
 		}
 		for i, one := range sought {
-			if one.Equals(item.Cid.Cid) && !through[i].Defined() {
-				through[i] = item.Root
+			if one.Equals(item.Cid.Cid) && !ancestors[i].Defined() {
+				ancestors[i] = item.Root
 				left--
 			}
 		}
 		if left == 0 {
-			return through, nil
+			return ancestors, nil
 		}
 	}
-	return through, errors.Join(failed, ctx.Err())
+	return ancestors, errors.Join(failed, ctx.Err())
 }
 
-// Below streams all blocks that are kept through a recursive pin above them and
-// are not pinned themselves. Each comes once, but for those that a listing meets
-// again after very many others.
+// Below streams all indirectly pinned blocks that are not pins themselves. Duplicates are
+// suppressed within a bounded window, so a very long listing may repeat a block.
 func (c *Lineage) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
 	return func(yield func(api.Cid, error) bool) {
-		var told recent
-		for item, err := range c.ask(ctx, api.BelowQuery{Among: c.asked()}) {
+		var reported recentSet
+		for item, err := range c.queryPeers(ctx, api.BelowQuery{Among: c.reachableMembers()}) {
 			pinned := false
 			if err == nil {
-				if !told.visit(item.Cid.Cid) {
+				if !reported.add(item.Cid.Cid) {
 					continue
 				}
 				_, pinned, err = c.state.Get(item.Cid.Cid)
@@ -96,26 +94,25 @@ func (c *Lineage) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
 	}
 }
 
-// asked are the members that can be asked now. The pins of those that are down
-// have other holders, or get them soon.
-func (c *Lineage) asked() []peer.ID {
+// reachableMembers omits members that are down. Their pins have other holders or soon will.
+func (c *Lineage) reachableMembers() []peer.ID {
 	return slices.DeleteFunc(c.peers.Members(), func(id peer.ID) bool { return id != c.cfg.Self && c.peers.Reachable(id) != nil })
 }
 
-// ask joins what the peers answer, as it comes.
-func (c *Lineage) ask(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below, error] {
+// queryPeers sends q to all reachable members and yields the results as they arrive.
+func (c *Lineage) queryPeers(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below, error] {
 	type answer struct {
 		item api.Below
 		err  error
 	}
 	return func(yield func(api.Below, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
-		var asked sync.WaitGroup
-		defer asked.Wait()
+		var wg sync.WaitGroup
+		defer wg.Wait()
 		defer cancel()
 		answers := make(chan answer)
-		for _, member := range c.asked() {
-			asked.Go(func() {
+		for _, member := range c.reachableMembers() {
+			wg.Go(func() {
 				items := c.LocalBelow
 				if member != c.cfg.Self {
 					items = func(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below, error] {
@@ -132,7 +129,7 @@ func (c *Lineage) ask(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below
 			})
 		}
 		go func() {
-			asked.Wait()
+			wg.Wait()
 			close(answers)
 		}()
 		for a := range answers {
@@ -143,8 +140,8 @@ func (c *Lineage) ask(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below
 	}
 }
 
-// LocalBelow answers from this peer's own pins. What was searched for ends when
-// all of it that is here was found.
+// LocalBelow answers q from this peer's pins. A search ends once every sought block that is stored
+// here has been found.
 func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[api.Below, error] {
 	return func(yield func(api.Below, error) bool) {
 		more := true
@@ -164,19 +161,19 @@ func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[ap
 	}
 }
 
-// list tells of all that this peer is the one to tell of.
+// list visits the descendants of the pins for which this peer is the first holder in among.
 func (c *Lineage) list(ctx context.Context, among []peer.ID, visit func(root, below cid.Cid) bool) error {
 	select {
-	case c.lists <- struct{}{}:
-		defer func() { <-c.lists }()
+	case c.listSlot <- struct{}{}:
+		defer func() { <-c.listSlot }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.node.Below(ctx, c.roots(ctx, func(pin api.Pin) bool { return c.first(pin, among) }), visit)
+	return c.node.Below(ctx, c.roots(ctx, func(pin api.Pin) bool { return c.isFirstHolder(pin, among) }), visit)
 }
 
-// search looks for some blocks. Those that are not here are below no pin of this
-// peer, which keeps all that they have.
+// search finds the local pins that contain the sought blocks. A block that is not stored here
+// cannot belong to one.
 func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root, below cid.Cid) bool) error {
 	cids := make([]cid.Cid, 0, len(q.Sought))
 	for _, one := range q.Sought {
@@ -201,22 +198,21 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 			return true
 		}
 		delete(left, below)
-		c.remember(root)
+		c.rememberRoot(root)
 		return visit(root, below) && len(left) > 0
 	})
 }
 
-// roots are the pins of this peer that keep more than one block: those at which searches have ended
-// lately, for who asks for one file of a folder asks for the next too, then the
-// latest first, for what is new is asked for most. Trees of files are none: what is
-// in them is kept, but nobody has pinned it.
+// roots yields this peer's pins that can have descendants. Recent matches come first, because
+// lookups tend to stay in one directory; then the newest pins, which are requested most. MFS roots
+// are skipped: their content is kept but does not count as pinned.
 func (c *Lineage) roots(ctx context.Context, wanted func(api.Pin) bool) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		takes := func(pin api.Pin) bool {
 			return pin.Mode != api.ModeDirect && !pin.IsFiles() && pin.Cid.Type() != cid.Raw && pin.AllocatedTo(c.cfg.Self) && wanted(pin)
 		}
 		c.mu.Lock()
-		found := slices.Clone(c.found)
+		found := slices.Clone(c.recentRoots)
 		c.mu.Unlock()
 		for _, root := range slices.Backward(found) {
 			pin, exists, err := c.state.Get(root)
@@ -232,36 +228,36 @@ func (c *Lineage) roots(ctx context.Context, wanted func(api.Pin) bool) iter.Seq
 	}
 }
 
-// rememberedRoots is how many pins are searched before all others.
-const rememberedRoots = 16
+// maxRecentRoots is the number of recent matches that are searched first.
+const maxRecentRoots = 16
 
-func (c *Lineage) remember(root cid.Cid) {
+func (c *Lineage) rememberRoot(root cid.Cid) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.found = append(slices.DeleteFunc(c.found, func(one cid.Cid) bool { return one == root }), root)
-	c.found = c.found[max(0, len(c.found)-rememberedRoots):]
+	c.recentRoots = append(slices.DeleteFunc(c.recentRoots, func(one cid.Cid) bool { return one == root }), root)
+	c.recentRoots = c.recentRoots[max(0, len(c.recentRoots)-maxRecentRoots):]
 }
 
-// first says whether this peer is the first holder of a pin among some peers: the
-// one that tells of it, so that the others need not.
-func (c *Lineage) first(pin api.Pin, among []peer.ID) bool {
+// isFirstHolder reports whether this peer is the first holder of pin in among. Only that peer lists the
+// pin.
+func (c *Lineage) isFirstHolder(pin api.Pin, among []peer.ID) bool {
 	i := slices.IndexFunc(among, pin.AllocatedTo)
 	return i >= 0 && among[i] == c.cfg.Self
 }
 
-// recent remembers what a listing has told of lately, in 50 MB at most.
-type recent struct{ newer, older map[cid.Cid]struct{} }
+// recentSet is a set of recently seen CIDs that uses at most 50 MB.
+type recentSet struct{ newer, older map[cid.Cid]struct{} }
 
-const rememberedBlocks = 256 << 10
+const recentSetGeneration = 256 << 10
 
-// visit adds a CID; false when it is remembered already.
-func (r *recent) visit(c cid.Cid) bool {
+// add inserts c and reports whether it was new.
+func (r *recentSet) add(c cid.Cid) bool {
 	_, newer := r.newer[c]
 	_, older := r.older[c]
 	if newer || older {
 		return false
 	}
-	if r.newer == nil || len(r.newer) >= rememberedBlocks {
+	if r.newer == nil || len(r.newer) >= recentSetGeneration {
 		r.older, r.newer = r.newer, map[cid.Cid]struct{}{}
 	}
 	r.newer[c] = struct{}{}

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Tracker knows how far this peer got with its own pins.
+// Tracker is the local pin tracker.
 type Tracker interface {
 	StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	Recover(c cid.Cid) (bool, error)
@@ -26,12 +26,11 @@ type Tracker interface {
 type Node interface {
 	ID() peer.ID
 	Addresses() []multiaddr.Multiaddr
-	// RepoID is an error with api.ErrNodeAway while the node runs elsewhere and does not
-	// answer, or has lost its repository.
+	// RepoID returns api.ErrNodeAway while an external node is unreachable or the node has lost its repository.
 	RepoID(ctx context.Context) (string, error)
 }
 
-// Local is what this peer alone knows: how far it got with its own pins.
+// Local serves this peer's own pin statuses.
 type Local struct {
 	cfg     Config
 	state   *state.Pinset
@@ -39,23 +38,23 @@ type Local struct {
 	node    Node
 }
 
-// NewLocal returns what one peer tells of its own pins.
+// NewLocal returns a Local.
 func NewLocal(cfg Config, pinset *state.Pinset, tracker Tracker, node Node) *Local {
 	return &Local{cfg: cfg, state: pinset, tracker: tracker, node: node}
 }
 
-// away is why nothing that is pinned here can be had, if it cannot: then nobody is told
-// that it is pinned (INV-STATUS).
-func (c *Local) away(ctx context.Context) error {
+// checkNode returns an error if the IPFS node is unavailable. No pin is then reported as pinned
+// (INV-STATUS).
+func (c *Local) checkNode(ctx context.Context) error {
 	if _, err := c.node.RepoID(ctx); errors.Is(err, api.ErrNodeAway) {
 		return err
 	}
 	return nil
 }
 
-// LocalStatus is this peer's own status of a pin.
+// LocalStatus returns this peer's status for a pin.
 func (c *Local) LocalStatus(ctx context.Context, id api.Cid) (api.PinInfo, error) {
-	if err := c.away(ctx); err != nil {
+	if err := c.checkNode(ctx); err != nil {
 		return api.PinInfo{Cid: id, Peer: c.cfg.Self}, err
 	}
 	pin, exists, err := c.state.Get(id.Cid)
@@ -67,11 +66,11 @@ func (c *Local) LocalStatus(ctx context.Context, id api.Cid) (api.PinInfo, error
 
 func (c *Local) localStatus(id api.Cid, pin api.Pin, exists bool) (api.PinInfo, error) {
 	info, known := api.PinInfo{}, false
-	for told, err := range c.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{id}}) {
+	for reported, err := range c.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{id}}) {
 		if err != nil {
 			return api.PinInfo{Cid: id, Peer: c.cfg.Self}, err
 		}
-		info, known = told, true
+		info, known = reported, true
 	}
 	info.Cid, info.Name, info.Peer = id, pin.Name, c.cfg.Self
 	switch {
@@ -79,49 +78,48 @@ func (c *Local) localStatus(id api.Cid, pin api.Pin, exists bool) (api.PinInfo, 
 	case !exists:
 		info.Status, info.Timestamp = api.StatusUnpinned, time.Now()
 	case pin.AllocatedTo(c.cfg.Self):
-		info.Status, info.Timestamp = api.StatusPinQueued, pin.Timestamp // committed, and not seen by the tracker yet
+		info.Status, info.Timestamp = api.StatusPinQueued, pin.Timestamp // committed, but not yet seen by the tracker
 	default:
 		info.Status, info.Timestamp = api.StatusRemote, pin.Timestamp
 	}
-	c.signature().write(&info.PinInfoShort)
+	c.identity().write(&info.PinInfoShort)
 	return info, nil
 }
 
-// signature is who says what a status says. Its making costs more than reading a
-// status does, so that a list has one.
-type signature struct {
+// peerIdentity holds the fields of a status that identify the peer. Building them costs more than
+// reading a status, so a listing does it once.
+type peerIdentity struct {
 	name      string
 	ipfs      peer.ID
 	addresses []multiaddr.Multiaddr
 }
 
-func (c *Local) signature() signature {
-	return signature{name: c.cfg.Name, ipfs: c.node.ID(), addresses: c.node.Addresses()}
+func (c *Local) identity() peerIdentity {
+	return peerIdentity{name: c.cfg.Name, ipfs: c.node.ID(), addresses: c.node.Addresses()}
 }
 
-func (s signature) write(short *api.PinInfoShort) {
+func (s peerIdentity) write(short *api.PinInfoShort) {
 	short.PeerName, short.IPFS, short.IPFSAddresses = s.name, s.ipfs, s.addresses
 }
 
-// complete signs a status of a list that was asked to be signed once, as the one before it was.
-func (s *signature) complete(short *api.PinInfoShort) {
+// restore fills in the identity that a SignedOnce listing sends only with its first status.
+func (s *peerIdentity) restore(short *api.PinInfoShort) {
 	if short.PeerName != "" || short.IPFS != "" {
-		*s = signature{name: short.PeerName, ipfs: short.IPFS, addresses: short.IPFSAddresses}
+		*s = peerIdentity{name: short.PeerName, ipfs: short.IPFS, addresses: short.IPFSAddresses}
 	} else {
 		s.write(short)
 	}
 }
 
-// LocalStatusAll streams what this peer's tracker works on or has done, in the
-// order of the CIDs' bytes.
+// LocalStatusAll streams the local tracker's statuses, ordered by CID bytes.
 func (c *Local) LocalStatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
-	if err := c.away(ctx); err != nil {
+	if err := c.checkNode(ctx); err != nil {
 		return func(yield func(api.PinInfo, error) bool) { yield(api.PinInfo{}, err) }
 	}
-	return c.signed(ctx, c.tracker.StatusAll(q), q.SignedOnce)
+	return c.withIdentity(ctx, c.tracker.StatusAll(q), q.SignedOnce)
 }
 
-// LocalRecover makes this peer try a failed pin again now.
+// LocalRecover retries a failed pin on this peer now.
 func (c *Local) LocalRecover(ctx context.Context, id api.Cid) (api.PinInfo, error) {
 	if _, err := c.tracker.Recover(id.Cid); err != nil {
 		return api.PinInfo{}, err
@@ -129,20 +127,19 @@ func (c *Local) LocalRecover(ctx context.Context, id api.Cid) (api.PinInfo, erro
 	return c.LocalStatus(ctx, id)
 }
 
-// LocalRecoverAll makes this peer try all failed pins again now, and streams
-// those that it queued.
+// LocalRecoverAll retries all failed pins on this peer now and streams those it queued.
 func (c *Local) LocalRecoverAll(ctx context.Context) iter.Seq2[api.PinInfo, error] {
-	return c.signed(ctx, c.tracker.RecoverAll(), false)
+	return c.withIdentity(ctx, c.tracker.RecoverAll(), false)
 }
 
-// LocalScrub tells how the scrub of this peer's pins is, and may start or pause it.
+// LocalScrub starts or pauses the local scrub as requested and returns its progress.
 func (c *Local) LocalScrub(_ context.Context, req api.ScrubRequest) (api.Scrub, error) {
 	return c.tracker.Scrub(req)
 }
 
-func (c *Local) signed(ctx context.Context, items iter.Seq2[api.PinInfo, error], once bool) iter.Seq2[api.PinInfo, error] {
+func (c *Local) withIdentity(ctx context.Context, items iter.Seq2[api.PinInfo, error], once bool) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
-		own, first := c.signature(), true
+		own, first := c.identity(), true
 		for info, err := range items {
 			if err == nil {
 				err = ctx.Err()

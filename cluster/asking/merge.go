@@ -13,17 +13,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// merge joins the ordered statuses of the peers with the pinset. Each source
-// is one step ahead; a step takes the smallest CID of all.
+// merge is a k-way merge, by CID, of the peers' status streams and the pinset.
 type merge struct {
 	c       *Statuses
 	query   api.StatusQuery
 	members []peer.ID
 	sources []*source
-	pins    *cursor[api.Pin] // nil when the filter asks only for what trackers know
+	pins    *cursor[api.Pin] // nil if the trackers alone can answer the filter
 }
 
-// cursor reads a sequence one item ahead.
+// cursor iterates over a sequence with one item of lookahead.
 type cursor[T any] struct {
 	pull func() (T, error, bool)
 	stop func()
@@ -43,15 +42,15 @@ func (c *cursor[T]) advance() {
 	c.item, c.err, c.ok = c.pull()
 }
 
-// source is the statuses of one peer. When the peer cannot be asked, or stops
-// answering half way, the rest is told from the pinset as cluster_error.
+// source is one peer's status stream. If the peer is unreachable or fails midway, its remaining
+// pins are read from the pinset and reported as cluster_error.
 type source struct {
 	*cursor[api.PinInfo]
-	member peer.ID
-	text   string           // the member's, made once for millions of pins
-	about  api.PinInfoShort // what is known of it without asking
-	signed signature        // as it named itself last
-	failed string
+	member   peer.ID
+	key      string           // member.String(), cached
+	base     api.PinInfoShort // the peer's name and addresses from the monitor
+	identity peerIdentity     // the identity that the peer last sent
+	failed   string
 }
 
 func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
@@ -62,15 +61,15 @@ func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
 	perPeer := q
 	perPeer.Limit, perPeer.SignedOnce = 0, true
 	if q.Filter&api.StatusRemote != 0 {
-		// Remote is what trackers know nothing of, so all that they know is needed.
+		// A pin is remote where the tracker has no status for it, so all statuses are needed.
 		perPeer.Filter = api.StatusUndefined
 	}
-	// All are asked at once: those that do not answer cost the time of one.
-	var asked sync.WaitGroup
+	// Open the streams in parallel, so that timeouts overlap.
+	var wg sync.WaitGroup
 	for _, member := range m.members {
-		s := &source{member: member, text: member.String(), about: c.about(member, api.StatusUndefined, time.Time{}, "")}
+		s := &source{member: member, key: member.String(), base: c.localView(member, api.StatusUndefined, time.Time{}, "")}
 		m.sources = append(m.sources, s)
-		asked.Go(func() {
+		wg.Go(func() {
 			if member == c.cfg.Self {
 				s.cursor = newCursor(c.local.LocalStatusAll(ctx, perPeer))
 			} else if err := c.peers.Reachable(member); err != nil {
@@ -80,25 +79,25 @@ func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
 				s.cursor = newCursor(c.remote.StatusAll(ctx, member, perPeer))
 				c.peers.Unanswered(ctx, member, begun, s.err)
 			}
-			m.check(s, q.After)
+			m.replaceIfFailed(s, q.After)
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	if q.Filter == api.StatusUndefined || q.Filter&api.StatusRemote != 0 {
 		m.pins = newCursor(c.state.Pins(api.PinFilter{After: q.After}))
 	}
 	return m
 }
 
-// status is what the peer tells of the CID at which it stands.
+// status returns the source's current item.
 func (s *source) status() api.PinInfo {
 	info := s.item
-	s.signed.complete(&info.PinInfoShort)
+	s.identity.restore(&info.PinInfoShort)
 	return info
 }
 
-// check replaces a source that failed.
-func (m *merge) check(s *source, after api.Cid) {
+// replaceIfFailed switches a failed source to the pinset fallback.
+func (m *merge) replaceIfFailed(s *source, after api.Cid) {
 	if s.ok && s.err != nil && s.failed == "" {
 		reason := s.err.Error()
 		s.stop()
@@ -106,7 +105,7 @@ func (m *merge) check(s *source, after api.Cid) {
 	}
 }
 
-// fallBack tells of a peer that cannot be asked what the pinset asks of it.
+// fallBack makes s yield the peer's allocations from the pinset, as cluster_error.
 func (m *merge) fallBack(s *source, reason string, after api.Cid) {
 	s.failed = reason
 	pins := m.c.state.Pins(api.PinFilter{Peer: s.member, After: after})
@@ -116,7 +115,7 @@ func (m *merge) fallBack(s *source, reason string, after api.Cid) {
 	s.cursor = newCursor(func(yield func(api.PinInfo, error) bool) {
 		for pin, err := range pins {
 			info := api.PinInfo{Cid: pin.Cid, Name: pin.Name, Peer: s.member}
-			info.PinInfoShort = s.about
+			info.PinInfoShort = s.base
 			info.Status, info.Timestamp, info.Error = api.StatusClusterError, time.Now(), reason
 			if !yield(info, err) {
 				return
@@ -134,33 +133,33 @@ func (m *merge) stop() {
 	}
 }
 
-// next returns the status of the next CID; its PeerMap may be empty.
+// next returns the status of the next CID. Its PeerMap may be empty.
 func (m *merge) next(ctx context.Context) (api.GlobalPinInfo, bool, error) {
-	least, ok, err := m.least()
+	smallest, ok, err := m.minCid()
 	if err != nil || !ok {
 		return api.GlobalPinInfo{}, false, err
 	}
 	var pin api.Pin
-	inPinset := m.pins != nil && m.pins.ok && m.pins.item.Cid.Equals(least.Cid)
+	inPinset := m.pins != nil && m.pins.ok && m.pins.item.Cid.Equals(smallest.Cid)
 	exists := inPinset
 	if inPinset {
 		pin = m.pins.item
 		m.pins.advance()
 	} else {
-		pin, exists = m.c.pinOf(least)
+		pin, exists = m.c.pinOf(smallest)
 	}
 	global := pin.GlobalInfo()
 	for _, s := range m.sources {
-		if s.ok && s.item.Cid.Equals(least.Cid) {
+		if s.ok && s.item.Cid.Equals(smallest.Cid) {
 			info := s.status()
 			if exists {
-				info.PinInfoShort = m.c.unlessBehind(s.member, pin, info)
+				info.PinInfoShort = m.c.adjustForLag(s.member, pin, info)
 			}
-			global.PeerMap[s.text] = info.PinInfoShort
+			global.PeerMap[s.key] = info.PinInfoShort
 			begun := time.Now()
 			s.advance()
 			m.c.peers.Unanswered(ctx, s.member, begun, s.err)
-			m.check(s, least)
+			m.replaceIfFailed(s, smallest)
 		}
 	}
 	if inPinset {
@@ -170,11 +169,10 @@ func (m *merge) next(ctx context.Context) (api.GlobalPinInfo, bool, error) {
 	return global, true, nil
 }
 
-// fill adds the peers whose trackers say nothing of a pin: those that do not
-// hold it, and those that have not seen it yet.
+// fill adds the peers that sent no status for pin: non-holders, and holders that have not seen it yet.
 func (m *merge) fill(global api.GlobalPinInfo, pin api.Pin) {
 	for _, s := range m.sources {
-		if _, told := global.PeerMap[s.text]; told {
+		if _, reported := global.PeerMap[s.key]; reported {
 			continue
 		}
 		status := api.StatusRemote
@@ -182,25 +180,25 @@ func (m *merge) fill(global api.GlobalPinInfo, pin api.Pin) {
 			status = api.StatusPinQueued
 		}
 		if status.Match(m.query.Filter) {
-			short := s.about
+			short := s.base
 			short.Status, short.Timestamp = status, pin.Timestamp
-			global.PeerMap[s.text] = short
+			global.PeerMap[s.key] = short
 		}
 	}
 }
 
-// least is the smallest CID that any source stands at.
-func (m *merge) least() (api.Cid, bool, error) {
-	var least api.Cid
+// minCid returns the smallest current CID of all sources.
+func (m *merge) minCid() (api.Cid, bool, error) {
+	var smallest api.Cid
 	found := false
 	consider := func(c api.Cid) {
-		if !found || bytes.Compare(c.Bytes(), least.Bytes()) < 0 {
-			least, found = c, true
+		if !found || bytes.Compare(c.Bytes(), smallest.Bytes()) < 0 {
+			smallest, found = c, true
 		}
 	}
 	for _, s := range m.sources {
 		if s.ok && s.err != nil {
-			return least, false, s.err // of the local pinset: a source that failed was replaced
+			return smallest, false, s.err // a local pinset error; failed peers were already replaced
 		}
 		if s.ok {
 			consider(s.item.Cid)
@@ -208,9 +206,9 @@ func (m *merge) least() (api.Cid, bool, error) {
 	}
 	if m.pins != nil && m.pins.ok {
 		if m.pins.err != nil {
-			return least, false, m.pins.err
+			return smallest, false, m.pins.err
 		}
 		consider(m.pins.item.Cid)
 	}
-	return least, found, nil
+	return smallest, found, nil
 }

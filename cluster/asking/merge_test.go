@@ -26,8 +26,8 @@ func TestStatusesAreSigned(t *testing.T) {
 	}
 	local := &Local{cfg: Config{Self: "peer", Name: "ann"}, node: namedNode{}}
 	for _, once := range []bool{false, true} {
-		told := local.signed(context.Background(), three, once)
-		s := &source{cursor: newCursor(told)}
+		reported := local.withIdentity(context.Background(), three, once)
+		s := &source{cursor: newCursor(reported)}
 		defer s.stop()
 		for i := range 3 {
 			if sent := s.item.PeerName != ""; sent != (i == 0 || !once) {

@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pager returns the next n pins that match but for their status, the latest
-// first; fewer when there are no more.
+// pager returns the next n pins that match a query, ignoring status, newest first. It returns fewer at the
+// end.
 type pager func(n int) ([]api.Pin, error)
 
-// pagesOf are pages of pins that are at hand.
+// pagesOf returns a pager over pins, which it sorts in place.
 func pagesOf(pins []api.Pin) pager {
 	slices.SortFunc(pins, func(a, b api.Pin) int {
 		return newerFirst(row{at: a.Requested(), pin: a}, row{at: b.Requested(), pin: b})
@@ -25,56 +25,55 @@ func pagesOf(pins []api.Pin) pager {
 	}
 }
 
-// pages are pages of the whole pinset.
+// pages returns a pager over the entire pinset.
 func (s *Latest) pages(ctx context.Context, q query) pager {
-	find := s.latest
-	var given []api.Pin // of the last microsecond, in which there may be others
+	find := s.walkNewest
+	var returned []api.Pin // already returned pins from the last microsecond, which the next page overlaps
 	return func(n int) ([]api.Pin, error) {
-		n += len(given)
+		n += len(returned)
 		page, ok, err := find(ctx, q, n)
 		if err == nil && !ok {
 			find = s.scan
 			page, _, err = find(ctx, q, n)
 		}
 		page = slices.DeleteFunc(page, func(pin api.Pin) bool {
-			return slices.ContainsFunc(given, func(g api.Pin) bool { return g.Cid == pin.Cid })
+			return slices.ContainsFunc(returned, func(g api.Pin) bool { return g.Cid == pin.Cid })
 		})
 		if len(page) > 0 {
 			last := page[len(page)-1].Requested()
-			given = slices.DeleteFunc(slices.Concat(given, page), func(pin api.Pin) bool { return !pin.Requested().Equal(last) })
+			returned = slices.DeleteFunc(slices.Concat(returned, page), func(pin api.Pin) bool { return !pin.Requested().Equal(last) })
 			q.Before = last.Add(time.Microsecond)
 		}
 		return page, err
 	}
 }
 
-// latest goes back in time until it has n pins. It is not ok when too many on
-// the way do not match: a step back costs as much as several of a scan.
-func (s *Latest) latest(ctx context.Context, q query, n int) (_ []api.Pin, ok bool, err error) {
-	page, missed := newest{limit: n}, 0
+// walkNewest walks the time index backwards until it has n matches. It gives up (ok is false) after
+// too many misses, because an index step costs as much as several steps of a scan.
+func (s *Latest) walkNewest(ctx context.Context, q query, n int) (_ []api.Pin, ok bool, err error) {
+	page, missed := topN{limit: n}, 0
 	filter := q.filter()
-	filter.Name, filter.Meta = "", nil // so that what does not match is seen here
+	filter.Name, filter.Meta = "", nil // match these here, to count the misses
 	for pin, err := range s.pinset.Newest(ctx, filter) {
 		if err != nil {
 			return nil, false, err
 		}
-		// All of one second are needed: Requested orders them anew.
+		// Read the entire second: the index does not order pins within it.
 		if len(page.rows) == n && pin.Timestamp.Before(page.rows[n-1].at.Truncate(time.Second)) {
 			break
 		}
 		if q.Selects(pin) {
 			page.add(pin, api.GlobalPinInfo{})
-		} else if missed++; missed > many && len(page.rows) < n {
+		} else if missed++; missed > maxCandidates && len(page.rows) < n {
 			return nil, false, nil
 		}
 	}
 	return page.pins(), true, nil
 }
 
-// scan looks at all that the pinset can select, and returns the latest, n or
-// more of them.
+// scan reads every pin that the filter selects and returns the newest n or more matches.
 func (s *Latest) scan(ctx context.Context, q query, n int) (_ []api.Pin, ok bool, err error) {
-	n = max(n, few)
+	n = max(n, searchBatch)
 	var pins []api.Pin
 	latest := func() {
 		next := pagesOf(pins)
@@ -95,9 +94,8 @@ func (s *Latest) scan(ctx context.Context, q query, n int) (_ []api.Pin, ok bool
 	return pins, true, nil
 }
 
-// newest keeps the limit newest of what it is given, newest first, and counts
-// all.
-type newest struct {
+// topN keeps the newest limit rows, newest first, and counts all rows added.
+type topN struct {
 	limit int
 	count int
 	rows  []row
@@ -109,14 +107,14 @@ type row struct {
 	info api.GlobalPinInfo
 }
 
-// offer adds a pin whose status is asked for.
-func (n *newest) offer(q query, pin api.Pin, info api.GlobalPinInfo) {
+// addIfMatch adds pin if the query selects its status.
+func (n *topN) addIfMatch(q query, pin api.Pin, info api.GlobalPinInfo) {
 	if slices.Contains(q.Statuses, api.ServiceStatusOf(pin, info)) {
 		n.add(pin, info)
 	}
 }
 
-func (n *newest) add(pin api.Pin, info api.GlobalPinInfo) {
+func (n *topN) add(pin api.Pin, info api.GlobalPinInfo) {
 	n.count++
 	r := row{at: pin.Requested(), pin: pin, info: info}
 	at, _ := slices.BinarySearchFunc(n.rows, r, newerFirst)
@@ -129,7 +127,7 @@ func (n *newest) add(pin api.Pin, info api.GlobalPinInfo) {
 	n.rows = slices.Insert(n.rows, at, r)
 }
 
-func (n *newest) pins() []api.Pin {
+func (n *topN) pins() []api.Pin {
 	var out []api.Pin
 	for _, row := range n.rows {
 		out = append(out, row.pin)
@@ -137,10 +135,10 @@ func (n *newest) pins() []api.Pin {
 	return out
 }
 
-// page is the rows of an answer, at most limit. Its client goes on with what is before the
-// last of them. Those in JavaScript know times to the millisecond, so a page ends where
-// one does, unless all of it is of one.
-func (n *newest) page(limit int) []row {
+// page returns at most limit rows. Clients request the next page by the last row's time, and
+// JavaScript clients have millisecond precision, so the page ends at a millisecond boundary if it
+// contains one.
+func (n *topN) page(limit int) []row {
 	if len(n.rows) <= limit {
 		return n.rows
 	}

@@ -11,31 +11,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Resolver looks paths up.
+// Resolver resolves IPFS and IPNS paths.
 type Resolver interface {
 	Resolve(ctx context.Context, path api.Path) (cid.Cid, error)
 }
 
-// Pinset reads the pins that the cluster keeps, as this peer knows them.
+// Pinset serves reads of this peer's replica of the pinset, with read-your-writes consistency.
 type Pinset struct {
 	state     *state.Pinset
 	agreement *agreement.Agreement
 	resolver  Resolver
 }
 
-// NewPinset returns the pinset of one peer, to be read by users.
+// NewPinset returns a Pinset.
 func NewPinset(pinset *state.Pinset, agreed *agreement.Agreement, resolver Resolver) *Pinset {
 	return &Pinset{state: pinset, agreement: agreed, resolver: resolver}
 }
 
-// Resolve finds the CID that a path leads to now. Errors: invalid, not_found,
-// unavailable.
+// Resolve returns the CID that path currently points to. Errors: invalid, not_found, unavailable.
 func (c *Pinset) Resolve(ctx context.Context, path api.Path) (api.Cid, error) {
 	resolved, err := c.resolver.Resolve(ctx, path)
 	return api.NewCid(resolved), err
 }
 
-// Allocation returns a pin; not_found if it is not in the pinset.
+// Allocation returns the pin for a CID. Errors: not_found.
 func (c *Pinset) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
 	c.agreement.CatchUp(ctx)
 	pin, exists, err := c.state.Get(id.Cid)
@@ -48,7 +47,7 @@ func (c *Pinset) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
 	return pin, nil
 }
 
-// Allocations streams the pinset in the order of the CIDs' bytes.
+// Allocations streams the pins that filter selects, ordered by CID bytes.
 func (c *Pinset) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		c.agreement.CatchUp(ctx)
@@ -63,15 +62,14 @@ func (c *Pinset) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq
 	}
 }
 
-// Count is the number of pins that a filter selects; After and Limit are not
-// looked at.
+// Count returns the number of pins that filter selects, ignoring After and Limit.
 func (c *Pinset) Count(ctx context.Context, filter api.PinFilter) (uint64, error) {
 	c.agreement.CatchUp(ctx)
 	return c.state.Count(ctx, filter)
 }
 
-// Newest streams the pins that a filter selects, the latest first; its After is
-// not looked at. It is meant for conditions that most pins meet, and for times.
+// Newest streams the pins that filter selects, newest first, ignoring After. It suits time ranges
+// and filters that match most pins.
 func (c *Pinset) Newest(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		c.agreement.CatchUp(ctx)
@@ -86,26 +84,27 @@ func (c *Pinset) Newest(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 	}
 }
 
-// enoughChanges are read at once for a follower of the change feed.
-const enoughChanges = 1000
+// changeBatchSize is the number of changes read from the feed at a time.
+const changeBatchSize = 1000
 
-// Changes streams what changed in the pinset after a log index, each CID with
-// what stands there now; with follow, it waits for more until ctx ends. A
-// reader that was cut off goes on from the last index of which it has seen a
-// later one. Errors: gone, when the feed does not reach back so far;
-// unavailable, when this peer has not come so far yet.
+// Changes streams the CIDs that changed after log index since, each with its current pin. With
+// follow, it waits for more until ctx is cancelled. Several changes can share an index, so an
+// interrupted reader resumes from the last index that it saw followed by a higher one.
+//
+// Errors: gone if the feed no longer reaches back to since; unavailable if this peer has not
+// reached it yet.
 func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
 	return func(yield func(api.PinChange, error) bool) {
 		c.agreement.CatchUp(ctx)
 		for {
 			changed := c.state.Changed()
-			changes, err := c.state.SomeChanges(since, enoughChanges)
+			changes, err := c.state.SomeChanges(since, changeBatchSize)
 			if err != nil {
 				yield(api.PinChange{}, err)
 				return
 			}
 			for _, change := range changes {
-				if item, err := c.now(ctx, change); !yield(item, err) || err != nil {
+				if item, err := c.withCurrentPin(ctx, change); !yield(item, err) || err != nil {
 					return
 				}
 				since = change.Index
@@ -126,8 +125,8 @@ func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Se
 	}
 }
 
-// now is a change with what stands in the pinset at this moment.
-func (c *Pinset) now(ctx context.Context, change api.Change) (api.PinChange, error) {
+// withCurrentPin attaches the CID's current pin to a change.
+func (c *Pinset) withCurrentPin(ctx context.Context, change api.Change) (api.PinChange, error) {
 	pin, exists, err := c.state.Get(change.Cid.Cid)
 	if err == nil {
 		err = ctx.Err()

@@ -14,29 +14,27 @@ import (
 )
 
 const (
-	// previewTime is how long a preview may look for other pins that keep the same
-	// content, in all: the peers read every block with links for that.
-	previewTime = 10 * time.Second
-	// previewGather is how long further lines are waited for, to be looked for
-	// together.
-	previewGather = 20 * time.Millisecond
+	// previewTimeout bounds a preview's total search for other pins that keep the same content. The
+	// search reads every block that has links.
+	previewTimeout = 10 * time.Second
+	// previewBatchDelay is how long a preview waits for more lines to search for together.
+	previewBatchDelay = 20 * time.Millisecond
 )
 
-// Previews tells what writes would do.
+// Previews performs dry runs of unpins.
 type Previews struct {
 	state     *state.Pinset
 	agreement *agreement.Agreement
 	lineage   *Lineage
 }
 
-// NewPreviews returns the previews of one peer.
+// NewPreviews returns a Previews.
 func NewPreviews(pinset *state.Pinset, agreed *agreement.Agreement, lineage *Lineage) *Previews {
 	return &Previews{state: pinset, agreement: agreed, lineage: lineage}
 }
 
-// PreviewUnpins tells of each line, in their order, what it would unpin. It changes
-// nothing. It returns when lines has been left, so whoever ends ctx must see to it
-// that lines does not block.
+// PreviewUnpins yields, in order, what each line would unpin, and changes nothing. It waits for
+// lines to return, so lines must not block after ctx is cancelled.
 func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	return func(yield func(api.UnpinPreview) bool) {
 		c.agreement.CatchUp(ctx)
@@ -55,10 +53,10 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 				}
 			}
 		})
-		searching, end := context.WithTimeout(ctx, previewTime)
+		searchCtx, end := context.WithTimeout(ctx, previewTimeout)
 		defer end()
-		for some := together(read); len(some) > 0; some = together(read) {
-			for _, preview := range c.preview(searching, some) {
+		for some := nextBatch(read); len(some) > 0; some = nextBatch(read) {
+			for _, preview := range c.preview(searchCtx, some) {
 				if ctx.Err() != nil || !yield(preview) {
 					return
 				}
@@ -67,10 +65,11 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 	}
 }
 
-// together waits for a line, and for those that follow at once; none: they are over.
-func together(lines <-chan api.BulkLine) (out []api.BulkLine) {
+// nextBatch waits for a line and returns it with those that follow shortly. It returns none once
+// lines is closed.
+func nextBatch(lines <-chan api.BulkLine) (out []api.BulkLine) {
 	line, more := <-lines
-	enough := time.NewTimer(previewGather)
+	enough := time.NewTimer(previewBatchDelay)
 	defer enough.Stop()
 	for more {
 		if out = append(out, line); len(out) == api.MaxBulkChunk {
@@ -85,22 +84,22 @@ func together(lines <-chan api.BulkLine) (out []api.BulkLine) {
 	return out
 }
 
-// preview looks at some lines. When searching ends, what was not found is not known.
-func (c *Previews) preview(searching context.Context, lines []api.BulkLine) []api.UnpinPreview {
+// preview previews one batch. If the search is cut short, LastCopy stays nil for the pins not found.
+func (c *Previews) preview(searchCtx context.Context, lines []api.BulkLine) []api.UnpinPreview {
 	out := make([]api.UnpinPreview, len(lines))
 	var cids []cid.Cid
-	var named []int // the places of these in out
+	var indexes []int // index in out of each CID
 	for i, line := range lines {
 		out[i] = api.UnpinPreview{Line: line.Line, Cid: line.Cid, Err: line.Err}
 		if line.Err == nil {
-			cids, named = append(cids, line.Cid.Cid), append(named, i)
+			cids, indexes = append(cids, line.Cid.Cid), append(indexes, i)
 		}
 	}
 	pins := make([]api.Pin, len(cids))
 	failed := api.AsError(c.state.GetMany(cids, pins))
 	var sought []api.Cid
 	var places []int
-	for k, i := range named {
+	for k, i := range indexes {
 		switch p := &out[i]; {
 		case failed != nil:
 			p.Err = failed
@@ -111,15 +110,15 @@ func (c *Previews) preview(searching context.Context, lines []api.BulkLine) []ap
 			sought, places = append(sought, p.Cid), append(places, i)
 		}
 	}
-	if len(sought) == 0 || searching.Err() != nil {
+	if len(sought) == 0 || searchCtx.Err() != nil {
 		return out
 	}
-	// A pin of some levels may have the root of another and lack what is below that.
-	through, err := c.lineage.above(searching, api.BelowQuery{Sought: sought, Whole: true})
+	// Search only fully recursive pins: a depth-limited one may contain a root without its descendants.
+	ancestors, err := c.lineage.above(searchCtx, api.BelowQuery{Sought: sought, Whole: true})
 	for k, i := range places {
-		last := !through[k].Defined()
+		last := !ancestors[k].Defined()
 		if !last {
-			out[i].KeptBy = &through[k]
+			out[i].KeptBy = &ancestors[k]
 		}
 		if !last || err == nil {
 			out[i].LastCopy = &last

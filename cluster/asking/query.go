@@ -7,21 +7,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// query is a search as it is planned.
+// query adds planning methods to a search.
 type query struct{ api.PinSearch }
 
-// Selects leaves out replaced pins: the cluster keeps them only for their blocks, and the
-// Pinning Service API says that they are gone.
+// Selects also excludes replaced pins. The cluster keeps them only for their blocks, and the
+// Pinning Service API treats them as deleted.
 func (q query) Selects(pin api.Pin) bool {
 	return pin.Metadata[api.MetaReplacedBy] == "" && q.PinSearch.Selects(pin)
 }
 
-// filter is what the pinset can look up of a query: it selects what Selects
-// does, and some more.
+// filter returns a pinset filter that selects a superset of the query's matches.
 func (q query) filter() api.PinFilter {
 	f := api.PinFilter{Types: []api.PinType{api.TypeData}, Meta: q.Meta, CreatedBefore: q.Before}
 	if !q.After.IsZero() {
-		// What Requested adds to the time of a pin is less than a second.
+		// Pin.Requested is less than a second after the pin's timestamp.
 		f.CreatedAfter = q.After.Add(-time.Second)
 	}
 	if q.Match == api.MatchExact {
@@ -30,16 +29,16 @@ func (q query) filter() api.PinFilter {
 	return f
 }
 
-// indexed says that the pinset finds what matches without looking at more; times
-// are not enough, for most pins may be of one.
+// indexed reports whether a name or metadata index narrows the query. A time range does not count,
+// because it may cover most pins.
 func (q query) indexed() bool {
 	return q.Match == api.MatchExact && q.Name != "" || len(q.Meta) > 0
 }
 
-// wantsPinned says that pinned ones are asked for, which most are.
+// wantsPinned reports whether the query includes the status pinned, which most pins have.
 func (q query) wantsPinned() bool { return slices.Contains(q.Statuses, api.ServicePinned) }
 
-// anyStatus says that the statuses need not be known to select.
+// anyStatus reports whether the query accepts every status.
 func (q query) anyStatus() bool {
 	for _, status := range api.ServiceStatuses {
 		if !slices.Contains(q.Statuses, status) {

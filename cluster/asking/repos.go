@@ -11,17 +11,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 )
 
-// RepoNode is this peer's IPFS repository.
+// RepoNode gives statistics of this peer's IPFS repository.
 type RepoNode interface {
 	RepoStat(ctx context.Context) (api.RepoStat, error) // counts every block
 }
 
-// RepoRemote asks other peers about theirs.
+// RepoRemote fetches the repository statistics of another peer.
 type RepoRemote interface {
 	RepoStat(ctx context.Context, to peer.ID) (api.RepoStat, error)
 }
 
-// Repos are the IPFS repositories of the members.
+// Repos sums the repository statistics of the members.
 type Repos struct {
 	cfg    Config
 	node   RepoNode
@@ -30,23 +30,22 @@ type Repos struct {
 	logger *slog.Logger
 }
 
-// NewRepos returns the repositories as one peer sees them.
+// NewRepos returns a Repos.
 func NewRepos(cfg Config, node RepoNode, remote RepoRemote, others *peers.Peers, logger *slog.Logger) *Repos {
 	return &Repos{cfg: cfg, node: node, remote: remote, peers: others, logger: logger}
 }
 
-// RepoStat is the size of the members' IPFS repositories together; those that
-// cannot be asked are left out.
+// RepoStat queries all members and sums their repository statistics. Unreachable members are omitted.
 func (c *Repos) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var total api.RepoStat
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, member := range c.peers.Members() {
-		asked.Go(func() {
+		wg.Go(func() {
 			var stat api.RepoStat
-			question := func() (err error) {
+			call := func() (err error) {
 				stat, err = c.remote.RepoStat(ctx, member)
 				return err
 			}
@@ -54,10 +53,10 @@ func (c *Repos) RepoStat(ctx context.Context) (api.RepoStat, error) {
 			if member == c.cfg.Self {
 				stat, err = c.node.RepoStat(ctx)
 			} else {
-				err = c.peers.Ask(ctx, member, question)
+				err = c.peers.Ask(ctx, member, call)
 			}
 			if err != nil {
-				c.logger.Warn("peer left out of repo stat", "peer", member, "err", err)
+				c.logger.Warn("repo stat omits a peer that did not answer", "peer", member, "err", err)
 				return
 			}
 			mu.Lock()
@@ -67,12 +66,11 @@ func (c *Repos) RepoStat(ctx context.Context) (api.RepoStat, error) {
 			total.NumObjects += stat.NumObjects
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	return total, nil
 }
 
-// RepoSizes is the size of the members' IPFS repositories together, as they last
-// reported it. Those that are lost are left out.
+// RepoSizes sums the repository sizes from the members' last reports. Lost members are omitted.
 func (c *Repos) RepoSizes(context.Context) api.RepoStat {
 	var total api.RepoStat
 	for _, member := range c.peers.Members() {
@@ -84,7 +82,7 @@ func (c *Repos) RepoSizes(context.Context) api.RepoStat {
 	return total
 }
 
-// LocalRepoStat is the size of this peer's IPFS repository.
+// LocalRepoStat returns the statistics of this peer's IPFS repository.
 func (c *Repos) LocalRepoStat(ctx context.Context) (api.RepoStat, error) {
 	return c.node.RepoStat(ctx)
 }

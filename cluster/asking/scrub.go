@@ -10,10 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Scrub tells how far the peers are with reading all that their pins need, after it
-// has started or paused that on those which the request names. Who cannot be asked has
-// an Error; if it is the only one, that is the error. Others: invalid; not_found, if
-// there is no such peer.
+// Scrub starts or pauses the scrub on the requested peers and returns their progress. An
+// unreachable peer has Error set; if req names that peer, Scrub returns the error instead. Other
+// errors: invalid; not_found for an unknown peer.
 func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub, error) {
 	if err := req.Validate(); err != nil {
 		return nil, err
@@ -28,23 +27,23 @@ func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	out, failed := make([]api.Scrub, len(members)), make([]error, len(members))
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, member := range members {
-		asked.Go(func() {
-			if out[i], failed[i] = c.askScrub(ctx, member, req); failed[i] != nil {
+		wg.Go(func() {
+			if out[i], failed[i] = c.scrubPeer(ctx, member, req); failed[i] != nil {
 				out[i] = api.Scrub{Error: failed[i].Error()}
 			}
 			out[i].Peer, out[i].PeerName = member, c.peers.NameOf(member)
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	if req.Peer != "" && failed[0] != nil {
 		return nil, failed[0]
 	}
 	return out, nil
 }
 
-func (c *Statuses) askScrub(ctx context.Context, member peer.ID, req api.ScrubRequest) (out api.Scrub, err error) {
+func (c *Statuses) scrubPeer(ctx context.Context, member peer.ID, req api.ScrubRequest) (out api.Scrub, err error) {
 	if member == c.cfg.Self {
 		return c.local.LocalScrub(ctx, req)
 	}

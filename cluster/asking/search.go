@@ -11,43 +11,43 @@ import (
 )
 
 const (
-	few  = 256  // pins whose statuses are asked for at once
-	many = 4096 // pins that are looked at for one list though they may be no results
-	// readable is how many pins are read, at most, to count those whose names match
-	// in a way that no index has. It takes a moment, and each page of a list does it.
-	readable = 100_000
+	searchBatch   = 256  // pins per status request
+	maxCandidates = 4096 // pins that one search may read without getting results from them
+	// maxCountScan limits the pins read to count matches for a name pattern that has no index. Every
+	// page of a listing repeats that count.
+	maxCountScan = 100_000
 )
 
-// SearchPinset reads the pins. Allocations yields in the order of the CIDs' bytes.
+// SearchPinset reads the pinset. Allocations yields pins ordered by CID bytes.
 type SearchPinset interface {
 	Allocation(context.Context, api.Cid) (api.Pin, error)
 	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
-	// Newest yields those of the latest second first.
+	// Newest yields pins newest first, at a resolution of one second.
 	Newest(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
 	Count(context.Context, api.PinFilter) (uint64, error)
 }
 
-// SearchStatuses asks the peers how far they got.
+// SearchStatuses fetches pin statuses from the peers.
 type SearchStatuses interface {
 	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 }
 
-// Latest finds the latest pins by conditions for which the pinset has no index,
-// such as how far the peers got.
+// Latest searches for the newest pins that match a Pinning Service API query, including conditions
+// that have no index, such as status.
 type Latest struct {
 	pinset   SearchPinset
 	statuses SearchStatuses
 }
 
-// NewLatest returns the search among the pins of a cluster.
+// NewLatest returns a Latest.
 func NewLatest(pinset SearchPinset, statuses SearchStatuses) *Latest {
 	return &Latest{pinset: pinset, statuses: statuses}
 }
 
-// Search returns the latest pins that meet the conditions. It looks at few more
-// than that where it can.
+// Search returns the newest matching pins and the number of matches. Where possible it reads few
+// more pins than it returns.
 func (s *Latest) Search(ctx context.Context, wanted api.PinSearch) (api.FoundPins, error) {
-	found := newest{limit: wanted.Limit + 1} // with the first of the next page
+	found := topN{limit: wanted.Limit + 1} // one extra, to find the page boundary
 	if err := s.search(ctx, query{wanted}, &found); err != nil {
 		return api.FoundPins{}, err
 	}
@@ -58,18 +58,17 @@ func (s *Latest) Search(ctx context.Context, wanted api.PinSearch) (api.FoundPin
 	return out, nil
 }
 
-// search finds what a query selects. Pins come from where the fewest have to be
-// looked at: those that are named, those that an index finds if they are not too
-// many, those that some peer has not pinned when pinned ones are not asked for,
-// and else all, the latest first, until there are enough.
-func (s *Latest) search(ctx context.Context, q query, found *newest) error {
+// search picks the smallest source of candidates: the listed CIDs; an index, if it has few matches;
+// the unfinished pins, if the query excludes pinned ones; otherwise all pins, newest first, until
+// it has enough.
+func (s *Latest) search(ctx context.Context, q query, found *topN) error {
 	if len(q.Cids) > 0 || q.indexed() {
-		pins, all, err := s.selected(ctx, q)
+		pins, all, err := s.candidates(ctx, q)
 		switch {
 		case err != nil:
 			return err
-		case len(q.Cids) > 0 || all && len(pins) <= few:
-			return s.offer(ctx, q, pins, found)
+		case len(q.Cids) > 0 || all && len(pins) <= searchBatch:
+			return s.addMatching(ctx, q, pins, found)
 		case all && q.wantsPinned():
 			return s.searchPages(ctx, q, found, pagesOf(pins))
 		}
@@ -80,9 +79,9 @@ func (s *Latest) search(ctx context.Context, q query, found *newest) error {
 	return s.searchPages(ctx, q, found, s.pages(ctx, q))
 }
 
-// selected returns the pins that match but for their status, and whether these
-// are all. Of those that are named it returns all.
-func (s *Latest) selected(ctx context.Context, q query) (pins []api.Pin, all bool, err error) {
+// candidates returns the pins that match q, ignoring status. all is false if an index lookup found
+// more than maxCandidates.
+func (s *Latest) candidates(ctx context.Context, q query) (pins []api.Pin, all bool, err error) {
 	for _, c := range q.Cids {
 		pin, err := s.pinset.Allocation(ctx, c)
 		switch {
@@ -103,7 +102,7 @@ func (s *Latest) selected(ctx context.Context, q query) (pins []api.Pin, all boo
 		if !q.Selects(pin) {
 			continue
 		}
-		if len(pins) == many {
+		if len(pins) == maxCandidates {
 			return nil, false, nil
 		}
 		pins = append(pins, pin)
@@ -111,24 +110,24 @@ func (s *Latest) selected(ctx context.Context, q query) (pins []api.Pin, all boo
 	return pins, true, nil
 }
 
-// offer asks how far some pins are, and takes those that have a wanted status.
-func (s *Latest) offer(ctx context.Context, q query, pins []api.Pin, found *newest) error {
-	for batch := range slices.Chunk(pins, few) {
+// addMatching fetches the statuses of pins and adds those with a wanted status to found.
+func (s *Latest) addMatching(ctx context.Context, q query, pins []api.Pin, found *topN) error {
+	for batch := range slices.Chunk(pins, searchBatch) {
 		infos, err := s.statusesOf(ctx, batch)
 		if err != nil {
 			return err
 		}
 		for _, pin := range batch {
-			found.offer(q, pin, infoOf(infos, pin))
+			found.addIfMatch(q, pin, infoOf(infos, pin))
 		}
 	}
 	return nil
 }
 
-// searchPages looks at the latest pins until there are more results than asked
-// for, or no more pins. Most are pinned, so that these are few.
-func (s *Latest) searchPages(ctx context.Context, q query, found *newest, next pager) error {
-	for n := q.Limit + 1; ; n = max(n, min(4*n, few)) {
+// searchPages reads pins newest first until it has more than q.Limit results or runs out. Most pins
+// are pinned, so it reads few.
+func (s *Latest) searchPages(ctx context.Context, q query, found *topN, next pager) error {
+	for n := q.Limit + 1; ; n = max(n, min(4*n, searchBatch)) {
 		pins, err := next(n)
 		if err != nil {
 			return err
@@ -137,7 +136,7 @@ func (s *Latest) searchPages(ctx context.Context, q query, found *newest, next p
 			for _, pin := range pins {
 				found.add(pin, api.GlobalPinInfo{})
 			}
-		} else if err := s.offer(ctx, q, pins, found); err != nil {
+		} else if err := s.addMatching(ctx, q, pins, found); err != nil {
 			return err
 		}
 		if found.count > q.Limit {
@@ -157,22 +156,22 @@ func (s *Latest) searchPages(ctx context.Context, q query, found *newest, next p
 	return nil
 }
 
-// unpinnedStatuses are those of which a peer has one at least when the service
-// does not call a pin pinned.
+// unpinnedStatuses covers every pin that the Pinning Service API does not report as pinned: at
+// least one peer has one of these statuses for it.
 const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned | api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
-// searchUnpinned looks at the pins that some peer does not have.
-func (s *Latest) searchUnpinned(ctx context.Context, q query, found *newest) error {
+// searchUnpinned searches the pins that are unfinished on some peer.
+func (s *Latest) searchUnpinned(ctx context.Context, q query, found *topN) error {
 	return s.eachUnpinned(ctx, q, func(pins []api.Pin, infos map[string]api.GlobalPinInfo) bool {
 		for _, pin := range pins {
-			found.offer(q, pin, infoOf(infos, pin))
+			found.addIfMatch(q, pin, infoOf(infos, pin))
 		}
 		return true
 	})
 }
 
-// eachUnpinned calls fn with the pins that some peer does not have and that
-// match but for their status, some at a time, until it returns false.
+// eachUnpinned calls fn with batches of pins that are unfinished on some peer and match q, ignoring
+// status, until fn returns false.
 func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, map[string]api.GlobalPinInfo) bool) error {
 	var pins []api.Pin
 	more := true
@@ -190,7 +189,7 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 		}
 		pin, err := s.pinset.Allocation(ctx, info.Cid)
 		if errors.Is(err, api.ErrNotFound) {
-			continue // a peer is about to drop it
+			continue // already unpinned; a peer has yet to drop it
 		}
 		if err != nil {
 			return err
@@ -198,7 +197,7 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 		if pin.Type != api.TypeData || !q.Selects(pin) {
 			continue
 		}
-		if pins = append(pins, pin); len(pins) < few {
+		if pins = append(pins, pin); len(pins) < searchBatch {
 			continue
 		}
 		if err := flush(); err != nil || !more {
@@ -208,37 +207,36 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 	return flush()
 }
 
-// total is how many pins a query selects, of which more were found than it
-// asked for. Where too many pins would have to be read, it is as many as were
-// found: that there are more is what a client has to know. Those that have
-// another status are subtracted as far as they are not too many.
+// total counts the matches of a query that has more than one page. If counting would read too many
+// pins it returns found, which is enough to show that more pages exist. At most about maxCandidates
+// pins are checked for an unwanted status and subtracted.
 func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
-	n, err := s.count(ctx, q)
-	// The indexes count replaced pins, too, so a short list is counted by reading it.
-	if err == nil && (n <= few || q.Name != "" && q.Match != api.MatchExact) {
-		if n > readable {
+	n, err := s.countByIndex(ctx, q)
+	// The indexes also count replaced pins, so count a short list by reading it.
+	if err == nil && (n <= searchBatch || q.Name != "" && q.Match != api.MatchExact) {
+		if n > maxCountScan {
 			return found, nil
 		}
-		n, err = s.read(ctx, q)
+		n, err = s.countByScan(ctx, q)
 	}
 	if err != nil || q.anyStatus() {
 		return n, err
 	}
-	looked := 0
+	checked := 0
 	err = s.eachUnpinned(ctx, q, func(pins []api.Pin, infos map[string]api.GlobalPinInfo) bool {
 		for _, pin := range pins {
 			if !slices.Contains(q.Statuses, api.ServiceStatusOf(pin, infoOf(infos, pin))) {
 				n--
 			}
 		}
-		looked += len(pins)
-		return looked < many
+		checked += len(pins)
+		return checked < maxCandidates
 	})
 	return max(n, found), err
 }
 
-// read counts what matches, whatever its status, by looking at each pin.
-func (s *Latest) read(ctx context.Context, q query) (n int, err error) {
+// countByScan counts matches, ignoring status, by reading each pin.
+func (s *Latest) countByScan(ctx context.Context, q query) (n int, err error) {
 	for pin, err := range s.pinset.Allocations(ctx, q.filter()) {
 		if err != nil {
 			return 0, err
@@ -250,10 +248,10 @@ func (s *Latest) read(ctx context.Context, q query) (n int, err error) {
 	return n, nil
 }
 
-// count counts what matches, whatever its status, but for a name that is not to
-// match exactly. In the seconds of its bounds, it depends on each pin what Requested
-// makes of them, so these are looked at, and the others are counted.
-func (s *Latest) count(ctx context.Context, q query) (int, error) {
+// countByIndex counts matches, ignoring status and inexact name patterns. The index has a
+// resolution of one second, so the pins in the two boundary seconds are read and checked
+// individually.
+func (s *Latest) countByIndex(ctx context.Context, q query) (int, error) {
 	inner := q.filter()
 	edges := map[int64]bool{}
 	inner.CreatedAfter, inner.CreatedBefore = time.Time{}, time.Time{}
@@ -285,8 +283,8 @@ func (s *Latest) count(ctx context.Context, q query) (int, error) {
 	return int(n), nil
 }
 
-// fillStatuses asks for the statuses of the results.
-func (s *Latest) fillStatuses(ctx context.Context, q query, found *newest) error {
+// fillStatuses trims found to one page and fetches its statuses.
+func (s *Latest) fillStatuses(ctx context.Context, q query, found *topN) error {
 	found.rows = found.page(q.Limit)
 	infos, err := s.statusesOf(ctx, found.pins())
 	if err != nil {
@@ -298,11 +296,11 @@ func (s *Latest) fillStatuses(ctx context.Context, q query, found *newest) error
 	return nil
 }
 
-// statusesOf asks for those of some pins, by the keys of their CIDs.
+// statusesOf returns the statuses of pins, keyed by Cid.KeyString.
 func (s *Latest) statusesOf(ctx context.Context, pins []api.Pin) (map[string]api.GlobalPinInfo, error) {
 	out := map[string]api.GlobalPinInfo{}
 	if len(pins) == 0 {
-		return out, nil // no CIDs would mean all of them
+		return out, nil // an empty query would select all pins
 	}
 	query := api.StatusQuery{}
 	for _, pin := range pins {

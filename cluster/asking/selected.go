@@ -13,12 +13,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 )
 
-// statusBatch is how many pins the peers are asked about at once.
+// statusBatch is the number of pins per status request.
 const statusBatch = 256
 
-// statusSelected streams the statuses of the pins that the pinset selects.
-// The peers are asked about these alone, some at a time, so that it costs what
-// it returns.
+// statusSelected streams the statuses of the pins that q.Pins selects. It requests only those from
+// the peers, so its cost is proportional to the result.
 func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		c.agreement.CatchUp(ctx)
@@ -31,7 +30,7 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 			}
 			return statusBatch
 		}
-		show := func(pins []api.Pin) bool {
+		emit := func(pins []api.Pin) bool {
 			for _, info := range c.StatusOf(ctx, pins, q) {
 				left--
 				if !yield(info, nil) || left == 0 {
@@ -50,18 +49,18 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 				return
 			}
 			if batch = append(batch, pin); len(batch) >= size() {
-				if !show(batch) {
+				if !emit(batch) {
 					return
 				}
 				batch = batch[:0]
 			}
 		}
-		show(batch)
+		emit(batch)
 	}
 }
 
-// StatusOf asks every peer about some pins, in parallel and with one deadline,
-// and leaves out what the query's filter does not select.
+// StatusOf fetches the statuses of pins from all peers in parallel, under one deadline. Statuses
+// that q.Filter does not select are omitted.
 func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
 	if len(pins) == 0 {
 		return nil
@@ -72,34 +71,34 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	if !q.Local {
 		members = c.peers.Members()
 	}
-	told := make([]map[string]api.PinInfo, len(members))
+	reported := make([]map[string]api.PinInfo, len(members))
 	failed := make([]error, len(members))
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, member := range members {
-		asked.Go(func() { told[i], failed[i] = c.askAbout(ctx, member, pins) })
+		wg.Go(func() { reported[i], failed[i] = c.fetchStatuses(ctx, member, pins) })
 	}
-	asked.Wait()
-	// Who a member is is looked up once, and not for each pin.
+	wg.Wait()
+	// Look up each member's name and addresses once, not per pin.
 	remote := make([]api.PinInfoShort, len(members))
 	for i, member := range members {
-		remote[i] = c.about(member, api.StatusRemote, time.Time{}, "")
+		remote[i] = c.localView(member, api.StatusRemote, time.Time{}, "")
 	}
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
 	for _, pin := range pins {
 		global := pin.GlobalInfo()
 		for i, member := range members {
 			short := api.PinInfoShort{}
-			info, known := told[i][pin.Cid.KeyString()]
+			info, known := reported[i][pin.Cid.KeyString()]
 			switch {
 			case known:
-				short = c.unlessBehind(member, pin, info)
+				short = c.adjustForLag(member, pin, info)
 			case !pin.AllocatedTo(member):
 				short = remote[i]
 				short.Timestamp = pin.Timestamp
 			case failed[i] != nil:
 				short = remote[i]
 				short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed[i].Error()
-			default: // committed, and not seen by its tracker yet
+			default: // committed, but not yet seen by the peer's tracker
 				short = remote[i]
 				short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
 			}
@@ -113,20 +112,20 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	return out
 }
 
-// askAbout returns what one peer's tracker knows of some pins, by the keys of
-// their CIDs; with an error, what it told before.
-func (c *Statuses) askAbout(ctx context.Context, member peer.ID, pins []api.Pin) (map[string]api.PinInfo, error) {
+// fetchStatuses returns one peer's statuses for pins, keyed by Cid.KeyString. On error it also
+// returns those received so far.
+func (c *Statuses) fetchStatuses(ctx context.Context, member peer.ID, pins []api.Pin) (map[string]api.PinInfo, error) {
 	query := api.StatusQuery{SignedOnce: true}
 	for _, pin := range pins {
 		query.Cids = append(query.Cids, pin.Cid)
 	}
-	out, signed := map[string]api.PinInfo{}, signature{}
+	out, identity := map[string]api.PinInfo{}, peerIdentity{}
 	collect := func(items iter.Seq2[api.PinInfo, error]) error {
 		for info, err := range items {
 			if err != nil {
 				return err
 			}
-			signed.complete(&info.PinInfoShort)
+			identity.restore(&info.PinInfoShort)
 			out[info.Cid.KeyString()] = info
 		}
 		return nil
@@ -138,8 +137,7 @@ func (c *Statuses) askAbout(ctx context.Context, member peer.ID, pins []api.Pin)
 	return out, err
 }
 
-// StatusesAt streams what one peer's tracker has or works on, in the order of the
-// CIDs' bytes.
+// StatusesAt streams one peer's statuses, ordered by CID bytes.
 func (c *Statuses) StatusesAt(ctx context.Context, member peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	if member == c.cfg.Self {
 		return c.local.LocalStatusAll(ctx, q)

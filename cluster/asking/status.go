@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Remote asks other peers about their pins.
+// Remote calls the pin trackers of other peers.
 type Remote interface {
 	Status(ctx context.Context, to peer.ID, in api.Cid) (api.PinInfo, error)
 	StatusAll(ctx context.Context, to peer.ID, in api.StatusQuery) iter.Seq2[api.PinInfo, error]
@@ -28,15 +28,15 @@ type Remote interface {
 	Scrub(ctx context.Context, to peer.ID, in api.ScrubRequest) (api.Scrub, error)
 }
 
-// Config says who asks.
+// Config describes this peer.
 type Config struct {
 	Self peer.ID
 	Name string
-	// PeerTimeout bounds a question to one other peer.
+	// PeerTimeout bounds a call to another peer.
 	PeerTimeout time.Duration
 }
 
-// Deps are what statuses are made of.
+// Deps holds the dependencies of Statuses.
 type Deps struct {
 	State     *state.Pinset
 	Local     *Local
@@ -46,7 +46,7 @@ type Deps struct {
 	Logger    *slog.Logger
 }
 
-// Statuses tells how far all peers got with the pins, and makes them try again.
+// Statuses gathers pin statuses from all peers and relays recover and scrub requests to them.
 type Statuses struct {
 	cfg       Config
 	state     *state.Pinset
@@ -57,27 +57,26 @@ type Statuses struct {
 	logger    *slog.Logger
 }
 
-// NewStatuses returns the statuses as one peer asks for them.
+// NewStatuses returns a Statuses.
 func NewStatuses(cfg Config, deps Deps) *Statuses {
 	return &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement, peers: deps.Peers, logger: deps.Logger}
 }
 
-// Status asks the peers that hold a pin how far they are, in parallel and with
-// one deadline; who does not answer is shown as cluster_error. A CID that is
-// not in the pinset is unpinned everywhere. Nobody's status is told from
-// memory (INV-STATUS).
+// Status fetches a pin's status from its holders in parallel, under one deadline. A holder that
+// does not answer is reported as cluster_error, and a CID that is not in the pinset as unpinned.
+// Statuses are never cached (INV-STATUS).
 func (c *Statuses) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return c.askHolders(ctx, id, local, c.local.LocalStatus, c.remote.Status)
+	return c.callHolders(ctx, id, local, c.local.LocalStatus, c.remote.Status)
 }
 
-// Recover makes the holders of a pin try it again now if it failed.
+// Recover makes the holders of a failed pin retry it now.
 func (c *Statuses) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return c.askHolders(ctx, id, local, c.local.LocalRecover, c.remote.Recover)
+	return c.callHolders(ctx, id, local, c.local.LocalRecover, c.remote.Recover)
 }
 
-func (c *Statuses) askHolders(ctx context.Context, id api.Cid, local bool,
-	here func(context.Context, api.Cid) (api.PinInfo, error),
-	there func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.GlobalPinInfo, error) {
+func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
+	callLocal func(context.Context, api.Cid) (api.PinInfo, error),
+	callRemote func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.GlobalPinInfo, error) {
 	c.agreement.CatchUp(ctx)
 	pin, exists, err := c.state.Get(id.Cid)
 	if err != nil {
@@ -88,73 +87,71 @@ func (c *Statuses) askHolders(ctx context.Context, id api.Cid, local bool,
 	}
 	global := pin.GlobalInfo()
 	if local {
-		info, err := here(ctx, id)
+		info, err := callLocal(ctx, id)
 		global.PeerMap[c.cfg.Self.String()] = info.PinInfoShort
 		return global, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, member := range c.peers.Members() {
 		if exists && !pin.AllocatedTo(member) {
-			mu.Lock() // those asked before may be answering
-			global.PeerMap[member.String()] = c.about(member, api.StatusRemote, pin.Timestamp, "")
+			mu.Lock() // earlier goroutines may be writing
+			global.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.Timestamp, "")
 			mu.Unlock()
 			continue
 		}
-		asked.Go(func() {
-			info, err := c.askOne(ctx, member, id, here, there)
+		wg.Go(func() {
+			info, err := c.callPeer(ctx, member, id, callLocal, callRemote)
 			if err != nil {
-				info.PinInfoShort = c.about(member, api.StatusClusterError, time.Now(), err.Error())
+				info.PinInfoShort = c.localView(member, api.StatusClusterError, time.Now(), err.Error())
 			}
 			if exists && err == nil {
-				info.PinInfoShort = c.unlessBehind(member, pin, info)
+				info.PinInfoShort = c.adjustForLag(member, pin, info)
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			global.PeerMap[member.String()] = info.PinInfoShort
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	peers.Mark(global, c.peers.Doubts())
 	return global, nil
 }
 
-// unlessBehind is what a peer answered about a pin. A holder that says that it does
-// not hold it has not come to the log's entry yet, as after a crash of all
-// peers at once: what it has is not known, and it will be asked of it
-// (INV-STATUS). Nor has a peer that has pinned less of the DAG than is wanted by now,
-// which is no copy (INV-LAST).
-func (c *Statuses) unlessBehind(member peer.ID, pin api.Pin, told api.PinInfo) api.PinInfoShort {
-	answer := told.PinInfoShort
+// adjustForLag returns a peer's status for pin, changed to pin_queued if the peer has not applied
+// the pin's latest revision. That is so if a holder denies holding it, as after all peers crashed
+// (INV-STATUS), or has pinned less depth than is now required, which does not count as a copy (INV-LAST).
+func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInfo) api.PinInfoShort {
+	answer := reported.PinInfoShort
 	switch {
-	case answer.Status == api.StatusPinned && !told.Mode.Covers(pin.Mode):
+	case answer.Status == api.StatusPinned && !reported.Mode.Covers(pin.Mode):
 	case answer.Status.Match(api.StatusUnpinned|api.StatusRemote) && pin.AllocatedTo(member):
 	default:
 		return answer
 	}
 	answer.Status, answer.Timestamp = api.StatusPinQueued, pin.Timestamp
-	answer.Error = fmt.Sprintf("%s does not know this pin yet as it is now: it is behind the entry %d of the log, or this peer is", c.peers.NameOf(member), pin.Revision)
+	answer.Error = fmt.Sprintf("%s has not seen the current version of this pin: it or this peer is behind on the Raft log (pin revision %d)", c.peers.NameOf(member), pin.Revision)
 	return answer
 }
 
-func (c *Statuses) askOne(ctx context.Context, member peer.ID, id api.Cid,
-	here func(context.Context, api.Cid) (api.PinInfo, error),
-	there func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.PinInfo, error) {
+func (c *Statuses) callPeer(ctx context.Context, member peer.ID, id api.Cid,
+	callLocal func(context.Context, api.Cid) (api.PinInfo, error),
+	callRemote func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.PinInfo, error) {
 	if member == c.cfg.Self {
-		return here(ctx, id)
+		return callLocal(ctx, id)
 	}
 	var info api.PinInfo
 	err := c.peers.Ask(ctx, member, func() (err error) {
-		info, err = there(ctx, member, id)
+		info, err = callRemote(ctx, member, id)
 		return err
 	})
 	return info, err
 }
 
-// about is a status of another peer that this one can tell by itself.
-func (c *Statuses) about(member peer.ID, status api.TrackerStatus, at time.Time, reason string) api.PinInfoShort {
+// localView builds a status for another peer from local knowledge, without calling it.
+func (c *Statuses) localView(member peer.ID, status api.TrackerStatus, at time.Time, reason string) api.PinInfoShort {
 	short := api.PinInfoShort{Status: status, Timestamp: at, Error: reason}
 	if view, ok := c.peers.View(member); ok {
 		short.IPFS, short.IPFSAddresses = view.Report.IPFS, view.Report.IPFSAddresses
@@ -163,8 +160,8 @@ func (c *Statuses) about(member peer.ID, status api.TrackerStatus, at time.Time,
 	return short
 }
 
-// Released says whether a peer that a pin moved away from may drop its copy:
-// as many of the new holders have the pin as it must have replicas.
+// Released reports whether this peer may drop its copy of a pin that moved away: enough other
+// holders have it pinned.
 func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	status, err := c.Status(ctx, pin.Cid, false)
 	if err != nil {
@@ -179,8 +176,8 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	return pinned >= pin.Needed()
 }
 
-// StatusAll streams the statuses of many pins in the order of their CIDs'
-// bytes, merged from the peers' own ordered lists in constant memory.
+// StatusAll streams the statuses that q selects, ordered by CID bytes. It merges the peers' ordered
+// streams in constant memory.
 func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	if q.Filter&api.StatusStuck != 0 {
 		return c.statusStuck(ctx, q)
@@ -218,8 +215,7 @@ func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 	}
 }
 
-// statusEach asks for some CIDs, many at a time, and keeps the peers that the filter
-// selects.
+// statusEach streams the statuses of q.Cids, fetched in batches.
 func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		c.agreement.CatchUp(ctx)
@@ -238,8 +234,8 @@ func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[
 	}
 }
 
-// statusOfEach returns what the query selects, by the keys of the CIDs. Of what is not pinned,
-// which is rare, the peers are asked one CID after the other.
+// statusOfEach returns the statuses that q selects, keyed by Cid.KeyString. CIDs that are not in
+// the pinset are rare and are fetched one by one.
 func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery) (map[string]api.GlobalPinInfo, error) {
 	out := map[string]api.GlobalPinInfo{}
 	var pins []api.Pin
@@ -271,9 +267,8 @@ func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.Statu
 	return out, nil
 }
 
-// RecoverAll makes peers try their failed pins again now, and streams those
-// that were queued. The errors of peers come last: the others are asked all the
-// same.
+// RecoverAll makes the peers retry their failed pins now and streams the pins they queued. A peer's
+// failure does not stop the others; errors are yielded last.
 func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		members := []peer.ID{c.cfg.Self}
@@ -282,23 +277,23 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 		}
 		var failed []error
 		for _, member := range members {
-			items, asked := c.local.LocalRecoverAll(ctx), time.Now()
+			items, begun := c.local.LocalRecoverAll(ctx), time.Now()
 			if member != c.cfg.Self {
 				if err := c.peers.Reachable(member); err != nil {
-					c.logger.Warn("peer left out of recover", "peer", member, "err", err)
+					c.logger.Warn("recover skipped an unreachable peer", "peer", member, "err", err)
 					continue
 				}
 				items = c.remote.RecoverAll(ctx, member)
 			}
 			for info, err := range items {
 				if err != nil {
-					c.peers.Unanswered(ctx, member, asked, err)
+					c.peers.Unanswered(ctx, member, begun, err)
 					failed = append(failed, fmt.Errorf("peer %s (%s): %w", c.peers.NameOf(member), member, err))
 					break
 				}
 				pin, exists := c.pinOf(info.Cid)
 				if exists {
-					info.PinInfoShort = c.unlessBehind(member, pin, info)
+					info.PinInfoShort = c.adjustForLag(member, pin, info)
 				}
 				global := pin.GlobalInfo()
 				global.PeerMap[member.String()] = info.PinInfoShort
@@ -313,7 +308,7 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 	}
 }
 
-// pinOf is what the pinset knows of a CID that a peer told of: nothing but that if it is not there.
+// pinOf returns the pin for id, or a pin with only its CID set and false.
 func (c *Statuses) pinOf(id api.Cid) (api.Pin, bool) {
 	pin, exists, err := c.state.Get(id.Cid)
 	if err != nil || !exists {

@@ -14,7 +14,7 @@ import (
 func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		if q.Local {
-			yield(api.GlobalPinInfo{}, api.Errorf(api.CodeInvalid, "the filter stuck needs the status of every holder; use it without local"))
+			yield(api.GlobalPinInfo{}, api.Errorf(api.CodeInvalid, "the filter 'stuck' needs the status of every holder and cannot be combined with 'local'"))
 			return
 		}
 		all, sent := q, 0

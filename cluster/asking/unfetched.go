@@ -15,20 +15,21 @@ import (
 
 const (
 	unfetchedInterval = 2 * time.Second
-	// unfetchedMax is how many statuses are read from one peer. It may have the pins beyond those.
+	// unfetchedMax limits the statuses read from one peer. The peer is assumed to have blocks of the
+	// remaining pins.
 	unfetchedMax = 20_000
-	// unfetchedRest times the duration of a poll passes before that peer is polled again.
-	unfetchedRest = 5
-	// unfetchedStale is how long the last answer of a peer counts while it is up and polls fail.
+	// unfetchedIdleFactor is the delay between polls of a peer, as a multiple of the last poll's duration.
+	unfetchedIdleFactor = 5
+	// unfetchedStale is how long a peer's last answer stays valid while it is up and polls fail.
 	unfetchedStale = 15 * time.Second
 )
 
-// poll is when one peer last answered, and when it is asked next.
+// poll holds when a peer last answered and when to poll it next.
 type poll struct{ answered, next time.Time }
 
-// WatchUnfetched records which pins each peer has searched for without finding a block, until ctx
-// ends. A dead peer cannot say that it has no copy, so it is asked beforehand. Every voter asks,
-// because the peer that dies may be the leader. See docs/internals/decisions/repair.md.
+// WatchUnfetched records, until ctx is cancelled, the pins for which each peer found no block at
+// all. A dead peer cannot report that it has no copy, so it is polled beforehand. Every voter
+// polls, because the peer that dies may be the leader. See docs/internals/decisions/repair.md.
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
 	settled := uint64(0) // the pinset's index one round ago
@@ -37,17 +38,17 @@ func (c *Statuses) WatchUnfetched(ctx context.Context) {
 		c.peers.ForgetUnfetched(func(id peer.ID) bool { return !votes || held[id] == 0 && !slices.Contains(members, id) })
 		before := polls
 		polls = map[peer.ID]*poll{}
-		var asked sync.WaitGroup
+		var wg sync.WaitGroup
 		for _, member := range members {
 			p := before[member]
 			if p == nil {
 				p = &poll{}
 			}
 			if polls[member] = p; votes && !time.Now().Before(p.next) {
-				asked.Go(func() { c.pollUnfetched(ctx, member, p, settled) })
+				wg.Go(func() { c.pollUnfetched(ctx, member, p, settled) })
 			}
 		}
-		asked.Wait()
+		wg.Wait()
 		settled = applied
 	})
 }
@@ -66,14 +67,14 @@ func (c *Statuses) pollUnfetched(ctx context.Context, member peer.ID, p *poll, s
 	switch {
 	case err == nil:
 		c.peers.SetUnfetched(member, pins)
-		p.answered, p.next = begun, time.Now().Add(unfetchedRest*time.Since(begun))
+		p.answered, p.next = begun, time.Now().Add(unfetchedIdleFactor*time.Since(begun))
 	case up && begun.Sub(p.answered) > unfetchedStale:
 		c.peers.SetUnfetched(member, nil)
 	}
 }
 
-// unfetchedAt asks a peer for the pins of which it found no block. It leaves out pins that changed
-// after the index settled, because the peer's status may be older than that change.
+// unfetchedAt returns the pins for which a peer found no block. It omits pins changed after index
+// settled, because the peer's status may predate the change.
 func (c *Statuses) unfetchedAt(ctx context.Context, member peer.ID, settled uint64) (peers.Unfetched, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()

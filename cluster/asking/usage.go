@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// sizeBatch is how many pins the holders are asked about at once.
+// sizeBatch is the number of pins per size request.
 const sizeBatch = 1024
 
-// Usage tells how much the peers keep. Of all pins they have told it with their last
-// reports, so it costs nothing and is some seconds old; of some, the peers are asked
-// about each of these, and about pins whose first holder does not report them.
+// Usage returns the storage used by the pins that filter selects. For the entire pinset it sums the
+// peers' last reports, which is cheap and a few seconds old, and queries only pins that their first
+// holder does not report. With a filter it queries every selected pin.
 func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
 	if filter.SelectsAll() {
 		usage := c.usageOfAll()
@@ -29,19 +29,19 @@ func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, 
 
 func (c *Statuses) usageOfAll() api.Usage {
 	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.UsageNote}
-	var everywhere api.Amount // as the peer has it that has most
+	var everywhere api.Amount // pins allocated to all peers, from the peer that has the most
 	for _, member := range c.peers.Members() {
 		one := api.PeerUsage{Peer: member, PeerName: c.peers.NameOf(member)}
 		view, known := c.peers.View(member)
 		switch held := view.Report.Held; {
 		case known && view.State == api.PeerDown:
-			one.Error = "it is down since " + view.Since.UTC().Format(time.RFC3339)
+			one.Error = "the peer has been down since " + view.Since.UTC().Format(time.RFC3339)
 		case known && view.State == api.PeerNodeDown:
-			one.Error = "its IPFS node is down since " + view.Since.UTC().Format(time.RFC3339)
+			one.Error = "the peer's IPFS node has been down since " + view.Since.UTC().Format(time.RFC3339)
 		case !known || view.Report.Version == "":
-			one.Error = "it has not reported yet"
+			one.Error = "the peer has not reported yet"
 		case held == nil:
-			one.Error = "it, or the peer that leads, is of an older version, which does not tell"
+			one.Error = "the peer or the leader runs an older version that does not report usage"
 		default:
 			one.Copies, one.RepoBytes = held.All(), &view.Report.RepoBytes
 			out.Copies, out.Content = out.Copies.Plus(one.Copies), out.Content.Plus(held.First)
@@ -57,10 +57,11 @@ func (c *Statuses) usageOfAll() api.Usage {
 	return out
 }
 
-// Bounds on asking about pins that their first holders do not report. The rest stays left out.
+// Limits on querying pins that their first holders do not report. The rest are counted in
+// PinsLeftOut.
 const (
-	leftOutTime       = 20 * time.Second
-	leftOutUnfinished = 10_000 // per peer; a bulk write may have queued millions
+	leftOutTimeout    = 20 * time.Second
+	maxLeftOutPerPeer = 10_000 // per peer; a bulk write may have queued millions
 )
 
 // addLeftOut adds the pins that their first holder does not report and that another holder has.
@@ -68,7 +69,7 @@ func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
 	if usage.PinsLeftOut == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, leftOutTime)
+	ctx, cancel := context.WithTimeout(ctx, leftOutTimeout)
 	defer cancel()
 	var batch []api.Pin
 	add := func() {
@@ -106,7 +107,7 @@ func (c *Statuses) unreported(ctx context.Context, id peer.ID, reports bool) ite
 	return func(yield func(api.Pin, error) bool) {
 		ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 		defer cancel()
-		for info, err := range c.StatusesAt(ctx, id, api.StatusQuery{Filter: unfinished, Limit: leftOutUnfinished, SignedOnce: true}) {
+		for info, err := range c.StatusesAt(ctx, id, api.StatusQuery{Filter: unfinished, Limit: maxLeftOutPerPeer, SignedOnce: true}) {
 			if err != nil {
 				yield(api.Pin{}, err)
 				return
@@ -118,7 +119,7 @@ func (c *Statuses) unreported(ctx context.Context, id peer.ID, reports bool) ite
 	}
 }
 
-// usageOfSome costs what the filter selects.
+// usageOfSome sums the statuses of the selected pins.
 func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
 	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.UsageNote}
 	at := map[string]int{}
@@ -148,8 +149,7 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 	return out, ctx.Err()
 }
 
-// larger is how much a pin is of which two holders tell: one may have counted before a
-// part came.
+// larger picks the larger of two holders' sizes for a pin. One may have counted before it had every block.
 func larger(a, b api.Amount) api.Amount {
 	if a.Pins == 0 || b.Bytes > a.Bytes {
 		return b
@@ -157,15 +157,15 @@ func larger(a, b api.Amount) api.Amount {
 	return a
 }
 
-// Sizes streams what Allocations does, with how large each pin is. Nobody keeps that but those
-// who hold the pins, and these are asked about some hundred at a time.
+// Sizes streams the pins that filter selects, with their sizes. Only the holders know sizes, so
+// they are queried in batches.
 func (c *Statuses) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
 	return func(yield func(api.SizedPin, error) bool) {
 		c.agreement.CatchUp(ctx)
 		batch := make([]api.Pin, 0, sizeBatch)
-		show := func() bool {
+		emit := func() bool {
 			sizes := c.sizesOf(ctx, batch)
-			if err := ctx.Err(); err != nil { // who was not heard may have the sizes
+			if err := ctx.Err(); err != nil { // a missing size may be due to the cancellation
 				yield(api.SizedPin{}, err)
 				return false
 			}
@@ -189,15 +189,15 @@ func (c *Statuses) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[ap
 				yield(api.SizedPin{}, err)
 				return
 			}
-			if batch = append(batch, pin); len(batch) == sizeBatch && !show() {
+			if batch = append(batch, pin); len(batch) == sizeBatch && !emit() {
 				return
 			}
 		}
-		show()
+		emit()
 	}
 }
 
-// sizesOf asks the holders of some pins how much each is; one with no pins: nobody knows.
+// sizesOf fetches the size of each pin from its holders. Amount.Pins is 0 if the size is unknown.
 func (c *Statuses) sizesOf(ctx context.Context, pins []api.Pin) []api.Amount {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
@@ -210,25 +210,25 @@ func (c *Statuses) sizesOf(ctx context.Context, pins []api.Pin) []api.Amount {
 		}
 	}
 	var mu sync.Mutex
-	told := make(map[string]api.Amount, len(pins))
-	var asked sync.WaitGroup
+	reported := make(map[string]api.Amount, len(pins))
+	var wg sync.WaitGroup
 	for member, pins := range held {
-		asked.Go(func() {
-			statuses, _ := c.askAbout(ctx, member, pins) // others may know; what it told before an error is true
+		wg.Go(func() {
+			statuses, _ := c.fetchStatuses(ctx, member, pins) // partial results are valid, and other holders may answer
 			mu.Lock()
 			defer mu.Unlock()
 			for _, pin := range pins {
 				key := pin.Cid.KeyString()
-				if short := c.unlessBehind(member, pin, statuses[key]); short.Status == api.StatusPinned {
-					told[key] = larger(told[key], api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes})
+				if short := c.adjustForLag(member, pin, statuses[key]); short.Status == api.StatusPinned {
+					reported[key] = larger(reported[key], api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes})
 				}
 			}
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	out := make([]api.Amount, len(pins))
 	for i, pin := range pins {
-		out[i] = told[pin.Cid.KeyString()]
+		out[i] = reported[pin.Cid.KeyString()]
 	}
 	return out
 }

@@ -15,31 +15,28 @@ import (
 )
 
 const (
-	bulkInFlight = 4                // chunks that wait for their commit before the next is made
-	bulkLines    = api.MaxBulkChunk // in one chunk
-	bulkBytes    = 1 << 20          // of options in one chunk
-	bulkResolves = 16               // paths that are looked up at a time
+	maxChunksInFlight = 4                // chunks awaiting commit at a time
+	maxChunkLines     = api.MaxBulkChunk // lines per chunk
+	maxChunkBytes     = 1 << 20          // bytes of options per chunk
+	maxResolves       = 16               // concurrent path resolutions
 )
 
-// Bulk carries out lines and yields a result for each, in their order. A line
-// that fails does not stop the others. Lines that speak of the same CID are
-// carried out one after the other, all others together: what waits at an
-// instant goes to the leader as one chunk, some chunks at a time. It reads no
-// further than that ahead of who takes the results.
+// Bulk applies lines and yields one result per line, in order. A failed line does not stop the
+// others. Lines for the same CID are applied in sequence; all others are batched into chunks,
+// several of which are in flight. A slow consumer of results throttles the reading of lines.
 //
-// A chunk that got no answer is sent again under the request ids of its lines,
-// to the next leader too. Bulk ends early when ctx does. It returns when lines
-// has been left, so whoever ends ctx must see to it that lines does not block.
+// An unanswered chunk is resent with the same request IDs, also to a new leader. Bulk stops when
+// ctx is cancelled. It waits for lines to return, so lines must not block after that.
 func (c *Pins) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 	return func(yield func(api.BulkResult) bool) {
 		ctx, cancel := context.WithCancel(ctx)
-		b := &bulk{c: c, lines: make(chan *bulkLine, api.MaxBulkChunk), slots: make(chan struct{}, bulkInFlight),
-			order: make(chan *bulkChunk, bulkInFlight), busy: map[cid.Cid]*bulkChunk{}}
+		b := &bulk{c: c, lines: make(chan *bulkLine, api.MaxBulkChunk), slots: make(chan struct{}, maxChunksInFlight),
+			order: make(chan *bulkChunk, maxChunksInFlight), busy: map[cid.Cid]*bulkChunk{}}
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer cancel()
 		running.Go(func() { b.read(ctx, lines) })
-		running.Go(func() { b.form(ctx) })
+		running.Go(func() { b.dispatch(ctx) })
 		for chunk := range b.order {
 			<-chunk.done
 			if ctx.Err() != nil {
@@ -55,39 +52,39 @@ func (c *Pins) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[
 	}
 }
 
-// bulk is one bulk write on its way.
+// bulk is the pipeline of one bulk write.
 type bulk struct {
 	c     *Pins
-	lines chan *bulkLine  // read, and in no chunk yet
-	slots chan struct{}   // one for each chunk whose results are not taken
-	order chan *bulkChunk // in the order of their lines
+	lines chan *bulkLine  // read but not yet in a chunk
+	slots chan struct{}   // one per chunk whose results have not been consumed
+	order chan *bulkChunk // chunks in input order
 
-	busy    map[cid.Cid]*bulkChunk // who works on what; chunks that are done may be in it
-	running []*bulkChunk           // the same chunks
-	last    int                    // lines of the last chunk
+	busy    map[cid.Cid]*bulkChunk // the latest chunk for each CID; may include finished chunks
+	running []*bulkChunk           // the chunks in busy
+	lastLen int                    // length of the previous chunk
 }
 
-// bulkLine is a line whose CID is known once ready is closed (nil: already).
+// bulkLine is a line whose CID is resolved once ready is closed or nil.
 type bulkLine struct {
 	api.BulkLine
 	ready chan struct{}
 }
 
-// bulkChunk are lines that are decided together; no two speak of one CID.
+// bulkChunk is a batch of lines that are decided together. No two refer to the same CID.
 type bulkChunk struct {
 	lines   []api.BulkLine
 	size    int
-	cids    []cid.Cid // that it changes or reads
+	cids    []cid.Cid // CIDs that the chunk changes or reads
 	results []api.BulkResult
 	done    chan struct{}
 }
 
-// read takes the lines in, and begins to look up paths.
+// read queues the input lines and starts resolving their paths.
 func (b *bulk) read(ctx context.Context, lines iter.Seq[api.BulkLine]) {
 	defer close(b.lines)
 	var resolving sync.WaitGroup
 	defer resolving.Wait()
-	room := make(chan struct{}, bulkResolves)
+	room := make(chan struct{}, maxResolves)
 	for line := range lines {
 		item := &bulkLine{BulkLine: line}
 		if line.Err == nil {
@@ -112,12 +109,12 @@ func (b *bulk) read(ctx context.Context, lines iter.Seq[api.BulkLine]) {
 	}
 }
 
-// form makes chunks of what waits, and starts them.
-func (b *bulk) form(ctx context.Context) {
+// dispatch groups queued lines into chunks and starts them.
+func (b *bulk) dispatch(ctx context.Context) {
 	defer close(b.order)
 	var chunks sync.WaitGroup
 	defer chunks.Wait()
-	var next *bulkLine // did not fit into the last chunk
+	var next *bulkLine // did not fit into the previous chunk
 	for {
 		if next == nil {
 			next = <-b.lines
@@ -135,28 +132,26 @@ func (b *bulk) form(ctx context.Context) {
 		}
 		var chunk *bulkChunk
 		chunk, next = b.gather(next)
-		b.awaitOthers(chunk)
-		b.order <- chunk // has room: there are as many places as slots
+		b.awaitConflicts(chunk)
+		b.order <- chunk // never blocks: order has the same capacity as slots
 		chunks.Go(func() { chunk.run(ctx, b.c) })
 	}
 }
 
-// gather returns a chunk that begins with first, and the line that it leaves
-// for the next, if any. What comes until the oldest chunk on its way is done
-// goes along: each chunk costs every peer a sync, so full ones are cheaper, and
-// who sends one line at a time waits for nobody.
+// gather builds a chunk that starts with first, and returns the line that did not fit, if any. It
+// keeps adding lines until the oldest chunk in flight finishes. Each chunk costs every peer an
+// fsync, so full chunks are cheaper, while a client that sends one line at a time is not delayed.
 func (b *bulk) gather(first *bulkLine) (chunk *bulkChunk, rest *bulkLine) {
-	// As many as the last time, most likely.
-	chunk = &bulkChunk{done: make(chan struct{}), lines: make([]api.BulkLine, 0, b.last), cids: make([]cid.Cid, 0, b.last)}
-	defer func() { b.last = len(chunk.lines) }()
-	own := make(map[cid.Cid]bool, b.last)
+	chunk = &bulkChunk{done: make(chan struct{}), lines: make([]api.BulkLine, 0, b.lastLen), cids: make([]cid.Cid, 0, b.lastLen)}
+	defer func() { b.lastLen = len(chunk.lines) }()
+	own := make(map[cid.Cid]bool, b.lastLen)
 	for line := first; line != nil; {
 		if len(chunk.lines) > 0 && !line.fits(chunk, own) {
 			return chunk, line
 		}
 		chunk.lines = append(chunk.lines, line.BulkLine)
-		chunk.size += line.weight()
-		for _, id := range line.subjects() {
+		chunk.size += line.approxSize()
+		for _, id := range line.cids() {
 			own[id] = true
 			chunk.cids = append(chunk.cids, id)
 		}
@@ -169,8 +164,7 @@ func (b *bulk) gather(first *bulkLine) (chunk *bulkChunk, rest *bulkLine) {
 	return chunk, nil
 }
 
-// await returns the next line, or nil when the oldest chunk on its way is done
-// before it comes, or none is on its way.
+// await returns the next line. It returns nil if no chunk is in flight or the oldest one finishes first.
 func (b *bulk) await() *bulkLine {
 	for _, other := range b.running {
 		select {
@@ -188,19 +182,19 @@ func (b *bulk) await() *bulkLine {
 	return nil
 }
 
-// fits says whether a line may be decided together with those of a chunk.
+// fits reports whether the line can join chunk.
 func (l *bulkLine) fits(chunk *bulkChunk, own map[cid.Cid]bool) bool {
-	if len(chunk.lines) == bulkLines || chunk.size+l.weight() > bulkBytes {
+	if len(chunk.lines) == maxChunkLines || chunk.size+l.approxSize() > maxChunkBytes {
 		return false
 	}
 	if l.ready != nil {
 		select {
 		case <-l.ready:
 		default:
-			return false // the others do not wait for its path
+			return false // do not hold up the chunk for this path
 		}
 	}
-	for _, id := range l.subjects() {
+	for _, id := range l.cids() {
 		if own[id] {
 			return false
 		}
@@ -208,8 +202,8 @@ func (l *bulkLine) fits(chunk *bulkChunk, own map[cid.Cid]bool) bool {
 	return true
 }
 
-// subjects are the CIDs that a line changes or reads.
-func (l *bulkLine) subjects() []cid.Cid {
+// cids returns the CIDs that the line changes or reads.
+func (l *bulkLine) cids() []cid.Cid {
 	switch {
 	case l.Err != nil:
 		return nil
@@ -219,8 +213,8 @@ func (l *bulkLine) subjects() []cid.Cid {
 	return []cid.Cid{l.Cid.Cid}
 }
 
-// weight is about how many bytes a line takes.
-func (l *bulkLine) weight() int {
+// approxSize estimates the line's encoded size in bytes.
+func (l *bulkLine) approxSize() int {
 	o := l.Options
 	n := 256 + len(o.Name) + 64*(len(o.Origins)+len(o.UserAllocations))
 	for _, tag := range slices.Concat(o.Require, o.Avoid, o.SpreadBy) {
@@ -235,8 +229,8 @@ func (l *bulkLine) weight() int {
 	return n
 }
 
-// awaitOthers waits for earlier chunks that speak of a CID of this one.
-func (b *bulk) awaitOthers(chunk *bulkChunk) {
+// awaitConflicts waits for earlier chunks that share a CID with chunk.
+func (b *bulk) awaitConflicts(chunk *bulkChunk) {
 	running := b.running[:0]
 	for _, other := range b.running {
 		select {
@@ -260,25 +254,25 @@ func (b *bulk) awaitOthers(chunk *bulkChunk) {
 	}
 }
 
-// run has a chunk carried out, and fills in its results.
+// run sends the chunk to the leader and stores its results.
 func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 	defer close(k.done)
-	ask := k.lines[:0]           // those that can be read
-	var refused []api.BulkResult // the others
-	var places []int             // where these belong
+	valid := k.lines[:0]         // valid lines
+	var refused []api.BulkResult // results of invalid lines
+	var places []int             // their indexes in the chunk
 	for i, line := range k.lines {
 		if line.Err != nil {
 			refused, places = append(refused, api.BulkResult{Line: line.Line, Cid: line.Cid, Err: line.Err}), append(places, i)
 			continue
 		}
-		ask = append(ask, line)
+		valid = append(valid, line)
 	}
 	k.lines = nil
-	if len(ask) > 0 {
+	if len(valid) > 0 {
 		var err error
-		if k.results, err = c.BulkChunk(ctx, ask); err != nil {
-			k.results = make([]api.BulkResult, len(ask))
-			for i, line := range ask {
+		if k.results, err = c.BulkChunk(ctx, valid); err != nil {
+			k.results = make([]api.BulkResult, len(valid))
+			for i, line := range valid {
 				k.results[i] = api.BulkResult{Line: line.Line, Cid: line.Cid, Err: api.AsError(err)}
 			}
 		}
@@ -288,10 +282,10 @@ func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 	}
 }
 
-// doubt makes the refusals of a chunk that was sent before unknown outcomes:
-// the earlier attempt may have carried the lines out. Only that there was
-// nothing to unpin is certain, for an unpin that was carried out is remembered.
-func doubt(lines []api.BulkLine, results []api.BulkResult) {
+// markUnknown turns the rejections in a resent chunk into unknown_outcome, because the earlier
+// attempt may have applied the lines. An unpin's not_found is definite: the log remembers an
+// applied unpin.
+func markUnknown(lines []api.BulkLine, results []api.BulkResult) {
 	for i, result := range results {
 		if result.Err != nil && !(lines[i].Unpin && errors.Is(result.Err, api.ErrNotFound)) {
 			results[i].Err = api.AsError(agreement.Unknown(result.Err))
@@ -299,19 +293,17 @@ func doubt(lines []api.BulkLine, results []api.BulkResult) {
 	}
 }
 
-// BulkChunk carries out up to MaxBulkChunk lines, no two of which may speak of
-// one CID, and returns their results in their order. An error is about all of
-// them, and has the codes of Pin.
+// BulkChunk applies up to MaxBulkChunk lines, no two of which may refer to the same CID, and
+// returns their results in order. An error applies to all lines and has the same codes as Pin.
 func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	for i := range lines {
-		// An imported pin that stands is left as it is, so its repeat needs no memory: see
-		// docs/internals/decisions/writes.md.
+		// Imports are idempotent and need no request ID. See docs/internals/decisions/writes.md.
 		if lines[i].RequestID == "" && lines[i].Import == nil {
 			lines[i].RequestID = agreement.NewRequestID()
 		}
 	}
 	if len(lines) > 0 {
-		by := c.asker(ctx)
+		by := c.caller(ctx)
 		lines[0].By = &by
 	}
 	ambiguous := false
@@ -327,10 +319,10 @@ func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkR
 			return attempt(c.remote.Bulk(ctx, leader, lines))
 		})
 	if err == nil && len(results) != len(lines) {
-		err = api.Errorf(api.CodeInternal, "the leader answered %d results to %d lines", len(results), len(lines))
+		err = api.Errorf(api.CodeInternal, "the leader returned %d results for %d lines", len(results), len(lines))
 	}
 	if err == nil && ambiguous {
-		doubt(lines, results)
+		markUnknown(lines, results)
 	}
 	for _, result := range results {
 		c.agreement.SawWrite(result.Index)

@@ -16,26 +16,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// bulkDecision is the leader's part of one chunk: it reads all pins at once,
-// decides, and has everything logged together. Lines whose pin was changed
-// meanwhile are decided again.
+// bulkDecision is the leader's state for one chunk. It reads all pins, decides, and proposes the
+// commands together. Lines whose pin changed in the meantime are decided again.
 type bulkDecision struct {
-	c       *Decider
-	lines   []api.BulkLine
-	results []api.BulkResult
-	place   placer
-	held    time.Time // until when single writes may hold it up
-	logged  bool      // some lines have their place in the log
-	by      api.Asker
-	counted []bool // the unpins that are in their user's account
+	c             *Decider
+	lines         []api.BulkLine
+	results       []api.BulkResult
+	place         placer
+	throttleUntil time.Time // until when the chunk yields to single writes
+	committed     bool      // some lines are committed
+	by            api.Asker
+	counted       []bool // per line: the unpin guard has counted it
 }
 
-// decideBulk is the leader's part of BulkChunk.
+// decideBulk is the leader's side of BulkChunk.
 func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	if !c.log.IsLeader() {
 		return nil, agreement.NotLeader()
 	}
-	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)), held: time.Now().Add(heldMost), counted: make([]bool, len(lines))}
+	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)), throttleUntil: time.Now().Add(maxThrottleTime), counted: make([]bool, len(lines))}
 	if len(lines) > 0 && lines[0].By != nil {
 		d.by = *lines[0].By
 	}
@@ -44,43 +43,41 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 		open[i] = i
 		d.results[i] = api.BulkResult{Line: line.Line, Cid: line.Cid}
 	}
-	// No two lines speak of one CID, so their order is free. In that of the keys
-	// every peer reads and writes its database faster.
+	// The lines have distinct CIDs and can be reordered. Key order is faster for every peer's database.
 	slices.SortFunc(open, func(a, b int) int { return strings.Compare(lines[a].Cid.KeyString(), lines[b].Cid.KeyString()) })
 	var err error
 	for round := 0; round < bulkRounds && len(open) > 0 && err == nil; round++ {
-		open, err = d.inParts(ctx, open)
+		open, err = d.decideThrottled(ctx, open)
 	}
 	for _, i := range open {
 		if err == nil {
-			err = d.inTurn(ctx, i)
+			err = d.decideLocked(ctx, i)
 		}
 	}
-	if err != nil && d.logged {
-		err = agreement.Unknown(err) // of some lines, whatever became of the others
+	if err != nil && d.committed {
+		err = agreement.Unknown(err) // some lines were applied
 	}
 	if err != nil {
 		return nil, err
 	}
 	for i := range lines {
-		if lines[i].Import != nil { // nobody reads it, and it may have a long way
+		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
 		}
 	}
 	return d.results, nil
 }
 
-// bulkRounds is how often lines are decided together. Those that lost against
-// others each time then wait for their turn.
+// bulkRounds limits how often lines are decided as a batch. Lines that still conflict then take
+// their CID's lock, one by one.
 const bulkRounds = 8
 
-// inParts is round for all open lines, as many at a time as single writes leave
-// room for.
-func (d *bulkDecision) inParts(ctx context.Context, open []int) (again []int, err error) {
+// decideThrottled runs round on the open lines, in parts sized by the bulk throttle.
+func (d *bulkDecision) decideThrottled(ctx context.Context, open []int) (again []int, err error) {
 	for len(open) > 0 {
-		size, done, err := d.c.gaps.part(ctx, d.held, len(open))
+		size, done, err := d.c.bulkThrottle.acquire(ctx, d.throttleUntil, len(open))
 		if err != nil {
-			return nil, api.Errorf(api.CodeUnavailable, "%d lines waited for single writes: %w", len(open), err)
+			return nil, api.Errorf(api.CodeUnavailable, "%d lines were still queued behind single writes: %w", len(open), err)
 		}
 		changed, err := d.round(ctx, open[:size])
 		done()
@@ -92,11 +89,11 @@ func (d *bulkDecision) inParts(ctx context.Context, open []int) (again []int, er
 	return again, nil
 }
 
-// inTurn decides one line while other decisions about its pin wait.
-func (d *bulkDecision) inTurn(ctx context.Context, i int) error {
-	done, err := d.c.turns.take(ctx, d.lines[i].Cid.Cid)
+// decideLocked decides one line while holding its CID's lock.
+func (d *bulkDecision) decideLocked(ctx context.Context, i int) error {
+	done, err := d.c.locks.lock(ctx, d.lines[i].Cid.Cid)
 	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "line %d waited for other changes of the same pin: %w", d.lines[i].Line, err)
+		return api.Errorf(api.CodeUnavailable, "line %d was still queued behind other changes to the same pin: %w", d.lines[i].Line, err)
 	}
 	defer done()
 	open := []int{i}
@@ -105,21 +102,21 @@ func (d *bulkDecision) inTurn(ctx context.Context, i int) error {
 			return err
 		}
 	}
-	d.results[i].Err = api.Errorf(api.CodeConflict, "others keep changing this pin; line %d was decided %d times in vain, try again", d.lines[i].Line, maxRedecisions)
+	d.results[i].Err = api.Errorf(api.CodeConflict, "line %d conflicted with concurrent changes to the same pin %d times; try again", d.lines[i].Line, maxRedecisions)
 	return nil
 }
 
-// round decides the open lines, and returns those that have to be decided again.
+// round decides and proposes the open lines, and returns those that must be decided again.
 func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err error) {
 	current, err := d.read(open)
 	if err != nil {
 		return nil, err
 	}
 	now := d.c.wall()
-	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), holdersAmong(d.c, current)} // who was given pins may have been removed since the last round
-	var proposed, standing []int
+	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), batchHolderStatuses(d.c, current)} // members may have changed since the last round
+	var proposed, unchanged []int
 	var commands [][]byte
-	made, unpinned := 0, 0
+	created, unpinned := 0, 0
 	for k, i := range open {
 		before := d.counted[i]
 		cmd, err := d.decide(ctx, i, current[k], now)
@@ -132,12 +129,12 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		switch {
 		case errors.Is(err, agreement.ErrNothingToDo):
 			d.results[i].Pin = current[k]
-			standing = append(standing, i)
+			unchanged = append(unchanged, i)
 		case err != nil:
 			d.results[i].Err = api.AsError(err)
 		default:
 			if current[k].Revision == 0 && !d.lines[i].Unpin {
-				made++
+				created++
 			}
 			commands = append(commands, cmd.Encode())
 			proposed = append(proposed, i)
@@ -145,20 +142,20 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 	}
 	if len(commands) > 0 {
 		again, err = d.propose(ctx, proposed, commands)
-		d.c.Unpins.made(d.by, made, now)
-	} else if len(standing) > 0 {
-		// What stands is an answer only of a peer that leads now.
+		d.c.Unpins.credit(d.by, created, now)
+	} else if len(unchanged) > 0 {
+		// "Unchanged" is a valid answer only if this peer still leads.
 		_, err = d.c.log.ReadIndex(ctx)
 	}
-	d.c.Unpins.settle(unpinned)
+	d.c.Unpins.release(unpinned)
 	if err != nil {
 		return nil, err
 	}
-	changed, err := d.confirm(standing)
+	changed, err := d.confirm(unchanged)
 	return append(again, changed...), err
 }
 
-// read returns the present pins of some lines.
+// read returns the current pins of the given lines.
 func (d *bulkDecision) read(of []int) ([]api.Pin, error) {
 	cids := make([]cid.Cid, len(of))
 	for k, i := range of {
@@ -168,9 +165,8 @@ func (d *bulkDecision) read(of []int) ([]api.Pin, error) {
 	return pins, d.c.state.GetMany(cids, pins)
 }
 
-// decide returns the command of a line. A pin that stands as the line wants it
-// is left as it is (agreement.ErrNothingToDo), so that the same bulk can be sent again and
-// again for nothing, however long ago its request ids were forgotten.
+// decide returns the command for a line, or agreement.ErrNothingToDo if the pin already matches.
+// That makes repeating a bulk write free, even after its request IDs have expired.
 func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now time.Time) (agreement.Command, error) {
 	line := d.lines[i]
 	if line.Unpin {
@@ -192,7 +188,7 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 			return nil, agreement.ErrNothingToDo
 		}
 	}
-	d.c.spares.note(pin) // the answer of the log may not come
+	d.c.overReplicated.track(pin) // now, because the commit may go unacknowledged
 	return state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}, nil
 }
 
@@ -203,18 +199,18 @@ func (d *bulkDecision) plan(ctx context.Context, line api.BulkLine, current api.
 	return d.c.plan(ctx, api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force}, current, now, d.place)
 }
 
-// propose logs commands, and returns the lines whose pin was changed before.
+// propose commits commands and returns the lines that hit a revision conflict.
 func (d *bulkDecision) propose(ctx context.Context, lines []int, commands [][]byte) (again []int, err error) {
 	values, err := d.c.log.ProposeAll(ctx, commands)
 	if err != nil {
 		return nil, err
 	}
-	d.logged = true
+	d.committed = true
 	for k, i := range lines {
 		result, ok := values[k].(*state.Result)
 		switch {
 		case !ok:
-			return nil, api.Errorf(api.CodeInternal, "the log answered %T to a command", values[k])
+			return nil, api.Errorf(api.CodeInternal, "unexpected result of type %T from the Raft log", values[k])
 		case result.Err != nil && errors.Is(result.Err, api.ErrConflict):
 			again = append(again, i)
 		case result.Err != nil:
@@ -224,23 +220,23 @@ func (d *bulkDecision) propose(ctx context.Context, lines []int, commands [][]by
 				return nil, err
 			}
 			d.results[i].Index = result.Index
-			d.c.spares.note(d.results[i].Pin)
+			d.c.overReplicated.track(d.results[i].Pin)
 		}
 	}
 	return again, nil
 }
 
-// confirm answers the lines whose pins stood already, now that this peer is
-// known to have led since it read them, and returns those that changed.
-func (d *bulkDecision) confirm(standing []int) (changed []int, err error) {
-	if len(standing) == 0 {
+// confirm completes the results of lines that needed no change, now that leadership is confirmed.
+// It returns the lines whose pins have changed since they were read.
+func (d *bulkDecision) confirm(unchanged []int) (changed []int, err error) {
+	if len(unchanged) == 0 {
 		return nil, nil
 	}
-	current, err := d.read(standing)
+	current, err := d.read(unchanged)
 	if err != nil {
 		return nil, err
 	}
-	for k, i := range standing {
+	for k, i := range unchanged {
 		if current[k].Revision != d.results[i].Pin.Revision {
 			d.results[i].Pin = api.Pin{}
 			changed = append(changed, i)
@@ -251,11 +247,11 @@ func (d *bulkDecision) confirm(standing []int) (changed []int, err error) {
 	return changed, nil
 }
 
-// placeFunc asks the allocator who shall hold a pin.
+// placeFunc chooses the holders of a pin.
 type placeFunc func(context.Context, allocator.Request) (allocator.Decision, error)
 
-// placeMany is place for many pins at one moment: the peers are looked at once,
-// and only the first pin that finds too few waits for their reports.
+// placeMany returns a placeFunc for a batch. It reuses one peer snapshot, and only the first pin
+// that finds too few peers waits for their reports.
 func (c *Decider) placeMany() placeFunc {
 	peers := c.Peers(nil)
 	waited := false
@@ -267,6 +263,6 @@ func (c *Decider) placeMany() placeFunc {
 			peers = c.Peers(nil)
 			return decision, err
 		}
-		return decision, lack(err, peers, &req)
+		return decision, asNoSpace(err, peers, &req)
 	}
 }

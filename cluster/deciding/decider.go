@@ -14,41 +14,41 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Log is the agreed order of commands.
+// Log is the replicated Raft log.
 type Log interface {
-	// ProposeAll returns the results in the order of the commands.
+	// ProposeAll returns the results in command order.
 	ProposeAll(ctx context.Context, commands [][]byte) (results []any, err error)
 	IsLeader() bool
 	ReadIndex(ctx context.Context) (uint64, error)
 }
 
-// Monitor knows which peers are alive and what they last reported.
+// Monitor is the failure detector: it has each peer's state and last report.
 type Monitor interface {
 	View() []api.PeerView
 	Changed() <-chan struct{}
 }
 
-// Statuses tells how far the holders of a pin got.
+// Statuses fetches pin statuses from the holders.
 type Statuses interface {
 	Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error)
 	StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo
 }
 
-// Config says what the leader decides by default.
+// Config holds the leader's placement defaults and limits.
 type Config struct {
-	// DefaultMin and DefaultMax are the replication factors of a pin that names none.
+	// DefaultMin and DefaultMax are the default replication factors.
 	DefaultMin, DefaultMax int
-	// SpreadBy are the tags over whose values replicas are spread.
+	// SpreadBy lists the tags that define failure domains.
 	SpreadBy []string
-	// Require and Avoid are the wishes of a pin that has none of its own.
+	// Require and Avoid are the default placement constraints.
 	Require, Avoid []string
-	// BelowMaxGrace is how long a peer may be down and keep its replicas.
+	// BelowMaxGrace is how long a peer may be down before its replicas are reassigned.
 	BelowMaxGrace time.Duration
-	// Unpins asks those who unpin much.
+	// Unpins configures the guard against mass unpinning.
 	Unpins Guard
 }
 
-// Deps are what a decider works with.
+// Deps holds the dependencies of a Decider.
 type Deps struct {
 	State     *state.Pinset
 	Log       Log
@@ -60,12 +60,12 @@ type Deps struct {
 	Logger    *slog.Logger
 }
 
-// Decider decides about pins. It never forwards a request: a peer that is not
-// the leader says no_leader, and who asked looks for the leader anew.
+// Decider is the leader's side of pin writes. It never forwards a request: on a follower it returns
+// no_leader, and the caller retries with the current leader.
 type Decider struct {
 	*Unpins
-	*spares
-	*gaps
+	*overReplicated
+	*bulkThrottle
 
 	cfg       Config
 	state     *state.Pinset
@@ -77,20 +77,20 @@ type Decider struct {
 	wall      func() time.Time
 	logger    *slog.Logger
 	declines  declines
-	sizes     *sizes
-	turns     turns
-	moments   moments
-	latest    atomic.Pointer[sight]
+	sizes     *sizeCache
+	locks     cidLocks
+	creation  creationClock
+	snapshot  atomic.Pointer[peerSnapshot]
 }
 
-// NewDecider returns the decider of one peer; it starts nothing.
+// NewDecider returns a Decider.
 func NewDecider(cfg Config, deps Deps) *Decider {
 	return &Decider{cfg: cfg, state: deps.State, log: deps.Log, monitor: deps.Monitor, statuses: deps.Statuses,
-		agreement: deps.Agreement, peers: deps.Peers, wall: deps.Wall, logger: deps.Logger, gaps: newGaps(), sizes: newSizes(), spares: &spares{},
+		agreement: deps.Agreement, peers: deps.Peers, wall: deps.Wall, logger: deps.Logger, bulkThrottle: newBulkThrottle(), sizes: newSizeCache(), overReplicated: &overReplicated{},
 		Unpins: newUnpins(cfg.Unpins, deps)}
 }
 
-// Pin decides and stores a pin.
+// Pin validates, allocates and commits a pin.
 func (c *Decider) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
 	if err := req.Options.Validate(); err != nil {
 		return api.PinResult{}, err
@@ -98,10 +98,10 @@ func (c *Decider) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 	return c.decidePin(ctx, req)
 }
 
-// Bulk carries out lines of a bulk write.
+// Bulk applies one chunk of a bulk write.
 func (c *Decider) Bulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	if len(lines) > api.MaxBulkChunk {
-		return nil, api.Errorf(api.CodeTooLarge, "%d lines at once; at most %d are decided together", len(lines), api.MaxBulkChunk)
+		return nil, api.Errorf(api.CodeTooLarge, "bulk chunk has %d lines; the limit is %d", len(lines), api.MaxBulkChunk)
 	}
 	for i := range lines {
 		if err := lines[i].Options.Validate(); err != nil {
@@ -111,7 +111,7 @@ func (c *Decider) Bulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkRes
 	return c.decideBulk(ctx, lines)
 }
 
-// Allocate says where the blocks shall go that are added at a peer.
+// Allocate chooses the destinations for content that is being added through peer at.
 func (c *Decider) Allocate(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, error) {
 	if err := options.Validate(); err != nil {
 		return api.Placement{}, err

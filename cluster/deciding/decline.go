@@ -19,85 +19,85 @@ import (
 )
 
 const (
-	// declineTime is how long a peer that could not hold a pin is not asked to
-	// hold it again, and declineLeast the same when it has much more space by then.
-	declineTime  = 10 * time.Minute
-	declineLeast = time.Minute
-	// declineMemory is for how long it is known that it could not.
-	declineMemory = 30 * 24 * time.Hour
-	// declinesKept is of how many pins that is known.
-	declinesKept = 1 << 16
+	// declineBackoff is how long a peer that declined a pin is not offered it again. minDeclineBackoff
+	// applies instead if the pin's size is known and the peer has gained much free space.
+	declineBackoff    = 10 * time.Minute
+	minDeclineBackoff = time.Minute
+	// declineRetention is how long a decline is remembered.
+	declineRetention = 30 * 24 * time.Hour
+	// maxDeclinedPins limits the number of pins whose declines are remembered.
+	maxDeclinedPins = 1 << 16
 )
 
-// attempt is what is known of a peer that was given a pin.
+// attempt records the allocation of a pin to one peer.
 type attempt struct {
-	at       time.Time // of its decline, or else when it was given the pin
+	at       time.Time // time of the decline, or else of the allocation
 	declined bool
-	room     uint64 // bytes that were free there for the pin, as far as it is known; 0: it is not
+	free     uint64 // estimated bytes that were free for the pin; 0 if unknown
 }
 
-// declines remembers, on the leader, who could not hold what. Without it a pin
-// that fits nowhere would wander for ever, and each peer would fetch what it
-// can of it again and again.
+// declines records, on the leader, which peers could not store which pins. Without it, a pin that
+// fits nowhere would move between peers forever, and each would fetch part of it again and again.
 type declines struct {
-	mu    sync.Mutex
-	swept time.Time
-	last  map[string]map[peer.ID]attempt // by the CID's bytes
+	mu       sync.Mutex
+	swept    time.Time
+	attempts map[string]map[peer.ID]attempt // keyed by Cid.KeyString
 }
 
-// add notes a decline by a peer that fetches pins of so many bytes at most, and returns what is
-// known of all peers that were given the pin. It had as much room as was free before, but the
-// pin took no more than twice its bytes: the rest went to others. What was too large may come
-// back as soon as the limit is another.
-func (d *declines) add(req api.DeclineRequest, most uint64, now time.Time) map[peer.ID]attempt {
+// add records a decline by a peer whose pin size limit is maxSize, and returns all attempts for the pin.
+//
+// The space that proved insufficient is what was free at allocation, capped at twice the bytes
+// fetched, since other pins used the rest. None is recorded if the pin hit the size limit, so that
+// it can return as soon as the limit changes.
+func (d *declines) add(req api.DeclineRequest, limit uint64, now time.Time) map[peer.ID]attempt {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	peers := d.of(req.Cid, now)
+	peers := d.attemptsFor(req.Cid, now)
 	room := uint64(0)
-	if most == 0 || req.Bytes < most {
-		room = max(req.Bytes, min(peers[req.Peer].room, 2*req.Bytes))
+	if limit == 0 || req.Bytes < limit {
+		room = max(req.Bytes, min(peers[req.Peer].free, 2*req.Bytes))
 	}
 	peers[req.Peer] = attempt{now, true, room}
 	return maps.Clone(peers)
 }
 
-// given notes that peers were given a pin, and how much was free there.
-func (d *declines) given(id api.Cid, free map[peer.ID]uint64, now time.Time) {
+// allocated records that a pin was allocated to peers with the given free space.
+func (d *declines) allocated(id api.Cid, free map[peer.ID]uint64, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	peers := d.of(id, now)
+	peers := d.attemptsFor(id, now)
 	for to, bytes := range free {
 		peers[to] = attempt{now, false, bytes}
 	}
 }
 
-// of are the attempts at a pin; under mu.
-func (d *declines) of(id api.Cid, now time.Time) map[peer.ID]attempt {
-	if now.Sub(d.swept) > declineTime {
-		maps.DeleteFunc(d.last, func(_ string, peers map[peer.ID]attempt) bool {
-			maps.DeleteFunc(peers, func(_ peer.ID, a attempt) bool { return now.Sub(a.at) > declineMemory })
+// attemptsFor returns the attempts for a pin and evicts old entries. The caller holds d.mu.
+func (d *declines) attemptsFor(id api.Cid, now time.Time) map[peer.ID]attempt {
+	if now.Sub(d.swept) > declineBackoff {
+		maps.DeleteFunc(d.attempts, func(_ string, peers map[peer.ID]attempt) bool {
+			maps.DeleteFunc(peers, func(_ peer.ID, a attempt) bool { return now.Sub(a.at) > declineRetention })
 			return len(peers) == 0
 		})
 		d.swept = now
 	}
-	if d.last == nil {
-		d.last = map[string]map[peer.ID]attempt{}
+	if d.attempts == nil {
+		d.attempts = map[string]map[peer.ID]attempt{}
 	}
 	key := id.KeyString()
-	if d.last[key] == nil {
-		for other := range d.last {
-			if len(d.last) < declinesKept {
+	if d.attempts[key] == nil {
+		for other := range d.attempts {
+			if len(d.attempts) < maxDeclinedPins {
 				break
 			}
-			delete(d.last, other)
+			delete(d.attempts, other)
 		}
-		d.last[key] = map[peer.ID]attempt{}
+		d.attempts[key] = map[peer.ID]attempt{}
 	}
-	return d.last[key]
+	return d.attempts[key]
 }
 
-// fetchesMost are the bytes of the largest pin that a peer fetches; 0: any.
-func fetchesMost(monitor Monitor, id peer.ID) uint64 {
+// maxPinSizeOf returns a peer's pin size limit in bytes, or 0 if it has none.
+func maxPinSizeOf(monitor Monitor, id peer.ID) uint64 {
 	for _, v := range monitor.View() {
 		if v.Report.Peer == id {
 			return v.Report.PinMost
@@ -106,34 +106,35 @@ func fetchesMost(monitor Monitor, id peer.ID) uint64 {
 	return 0
 }
 
-// noteRoom remembers how much is free where a pin has just gone.
-func noteRoom(c *Decider, id api.Cid, before, now []peer.ID) {
+// recordFreeSpace records the free space of the peers to which a pin has just moved.
+func recordFreeSpace(c *Decider, id api.Cid, before, now []peer.ID) {
 	free := map[peer.ID]uint64{}
 	for _, v := range c.monitor.View() {
 		if to := v.Report.Peer; slices.Contains(now, to) && !slices.Contains(before, to) {
 			free[to] = v.Report.FreeBytes
 		}
 	}
-	c.declines.given(id, free, time.Now())
+	c.declines.allocated(id, free, time.Now())
 }
 
-// unableOf are the peers that cannot hold a pin which one of its holders declines now, and others
-// may have before. What seemed to be garbage on one of these was none, or there was too little.
-func unableOf(ctx context.Context, c *Decider, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
+// unablePeers returns the peers that should not get a pin because they declined it, including the
+// peer that declines it now. Their estimated garbage is ignored, since it has proved insufficient.
+func unablePeers(ctx context.Context, c *Decider, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
 	out := map[peer.ID]bool{}
 	candidates, _ := c.Look(nil)
 	for _, candidate := range candidates {
 		last := attempts[candidate.ID]
-		pause := declineTime
+		backoff := declineBackoff
 		if req.Bytes > 0 {
-			pause = declineLeast
+			backoff = minDeclineBackoff
 		}
 		candidate.Garbage = 0
-		if last.declined && (time.Since(last.at) <= pause || !candidate.HasRoom(req) || candidate.Free < last.room+last.room/4) {
+		if last.declined && (time.Since(last.at) <= backoff || !candidate.HasRoom(req) || candidate.Free < last.free+last.free/4) {
 			out[candidate.ID] = true
 		}
 	}
-	// A holder may have it whole by now, and the last copy: it counts unless it says that it failed.
+	// An earlier decliner may have completed the pin and have the last copy. Exclude it only if it
+	// reports an error.
 	if slices.ContainsFunc(req.Have, func(id peer.ID) bool { return id != now && out[id] }) {
 		info, err := c.statuses.Status(ctx, api.NewCid(req.Cid), false)
 		for _, id := range req.Have {
@@ -145,16 +146,17 @@ func unableOf(ctx context.Context, c *Decider, req *allocator.Request, now peer.
 	return out
 }
 
-// Decline moves a replica away from a peer that cannot hold it. A pin that is larger than it may
-// be stays where it is: all others would refuse it, too; unless one holds it. Errors: no_space, when the pin
-// is larger than what any other peer has free; not_enough_peers.
+// Decline moves a replica away from a peer that cannot store it. A pin that exceeds its own
+// max-size is not moved, because every peer would decline it; if some peer already has it, the
+// limit is removed instead. Errors: no_space if no other peer has enough free space;
+// not_enough_peers.
 func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 	if pin, _, err := c.state.Get(req.Cid.Cid); err != nil || pin.Exceeded(req.Bytes) {
-		return cmp.Or(err, anySize(ctx, c, pin))
+		return cmp.Or(err, dropMaxSize(ctx, c, pin))
 	}
-	var before []peer.ID // who had the pin, if it was moved
-	attempts := c.declines.add(req, fetchesMost(c.monitor, req.Peer), time.Now())
-	c.sizes.note(req.Cid, size{req.Bytes, true})
+	var before []peer.ID // previous holders; nil unless the pin moved
+	attempts := c.declines.add(req, maxPinSizeOf(c.monitor, req.Peer), time.Now())
+	c.sizes.update(req.Cid, pinSize{req.Bytes, true})
 	result, err := c.Decide(ctx, req.Cid, func(ctx context.Context) (agreement.Command, error) {
 		pin, exists, err := c.state.Get(req.Cid.Cid)
 		if err != nil {
@@ -163,14 +165,14 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		if !exists || pin.IsEverywhere() || !pin.AllocatedTo(req.Peer) {
 			return nil, agreement.ErrNothingToDo
 		}
-		request := placing(c, pin.Cid, pin.PinOptions, pin.Allocations)
-		unable := unableOf(ctx, c, &request, req.Peer, attempts)
-		cmd, err := elsewhere(ctx, c, pin, unable)
+		request := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
+		unable := unablePeers(ctx, c, &request, req.Peer, attempts)
+		cmd, err := reallocate(ctx, c, pin, unable)
 		if err == nil {
 			before = pin.Allocations
 		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
-			err = cmp.Or(tooFull(c, pin, unable), err)
+			err = cmp.Or(noSpaceError(c, pin, unable), err)
 		}
 		return cmd, err
 	})
@@ -178,23 +180,23 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		return nil
 	}
 	if before != nil && err == nil {
-		noteRoom(c, req.Cid, before, result.Pin.Allocations)
-		c.logger.Info("moved a replica away from a peer that cannot hold it", "cid", req.Cid, "peer", req.Peer, "reason", req.Reason)
+		recordFreeSpace(c, req.Cid, before, result.Pin.Allocations)
+		c.logger.Info("moved a replica away from a peer that cannot store it", "cid", req.Cid, "peer", req.Peer, "reason", req.Reason)
 	}
 	return err
 }
 
-// anySize takes the largest size away from a pin that a peer holds though it is larger, or held before
-// it lost some of it: that peer was away when the size was named, or it would have been refused. With
-// the size nobody could ever get another copy.
-func anySize(ctx context.Context, c *Decider, pin api.Pin) error {
+// dropMaxSize removes the max-size of a pin that exceeds it but that a peer holds, or held before
+// losing blocks. That peer was unreachable when the limit was set, or the change would have been
+// rejected. With the limit, no other peer could ever fetch a copy.
+func dropMaxSize(ctx context.Context, c *Decider, pin api.Pin) error {
 	info, err := c.statuses.Status(ctx, pin.Cid, false)
 	if err != nil {
 		return err
 	}
 	held := false
 	for _, short := range info.PeerMap {
-		held = held || holdsMore(short, pin.MaxSize) || short.ErrorCode == api.CodeTooLarge && short.Reason == api.ReasonIncomplete
+		held = held || pinnedLargerThan(short, pin.MaxSize) || short.ErrorCode == api.CodeTooLarge && short.Reason == api.ReasonIncomplete
 	}
 	if !held {
 		return nil
@@ -214,27 +216,27 @@ func anySize(ctx context.Context, c *Decider, pin api.Pin) error {
 		return nil
 	}
 	if err == nil {
-		c.logger.Warn("a pin may have any size again: a peer holds it, and others refused it for its size", "cid", pin.Cid, "max-size", pin.MaxSize)
+		c.logger.Warn("removed a pin's max-size: one peer already holds the pin, and the limit kept others from copying it", "cid", pin.Cid, "max-size", pin.MaxSize)
 	}
 	return err
 }
 
-// elsewhere gives a pin to others than those that cannot hold it: as many copies as it must
-// have. Where its size is known there may be fewer, if no more find room. Else all or none: a pin
-// that fits nowhere would fill one peer after the other.
-func elsewhere(ctx context.Context, c *Decider, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
+// reallocate moves a pin off the unable peers. If its size is known, it accepts fewer replicas than
+// the minimum. Otherwise it requires the minimum, because a pin that fits nowhere would fill one
+// peer after another.
+func reallocate(ctx context.Context, c *Decider, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
 	cmd, err := replace(ctx, c, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
-	for least := pin.ReplicationFactorMin - 1; least > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.of(pin.Cid).bytes > 0; least-- {
-		cmd, err = replace(ctx, c, pin, c.Peers(unable), live, least)
+	for lowest := pin.ReplicationFactorMin - 1; lowest > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.get(pin.Cid).bytes > 0; lowest-- {
+		cmd, err = replace(ctx, c, pin, c.Peers(unable), live, lowest)
 	}
 	return cmd, err
 }
 
-// tooFull says that no peer has room for a pin beside those to which it belongs already, but
-// for some that are unable; nil: one has, or nobody knows how much it needs.
-func tooFull(c *Decider, pin api.Pin, unable map[peer.ID]bool) error {
-	req := placing(c, pin.Cid, pin.PinOptions, pin.Allocations)
+// noSpaceError returns a no_space error if no eligible non-holder has space for pin. It returns nil
+// if one has, or if the size is unknown.
+func noSpaceError(c *Decider, pin api.Pin, unable map[peer.ID]bool) error {
+	req := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
 	candidates, _ := c.Look(nil)
 	free := uint64(0)
 	for _, candidate := range candidates {
@@ -249,13 +251,12 @@ func tooFull(c *Decider, pin api.Pin, unable map[peer.ID]bool) error {
 		return nil
 	}
 	if free == 0 {
-		return api.Errorf(api.CodeNoSpace, "it has %s; no other peer that could take it has free space", req.Size())
+		return api.Errorf(api.CodeNoSpace, "the pin's size is %s; no other eligible peer has free space", req.Size())
 	}
-	return api.Errorf(api.CodeNoSpace, "it has %s; the emptiest other peer has %s free", req.Size(), humanize.IBytes(free))
+	return api.Errorf(api.CodeNoSpace, "the pin's size is %s; the emptiest other peer has %s free", req.Size(), humanize.IBytes(free))
 }
 
-// allLive says whether the holders of a pin are live, but for some that have said that
-// they do not have it.
+// allLive reports whether all holders of pin are live, ignoring those in without.
 func (c *Decider) allLive(pin api.Pin, without map[peer.ID]bool) bool {
 	candidates, _ := c.Look(nil)
 	return !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Explain says of a pin where it should be and why, and what each peer does about it.
-// Any peer can: the leader tells all of them how the others are. Errors: not_found.
+// Explain reports where a pin should be placed, why, and what each peer is doing about it. Any peer
+// can answer, using the leader's last view. Errors: not_found.
 func (c *Pins) Explain(ctx context.Context, id api.Cid) (api.Explanation, error) {
 	c.agreement.CatchUp(ctx)
 	return c.decider.explain(ctx, id)
@@ -27,16 +27,16 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 		return api.Explanation{}, err
 	}
 	if !exists {
-		return api.Explanation{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset; 'cluster-ctl pin add' pins it", id)
+		return api.Explanation{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset; pin it with 'cluster-ctl pin add'", id)
 	}
 	status, err := c.statuses.Status(ctx, id, false)
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	peers := c.Peers(nil)
-	request := placing(c, pin.Cid, pin.PinOptions, pin.Allocations)
-	if told := largest(status); told.betters(size{request.Bytes, request.More}) {
-		request.Bytes, request.More = told.bytes, told.more
+	request := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
+	if reported := largest(status); reported.improves(pinSize{request.Bytes, request.More}) {
+		request.Bytes, request.More = reported.bytes, reported.partial
 	}
 	reasons, refusal := peers.Explain(request)
 	out := api.Explanation{Pin: pin}
@@ -44,10 +44,10 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 		short := status.PeerMap[reason.Peer.String()]
 		held := pin.IsEverywhere() || pin.AllocatedTo(reason.Peer)
 		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.peers.NameOf(reason.Peer), Tags: reason.Tags,
-			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score, Does: doing(short, pin.Mode, held, c.wall()), Status: short})
+			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score, Does: describeStatus(short, pin.Mode, held, c.wall()), Status: short})
 	}
 	slices.SortStableFunc(out.Peers, func(a, b api.PeerReason) int {
-		return cmp.Or(first(a.Allocated, b.Allocated), first(a.Chosen, b.Chosen), b.Score-a.Score)
+		return cmp.Or(trueFirst(a.Allocated, b.Allocated), trueFirst(a.Chosen, b.Chosen), b.Score-a.Score)
 	})
 	out.Summary = summary(out, refusal)
 	out.Former = slices.DeleteFunc(c.state.Former(pin.Cid.Cid), func(f api.FormerHolder) bool { return pin.AllocatedTo(f.Peer) })
@@ -57,21 +57,21 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	return out, nil
 }
 
-// remedy says what is done about a pin of which so many holders are believed; moving: it is to
-// be given to another.
-func remedy(pin api.Pin, believed int, moving bool) string {
+// remedy describes the repair of a pin that has the given number of trusted holders. moving means
+// that a new holder has been chosen.
+func remedy(pin api.Pin, trusted int, moving bool) string {
 	switch {
 	case pin.IsEverywhere():
 		return "every peer holds it already"
 	case moving:
-		return "another copy is made soon"
-	case believed >= pin.ReplicationFactorMax:
+		return "another copy will be made soon"
+	case trusted >= pin.ReplicationFactorMax:
 		return "another copy is being made"
 	}
-	return "another copy is made as soon as a peer can take it"
+	return "another copy will be made as soon as a peer can take it"
 }
 
-func first(a, b bool) int {
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -81,82 +81,82 @@ func first(a, b bool) int {
 	return 1
 }
 
-// summary says how a pin is as a whole; refusal is why it cannot be placed now.
+// summary describes a pin's overall state. placeErr is why it cannot be placed now, or nil.
 func summary(e api.Explanation, refusal error) string {
-	holders, whole, moving := 0, 0, false
+	holders, complete, moving := 0, 0, false
 	var doubts []string
 	for _, p := range e.Peers {
 		if p.Allocated {
 			holders++
 			if p.Status.Trusted() == api.StatusPinned {
-				whole++
+				complete++
 			}
 			if p.Status.UnprovenSince != nil {
-				doubts = append(doubts, fmt.Sprintf("%s has not shown that it has it since %s", cmp.Or(p.PeerName, p.Peer.String()), p.Status.UnprovenSince.UTC().Format(time.RFC3339)))
+				doubts = append(doubts, fmt.Sprintf("%s has been failing storage proofs since %s", cmp.Or(p.PeerName, p.Peer.String()), p.Status.UnprovenSince.UTC().Format(time.RFC3339)))
 			}
 		}
 		moving = moving || p.Allocated != p.Chosen
 	}
-	text := fmt.Sprintf("%d of its %s %s %s", whole, english.Plural(holders, "holder", ""), english.PluralWord(whole, "has", "have"), kept(e.Pin.Mode))
+	text := fmt.Sprintf("%d of its %s %s %s", complete, english.Plural(holders, "holder", ""), english.PluralWord(complete, "has", "have"), describeMode(e.Pin.Mode))
 	switch {
 	case len(doubts) > 0:
 		text += "; " + strings.Join(doubts, ", ") + "; " + remedy(e.Pin, holders-len(doubts), moving)
 	case refusal != nil:
-		text += "; it cannot be placed as it has to be: " + refusal.Error()
+		text += "; it cannot be placed as required: " + refusal.Error()
 	case moving:
-		text += "; other holders are better now, and the leader gives it to them within minutes"
+		text += "; better holders are available, and the leader will move it within minutes"
 	case !e.Pin.IsEverywhere() && holders < e.Pin.ReplicationFactorMax:
-		text += fmt.Sprintf("; it should have %d, and gets more holders when there are peers that can take it", e.Pin.ReplicationFactorMax)
+		text += fmt.Sprintf("; it should have %d holders and will get more when peers can take it", e.Pin.ReplicationFactorMax)
 	}
 	return text
 }
 
-// kept is what a holder has that has all that a pin keeps, in words.
-func kept(mode api.PinMode) string {
+// describeMode describes the blocks of a complete copy in the given mode.
+func describeMode(mode api.PinMode) string {
 	switch levels := mode.MaxDepth(); {
 	case levels == 0:
 		return "its one block"
 	case levels > 0:
-		return fmt.Sprintf("every block down to level %d", levels)
+		return fmt.Sprintf("every block down to depth %d", levels)
 	}
 	return "every block"
 }
 
-// doing says what a peer does about a pin, in words.
-func doing(s api.PinInfoShort, mode api.PinMode, held bool, now time.Time) string {
+// describeStatus describes what a peer is doing about a pin.
+func describeStatus(s api.PinInfoShort, mode api.PinMode, held bool, now time.Time) string {
 	text := ""
 	switch s.Status {
 	case api.StatusPinned:
 		if s.UnprovenSince != nil {
-			return "says that it has " + kept(mode) + ", and has not shown it since " + s.UnprovenSince.UTC().Format(time.RFC3339)
+			return "claims to have " + describeMode(mode) + ", but has been failing storage proofs since " + s.UnprovenSince.UTC().Format(time.RFC3339)
 		}
-		return "has " + kept(mode)
+		return "has " + describeMode(mode)
 	case api.StatusRemote, api.StatusUnpinned, api.StatusUndefined:
 		if held && s.Status == api.StatusUndefined { // only members have a status
-			return "cannot be asked: it was removed from the cluster"
+			return "unknown: the peer was removed from the cluster"
 		}
 		if held {
-			return "has not begun: it has not heard of the pin yet"
+			return "not started: the peer has not seen the pin yet"
 		}
-		return "nothing: others hold it"
+		return "nothing: other peers hold it"
 	case api.StatusClusterError:
 		return "does not answer: " + s.Error
 	case api.StatusUnpinQueued, api.StatusUnpinning:
-		return "is letting go of it"
+		return "is unpinning it"
 	case api.StatusUnpinError:
-		text = "cannot let go of it"
+		text = "failed to unpin it"
 	case api.StatusPinQueued:
-		text = "waits until its turn comes"
+		text = "has it queued"
 	case api.StatusPinning:
-		text = "looks for it, and no block has come yet"
+		text = "is searching for it; no block has arrived yet"
 		if s.Blocks > 0 {
-			text = fmt.Sprintf("fetches it, %s (%s) so far", english.Plural(int(s.Blocks), "block", ""), humanize.IBytes(s.Bytes))
+			text = fmt.Sprintf("is fetching it, %s (%s) so far", english.Plural(int(s.Blocks), "block", ""), humanize.IBytes(s.Bytes))
 		}
 		if s.LastBlockAt != nil {
 			text += ", the last " + humanize.RelTime(*s.LastBlockAt, now, "ago", "from now")
 		}
 	default:
-		text = "does not have it whole"
+		text = "has no complete copy"
 	}
 	if s.AttemptCount > 0 && s.Error != "" {
 		text += fmt.Sprintf(", after %s", english.Plural(s.AttemptCount, "attempt", ""))
@@ -168,7 +168,7 @@ func doing(s api.PinInfoShort, mode api.PinMode, held bool, now time.Time) strin
 		text += " (" + string(s.Reason) + ")"
 	}
 	if s.NextAttempt != nil {
-		text += "; tries again " + humanize.RelTime(*s.NextAttempt, now, "ago", "from now")
+		text += "; next attempt " + humanize.RelTime(*s.NextAttempt, now, "ago", "from now")
 	}
 	return text
 }

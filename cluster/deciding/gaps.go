@@ -9,43 +9,40 @@ import (
 )
 
 const (
-	// partLines is how many lines of bulk writes are decided together while others
-	// write single pins. Each costs an entry of the log, and more make those wait.
-	partLines = 128
-	// gapTimes is how many times as long as a part the gap after it is. What the
-	// other peers and the trackers do about a part comes when it is decided.
-	gapTimes = 2
-	// gapMost is how long a gap is at most: a part may take long because peers
-	// are waited for, and nobody needs that time.
-	gapMost = 500 * time.Millisecond
-	// lately is for how long after a single write more are expected.
-	lately = 100 * time.Millisecond
-	// busyWrites are so many that the leader has no time to spare.
+	// throttledLines is the size of a bulk part while single writes are active. Larger parts delay
+	// single writes; smaller ones cost more log entries.
+	throttledLines = 128
+	// gapFactor is the idle time after a part, as a multiple of the part's duration. The followers and
+	// trackers process the part in that time.
+	gapFactor = 2
+	// maxGap caps the idle time, because a part can be slow merely from waiting for peers.
+	maxGap = 500 * time.Millisecond
+	// singleWriteWindow is how long after a single write more are expected.
+	singleWriteWindow = 100 * time.Millisecond
+	// busyWrites is the number of concurrent single writes at which the leader counts as busy.
 	busyWrites = 8
-	// heldMost is for how long a chunk leaves room for others. Whoever sent it waits
-	// for rpc's time of a call at most, and slow peers need much of that themselves.
-	heldMost = 5 * time.Second
+	// maxThrottleTime limits how long one chunk is throttled. Its sender waits only for the RPC
+	// timeout, and slow peers need much of that.
+	maxThrottleTime = 5 * time.Second
 )
 
-// gaps are what bulk writes leave between their lines for single writes. While
-// somebody writes single pins, the lines of all bulk writes are decided in small
-// parts, one after the other, and each is followed by a gap. So a single write waits
-// for one small part at most, and most of the leader's time is for those. While there
-// are none, bulk writes know nothing of one another. Nor does a chunk that was held
-// up for long enough: it goes on at once, with all that is left of it.
-type gaps struct {
-	turn chan struct{} // has room for who decides a part
-	free time.Time     // when the last gap ends; under turn
+// bulkThrottle gives single writes priority over bulk writes. While single writes are active, all
+// bulk writes are decided in small parts, one at a time, each followed by an idle gap. A single
+// write then waits for at most one part. Without single writes, or once a chunk has been throttled
+// for maxThrottleTime, the chunk runs at full speed.
+type bulkThrottle struct {
+	running chan struct{} // one-slot lock, held while a part is decided
+	gapEnd  time.Time     // end of the last gap; guarded by running
 
 	mu      sync.Mutex
-	singles int       // single writes under way
-	last    time.Time // when one ended last
+	singles int       // single writes in progress
+	last    time.Time // when the last one ended
 }
 
-func newGaps() *gaps { return &gaps{turn: make(chan struct{}, 1)} }
+func newBulkThrottle() *bulkThrottle { return &bulkThrottle{running: make(chan struct{}, 1)} }
 
-// single notes a single write that begins; ended is to be called when it has.
-func (g *gaps) single() (ended func()) {
+// beginSingle records the start of a single write. Call ended when it finishes.
+func (g *bulkThrottle) beginSingle() (ended func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.singles++
@@ -57,44 +54,44 @@ func (g *gaps) single() (ended func()) {
 	}
 }
 
-// wanted says whether somebody writes single pins.
-func (g *gaps) wanted() bool {
+// active reports whether single writes are in progress or were recently.
+func (g *bulkThrottle) active() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.singles > 0 || !g.last.IsZero() && time.Since(g.last) < lately
+	return g.singles > 0 || !g.last.IsZero() && time.Since(g.last) < singleWriteWindow
 }
 
-// Busy says whether many single writes are under way: what can wait gives way to them.
-func (g *gaps) Busy() bool {
+// Busy reports whether many single writes are in progress. Background work should yield to them.
+func (g *bulkThrottle) Busy() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.singles >= busyWrites
 }
 
-// part waits until some of so many lines may be decided, and says how many; done
-// lets the next ones in. From until on it waits for nothing. The error is that of ctx.
-func (g *gaps) part(ctx context.Context, until time.Time, lines int) (size int, done func(), err error) {
+// acquire waits until a part of lines may be decided and returns its size. Call done afterwards.
+// After until, it no longer waits. It fails only if ctx ends.
+func (g *bulkThrottle) acquire(ctx context.Context, until time.Time, lines int) (size int, done func(), err error) {
 	left := time.Until(until)
-	if left <= 0 || !g.wanted() {
+	if left <= 0 || !g.active() {
 		return lines, func() {}, nil
 	}
-	enough := time.NewTimer(left)
-	defer enough.Stop()
+	timeout := time.NewTimer(left)
+	defer timeout.Stop()
 	select {
-	case g.turn <- struct{}{}:
-	case <-enough.C:
+	case g.running <- struct{}{}:
+	case <-timeout.C:
 		return lines, func() {}, nil
 	case <-ctx.Done():
 		return 0, nil, context.Cause(ctx)
 	}
-	if wait := min(time.Until(g.free), time.Until(until)); wait > 0 && g.wanted() && !backoff.Sleep(ctx, wait) {
-		<-g.turn
+	if wait := min(time.Until(g.gapEnd), time.Until(until)); wait > 0 && g.active() && !backoff.Sleep(ctx, wait) {
+		<-g.running
 		return 0, nil, context.Cause(ctx)
 	}
 	began := time.Now()
-	return min(lines, partLines), func() {
+	return min(lines, throttledLines), func() {
 		now := time.Now()
-		g.free = now.Add(min(gapTimes*now.Sub(began), gapMost))
-		<-g.turn
+		g.gapEnd = now.Add(min(gapFactor*now.Sub(began), maxGap))
+		<-g.running
 	}, nil
 }

@@ -13,12 +13,12 @@ import (
 // most of the time is nobody's turn.
 func TestGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGaps()
+		g := newBulkThrottle()
 		begun := time.Now()
 		never := begun.Add(time.Hour)
 		part := func(want int, at time.Duration) (done func()) {
 			t.Helper()
-			size, done, err := g.part(t.Context(), never, 1000)
+			size, done, err := g.acquire(t.Context(), never, 1000)
 			if passed := time.Since(begun); size != want || err != nil || passed != at {
 				t.Fatalf("%d lines after %s (%v), want %d after %s", size, passed, err, want, at)
 			}
@@ -28,25 +28,25 @@ func TestGaps(t *testing.T) {
 		part(1000, 0)() // beside the first
 		first()
 
-		ended := g.single()
+		ended := g.beginSingle()
 		for turn := range time.Duration(5) {
-			done := part(partLines, 30*turn*time.Millisecond)
+			done := part(throttledLines, 30*turn*time.Millisecond)
 			time.Sleep(10 * time.Millisecond)
 			done()
 		}
-		done := part(partLines, 150*time.Millisecond)
+		done := part(throttledLines, 150*time.Millisecond)
 		short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		if _, _, err := g.part(short, never, 1000); !errors.Is(err, context.DeadlineExceeded) {
+		if _, _, err := g.acquire(short, never, 1000); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("who gives up its turn gets %v", err)
 		}
 		time.Sleep(time.Minute)
 		done()
-		done = part(partLines, time.Minute+160*time.Millisecond+gapMost) // nobody needs a minute
+		done = part(throttledLines, time.Minute+160*time.Millisecond+maxGap) // nobody needs a minute
 		done()
 
 		ended()
-		time.Sleep(lately)
+		time.Sleep(singleWriteWindow)
 		part(1000, time.Since(begun))()
 	})
 }
@@ -55,15 +55,15 @@ func TestGaps(t *testing.T) {
 // of them up for long.
 func TestGapsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGaps()
-		defer g.single()()
+		g := newBulkThrottle()
+		defer g.beginSingle()()
 		const slow = time.Second // for a part of any size
 		var chunks sync.WaitGroup
-		for range 4 * bulkInFlight {
+		for range 4 * maxChunksInFlight {
 			chunks.Go(func() {
 				begun := time.Now()
-				for lines := bulkLines; lines > 0; {
-					size, done, err := g.part(t.Context(), begun.Add(heldMost), lines)
+				for lines := maxChunkLines; lines > 0; {
+					size, done, err := g.acquire(t.Context(), begun.Add(maxThrottleTime), lines)
 					if err != nil {
 						t.Error(err)
 						return
@@ -73,7 +73,7 @@ func TestGapsEnd(t *testing.T) {
 					lines -= size
 				}
 				// It may have begun a part just before, and then does the rest.
-				if took := time.Since(begun); took > heldMost+2*slow {
+				if took := time.Since(begun); took > maxThrottleTime+2*slow {
 					t.Errorf("a chunk took %s", took)
 				}
 			})

@@ -8,25 +8,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// keep returns the options of a pin that is asked for again: what the request
-// does not name stays as it is. It lasts as long as anybody asked for, and who
-// names no expiry asks for ever; an earlier end takes a request that replaces it.
-// So it is with the size that it may have, and who names none takes any.
-func keep(asked, current api.PinOptions) api.PinOptions {
-	out := current.Under(asked)
-	out.UserAllocations, out.PinUpdate = asked.UserAllocations, asked.PinUpdate // of this request alone
-	out.ReplicationFactorMin, out.ReplicationFactorMax = keepFactors(asked, current)
-	out.ExpireAt = later(asked.ExpireAt, current.ExpireAt)
-	out.MaxSize = larger(asked.MaxSize, current.MaxSize)
+// mergeOptions returns the options for re-pinning an existing pin. Options that the request omits
+// are kept, except that expiry and max-size take the more generous value, where unset means
+// unlimited. Only a request that replaces the pin can lower those.
+func mergeOptions(requested, current api.PinOptions) api.PinOptions {
+	out := current.Under(requested)
+	out.UserAllocations, out.PinUpdate = requested.UserAllocations, requested.PinUpdate // never carried over
+	out.ReplicationFactorMin, out.ReplicationFactorMax = mergeFactors(requested, current)
+	out.ExpireAt = laterExpiry(requested.ExpireAt, current.ExpireAt)
+	out.MaxSize = largerLimit(requested.MaxSize, current.MaxSize)
 	if len(current.Metadata) > 0 {
 		out.Metadata = maps.Clone(current.Metadata)
-		maps.Copy(out.Metadata, asked.Metadata)
+		maps.Copy(out.Metadata, requested.Metadata)
 	}
 	return out
 }
 
-// later returns the later of the ends of two pins; zero is never.
-func later(a, b time.Time) time.Time {
+// laterExpiry returns the later of two expiry times. Zero means never.
+func laterExpiry(a, b time.Time) time.Time {
 	if a.IsZero() || b.IsZero() {
 		return time.Time{}
 	}
@@ -36,37 +35,36 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// asLong is the end of a pin that comes after another one: it stays as long as that was to stay when
-// somebody asked for it. With the same end it could be gone at once.
-func asLong(as api.Pin, now time.Time) time.Time {
+// inheritExpiry returns the expiry of a pin that updates as: it gets the same lifetime, counted
+// from now. With the same expiry time it could expire at once.
+func inheritExpiry(as api.Pin, now time.Time) time.Time {
 	if as.ExpireAt.IsZero() || as.Timestamp.IsZero() {
 		return as.ExpireAt
 	}
-	return later(as.ExpireAt, now.Add(as.ExpireAt.Sub(as.Timestamp.Truncate(time.Second))))
+	return laterExpiry(as.ExpireAt, now.Add(as.ExpireAt.Sub(as.Timestamp.Truncate(time.Second))))
 }
 
-// larger returns the larger of the sizes that two pins may have; zero is any.
-func larger(a, b api.Bytes) api.Bytes {
+// largerLimit returns the larger of two size limits. Zero means unlimited.
+func largerLimit(a, b api.Bytes) api.Bytes {
 	if a == 0 || b == 0 {
 		return 0
 	}
 	return max(a, b)
 }
 
-// sizeAgain is how many bytes a pin may have that gets the options of another one, or of an
-// export: no fewer than before, for nobody looks at how many it has. What it may have while its
-// root alone is kept says nothing of the rest.
-func sizeAgain(options *api.PinOptions, current *api.Pin) api.Bytes {
+// inheritMaxSize returns the max-size for a pin that takes its options from another pin or an
+// export. The limit never shrinks, because the pin's actual size is not checked. A limit set for
+// another mode is ignored.
+func inheritMaxSize(options *api.PinOptions, current *api.Pin) api.Bytes {
 	if current.Revision == 0 || current.Mode != options.Mode {
 		return options.MaxSize
 	}
-	return larger(options.MaxSize, current.MaxSize)
+	return largerLimit(options.MaxSize, current.MaxSize)
 }
 
-// keepFactors changes the replication factor that is asked for, and the other
-// one only as far as it must follow.
-func keepFactors(asked, current api.PinOptions) (lo, hi int) {
-	lo, hi = asked.ReplicationFactorMin, asked.ReplicationFactorMax
+// mergeFactors applies the requested replication factors and adjusts an omitted one only as far as needed.
+func mergeFactors(requested, current api.PinOptions) (lo, hi int) {
+	lo, hi = requested.ReplicationFactorMin, requested.ReplicationFactorMax
 	switch {
 	case lo == 0 && hi == 0:
 		return current.ReplicationFactorMin, current.ReplicationFactorMax
@@ -78,14 +76,14 @@ func keepFactors(asked, current api.PinOptions) (lo, hi int) {
 	return lo, hi
 }
 
-// unmarked is the metadata of a pin that somebody asks for, as it may be while
-// another replaces it: that is over then, for who asks for a pin keeps it.
-func unmarked(metadata map[string]string) map[string]string {
-	return without(metadata, api.MetaReplacedBy)
+// withoutReplacedBy removes the replaced-by marker: pinning a CID again cancels its pending
+// replacement.
+func withoutReplacedBy(metadata map[string]string) map[string]string {
+	return withoutKeys(metadata, api.MetaReplacedBy)
 }
 
-// without leaves the map as it is, which others may have.
-func without(metadata map[string]string, keys ...string) map[string]string {
+// withoutKeys returns metadata without keys. It does not modify metadata, which may be shared.
+func withoutKeys(metadata map[string]string, keys ...string) map[string]string {
 	if !slices.ContainsFunc(keys, func(key string) bool { _, there := metadata[key]; return there }) {
 		return metadata
 	}
@@ -99,17 +97,16 @@ func without(metadata map[string]string, keys ...string) map[string]string {
 	return metadata
 }
 
-// shared returns the options of a pin that is there, when somebody asks for it again and
-// it is the tree of files of a peer. That unpins its tree by itself when the files have
-// changed, so whatever anybody else asked for is not the peer's any more, whoever was
-// first, and the tree is kept along with it.
-func shared(asked, current api.Pin, both api.PinOptions) api.PinOptions {
+// mergeWithMFS adjusts the merged options when a user's pin and a peer's MFS pin have the same CID.
+// A peer unpins its MFS root when the files change, so the pin always becomes the user's, whichever
+// came first, and also keeps the MFS content.
+func mergeWithMFS(requested, current api.Pin, both api.PinOptions) api.PinOptions {
 	switch {
-	case asked.IsFiles() && !current.IsFiles():
+	case requested.IsFiles() && !current.IsFiles():
 		both = current.PinOptions
 		both.Mode = api.ModeRecursive
-	case !asked.IsFiles() && current.IsFiles():
-		both.Metadata = without(both.Metadata, api.MetaFilesOf, api.MetaFilesIn)
+	case !requested.IsFiles() && current.IsFiles():
+		both.Metadata = withoutKeys(both.Metadata, api.MetaFilesOf, api.MetaFilesIn)
 	}
 	return both
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 )
 
-// Remote asks the leader, when that is another peer.
+// Remote calls the leader when it is another peer.
 type Remote interface {
 	Pin(ctx context.Context, to peer.ID, in api.PinRequest) (api.PinResult, error)
 	Unpin(ctx context.Context, to peer.ID, in api.UnpinRequest) (api.PinResult, error)
@@ -19,12 +19,12 @@ type Remote interface {
 	ConfirmUnpins(ctx context.Context, to peer.ID, token string) (api.UnpinsConfirmed, error)
 }
 
-// Resolver finds the CID that a path leads to.
+// Resolver resolves a path to a CID.
 type Resolver interface {
 	Resolve(ctx context.Context, path api.Path) (api.Cid, error)
 }
 
-// Pins takes what users want at any peer, and has the leader decide it.
+// Pins accepts pin writes on any peer and forwards them to the leader's Decider.
 type Pins struct {
 	decider   *Decider
 	agreement *agreement.Agreement
@@ -33,13 +33,13 @@ type Pins struct {
 	self      peer.ID
 }
 
-// NewPins returns the pins of one peer, which leads with decider.
+// NewPins returns a Pins that uses decider while this peer leads.
 func NewPins(self peer.ID, decider *Decider, remote Remote, resolver Resolver) *Pins {
 	return &Pins{self: self, decider: decider, agreement: decider.agreement, remote: remote, resolver: resolver}
 }
 
-// Pin stores a pin and returns it as it was stored. Errors: invalid,
-// not_found (of PinUpdate), not_enough_peers, no_leader, unknown_outcome.
+// Pin commits a pin and returns it as stored. Errors: invalid, not_found (for PinUpdate),
+// not_enough_peers, no_leader, unknown_outcome.
 func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
 	if !req.Cid.Defined() {
 		return api.PinResult{}, api.Errorf(api.CodeInvalid, "a pin needs a CID")
@@ -53,7 +53,7 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	if req.RequestID == "" {
 		req.RequestID = agreement.NewRequestID()
 	}
-	req.By = c.asker(ctx)
+	req.By = c.caller(ctx)
 	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.decidePin, c.remote.Pin)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
@@ -61,21 +61,21 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	return result, err
 }
 
-// asker is who asked this peer.
-func (c *Pins) asker(ctx context.Context) api.Asker {
+// caller returns the caller's identity from ctx, with this peer as the entry point.
+func (c *Pins) caller(ctx context.Context) api.Asker {
 	by := api.AskerOf(ctx)
 	by.Via = c.decider.peers.Self()
 	return by
 }
 
-// ConfirmUnpins lets the unpins go on that were refused with a token, all of that
-// user's. Errors: not_found, no_leader.
+// ConfirmUnpins lifts the unpin guard for the user whose unpins were rejected with token. Errors:
+// not_found, no_leader.
 func (c *Pins) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
 	return agreement.Ask(ctx, c.agreement, token, c.decider.ConfirmUnpins, c.remote.ConfirmUnpins)
 }
 
-// Unpin removes a pin and returns it as it was. Errors: not_found, protected,
-// unconfirmed, no_leader, unknown_outcome.
+// Unpin removes a pin and returns its last state. Errors: not_found, protected, unconfirmed,
+// no_leader, unknown_outcome.
 func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
 	if !req.Cid.Defined() {
 		return api.PinResult{}, api.Errorf(api.CodeInvalid, "an unpin needs a CID")
@@ -83,7 +83,7 @@ func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, 
 	if req.RequestID == "" {
 		req.RequestID = agreement.NewRequestID()
 	}
-	req.By = c.asker(ctx)
+	req.By = c.caller(ctx)
 	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.Unpin, c.remote.Unpin, api.CodeNotFound)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
@@ -91,7 +91,7 @@ func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, 
 	return result, err
 }
 
-// Allocate says where the blocks shall go that are added at this peer. Errors: as Pin.
+// Allocate chooses the destinations for content that is being added through this peer. Errors: as for Pin.
 func (c *Pins) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
 	if err := options.Validate(); err != nil {
 		return api.Placement{}, err
@@ -105,7 +105,7 @@ func (c *Pins) Allocate(ctx context.Context, options api.PinOptions) (api.Placem
 	return agreement.Ask(ctx, c.agreement, options, here, c.remote.Allocate)
 }
 
-// Decline tells the leader that a peer cannot hold a replica.
+// Decline reports to the leader that a peer cannot store a replica.
 func (c *Pins) Decline(ctx context.Context, req api.DeclineRequest) error {
 	return agreement.Tell(ctx, c.agreement, req, c.decider.Decline, c.remote.Decline)
 }

@@ -17,16 +17,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Peers returns every member as the allocator sees it. Those in excluded are neither
-// usable nor holders.
+// Peers returns all members as allocator candidates. Those in excluded are neither usable nor live.
 func (c *Decider) Peers(excluded map[peer.ID]bool) *allocator.Peers {
 	candidates, _ := c.Look(excluded)
 	return allocator.NewPeers(candidates, c.cfg.SpreadBy)
 }
 
-// Look returns the candidates, and whether it will soon be known better who can
-// take a replica. Both are from one moment: a report that came between two looks
-// would make a refusal of what the first one saw look final.
+// Look returns the allocator candidates, and whether some peer's state is still undecided and
+// should be known soon. Both come from one snapshot; otherwise a report arriving in between could
+// make a temporary shortage look final.
 func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool) {
 	members := c.members()
 	views := c.monitor.View()
@@ -48,10 +47,10 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 			candidate.Garbage = garbage(v.Report, stats)
 			candidate.Usable = v.State == api.PeerUp && v.Report.NodeError == "" && v.Report.FreeBytes > 0
 			candidate.Resting = !c.peers.Rests(id).Until.IsZero()
-			// A peer that restarts keeps its replicas: nothing moves for a short absence.
+			// A short absence, such as a restart, moves no replicas.
 			candidate.Live = !v.State.Lost() || time.Since(v.Since) < c.cfg.BelowMaxGrace || candidate.Resting || paused
 			candidate.Tags, candidate.Silent = v.Report.Tags, v.Report.Version == ""
-			candidate.Why = refusal(v)
+			candidate.Why = unusableReason(v)
 			if c.peers.Draining(id) {
 				candidate.Usable, candidate.Leaving, candidate.Why = false, true, "it is being drained"
 			}
@@ -61,20 +60,19 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 	return out, undecided
 }
 
-// MeanSize is how many bytes a replica takes on average, as the peers report.
+// MeanSize returns the mean replica size in bytes, from the peers' reports.
 func (c *Decider) MeanSize() float64 { return meanSize(c.monitor.View(), c.state.Stats()) }
 
-// firstSize is how many bytes a replica is taken to have at most while nobody holds any.
-const firstSize = 1 << 20
+// maxInitialMeanSize caps the estimated replica size while no peer holds any.
+const maxInitialMeanSize = 1 << 20
 
-// meanSize is what a replica takes on average. What a peer was given and has not
-// fetched yet counts with it: otherwise all of a bulk write would go by how full
-// the peers were before it.
+// meanSize returns the mean replica size. It is used to estimate the bytes that a peer has yet to
+// fetch; without that, an entire bulk write would be placed by the disk usage from before it started.
 func meanSize(views []api.PeerView, stats state.Stats) float64 {
 	var bytes, pins, all float64
 	for _, v := range views {
 		all += float64(v.Report.RepoBytes)
-		if held := v.Report.Held; held != nil { // a repository has other things as well
+		if held := v.Report.Held; held != nil { // more exact than RepoBytes, which includes other data
 			bytes, pins = bytes+float64(held.All().Bytes), pins+float64(held.All().Pins)
 			continue
 		}
@@ -82,16 +80,16 @@ func meanSize(views []api.PeerView, stats state.Stats) float64 {
 		pins += float64(assigned(v.Report.Peer, stats) - min(assigned(v.Report.Peer, stats), toFetch(v.Report, stats)))
 	}
 	if pins == 0 {
-		return min(all, firstSize)
+		return min(all, maxInitialMeanSize)
 	}
 	return bytes / pins
 }
 
-// assigned is how many pins a peer shall have.
+// assigned returns the number of pins allocated to a peer.
 func assigned(id peer.ID, stats state.Stats) uint64 { return stats.Peers[id] + stats.Everywhere }
 
-// toFetch is how many pins a peer has still to fetch: those of its last report, and what it
-// was given since then.
+// toFetch returns the number of pins that a peer has yet to fetch: its reported queue plus those
+// allocated since.
 func toFetch(report api.PeerReport, stats state.Stats) uint64 {
 	if report.PinsKnown == nil {
 		return report.PinQueue
@@ -100,9 +98,9 @@ func toFetch(report api.PeerReport, stats state.Stats) uint64 {
 	return report.PinQueue + all - min(all, *report.PinsKnown)
 }
 
-// garbage is what a peer has and does not need for its pins. While it has some to fetch, their
-// parts are no garbage. Nor are the user's own pins and files, which nobody counts: at worst a
-// replica finds no space there, and is declined.
+// garbage estimates the bytes that GC could free on a peer. It is 0 while fetches are pending,
+// because partial pins are not garbage. It wrongly includes the user's own node pins and MFS files;
+// at worst a replica does not fit and is declined.
 func garbage(report api.PeerReport, stats state.Stats) uint64 {
 	if report.Held == nil || toFetch(report, stats) > 0 {
 		return 0
@@ -110,36 +108,35 @@ func garbage(report api.PeerReport, stats state.Stats) uint64 {
 	return report.RepoBytes - min(report.RepoBytes, report.Held.All().Bytes)
 }
 
-// members are the peers that a pin can be given to. One that is being removed
-// leaves the pinset first, and the agreement a moment later.
+// members returns the peers that can be allocated pins. A peer being removed leaves the replicated
+// member list shortly before it leaves the Raft configuration.
 func (c *Decider) members() []peer.ID {
-	founded := c.state.ClusterID() != ""
+	bootstrapped := c.state.ClusterID() != ""
 	return slices.DeleteFunc(c.peers.Members(), func(id peer.ID) bool {
 		_, known, err := c.state.Member(id)
-		return founded && err == nil && !known
+		return bootstrapped && err == nil && !known
 	})
 }
 
-// unsettled says that a peer which cannot be given replicas now may be found up
-// within seconds: right after a start or an election little is known. See
-// docs/internals/decisions/membership.md.
+// unsettled reports whether a peer that cannot take replicas now may be up within seconds, as after
+// a start or an election. See docs/internals/decisions/membership.md.
 func unsettled(v api.PeerView) bool {
 	switch v.State {
-	case api.PeerUnknown: // this leader has not taken up its post
+	case api.PeerUnknown: // the new leader has no view yet
 		return true
-	case api.PeerSuspect: // not heard enough of; or its node opens
-		return v.Report.NodeError == "" || time.Since(v.Since) < nodeOpens
-	case api.PeerDown: // it is back, and has to prove itself
+	case api.PeerSuspect: // too few reports, or its node is starting
+		return v.Report.NodeError == "" || time.Since(v.Since) < nodeStartupGrace
+	case api.PeerDown: // it is back but needs more good reports
 		return v.Silent < reportWait && v.Report.NodeError == ""
 	}
 	return false
 }
 
-// refusal says why a peer is not given new replicas, if it is not.
-func refusal(v api.PeerView) string {
+// unusableReason returns why a peer gets no new replicas, or "".
+func unusableReason(v api.PeerView) string {
 	switch {
 	case v.Report.NodeError != "":
-		return "its IPFS node does not work: " + v.Report.NodeError
+		return "its IPFS node is not working: " + v.Report.NodeError
 	case v.State != api.PeerUp:
 		return "it is " + string(v.State)
 	case v.Report.FreeBytes == 0:
@@ -150,9 +147,8 @@ func refusal(v api.PeerView) string {
 
 const noSpace = "it has no free space"
 
-// lack gives a refusal for want of peers the code no_space when space is all
-// that the peers lack.
-func lack(err error, peers *allocator.Peers, req *allocator.Request) error {
+// asNoSpace turns a not_enough_peers error into no_space if free space is all that the peers lack.
+func asNoSpace(err error, peers *allocator.Peers, req *allocator.Request) error {
 	if !errors.Is(err, api.ErrNotEnoughPeers) {
 		return err
 	}
@@ -170,35 +166,34 @@ func lack(err error, peers *allocator.Peers, req *allocator.Request) error {
 	return api.Errorf(api.CodeNoSpace, "%w; free space on the full peers ('cluster-ctl ipfs gc'), or add peers", err)
 }
 
-// place asks the allocator.
+// place chooses the holders of one pin.
 func (c *Decider) place(ctx context.Context, req allocator.Request) (decision allocator.Decision, err error) {
-	err = c.settle(ctx, func(peers *allocator.Peers) error {
-		decision, err = placeOn(ctx, c, peers, req)
-		return lack(err, peers, &req)
+	err = c.withPeers(ctx, func(peers *allocator.Peers) error {
+		decision, err = placeWithSize(ctx, c, peers, req)
+		return asNoSpace(err, peers, &req)
 	})
 	return decision, err
 }
 
-// settle makes a decision about the candidates. Just after a start or an
-// election it waits for the reports that are to come rather than refuse for
-// want of peers.
-func (c *Decider) settle(ctx context.Context, decide func(*allocator.Peers) error) error {
-	if recent := c.recent(); recent != nil && decide(recent.peers) == nil {
+// withPeers calls decide with a peer snapshot. If there are too few peers just after a start or an
+// election, it waits up to reportWait for more reports and retries.
+func (c *Decider) withPeers(ctx context.Context, decide func(*allocator.Peers) error) error {
+	if recent := c.cachedSnapshot(); recent != nil && decide(recent.peers) == nil {
 		return nil
 	}
-	var enough <-chan time.Time // made for who has to wait
+	var timeout <-chan time.Time // created on the first wait
 	for {
-		seen := c.lookAgain()
+		seen := c.takeSnapshot()
 		err := decide(seen.peers)
 		if !errors.Is(err, api.ErrNotEnoughPeers) || !seen.undecided {
 			return err
 		}
-		if enough == nil {
-			enough = time.After(reportWait)
+		if timeout == nil {
+			timeout = time.After(reportWait)
 		}
 		select {
 		case <-seen.changed:
-		case <-enough:
+		case <-timeout:
 			return err
 		case <-ctx.Done():
 			return err
@@ -206,37 +201,37 @@ func (c *Decider) settle(ctx context.Context, decide func(*allocator.Peers) erro
 	}
 }
 
-// placing is what the allocator has to know of a pin.
-func placing(c *Decider, id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
-	known, depth := size{}, o.Mode.MaxDepth() // of some levels nobody remembers the size
+// newRequest builds the allocator request for a pin.
+func newRequest(c *Decider, id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
+	known, depth := pinSize{}, o.Mode.MaxDepth() // sizes of depth-limited pins are not cached
 	switch {
 	case depth < 0:
-		known = c.sizes.of(id)
-	case depth == 0: // that keeps one block, whatever is below
+		known = c.sizes.get(id)
+	case depth == 0: // a direct pin is one block
 		known.bytes = 1
 	}
-	return allocator.Request{Cid: id.Cid, Bytes: known.bytes, More: known.more, Levels: depth > 0, Min: o.ReplicationFactorMin, Max: o.ReplicationFactorMax, Prefer: o.UserAllocations, Have: have, Doubted: c.peers.Doubted(id, have),
-		Giving: giving(c.state.Rebalance(), c.monitor, id, have, o.ReplicationFactorMax), Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy}
+	return allocator.Request{Cid: id.Cid, Bytes: known.bytes, More: known.partial, Levels: depth > 0, Min: o.ReplicationFactorMin, Max: o.ReplicationFactorMax, Prefer: o.UserAllocations, Have: have, Doubted: c.peers.Doubted(id, have),
+		Giving: rebalanceSource(c.state.Rebalance(), c.monitor, id, have, o.ReplicationFactorMax), Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy}
 }
 
-// everyPeerKeeps refuses a pin of some levels for every peer while one of them cannot have it.
-func everyPeerKeeps(monitor Monitor, o *api.PinOptions) error {
+// checkDepthSupport rejects a depth-limited pin on all peers if some peer does not support such pins.
+func checkDepthSupport(monitor Monitor, o *api.PinOptions) error {
 	if o.Mode.MaxDepth() < 1 || o.ReplicationFactorMin != api.Everywhere {
 		return nil
 	}
 	for _, v := range monitor.View() {
 		if v.Report.NoLevels {
-			return api.Errorf(api.CodeUnsupported, "%s cannot keep some levels of a DAG, because its IPFS node runs elsewhere, so not every peer can have this pin; give a number of replicas, as with --replication 2", v.Report.Name)
+			return api.Errorf(api.CodeUnsupported, "%s uses an external IPFS node, which does not support depth-limited pins, so this pin cannot go on every peer; "+
+				"set a replica count, for example --replication 2", v.Report.Name)
 		}
 	}
 	return nil
 }
 
-// giving is the holder that gives its replica to another one, while the peers are made
-// equally full: the one that has more of the pin than the new one.
-func giving(order api.RebalanceOrder, monitor Monitor, id api.Cid, have []peer.ID, most int) peer.ID {
+// rebalanceSource returns the holder whose replica a rebalance is moving to another holder, or "".
+func rebalanceSource(order api.RebalanceOrder, monitor Monitor, id api.Cid, have []peer.ID, limit int) peer.ID {
 	from, gives := order.Gives(id, have)
-	if !gives || most < 1 || len(have) <= most {
+	if !gives || limit < 1 || len(have) <= limit {
 		return ""
 	}
 	live := 0
@@ -245,118 +240,117 @@ func giving(order api.RebalanceOrder, monitor Monitor, id api.Cid, have []peer.I
 			live++
 		}
 	}
-	if live <= most { // the others are lost ones that may have the last copy
+	if live <= limit { // the extra holders are lost peers that may have the last copy
 		return ""
 	}
 	return from
 }
 
-// Consider looks at the peers, and returns what says where a pin should be.
+// Consider takes one peer snapshot and returns a function that computes a pin's ideal placement from it.
 func (c *Decider) Consider() func(api.Pin) (allocator.Decision, error) {
 	peers := c.Peers(nil)
 	return func(pin api.Pin) (allocator.Decision, error) {
-		return peers.Place(placing(c, pin.Cid, pin.PinOptions, pin.Allocations))
+		return peers.Place(newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations))
 	}
 }
 
-// Fewer says who of the present holders, that say how far they are, keeps a pin that may
-// have too many, and who gets it.
+// Fewer computes the placement of a pin that may be over-replicated. status gives each holder's
+// progress, so that complete copies are kept.
 func (c *Decider) Fewer(pin api.Pin, status func(peer.ID) api.TrackerStatus) (allocator.Decision, error) {
-	return c.Peers(nil).Place(asked(c, placing(c, pin.Cid, pin.PinOptions, pin.Allocations), status))
+	return c.Peers(nil).Place(withStatuses(c, newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations), status))
 }
 
-// asked is a request whose holders say how far they are.
-func asked(c *Decider, req allocator.Request, status func(peer.ID) api.TrackerStatus) allocator.Request {
+// withStatuses adds the holders' statuses to req.
+func withStatuses(c *Decider, req allocator.Request, status func(peer.ID) api.TrackerStatus) allocator.Request {
 	req.Status = status
 	req.Copied = slices.ContainsFunc(req.Have, func(id peer.ID) bool { return status(id) == api.StatusPinned && !c.peers.Draining(id) })
 	return req
 }
 
-// placingAgain is placing for a pin that may be there. When it has more holders than it may
-// have these are asked: it shall not be those that go who have it whole.
-func placingAgain(ctx context.Context, c *Decider, by placer, current api.Pin, id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
+// newRepinRequest is newRequest for a pin that may already exist. If it has more holders than the
+// new maximum, their statuses are fetched so that complete copies are kept.
+func newRepinRequest(ctx context.Context, c *Decider, by placer, current api.Pin, id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
 	if current.Revision != 0 && current.IsEverywhere() {
 		have = c.members()
 	}
-	request := placing(c, id, o, have)
+	request := newRequest(c, id, o, have)
 	if current.Revision == 0 || len(have) <= o.ReplicationFactorMax {
 		return request
 	}
 	info := by.holders(ctx, current)
-	return asked(c, request, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Trusted() })
+	return withStatuses(c, request, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Trusted() })
 }
 
-// placer says who shall hold pins.
+// placer holds the placement functions of a single or a bulk write.
 type placer struct {
 	place placeFunc
-	// members are those that there are now, or were when many pins began to be decided:
-	// nobody who left since is given one, as the log refuses it.
+	// members returns the current members, or those at the start of a batch. The log rejects an
+	// allocation to a peer removed since.
 	members func() []peer.ID
-	// holders tells how far those of a pin are that is there.
+	// holders returns the holders' statuses for an existing pin.
 	holders func(context.Context, api.Pin) api.GlobalPinInfo
 }
 
-// holdersOf asks about one pin, and its holders only.
-func holdersOf(c *Decider) func(context.Context, api.Pin) api.GlobalPinInfo {
+// holderStatuses fetches the statuses of one pin from its holders.
+func holderStatuses(c *Decider) func(context.Context, api.Pin) api.GlobalPinInfo {
 	return func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
 		info, err := c.statuses.Status(ctx, pin.Cid, false)
 		if err != nil {
-			return api.GlobalPinInfo{} // nobody is known to have it
+			return api.GlobalPinInfo{} // no peer is known to have it
 		}
 		return info
 	}
 }
 
-// holdersAmong asks about many pins at once, when the first of them is asked for: a bulk
-// write shall not wait for the peers at each line. Those with one holder are asked about by
-// themselves: most writes need to know nothing of them.
-func holdersAmong(c *Decider, many []api.Pin) func(context.Context, api.Pin) api.GlobalPinInfo {
+// batchHolderStatuses returns a function that fetches the statuses of all pins in batch on first
+// use, so that a bulk write does not wait for the peers on every line. Pins with one holder form a
+// separate batch, which most writes never need.
+func batchHolderStatuses(c *Decider, batch []api.Pin) func(context.Context, api.Pin) api.GlobalPinInfo {
 	known := map[string]api.GlobalPinInfo{}
 	return func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
 		if _, is := known[pin.Cid.KeyString()]; !is {
 			one := len(pin.Allocations) == 1
-			alike := slices.DeleteFunc(slices.Clone(many), func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
+			alike := slices.DeleteFunc(slices.Clone(batch), func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
 			for _, info := range c.statuses.StatusOf(ctx, alike, api.StatusQuery{}) {
 				known[info.Cid.KeyString()] = info
 			}
 		}
-		return known[pin.Cid.KeyString()] // zero: nobody is known to have it
+		return known[pin.Cid.KeyString()] // zero if no peer is known to have it
 	}
 }
 
-// Replace decides new replicas for a pin some of whose holders are lost, and
-// returns the command, or agreement.ErrNothingToDo. Unless a live holder is known to
-// have all of it, those that are not live stay beside the new ones: one of them may
-// have the last copy. Nor does a live holder go, though there are too many: nobody was
-// asked which of them has the pin whole.
+// Replace allocates new replicas for a pin that has lost holders, and returns the command or
+// agreement.ErrNothingToDo. Unless copied (a live holder has a complete copy), lost holders stay
+// allocated, because one may have the last copy. Live holders are never dropped, because their
+// statuses are not known.
 //
-// Where there are fewer peers than the pin wants at least, and some holders are lost, it gets
-// the copies that there can be, and keeps all its holders.
+// If too few peers remain for the pin's minimum, it gets as many replicas as possible and keeps all
+// its holders.
 func (c *Decider) Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error) {
 	command, err := replace(ctx, c, pin, c.Peers(lost), copied, pin.ReplicationFactorMin)
 	if len(lost) == 0 || !errors.Is(err, api.ErrNotEnoughPeers) {
 		return command, err
 	}
-	// How much peers have still to fetch is a guess, and in the middle of a bulk write one that
-	// can be far too high. A pin that has lost a holder does not wait for that.
+	// Pending fetch sizes are estimates and can be far too high during a bulk write. Ignore them rather
+	// than delay a repair.
 	candidates, _ := c.Look(lost)
 	for i := range candidates {
 		candidates[i].Coming = 0
 	}
 	peers := allocator.NewPeers(candidates, c.cfg.SpreadBy)
-	for least := pin.ReplicationFactorMin; least > 0; least-- {
-		if some, failed := replace(ctx, c, pin, peers, copied && least == pin.ReplicationFactorMin, least); failed == nil {
+	for lowest := pin.ReplicationFactorMin; lowest > 0; lowest-- {
+		if some, failed := replace(ctx, c, pin, peers, copied && lowest == pin.ReplicationFactorMin, lowest); failed == nil {
 			return some, nil
 		}
 	}
 	return command, err
 }
 
-func replace(ctx context.Context, c *Decider, pin api.Pin, peers *allocator.Peers, copied bool, least int) (agreement.Command, error) {
-	request := placing(c, pin.Cid, pin.PinOptions, pin.Allocations)
-	request.Min, request.Copied = least, copied
+func replace(ctx context.Context, c *Decider, pin api.Pin, peers *allocator.Peers, copied bool, lowest int) (agreement.Command, error) {
+	request := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
+	request.Min, request.Copied = lowest, copied
 	request.Status = func(peer.ID) api.TrackerStatus { return api.StatusUndefined }
-	decision, err := placeOn(ctx, c, peers, request)
+	decision, err := placeWithSize(ctx, c, peers, request)
 	if err != nil {
 		return nil, err
 	}
@@ -368,13 +362,13 @@ func replace(ctx context.Context, c *Decider, pin api.Pin, peers *allocator.Peer
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: agreement.NewRequestID(), At: c.wall()}, nil
 }
 
-// randomCid stands for a root that is not known yet.
+// randomCid returns a placeholder for a root that is not known yet.
 func randomCid() cid.Cid {
 	var seed [32]byte
 	_, _ = rand.Read(seed[:]) // never fails (crypto/rand)
 	digest, err := multihash.Encode(seed[:], multihash.SHA2_256)
 	if err != nil {
-		return cid.Undef // cannot happen: the length fits the code
+		return cid.Undef // unreachable: the length matches the hash function
 	}
 	return cid.NewCidV1(cid.Raw, digest)
 }

@@ -46,7 +46,7 @@ func TestMeanSize(t *testing.T) {
 		"all hold some":       {[]api.PeerView{holds(1, gib, 500*gib), holds(1, 3*gib, 3*gib)}, 2 * gib},
 		"one holds none":      {[]api.PeerView{holds(2, 2*gib, 2*gib), holds(0, 0, 500*gib)}, gib},
 		"one does not tell":   {[]api.PeerView{older, holds(0, 0, 500*gib)}, 2 * gib},
-		"nobody holds any":    {[]api.PeerView{holds(0, 0, 500*gib), holds(0, 0, 500*gib)}, firstSize},
+		"nobody holds any":    {[]api.PeerView{holds(0, 0, 500*gib), holds(0, 0, 500*gib)}, maxInitialMeanSize},
 		"nobody has anything": {[]api.PeerView{holds(0, 0, 1000), holds(0, 0, 1000)}, 2000},
 	} {
 		if got := meanSize(test.views, stats); got != test.want {

@@ -6,25 +6,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 )
 
-// sightTime is for how long one look at the peers serves decisions. What it shows
-// comes from reports that are seconds apart. With a thousand peers a look takes
-// longer than all else that a leader does for a pin.
-const sightTime = 50 * time.Millisecond
+// snapshotTTL is how long a peer snapshot is reused. The underlying reports are seconds apart, and
+// with a thousand peers a snapshot costs more than the rest of a pin decision.
+const snapshotTTL = 50 * time.Millisecond
 
-// sight is what a look at all peers came to.
-type sight struct {
+// peerSnapshot is a cached view of all peers, prepared for the allocator.
+type peerSnapshot struct {
 	peers     *allocator.Peers
-	undecided bool // it will soon be known better who can take a replica
+	undecided bool // some peer's state should be known soon
 	at        time.Time
-	changed   <-chan struct{} // closed when a peer has come, gone or changed its state since
-	members   uint64          // as state.MembersChanged says
+	changed   <-chan struct{} // closed when a peer joins, leaves or changes state
+	members   uint64          // state.MembersChanged at the time of the snapshot
 }
 
-// recent returns the last look if it is good for another decision, or nil. It is
-// not good for a refusal: space may have been freed since.
-func (c *Decider) recent() *sight {
-	s := c.latest.Load()
-	if s == nil || time.Since(s.at) >= sightTime || s.members != c.state.MembersChanged() {
+// cachedSnapshot returns the last snapshot if it is still fresh, or nil. Do not reject a request
+// based on it: space may have been freed since.
+func (c *Decider) cachedSnapshot() *peerSnapshot {
+	s := c.snapshot.Load()
+	if s == nil || time.Since(s.at) >= snapshotTTL || s.members != c.state.MembersChanged() {
 		return nil
 	}
 	select {
@@ -35,11 +34,11 @@ func (c *Decider) recent() *sight {
 	}
 }
 
-// lookAgain looks at the peers as they are now.
-func (c *Decider) lookAgain() *sight {
-	s := &sight{at: time.Now(), changed: c.monitor.Changed(), members: c.state.MembersChanged()}
+// takeSnapshot takes and caches a new snapshot.
+func (c *Decider) takeSnapshot() *peerSnapshot {
+	s := &peerSnapshot{at: time.Now(), changed: c.monitor.Changed(), members: c.state.MembersChanged()}
 	candidates, undecided := c.Look(nil)
 	s.peers, s.undecided = allocator.NewPeers(candidates, c.cfg.SpreadBy), undecided
-	c.latest.Store(s)
+	c.snapshot.Store(s)
 	return s
 }

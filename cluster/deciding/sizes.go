@@ -11,66 +11,67 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// sizesKept is of how many pins the leader remembers the size. It takes some ten megabytes for them.
-const sizesKept = 1 << 18
+// maxCachedSizes limits the size cache to about 10 MB.
+const maxCachedSizes = 1 << 18
 
-// size is what is known of how large a pin is.
-type size struct {
-	bytes uint64 // that some peer has or had of it; 0: nothing is known
-	more  bool   // that was not all
+// pinSize is the known size of a pin.
+type pinSize struct {
+	bytes   uint64 // bytes that some peer has fetched; 0 if unknown
+	partial bool   // the fetch was incomplete, so bytes is a lower bound
 }
 
-// sizes are those of pins. The pinset does not have them, and the holders are asked only where
-// it matters: when a pin would go to a peer that may have no room for it, or does not fetch
-// the largest. Content never changes, so what was said once holds.
-type sizes struct {
+// sizeCache caches pin sizes on the leader. The pinset does not store sizes, and holders are
+// queried only if a pin might not fit on a chosen peer. Content is immutable, so entries never go stale.
+type sizeCache struct {
 	seed maphash.Seed
 
 	mu    sync.Mutex
-	known map[uint64]size // by a hash of the CID
+	known map[uint64]pinSize // keyed by a hash of the CID
 }
 
-func newSizes() *sizes { return &sizes{seed: maphash.MakeSeed(), known: map[uint64]size{}} }
+func newSizeCache() *sizeCache {
+	return &sizeCache{seed: maphash.MakeSeed(), known: map[uint64]pinSize{}}
+}
 
-// of is what is known of a pin's size.
-func (s *sizes) of(id api.Cid) size {
+// get returns the cached size of a pin.
+func (s *sizeCache) get(id api.Cid) pinSize {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.known[maphash.String(s.seed, id.KeyString())]
 }
 
-// note forgets any other pin when there is no room. The oldest would be the one that is
-// looked at next, as repair looks at pins in turn.
-func (s *sizes) note(id api.Cid, now size) {
+// update stores a size if it improves on the cached one. Eviction is random: repair scans pins in
+// order, so the oldest entry is the one it needs next.
+func (s *sizeCache) update(id api.Cid, now pinSize) {
 	key := maphash.String(s.seed, id.KeyString())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.bytes == 0 || !now.betters(s.known[key]) {
+	if now.bytes == 0 || !now.improves(s.known[key]) {
 		return
 	}
 	s.known[key] = now
 	for other := range s.known {
-		if len(s.known) <= sizesKept {
+		if len(s.known) <= maxCachedSizes {
 			break
 		}
 		delete(s.known, other)
 	}
 }
 
-// betters says whether more is known by now.
-func (s size) betters(before size) bool {
-	return s.bytes > before.bytes || s.bytes == before.bytes && !s.more
+// improves reports whether s is at least as informative as before.
+func (s pinSize) improves(before pinSize) bool {
+	return s.bytes > before.bytes || s.bytes == before.bytes && !s.partial
 }
 
-// placeOn asks the allocator, and again when the holders have said how large the pin is, if
-// it could else go to a peer that fetches much of it in vain, or if it finds no place and may
-// be smaller than is thought. Nobody can say that of a new one: a peer finds out, and declines it.
-func placeOn(ctx context.Context, c *Decider, peers *allocator.Peers, req allocator.Request) (allocator.Decision, error) {
+// placeWithSize runs the allocator. If the pin might not fit on a chosen peer, or fits nowhere by a
+// size that is only an estimate, it fetches the size from the holders and runs it again. A new pin
+// has no known size; a peer that cannot fit it declines it.
+func placeWithSize(ctx context.Context, c *Decider, peers *allocator.Peers, req allocator.Request) (allocator.Decision, error) {
 	decision, err := peers.Place(req)
-	if asks := decision.Unsized || req.More && errors.Is(err, api.ErrNotEnoughPeers); !asks || len(req.Have) == 0 {
+	if needsSize := decision.Unsized || req.More && errors.Is(err, api.ErrNotEnoughPeers); !needsSize || len(req.Have) == 0 {
 		return decision, err
 	}
-	// Its holders may be those of another pin, or have a part of it.
+	// req.Have may be the holders of another pin, or of a depth-limited one.
 	if pin, exists, failed := c.state.Get(req.Cid); failed != nil || !exists || pin.Mode != api.ModeRecursive {
 		return decision, err
 	}
@@ -79,34 +80,34 @@ func placeOn(ctx context.Context, c *Decider, peers *allocator.Peers, req alloca
 	if failed != nil {
 		return decision, err
 	}
-	told := largest(info)
-	if !told.betters(size{req.Bytes, req.More}) {
+	reported := largest(info)
+	if !reported.improves(pinSize{req.Bytes, req.More}) {
 		return decision, err
 	}
-	c.sizes.note(id, told)
-	req.Bytes, req.More = told.bytes, told.more
+	c.sizes.update(id, reported)
+	req.Bytes, req.More = reported.bytes, reported.partial
 	return peers.Place(req)
 }
 
-// NoteSizes remembers how large pins are by what their holders say. Both are in the same order,
-// and not of every pin there is an answer.
+// NoteSizes caches the pin sizes found in status replies. infos must be in the same order as pins,
+// but may omit some.
 func NoteSizes(c *Decider, pins []api.Pin, infos []api.GlobalPinInfo) {
 	for _, info := range infos {
 		at := slices.IndexFunc(pins, func(pin api.Pin) bool { return pin.Cid == info.Cid })
 		if at < 0 {
 			return
 		}
-		if pins[at].Mode == api.ModeRecursive { // else they have a part, whatever is below
-			c.sizes.note(info.Cid, largest(info))
+		if pins[at].Mode == api.ModeRecursive { // other modes cover only part of the DAG
+			c.sizes.update(info.Cid, largest(info))
 		}
 		pins = pins[at:]
 	}
 }
 
-// largest is how large a pin is by what its holders have.
-func largest(info api.GlobalPinInfo) (out size) {
+// largest returns the best size that the holders report.
+func largest(info api.GlobalPinInfo) (out pinSize) {
 	for _, short := range info.PeerMap {
-		if one := (size{short.Bytes, short.Status != api.StatusPinned}); one.betters(out) {
+		if one := (pinSize{short.Bytes, short.Status != api.StatusPinned}); one.improves(out) {
 			out = one
 		}
 	}

@@ -22,15 +22,15 @@ func numbered(t *testing.T, i int) api.Cid {
 // asked about in one look it knows in the next, and of more than it can remember it still
 // knows many.
 func TestSizesOfManyPins(t *testing.T) {
-	for _, test := range []struct{ pins, known int }{{100_000, 100_000}, {sizesKept * 5 / 4, sizesKept / 2}} {
-		s := newSizes()
+	for _, test := range []struct{ pins, known int }{{100_000, 100_000}, {maxCachedSizes * 5 / 4, maxCachedSizes / 2}} {
+		s := newSizeCache()
 		for look := range 3 {
 			known := 0
 			for i := range test.pins {
-				if id := numbered(t, i); s.of(id).bytes == uint64(i+1) {
+				if id := numbered(t, i); s.get(id).bytes == uint64(i+1) {
 					known++
 				} else {
-					s.note(id, size{bytes: uint64(i + 1)})
+					s.update(id, pinSize{bytes: uint64(i + 1)})
 				}
 			}
 			if look > 0 && known < test.known {
@@ -42,19 +42,19 @@ func TestSizesOfManyPins(t *testing.T) {
 
 // Who has all of a pin knows its size; others only that it has more than they had.
 func TestWhatIsKnownOfASize(t *testing.T) {
-	s, id := newSizes(), numbered(t, 1)
-	for i, step := range []struct{ told, known size }{
-		{size{}, size{}},
-		{size{0, true}, size{}},
-		{size{5, true}, size{5, true}},
-		{size{4, true}, size{5, true}},
-		{size{7, false}, size{7, false}},
-		{size{7, true}, size{7, false}},
-		{size{6, true}, size{7, false}},
-		{size{8, true}, size{8, true}}, // it was pinned directly before, and had one block
+	s, id := newSizeCache(), numbered(t, 1)
+	for i, step := range []struct{ told, known pinSize }{
+		{pinSize{}, pinSize{}},
+		{pinSize{0, true}, pinSize{}},
+		{pinSize{5, true}, pinSize{5, true}},
+		{pinSize{4, true}, pinSize{5, true}},
+		{pinSize{7, false}, pinSize{7, false}},
+		{pinSize{7, true}, pinSize{7, false}},
+		{pinSize{6, true}, pinSize{7, false}},
+		{pinSize{8, true}, pinSize{8, true}}, // it was pinned directly before, and had one block
 	} {
-		if s.note(id, step.told); s.of(id) != step.known {
-			t.Errorf("step %d: %+v is known, want %+v", i, s.of(id), step.known)
+		if s.update(id, step.told); s.get(id) != step.known {
+			t.Errorf("step %d: %+v is known, want %+v", i, s.get(id), step.known)
 		}
 	}
 }

@@ -6,34 +6,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// sparesKept is how many pins are remembered by name. That takes a megabyte.
-const sparesKept = 10000
+// maxOverReplicated limits the list of over-replicated pins to about 1 MB.
+const maxOverReplicated = 10000
 
-// spares are the pins that users' writes left with more holders than their maximum: not
-// all of these said whether they have the pin, and one of them may have the last copy.
-type spares struct {
+// overReplicated lists the pins that user writes left above their maximum number of holders,
+// because a holder that did not report its status may have the last copy.
+type overReplicated struct {
 	mu   sync.Mutex
 	pins []api.Cid
-	more bool // than are remembered
+	more bool // the list overflowed
 }
 
-// note remembers a pin as it was stored, if it has too many.
-func (s *spares) note(pin api.Pin) {
+// track records pin if it is over-replicated.
+func (s *overReplicated) track(pin api.Pin) {
 	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.pins) < sparesKept {
+	if len(s.pins) < maxOverReplicated {
 		s.pins = append(s.pins, pin.Cid)
 	} else {
 		s.more = true
 	}
 }
 
-// Spares returns the pins that were left with too many holders since it was asked last.
-// more: there are others, which are not named.
-func (s *spares) Spares() (pins []api.Cid, more bool) {
+// Spares returns and clears the list of over-replicated pins. more means that the list overflowed.
+func (s *overReplicated) Spares() (pins []api.Cid, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	pins, more = s.pins, s.more

@@ -7,45 +7,41 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// turns lets decisions about one pin be made one after the other: two at a time
-// would only refuse one another in the log. Decisions about different pins do
-// not wait for one another.
-type turns struct {
+// cidLocks is a mutex per CID. Concurrent decisions about one pin would only conflict in the log.
+type cidLocks struct {
 	mu   sync.Mutex
-	pins map[cid.Cid]*turn
+	pins map[cid.Cid]*cidLock
 }
 
-// turn is one pin that decisions wait for.
-type turn struct {
-	users int           // who has it or waits for it
-	free  chan struct{} // holds one value while nobody has it
+type cidLock struct {
+	users int           // holder plus waiters
+	free  chan struct{} // holds a token while unlocked
 }
 
-// take waits until nobody else decides about a pin; done lets the next one in.
-// The error is that of ctx.
-func (t *turns) take(ctx context.Context, c cid.Cid) (done func(), err error) {
+// lock locks c and returns the function that unlocks it. It fails only if ctx ends.
+func (t *cidLocks) lock(ctx context.Context, c cid.Cid) (done func(), err error) {
 	t.mu.Lock()
-	mine := t.pins[c]
-	if mine == nil {
+	entry := t.pins[c]
+	if entry == nil {
 		if t.pins == nil {
-			t.pins = map[cid.Cid]*turn{}
+			t.pins = map[cid.Cid]*cidLock{}
 		}
-		mine = &turn{free: make(chan struct{}, 1)}
-		mine.free <- struct{}{}
-		t.pins[c] = mine
+		entry = &cidLock{free: make(chan struct{}, 1)}
+		entry.free <- struct{}{}
+		t.pins[c] = entry
 	}
-	mine.users++
+	entry.users++
 	t.mu.Unlock()
 	leave := func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if mine.users--; mine.users == 0 {
+		if entry.users--; entry.users == 0 {
 			delete(t.pins, c)
 		}
 	}
 	select {
-	case <-mine.free:
-		return func() { mine.free <- struct{}{}; leave() }, nil
+	case <-entry.free:
+		return func() { entry.free <- struct{}{}; leave() }, nil
 	case <-ctx.Done():
 		leave()
 		return nil, context.Cause(ctx)

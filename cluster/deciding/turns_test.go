@@ -14,25 +14,25 @@ import (
 // Who gives up leaves the queue, and does not hold up those behind.
 func TestTurnsAreLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var all turns
+		var all cidLocks
 		one, two := cid.NewCidV1(cid.Raw, []byte("one")), cid.NewCidV1(cid.Raw, []byte("two"))
-		first, err := all.take(t.Context(), one)
+		first, err := all.lock(t.Context(), one)
 		if err != nil {
 			t.Fatal(err)
 		}
-		other, err := all.take(t.Context(), two)
+		other, err := all.lock(t.Context(), two)
 		if err != nil {
 			t.Fatal(err)
 		}
 		other()
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := all.take(short, one); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := all.lock(short, one); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
 		var next sync.WaitGroup
 		next.Go(func() {
-			done, err := all.take(t.Context(), one)
+			done, err := all.lock(t.Context(), one)
 			if err != nil {
 				t.Error(err)
 				return

@@ -18,60 +18,60 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 )
 
-// Guard says how many pins a user may let go of before somebody has to confirm that
-// it is meant. See docs/internals/decisions/unpin-guard.md.
+// Guard configures how many pins one user may unpin before further unpins need confirmation. See
+// docs/internals/decisions/unpin-guard.md.
 type Guard struct {
-	Percent int           // of the pinset; 100: nobody is asked
-	Free    int           // so many may go however small the pinset is
-	Window  time.Duration // how long an unpin counts, about
+	Percent int           // limit as a percentage of the pinset; 100 disables the guard
+	Free    int           // unpins that are always allowed, however small the pinset
+	Window  time.Duration // time constant with which counted unpins decay
 }
 
 const (
-	// maxAccounts is how many users are counted each on their own.
+	// maxAccounts limits the number of users that are tracked.
 	maxAccounts = 1000
-	// toldAccounts is how many of them the other peers are told of.
-	toldAccounts = 32
+	// maxReportedAccounts limits the accounts that are shared with the other peers.
+	maxReportedAccounts = 32
 )
 
-// Unpins counts on the leader what each user lets go of, less what the same user has
-// pinned: who replaces pins all day makes the pinset no smaller.
+// Unpins is the leader's guard against mass unpinning. It counts each user's unpins minus that
+// user's new pins, so replacing pins never triggers it.
 type Unpins struct {
-	cfg    Guard
-	deps   Deps
-	size   func() uint64        // number of pins
-	called func(peer.ID) string // a peer, for people
+	cfg      Guard
+	deps     Deps
+	size     func() uint64        // number of pins
+	peerName func(peer.ID) string // a peer's display name
 
 	mu      sync.Mutex
 	users   map[string]*api.UnpinAccount
-	pending int     // unpins that are counted, and whose pins may still be there
-	left    float64 // pins without these; size tells it while there are none
+	pending int     // counted unpins that may not be applied yet
+	left    float64 // pinset size excluding pending unpins; refreshed when there are none
 }
 
 func newUnpins(cfg Guard, deps Deps) *Unpins {
-	return &Unpins{cfg: cfg, deps: deps, size: deps.State.Size, called: deps.Peers.Called}
+	return &Unpins{cfg: cfg, deps: deps, size: deps.State.Size, peerName: deps.Peers.Called}
 }
 
-// of returns a user's account as it is now. Under mu.
-func (u *Unpins) of(by api.Asker, now time.Time) *api.UnpinAccount {
+// account returns a user's account, decayed to now. The caller holds u.mu.
+func (u *Unpins) account(by api.Asker, now time.Time) *api.UnpinAccount {
 	if u.users == nil {
 		u.users = map[string]*api.UnpinAccount{}
 	}
 	a := u.users[by.User]
 	if a == nil {
 		if len(u.users) >= maxAccounts {
-			least := slices.MinFunc(slices.Collect(maps.Keys(u.users)), func(x, y string) int { return cmp.Compare(u.users[x].Net, u.users[y].Net) })
-			delete(u.users, least)
+			lowest := slices.MinFunc(slices.Collect(maps.Keys(u.users)), func(x, y string) int { return cmp.Compare(u.users[x].Net, u.users[y].Net) })
+			delete(u.users, lowest)
 		}
 		a = &api.UnpinAccount{At: now}
 		u.users[by.User] = a
 	}
-	u.fade(a, now)
+	u.decay(a, now)
 	return a
 }
 
-// fade lets time pass: each unpin counts less and less, and all that is left of a
-// question goes when half of what raised it has been forgotten. Under mu.
-func (u *Unpins) fade(a *api.UnpinAccount, now time.Time) {
+// decay applies exponential decay to an account, and unblocks it once it falls below half the
+// limit. The caller holds u.mu.
+func (u *Unpins) decay(a *api.UnpinAccount, now time.Time) {
 	if passed := now.Sub(a.At); passed > 0 {
 		a.Net *= math.Exp(-float64(passed) / float64(u.cfg.Window))
 	}
@@ -81,92 +81,94 @@ func (u *Unpins) fade(a *api.UnpinAccount, now time.Time) {
 	}
 }
 
-// confirms says whether a token is that of an account.
-func (u *Unpins) confirms(a *api.UnpinAccount, token string, now time.Time) bool {
+// validToken reports whether token is the account's current confirmation token.
+func (u *Unpins) validToken(a *api.UnpinAccount, token string, now time.Time) bool {
 	return token != "" && token == a.Token && now.Sub(a.Used) < u.cfg.Window
 }
 
-// limit is how much a user's account may come to.
+// limit returns the net number of unpins allowed for an account.
 func (u *Unpins) limit(a *api.UnpinAccount) float64 {
-	return max(float64(u.cfg.Free), u.before(a)*float64(u.cfg.Percent)/100)
+	return max(float64(u.cfg.Free), u.baseline(a)*float64(u.cfg.Percent)/100)
 }
 
-// before is about how many pins there would be without the user's unpins.
-func (u *Unpins) before(a *api.UnpinAccount) float64 {
+// baseline estimates the pinset's size without the user's unpins.
+func (u *Unpins) baseline(a *api.UnpinAccount) float64 {
 	if u.pending == 0 {
 		u.left = float64(u.size())
 	}
 	return u.left + max(a.Net, 0)
 }
 
-// take counts an unpin, or refuses it with code unconfirmed. When the pin has gone, or
-// will not go, settle is to be told.
-func (u *Unpins) take(by api.Asker, confirm string, now time.Time) error {
+// admit counts an unpin or rejects it with code unconfirmed. After a success, call release once the
+// unpin has been applied or has failed.
+func (u *Unpins) admit(by api.Asker, confirm string, now time.Time) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	a := u.of(by, now)
+	a := u.account(by, now)
 	limit := u.limit(a)
 	switch {
 	case u.cfg.Percent >= 100, now.Before(a.Meant):
-	case u.confirms(a, confirm, now):
-		// It was meant, and so was as much of what went before.
+	case u.validToken(a, confirm, now):
+		// A confirmed unpin also forgives one earlier unpin.
 		a.Used = now
 		a.Net = max(a.Net-1, min(a.Net, 0))
 	case a.Asked.IsZero() && a.Net+1 <= limit:
 		a.By = by
 		a.Net++
 	default:
-		return u.refuse(a, by, now)
+		return u.reject(a, by, now)
 	}
 	u.pending++
 	u.left--
 	return nil
 }
 
-// refuse asks whether an unpin is meant. Under mu.
-func (u *Unpins) refuse(a *api.UnpinAccount, by api.Asker, now time.Time) error {
+// reject blocks the account and returns the error that carries its confirmation token. The caller holds
+// u.mu.
+func (u *Unpins) reject(a *api.UnpinAccount, by api.Asker, now time.Time) error {
 	if a.Asked.IsZero() {
 		a.Asked, a.Refused = now, 0
 	}
-	if !u.confirms(a, a.Token, now) {
+	if !u.validToken(a, a.Token, now) {
 		a.Token = strings.ToLower(rand.Text()[:10])
 	}
 	a.By, a.Used = by, now
 	a.Refused++
 	return &api.Error{Code: api.CodeUnconfirmed, Confirm: a.Token, Message: fmt.Sprintf(
-		"not unpinned yet: %s, which may be a mistake. If it is meant, repeat the request with confirm=%s, or let all of that client's go on with 'cluster-ctl pin confirm %s'",
-		u.told(a), a.Token, a.Token)}
+		"not unpinned yet: %s, which may be a mistake. If this is intended, repeat the request with confirm=%s, "+
+			"or allow all of this client's unpins with 'cluster-ctl pin confirm %s'",
+		u.describe(a), a.Token, a.Token)}
 }
 
-// settle takes back that some pins are still there whose unpins were counted.
-func (u *Unpins) settle(pins int) {
+// release marks admitted unpins as no longer pending.
+func (u *Unpins) release(pins int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.pending -= pins
 }
 
-// made counts new pins.
-func (u *Unpins) made(by api.Asker, pins int, now time.Time) {
+// credit subtracts a user's new pins from the account.
+func (u *Unpins) credit(by api.Asker, pins int, now time.Time) {
 	if pins == 0 {
 		return
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.left += float64(pins)
-	u.of(by, now).Net -= float64(pins)
+	u.account(by, now).Net -= float64(pins)
 }
 
-// told says how much went, and through whom.
-func (u *Unpins) told(a *api.UnpinAccount) string {
+// describe states who unpinned how much.
+func (u *Unpins) describe(a *api.UnpinAccount) string {
 	who := a.By.String()
 	if a.By.Via != "" {
-		who += ", through " + u.called(a.By.Via) + ","
+		who += ", through " + u.peerName(a.By.Via) + ","
 	}
-	return fmt.Sprintf("%s has made the pinset smaller by %.0f of %.0f pins within %s", who, a.Net, u.before(a), plain(u.cfg.Window))
+	return fmt.Sprintf("%s has shrunk the pinset by %.0f of %.0f pins within %s", who, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
 }
 
-// plain is a duration without the units that are zero.
-func plain(d time.Duration) string {
+// shortDuration formats d without trailing zero units.
+func shortDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")
@@ -177,8 +179,8 @@ func plain(d time.Duration) string {
 	return text
 }
 
-// ConfirmUnpins says that the unpins which were refused with a token are meant: that
-// user's go on without a question. Errors: not_found, no_leader.
+// ConfirmUnpins lifts the guard for one Window for the user whose unpins were rejected with token.
+// Errors: not_found, no_leader.
 func (u *Unpins) ConfirmUnpins(_ context.Context, token string) (api.UnpinsConfirmed, error) {
 	if !u.deps.Log.IsLeader() {
 		return api.UnpinsConfirmed{}, agreement.NotLeader()
@@ -187,16 +189,16 @@ func (u *Unpins) ConfirmUnpins(_ context.Context, token string) (api.UnpinsConfi
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for user, a := range u.users {
-		if u.confirms(a, token, now) {
+		if u.validToken(a, token, now) {
 			a.Net, a.At, a.Asked, a.Refused, a.Meant = min(a.Net, 0), now, time.Time{}, 0, now.Add(u.cfg.Window)
-			u.deps.Logger.Info("many unpins are confirmed", "user", user, "from", a.By.From, "until", a.Meant)
+			u.deps.Logger.Info("mass unpin confirmed", "user", user, "from", a.By.From, "until", a.Meant)
 			return api.UnpinsConfirmed{User: user, From: a.By.From, Until: a.Meant.UTC().Truncate(time.Second)}, nil
 		}
 	}
-	return api.UnpinsConfirmed{}, api.Errorf(api.CodeNotFound, "no unpins wait for the token %q; the error that refused them, and 'cluster-ctl health alerts', have the right one", token)
+	return api.UnpinsConfirmed{}, api.Errorf(api.CodeNotFound, "no unpins are waiting for the token %q; find the current token in the unpin error or with 'cluster-ctl health alerts'", token)
 }
 
-// Conditions tells, on the leader, whose unpins are refused.
+// Conditions returns, on the leader, an alert condition for each user whose unpins are blocked.
 func (u *Unpins) Conditions() []api.Condition {
 	if !u.deps.Log.IsLeader() {
 		return nil
@@ -205,18 +207,18 @@ func (u *Unpins) Conditions() []api.Condition {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for user, a := range u.users {
-		if u.fade(a, u.deps.Wall()); a.Asked.IsZero() {
+		if u.decay(a, u.deps.Wall()); a.Asked.IsZero() {
 			continue
 		}
 		found = append(found, api.Condition{Name: api.AlertUnpins, Subject: user, Since: a.Asked, Message: fmt.Sprintf(
-			"%s. %d further requests were refused. If it is meant, let them go on with 'cluster-ctl pin confirm %s'. If not, stop that client: 'cluster-ctl changes' lists what went, and the blocks stay until garbage is collected",
-			u.told(a), a.Refused, a.Token)})
+			"%s. %d further requests were rejected. If this is intended, allow them with 'cluster-ctl pin confirm %s'. "+
+				"If not, stop that client: 'cluster-ctl changes' lists the removed pins, and their blocks remain until the next GC",
+			u.describe(a), a.Refused, a.Token)})
 	}
 	return found
 }
 
-// UnpinAccounts are those that the next leader should know: nil if this peer does not
-// lead.
+// UnpinAccounts returns the accounts to pass on to the next leader, or nil on a follower.
 func (u *Unpins) UnpinAccounts() []api.UnpinAccount {
 	if !u.deps.Log.IsLeader() {
 		return nil
@@ -226,15 +228,15 @@ func (u *Unpins) UnpinAccounts() []api.UnpinAccount {
 	defer u.mu.Unlock()
 	var out []api.UnpinAccount
 	for _, a := range u.users {
-		if u.fade(a, now); a.Net > float64(u.cfg.Free)/2 || !a.Asked.IsZero() || now.Before(a.Meant) {
+		if u.decay(a, now); a.Net > float64(u.cfg.Free)/2 || !a.Asked.IsZero() || now.Before(a.Meant) {
 			out = append(out, *a)
 		}
 	}
 	slices.SortFunc(out, func(a, b api.UnpinAccount) int { return cmp.Compare(b.Net, a.Net) })
-	return out[:min(len(out), toldAccounts)]
+	return out[:min(len(out), maxReportedAccounts)]
 }
 
-// TakeOver goes on with the accounts of the leader before, as it last told of them.
+// TakeOver loads the accounts that the previous leader last reported.
 func (u *Unpins) TakeOver() {
 	for _, view := range u.deps.Monitor.View() {
 		if len(view.Report.Unpins) == 0 || view.Report.Peer == u.deps.Peers.Self() {

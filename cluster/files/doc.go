@@ -1,2 +1,3 @@
-// Package files has the cluster keep what users put into a peer's tree of files (MFS).
+// Package files replicates a peer's MFS (the tree behind 'ipfs files') by keeping its current root
+// pinned in the cluster and unpinning older roots once that is safe.
 package files

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// latestFirst puts the present tree before the former ones. It can be older than
-// they are, when a change was undone.
+// latestFirst orders pins newest first, with the current root at the front. The current root can be
+// an old pin if a change was undone.
 func latestFirst(root cid.Cid, pins []api.Pin) []api.Pin {
 	trees := slices.Clone(pins)
 	slices.Reverse(trees)
@@ -20,11 +20,11 @@ func latestFirst(root cid.Cid, pins []api.Pin) []api.Pin {
 	return slices.Insert(slices.Delete(trees, at, at+1), 0, present)
 }
 
-// replaced are the trees that can go, of some with the latest first. All that are
-// older than one that all its holders have can. Until there is one, as while a holder
-// is down, the latest two stay, the latest that any other peer has, and the oldest,
-// which all had once: this peer may be lost, and its files must not go with it.
-func (k *Keeper) replaced(ctx context.Context, trees []api.Pin) ([]api.Pin, error) {
+// superseded returns the roots that can be unpinned, given trees ordered newest first. Every root
+// older than a fully replicated one can go. Until there is one, for example while a holder is down,
+// it keeps the newest two, the newest that another peer has, and the oldest, which was once fully
+// replicated. The files then survive the loss of this peer.
+func (k *Keeper) superseded(ctx context.Context, trees []api.Pin) ([]api.Pin, error) {
 	var out []api.Pin
 	elsewhere := false
 	for i, tree := range trees[:len(trees)-1] {
@@ -43,14 +43,14 @@ func (k *Keeper) replaced(ctx context.Context, trees []api.Pin) ([]api.Pin, erro
 	return out, nil
 }
 
-// copies of a tree.
+// copies is the replication state of an MFS root.
 type copies struct {
-	others int  // peers that have it, without its own
-	all    bool // its holders have it
+	others int  // complete copies on other peers
+	all    bool // fully replicated
 }
 
-// copies asks the holders of a tree. Its own peer is enough only where no other
-// holds an older one.
+// copies fetches the replication state of a root. A copy on this peer alone suffices only if no
+// other member holds an older root.
 func (k *Keeper) copies(ctx context.Context, tree api.Pin, older []api.Pin) (copies, error) {
 	status, err := k.cluster.Status(ctx, tree.Cid, false)
 	if err != nil {

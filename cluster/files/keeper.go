@@ -17,35 +17,31 @@ import (
 )
 
 const (
-	// A tree that changes is pinned when nothing has come for settleTime, and while
-	// it goes on changing every busyTime: each time costs a write to the log, and
-	// its holders a walk.
-	settleTime = 2 * time.Second
-	busyTime   = 15 * time.Second
-	// fetchLook is how long after a change is looked whether the holders have the
-	// new tree, so that the one before can go; then more and more seldom, up to
-	// slowLook.
-	fetchLook = 5 * time.Second
-	slowLook  = time.Minute
-	// idleLook is how often a tree that was not changed is looked at: somebody may
-	// have unpinned it.
-	idleLook = 10 * time.Minute
+	// A changed MFS is pinned after quietPeriod without changes, or after maxDebounce if changes
+	// continue. Each pin costs a log write and a DAG traversal on its holders.
+	quietPeriod = 2 * time.Second
+	maxDebounce = 15 * time.Second
+	// After a change, the check whether older roots can be unpinned backs off from minRecheck to maxRecheck.
+	minRecheck = 5 * time.Second
+	maxRecheck = time.Minute
+	// idleRecheck is how often an unchanged root is checked, in case a user unpinned it.
+	idleRecheck = 10 * time.Minute
 	// maxTrees is how many trees Register lets accumulate before it unpins superseded ones.
 	maxTrees = 8
 )
 
-// Node has the tree.
+// Node is the IPFS node that has the MFS.
 type Node interface {
-	// Files is a root that leads to all files of the tree, and that no other node
-	// has; undefined: there are none.
+	// Files returns a root that links to all MFS content and is unique to this node. It is undefined if
+	// MFS is empty.
 	Files(ctx context.Context) (cid.Cid, error)
-	// FilesChanged receives after the tree was changed.
+	// FilesChanged signals each change to MFS.
 	FilesChanged() <-chan struct{}
-	// RepoID names the repository that the tree is in: a new one has an empty tree.
+	// RepoID identifies the IPFS repository. A new repository has an empty MFS.
 	RepoID(ctx context.Context) (string, error)
 }
 
-// Cluster has the pins.
+// Cluster reads and writes the pinset.
 type Cluster interface {
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
@@ -53,45 +49,44 @@ type Cluster interface {
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 }
 
-// Config of a keeper.
+// Config configures a Keeper.
 type Config struct {
 	Self peer.ID
-	Name string // of the peer
-	Off  bool   // lets go of the tree, if it was kept before
+	Name string // the peer's name
+	Off  bool   // disables replication and unpins existing roots
 }
 
-// Keeper makes the pinset hold the newest tree of its peer's node. It remembers
-// nothing but what it said: it compares the tree with the pins that the pinset has for
-// it, so that a crash or a change of leaders at any moment only delays it.
+// Keeper keeps the current MFS root of this peer's node pinned in the cluster. It has no persistent
+// state: it reconciles the root with the pinset, so a crash or a leader change only delays it.
 type Keeper struct {
 	cfg     Config
 	node    Node
 	cluster Cluster
 	logger  *slog.Logger
-	busy    chan struct{}    // held while the tree is compared with its pins
-	told    map[cid.Cid]bool // of trees of other repositories; guarded by busy
+	busy    chan struct{}    // one-slot lock, held during reconcile
+	warned  map[cid.Cid]bool // roots of other repositories already logged; guarded by busy
 }
 
-// New returns a keeper; it starts nothing.
+// New returns a Keeper. Call Run to start it.
 func New(cfg Config, node Node, cluster Cluster, logger *slog.Logger) *Keeper {
-	return &Keeper{cfg: cfg, node: node, cluster: cluster, logger: logger, busy: make(chan struct{}, 1), told: map[cid.Cid]bool{}}
+	return &Keeper{cfg: cfg, node: node, cluster: cluster, logger: logger, busy: make(chan struct{}, 1), warned: map[cid.Cid]bool{}}
 }
 
-// Run keeps the tree pinned until ctx ends.
+// Run keeps the MFS root pinned until ctx is cancelled.
 func (k *Keeper) Run(ctx context.Context) error {
-	for wait := fetchLook; ; {
-		waiting, err := k.keep(ctx, 0)
+	for wait := minRecheck; ; {
+		waiting, err := k.reconcile(ctx, 0)
 		if err != nil && ctx.Err() == nil {
-			k.logger.Info("the cluster does not keep the newest tree of files of this peer yet", "err", err)
+			k.logger.Info("the current MFS root is not pinned in the cluster yet; will retry", "err", err)
 		}
-		wait = min(2*wait, slowLook)
+		wait = min(2*wait, maxRecheck)
 		if !waiting && err == nil {
-			wait = idleLook
+			wait = idleRecheck
 		}
 		select {
 		case <-k.node.FilesChanged():
-			k.settle(ctx)
-			wait = fetchLook
+			k.debounce(ctx)
+			wait = minRecheck
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return nil
@@ -99,30 +94,30 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-// Register returns once the cluster has accepted a pin of the tree as it is now. From then on no GC
-// removes what the tree links to (INV-LINKED). It does nothing if the Keeper is off.
+// Register returns once the cluster has accepted a pin of the current MFS root. From then on GC
+// does not remove what it links to (INV-LINKED). It does nothing if the Keeper is off.
 func (k *Keeper) Register(ctx context.Context) error {
 	if k.cfg.Off {
 		return nil
 	}
-	_, err := k.keep(ctx, maxTrees)
-	if errors.As(err, &clearError{}) {
-		return nil // the tree is pinned, and Run unpins the others later
+	_, err := k.reconcile(ctx, maxTrees)
+	if errors.As(err, &unpinError{}) {
+		return nil // the root is pinned; Run unpins the old ones later
 	}
 	return err
 }
 
-// clearError is a failure to unpin former trees.
-type clearError struct{ error }
+// unpinError is a failure to unpin old roots.
+type unpinError struct{ error }
 
-// settle waits until the tree does not change for a moment.
-func (k *Keeper) settle(ctx context.Context) {
-	busy := time.NewTimer(busyTime)
+// debounce waits for a pause in MFS changes.
+func (k *Keeper) debounce(ctx context.Context) {
+	busy := time.NewTimer(maxDebounce)
 	defer busy.Stop()
 	for {
 		select {
 		case <-k.node.FilesChanged():
-		case <-time.After(settleTime):
+		case <-time.After(quietPeriod):
 			return
 		case <-busy.C:
 			return
@@ -132,9 +127,9 @@ func (k *Keeper) settle(ctx context.Context) {
 	}
 }
 
-// keep pins the tree as it is now, and lets go of former ones once the holders have
-// it, unless no more than spare trees are pinned. It says whether that is still to be waited for.
-func (k *Keeper) keep(ctx context.Context, spare int) (waiting bool, err error) {
+// reconcile pins the current root. If more than spare roots are pinned, it unpins the superseded
+// ones. waiting reports whether old roots remain.
+func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err error) {
 	select {
 	case k.busy <- struct{}{}:
 		defer func() { <-k.busy }()
@@ -165,39 +160,37 @@ func (k *Keeper) keep(ctx context.Context, spare int) (waiting bool, err error) 
 	if len(pins) <= spare {
 		return len(pins) > 1, nil
 	}
-	if waiting, err = k.clear(ctx, root, pins); err != nil {
-		return waiting, clearError{err}
+	if waiting, err = k.unpinOld(ctx, root, pins); err != nil {
+		return waiting, unpinError{err}
 	}
 	return waiting, nil
 }
 
-// pins are the trees of this repository that the cluster keeps, the oldest first.
-// Those of other repositories of this peer are left alone: if one was lost, they are
-// all that is left of its files.
+// pins returns the pinned roots of this repository, oldest first. Roots of this peer's other
+// repositories are left alone: if a repository was lost, they are the only copy of its files.
 func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin, error) {
 	var pins []api.Pin
 	for pin, err := range k.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaFilesOf: k.cfg.Self.String()}}) {
 		switch {
 		case err != nil:
 			return nil, err
-		case !pin.IsFiles(): // but a user's with such metadata
+		case !pin.IsFiles(): // a user's pin with similar metadata
 		case pin.Metadata[api.MetaFilesIn] == repo:
 			pins = append(pins, pin)
-		case pin.Cid.Cid != root && !k.told[pin.Cid.Cid]:
-			k.told[pin.Cid.Cid] = true
-			k.logger.Warn("the cluster still keeps the files that were in another IPFS repository of this peer, until they are unpinned by hand",
+		case pin.Cid.Cid != root && !k.warned[pin.Cid.Cid]:
+			k.warned[pin.Cid.Cid] = true
+			k.logger.Warn("the cluster still pins the MFS of an earlier IPFS repository of this peer; restore it or unpin it manually",
 				"cid", pin.Cid, "restore", fmt.Sprintf("ipfs files cp /ipfs/%s /restored", pin.Cid), "remove", fmt.Sprintf("cluster-ctl pin rm %s", pin.Cid))
 		}
 	}
 	slices.SortFunc(pins, func(a, b api.Pin) int {
-		return cmp.Or(a.Timestamp.Compare(b.Timestamp), cmp.Compare(a.Revision, b.Revision)) // a move to other peers changes the revision
+		return cmp.Or(a.Timestamp.Compare(b.Timestamp), cmp.Compare(a.Revision, b.Revision)) // timestamp first: reallocation changes the revision
 	})
 	return pins, nil
 }
 
-// pin goes to the holders of the tree before, who have most of it, or else to this
-// peer, if it can take pins, and others. The same tree of another repository, put
-// back as it was, becomes one of this repository.
+// pin pins root as an update of the previous root, whose holders have most of the blocks. The first
+// root prefers this peer. An identical root restored from another repository is adopted by this one.
 func (k *Keeper) pin(ctx context.Context, repo string, root cid.Cid, before []api.Pin) (api.Pin, error) {
 	request := api.PinRequest{Cid: api.NewCid(root), Keep: true, Options: api.PinOptions{
 		Name:            "files of " + k.cfg.Name,
@@ -214,12 +207,11 @@ func (k *Keeper) pin(ctx context.Context, repo string, root cid.Cid, before []ap
 	return result.Pin, nil
 }
 
-// clear unpins former trees: all of them if the files were deleted, or else those
-// that the present one replaces.
-func (k *Keeper) clear(ctx context.Context, root cid.Cid, pins []api.Pin) (waiting bool, err error) {
+// unpinOld unpins the superseded roots, or all roots if MFS is empty.
+func (k *Keeper) unpinOld(ctx context.Context, root cid.Cid, pins []api.Pin) (waiting bool, err error) {
 	gone := pins
 	if root.Defined() {
-		if gone, err = k.replaced(ctx, latestFirst(root, pins)); err != nil {
+		if gone, err = k.superseded(ctx, latestFirst(root, pins)); err != nil {
 			return true, err
 		}
 		waiting = len(gone) < len(pins)-1
@@ -227,10 +219,10 @@ func (k *Keeper) clear(ctx context.Context, root cid.Cid, pins []api.Pin) (waiti
 	for _, pin := range gone {
 		_, err := k.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Revision: pin.Revision, Force: true})
 		switch {
-		case errors.Is(err, api.ErrConflict): // somebody may have asked for it; it is looked at again
+		case errors.Is(err, api.ErrConflict): // a user may have pinned it; check again later
 			waiting = true
 		case err != nil && !errors.Is(err, api.ErrNotFound):
-			return true, fmt.Errorf("unpin a former tree: %w", err)
+			return true, fmt.Errorf("unpin an old MFS root: %w", err)
 		}
 	}
 	return waiting, nil

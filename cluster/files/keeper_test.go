@@ -181,7 +181,7 @@ func TestKeeper(t *testing.T) {
 		expect("nothing was written", 90)
 
 		w.write(1)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		expect("the first tree", 1, 90)
 		if r := w.asked[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.UserAllocations, []peer.ID{"self"}) {
 			t.Errorf("pinned with %+v", r.Options)
@@ -189,18 +189,18 @@ func TestKeeper(t *testing.T) {
 		w.do(func() { w.whole[tree(1)] = true })
 
 		w.write(2)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		expect("the second, which nobody has yet", 1, 2, 90)
 		if r := w.asked[1]; !r.Options.PinUpdate.Equals(tree(1)) {
 			t.Errorf("pinned with %+v", r.Options)
 		}
 		w.write(3)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		w.write(4)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		expect("while the holders are behind", 1, 3, 4, 90)
 		w.do(func() { w.whole[tree(4)] = true })
-		time.Sleep(idleLook)
+		time.Sleep(idleRecheck)
 		expect("the holders have it", 4, 90)
 
 		for n := 10; n < 50; n++ { // it goes on changing
@@ -217,19 +217,19 @@ func TestKeeper(t *testing.T) {
 		stop = w.run(t, Config{Self: "self"})
 		time.Sleep(time.Hour)
 		w.do(func() { w.failing = nil })
-		time.Sleep(2 * slowLook)
+		time.Sleep(2 * maxRecheck)
 		expect("after a restart", 50, 90)
 
 		w.do(func() { w.pins = []api.Pin{foreign} })
-		time.Sleep(idleLook)
+		time.Sleep(idleRecheck)
 		expect("somebody has unpinned it", 50, 90)
 		w.do(func() { w.root = cid.Undef })
 		w.changed <- struct{}{}
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		expect("emptied", 90)
 
 		w.write(60)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		expect("written again", 60, 90)
 		stop()
 		stop = w.run(t, Config{Self: "self", Off: true})
@@ -245,7 +245,7 @@ func TestTreeThatSomebodyPinsMeanwhile(t *testing.T) {
 		w := newWorld()
 		defer w.run(t, Config{Self: "self", Name: "peer0"})()
 		w.write(1)
-		time.Sleep(2 * settleTime)
+		time.Sleep(2 * quietPeriod)
 		w.do(func() {
 			w.whole[tree(2)] = true
 			w.race = func() {
@@ -253,7 +253,7 @@ func TestTreeThatSomebodyPinsMeanwhile(t *testing.T) {
 			}
 		})
 		w.write(2)
-		time.Sleep(2 * idleLook)
+		time.Sleep(2 * idleRecheck)
 		w.expect(t, "after two looks", 1, 2)
 	})
 }

@@ -1,2 +1,3 @@
-// Package handover has the pins that a peer's IPFS node brought along: they are shown, removed, and left to the cluster.
+// Package handover manages pre-existing pins: those on a peer's IPFS node that the cluster did not
+// create. It lists and removes them, and drops each once the cluster keeps the same content.
 package handover

@@ -15,13 +15,13 @@ import (
 const (
 	// followInterval is how often imported pins that are not complete yet are checked.
 	followInterval = time.Second
-	// feedBatch is how many changes of the pinset are read at a time.
+	// feedBatch is the number of pinset changes read at a time.
 	feedBatch = 4096
 )
 
-// FollowImports hands over the node's pins as they enter the pinset, by whichever peer and command,
-// until ctx ends. Otherwise the node's own pin would keep the blocks after the cluster has moved
-// or removed the pin, and the next import from this node would bring it back.
+// FollowImports hands over the node's pins as they enter the pinset, through any peer or command,
+// until ctx is cancelled. Otherwise the node's own pin would keep the blocks after the cluster
+// moved or removed the pin, and the next import from this node would bring it back.
 //
 // A node pin counts as imported while the pinset has a pin that keeps at least as much and has
 // neither an expiry nor a size limit. It is dropped once the cluster's copies are complete, or when
@@ -40,7 +40,7 @@ func (h *Brought) FollowImports(ctx context.Context, logger *slog.Logger) error 
 		}
 		switch {
 		case err != nil:
-			logger.Debug("pins of the IPFS node are not handed over yet", "err", err)
+			logger.Debug("cannot hand over the IPFS node's pins; will retry", "err", err)
 			changed = nil
 		case len(f.pins) == 0:
 			<-ctx.Done()
@@ -60,11 +60,11 @@ func (h *Brought) FollowImports(ctx context.Context, logger *slog.Logger) error 
 // follower is the state of FollowImports.
 type follower struct {
 	*Brought
-	pins     map[cid.Cid]api.PinMode // of the node; nil: not read yet
-	imported map[cid.Cid]bool        // those of them that the pinset has
+	pins     map[cid.Cid]api.PinMode // the node's pins; nil until read
+	imported map[cid.Cid]bool        // the node's pins that are also in the pinset
 	queue    []cid.Cid               // imported pins that this round has yet to check
-	index    uint64                  // of the pinset, up to which imported is current
-	current  bool                    // false: all pins have to be compared
+	index    uint64                  // log index up to which imported is current
+	current  bool                    // false if a full comparison is needed
 }
 
 // catchUp compares the node's pins with what has changed in the pinset.
@@ -114,7 +114,7 @@ func (f *follower) compareAll(ctx context.Context) error {
 	return err
 }
 
-// compare updates which of these are imported, and drops those that were and are now unpinned.
+// compare updates imported for cids, and drops node pins whose cluster pin was removed.
 func (f *follower) compare(ctx context.Context, cids []cid.Cid) error {
 	var unpinned []cid.Cid
 	for _, c := range cids {
@@ -136,13 +136,13 @@ func (f *follower) compare(ctx context.Context, cids []cid.Cid) error {
 	return f.drop(ctx, unpinned)
 }
 
-// dropComplete checks the next batch of imported pins, and says whether to go on at once.
+// dropComplete drops the replicated pins in the next batch and reports whether to continue at once.
 func (f *follower) dropComplete(ctx context.Context) (more bool, err error) {
 	if len(f.queue) == 0 {
 		f.queue = slices.Collect(maps.Keys(f.imported))
 	}
 	var next []api.NodePin
-	for ; len(f.queue) > 0 && len(next) < batch; f.queue = f.queue[1:] {
+	for ; len(f.queue) > 0 && len(next) < batchSize; f.queue = f.queue[1:] {
 		if c := f.queue[0]; f.imported[c] {
 			next = append(next, api.NodePin{Cid: api.NewCid(c), Mode: f.pins[c]})
 		}
@@ -155,7 +155,7 @@ func (f *follower) dropComplete(ctx context.Context) (more bool, err error) {
 }
 
 func (f *follower) drop(ctx context.Context, cids []cid.Cid) error {
-	for part := range slices.Chunk(cids, batch) {
+	for part := range slices.Chunk(cids, batchSize) {
 		if _, err := f.deps.Node.DropUserPins(ctx, part); err != nil {
 			return err
 		}

@@ -15,44 +15,41 @@ import (
 )
 
 const (
-	// batch is how many pins are left to the cluster in one write. In repositories
-	// with LevelDB each of them takes milliseconds.
-	batch = 250
-	// patience is after how long a request is answered, so that who waits sees how far
-	// it is.
-	patience = 5 * time.Second
-	// asking is how many pins the other peers are asked about at a time.
-	asking = 32
+	// batchSize is the number of node pins dropped in one write. With LevelDB each takes milliseconds.
+	batchSize = 250
+	// maxRequestTime is how long HandOver runs before it returns, so that clients can show progress.
+	maxRequestTime = 5 * time.Second
+	// maxStatusCalls limits concurrent status lookups.
+	maxStatusCalls = 32
 )
 
-// Node has the pins.
+// Node is this peer's IPFS node.
 type Node interface {
-	// UserPins yields those that the cluster did not make.
+	// UserPins yields the pins that the cluster did not create.
 	UserPins(ctx context.Context) iter.Seq2[api.NodePin, error]
-	// DropUserPins removes such pins, and says how many there were. What the cluster
-	// keeps here stays.
+	// DropUserPins removes such pins and returns how many existed. The cluster's own pins stay.
 	DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error)
-	// Kept says which of these the node has a pin of the cluster's for.
+	// Kept reports which CIDs have a cluster-owned pin on the node.
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
 }
 
-// Here knows how far this peer got.
+// Here gives this peer's own pin statuses.
 type Here interface {
 	LocalStatus(ctx context.Context, c api.Cid) (api.PinInfo, error)
 }
 
-// Statuses knows how far the other peers got.
+// Statuses gives the other peers' pin statuses.
 type Statuses interface {
-	// Released says whether as many of a pin's holders have it as must.
+	// Released reports whether enough other holders have a complete copy.
 	Released(ctx context.Context, pin api.Pin) bool
 }
 
-// Deps are what the pins of a peer's node are handed over with.
+// Deps holds the dependencies of Brought.
 type Deps struct {
 	Self peer.ID
 	Node Node
-	// KeepsWanted says that no collection takes the blocks of what the pinset asks of this
-	// peer, pinned or not. One that runs elsewhere keeps nothing but what it has pins for.
+	// KeepsWanted is true if GC protects every pin allocated to this peer, even before the node has
+	// pinned it. An external node protects only its own pins.
 	KeepsWanted bool
 	State       *state.Pinset
 	Agreement   *agreement.Agreement
@@ -60,38 +57,38 @@ type Deps struct {
 	Statuses    Statuses
 }
 
-// Brought are the pins of this peer's node that the cluster did not make.
+// Brought manages the pre-existing pins of this peer's IPFS node.
 type Brought struct{ deps Deps }
 
-// New returns the pins of one peer's node.
+// New returns a Brought.
 func New(deps Deps) *Brought { return &Brought{deps} }
 
-// NodePins yields the pins of this peer's node that the cluster did not make.
+// NodePins yields the node's pins that the cluster did not create.
 func (h *Brought) NodePins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return h.deps.Node.UserPins(ctx)
 }
 
-// RemoveNodePin removes one of them. Its blocks stay until garbage is collected, and
-// for good if the cluster keeps them here. not_found: there is none.
+// RemoveNodePin removes a pre-existing pin. Its blocks stay until the next GC, or longer if the
+// cluster needs them here. Errors: not_found.
 func (h *Brought) RemoveNodePin(ctx context.Context, c api.Cid) error {
 	dropped, err := h.deps.Node.DropUserPins(ctx, []cid.Cid{c.Cid})
 	if err == nil && dropped == 0 {
-		err = api.Errorf(api.CodeNotFound, "%s is no pin of this peer's IPFS node, or it is the cluster's: 'cluster-ctl pin rm' removes those", c)
+		err = api.Errorf(api.CodeNotFound, "%s is not one of the IPFS node's own pins; to remove a cluster pin use 'cluster-ctl pin rm'", c)
 	}
 	return err
 }
 
-// HandOver removes those that the cluster keeps: here, or whole on as many others as
-// must have them. At no moment is one of them kept by nobody. Where there are many it
-// ends before it was through, and says so; it may be repeated.
+// HandOver drops the node pins whose content the cluster keeps, either here or on enough other
+// peers. The content is never unprotected in between. After maxRequestTime it returns with More
+// set; call it again to continue.
 func (h *Brought) HandOver(ctx context.Context) (api.Handover, error) {
 	var out api.Handover
-	if err := h.deps.Agreement.Barrier(ctx); err != nil { // what was just pinned counts
+	if err := h.deps.Agreement.Barrier(ctx); err != nil { // include pins that were just committed
 		return out, err
 	}
 	began := time.Now()
-	waiting := make([]api.NodePin, 0, batch)
-	leave := func() error {
+	waiting := make([]api.NodePin, 0, batchSize)
+	flush := func() error {
 		cids, err := h.keptOf(ctx, waiting)
 		if err != nil {
 			return err
@@ -108,26 +105,26 @@ func (h *Brought) HandOver(ctx context.Context) (api.Handover, error) {
 		if err != nil {
 			return out, err
 		}
-		if waiting = append(waiting, pin); len(waiting) == batch {
-			if err := leave(); err != nil {
+		if waiting = append(waiting, pin); len(waiting) == batchSize {
+			if err := flush(); err != nil {
 				return out, err
 			}
-			if out.More = time.Since(began) > patience; out.More {
+			if out.More = time.Since(began) > maxRequestTime; out.More {
 				return out, nil
 			}
 		}
 	}
-	return out, leave()
+	return out, flush()
 }
 
-// keptOf returns those of the node's pins that the cluster keeps.
+// keptOf returns the node pins whose content the cluster keeps.
 func (h *Brought) keptOf(ctx context.Context, pins []api.NodePin) ([]cid.Cid, error) {
 	kept := make([]bool, len(pins))
-	group, asked := errgroup.WithContext(ctx)
-	group.SetLimit(asking)
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(maxStatusCalls)
 	for i, pin := range pins {
 		group.Go(func() (err error) {
-			kept[i], err = h.keeps(asked, pin)
+			kept[i], err = h.keeps(groupCtx, pin)
 			return err
 		})
 	}
@@ -143,7 +140,7 @@ func (h *Brought) keptOf(ctx context.Context, pins []api.NodePin) ([]cid.Cid, er
 	return cids, nil
 }
 
-// keeps says whether the cluster keeps at least what a pin of the node does.
+// keeps reports whether the cluster keeps at least the blocks that a node pin does.
 func (h *Brought) keeps(ctx context.Context, pin api.NodePin) (bool, error) {
 	ours, exists, err := h.deps.State.Get(pin.Cid.Cid)
 	switch {
@@ -157,9 +154,9 @@ func (h *Brought) keeps(ctx context.Context, pin api.NodePin) (bool, error) {
 	return h.keepsHere(ctx, ours)
 }
 
-// keepsHere says whether what this peer shall hold is safe from collection without a pin
-// of the node's own. Where that takes a pin of the cluster's, the node is asked, too: a
-// user who pins the same CID there takes such a pin over, which the status does not show.
+// keepsHere reports whether a pin allocated to this peer is safe from GC without the node's own
+// pin. If that needs a cluster-owned pin, it also checks the node: a user who pins the same CID
+// there takes that pin over, and the status does not show it.
 func (h *Brought) keepsHere(ctx context.Context, pin api.Pin) (bool, error) {
 	if h.deps.KeepsWanted {
 		return true, nil

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Alerts lists what an operator should look at now, newest first: what the
-// leader told of the peers, and what this peer knows of itself.
+// Alerts returns the active alerts, newest first. Alerts about other peers come from the leader's
+// view; those about this peer come from its current local state.
 func (c *Health) Alerts() []api.Alert {
 	out := []api.Alert{}
 	selfSeen := false
@@ -17,29 +17,29 @@ func (c *Health) Alerts() []api.Alert {
 	for _, view := range views {
 		if view.Report.Peer == c.cfg.Self {
 			selfSeen = true
-			c.knowBetter(&view)
+			c.applyLocalState(&view)
 		}
 		out = append(out, c.alertsOf(view, seen)...)
 	}
-	if !selfSeen { // no leader has spoken yet
+	if !selfSeen { // no view from a leader yet
 		view := api.PeerView{Report: api.PeerReport{Peer: c.cfg.Self, Name: c.cfg.Name}}
-		c.knowBetter(&view)
+		c.applyLocalState(&view)
 		out = append(out, c.alertsOf(view, seen)...)
 	}
 	slices.SortStableFunc(out, func(a, b api.Alert) int { return b.TriggeredAt.Compare(a.TriggeredAt) })
 	return out
 }
 
-// knowBetter replaces what the leader was told of this peer by what is so now.
-func (c *Health) knowBetter(view *api.PeerView) {
-	broken := c.nodeError(context.Background())
-	if broken != "" && (view.Report.NodeError == "" || view.Since.IsZero()) {
+// applyLocalState replaces the last reported health of this peer with its current health.
+func (c *Health) applyLocalState(view *api.PeerView) {
+	nodeErr := c.nodeError(context.Background())
+	if nodeErr != "" && (view.Report.NodeError == "" || view.Since.IsZero()) {
 		view.Since = c.wall()
 	}
-	view.Report.NodeError, view.Report.Backup, view.Report.Conditions = broken, c.localBackup(), c.conditions.now(c.wall())
+	view.Report.NodeError, view.Report.Backup, view.Report.Conditions = nodeErr, c.localBackup(), c.conditions.current(c.wall())
 }
 
-const nodeBroken = "the peer's IPFS node cannot work: "
+const nodeErrorPrefix = "the peer's IPFS node is not working: "
 
 func (c *Health) localBackup() *api.BackupReport {
 	if c.backup == nil {
@@ -49,37 +49,38 @@ func (c *Health) localBackup() *api.BackupReport {
 	return &report
 }
 
-// alertsOf are those of a view that was taken at a time.
+// alertsOf returns the alerts for one peer's view, which was taken at time seen.
 func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 	var out []api.Alert
 	report := view.Report
 	add := func(name string, since time.Time, message string, lastGood *time.Time) {
 		alert := api.Alert{Name: name, Peer: report.Peer, PeerName: report.Name, TriggeredAt: since.UTC(), Expire: since.UnixNano(),
 			Message: message, LastGood: lastGood}
-		if report.Version != "" { // it has reported
+		if report.Version != "" { // the peer has reported at least once
 			alert.ReceivedAt = seen.Add(-view.Silent).UnixNano()
 		}
 		out = append(out, alert)
 	}
 	if view.State == api.PeerDown {
-		add(api.AlertPing, view.Since, "the peer is down: "+view.Absence().Text()+". If it is lost for good, remove it with 'cluster-ctl peers rm' and let another join", nil)
+		add(api.AlertPing, view.Since, "the peer is down: "+view.Absence().Text()+". Restart it. If it is permanently lost, remove it with 'cluster-ctl peers rm' and join a replacement", nil)
 	}
 	if !view.Twin.IsZero() {
-		add(api.AlertTwin, view.Twin, "two processes run with the key of this peer, or did so within the last ten minutes: its folder or its machine was copied. "+
-			"Stop the copy at once, move its folder away and let it join as a new peer: two that are one peer can vote twice, and what the cluster has agreed on may be lost", nil)
+		add(api.AlertTwin, view.Twin, "duplicate identity: two processes are using this peer's key, or were in the last ten minutes, "+
+			"because its data directory or machine was copied. They can vote twice, which can lose committed writes. "+
+			"Stop the copy now, move its data directory away and join it as a new peer", nil)
 	}
 	if report.Peer != c.cfg.Self && (view.State == api.PeerDown || view.State == api.PeerUnknown) {
-		return out // what it said before is old; that nobody tells is an alert of this peer
+		return out // its last report is stale; a missing leader is a separate alert
 	}
 	if report.NodeError != "" {
-		add(api.AlertIPFS, view.Since, nodeBroken+report.NodeError, nil)
+		add(api.AlertIPFS, view.Since, nodeErrorPrefix+report.NodeError, nil)
 	}
 	if backup := report.Backup; backup != nil && backup.Error != "" {
 		var lastGood *time.Time
 		if !backup.LastGood.IsZero() {
 			lastGood = &backup.LastGood
 		}
-		add(api.AlertBackup, backup.Since, "backups of the pinset fail: "+backup.Error, lastGood)
+		add(api.AlertBackup, backup.Since, "pinset backups are failing: "+backup.Error, lastGood)
 	}
 	for _, condition := range report.Conditions {
 		add(condition.Name, condition.Since, condition.Message, nil)

@@ -10,26 +10,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// maxConditions is how many conditions a report carries at most: a peer with
-// more than that needs help, not a longer list.
+// maxConditions limits the number of conditions in one report.
 const maxConditions = 64
 
-// conditions remembers since when this peer is in which condition.
+// conditions collects this peer's alert conditions and tracks when each began.
 type conditions struct {
-	own  func() []api.Condition // of the use cases; nil: there are none
-	tell func() []api.Condition // of the other parts; nil: there are none
+	own      func() []api.Condition // conditions detected by this package; may be nil
+	external func() []api.Condition // conditions of other components; may be nil
 
 	mu    sync.Mutex
-	since map[[2]string]time.Time // by name and subject
+	since map[[2]string]time.Time // start times, by name and subject
 }
 
-// now returns what is wrong with this peer now, by name and subject, and since
-// when. What goes away and comes back begins anew.
-func (c *conditions) now(wall time.Time) []api.Condition {
+// current returns the active conditions, sorted by name and subject, with their start times. A
+// condition that clears and recurs gets a new start time.
+func (c *conditions) current(wall time.Time) []api.Condition {
 	var found []api.Condition
-	for _, tell := range []func() []api.Condition{c.own, c.tell} {
-		if tell != nil {
-			found = append(found, tell()...)
+	for _, source := range []func() []api.Condition{c.own, c.external} {
+		if source != nil {
+			found = append(found, source()...)
 		}
 	}
 	c.mu.Lock()
@@ -39,7 +38,7 @@ func (c *conditions) now(wall time.Time) []api.Condition {
 		key := [2]string{found[i].Name, found[i].Subject}
 		began, known := c.since[key]
 		switch {
-		case !found[i].Since.IsZero(): // the part knows better
+		case !found[i].Since.IsZero(): // the component supplied its own start time
 			began = found[i].Since.UTC()
 		case !known:
 			began = wall.UTC()
@@ -53,7 +52,7 @@ func (c *conditions) now(wall time.Time) []api.Condition {
 	if more := len(found) - maxConditions; more > 0 {
 		found = found[:maxConditions]
 		last := &found[maxConditions-1]
-		last.Message = fmt.Sprintf("%s (and %d more that are not listed)", last.Message, more)
+		last.Message = fmt.Sprintf("%s (and %d more alerts not listed)", last.Message, more)
 	}
 	return found
 }

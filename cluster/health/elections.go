@@ -10,38 +10,41 @@ import (
 )
 
 const (
-	// unrestTime is how long a change of leader counts.
-	unrestTime = 10 * time.Minute
-	// unrestFrom is the number of changes in that time which is an alert. To restart
-	// or upgrade a cluster of five peers takes fewer.
-	unrestFrom = 8
+	// electionWindow is the period over which leader changes are counted.
+	electionWindow = 10 * time.Minute
+	// electionAlertThreshold is the number of leader changes in electionWindow that raises an alert. A
+	// rolling restart of five peers causes fewer.
+	electionAlertThreshold = 8
 )
 
-// elections remembers when this peer came to know a leader anew.
+// elections records the times of recent leader changes.
 type elections struct {
 	mu      sync.Mutex
-	counted uint64 // leader changes that were seen
+	counted uint64 // leader changes recorded since start
 	at      []time.Time
 }
 
-// note takes in how many changes there were since the start, and forgets old ones.
-func (e *elections) note(changes uint64, now time.Time) {
+// observe records the total number of leader changes since start and drops those outside
+// electionWindow.
+func (e *elections) observe(changes uint64, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for ; e.counted < changes; e.counted++ {
 		e.at = append(e.at, now)
 	}
-	e.at = slices.DeleteFunc(e.at, func(at time.Time) bool { return now.Sub(at) >= unrestTime })
+	e.at = slices.DeleteFunc(e.at, func(at time.Time) bool { return now.Sub(at) >= electionWindow })
 }
 
-// condition says that the leader changes too often, if it does.
+// condition returns an alert condition if the leader changes too often.
 func (e *elections) condition() (found []api.Condition) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.at) < unrestFrom {
+	if len(e.at) < electionAlertThreshold {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertElections, Message: fmt.Sprintf(
-		"the leader changed %d times in %s, and writes waited for about a second each time. If nobody restarts peers, one is too busy or its disk too slow to answer in time: give it more of its machine, or set raft.heartbeat_timeout to a second or more on all peers",
-		len(e.at), unrestTime)}}
+		"the leader changed %d times in %s, pausing writes for about a second each time. "+
+			"Unless peers are being restarted, one of them is overloaded or has a slow disk. "+
+			"Give it more resources, or set raft.heartbeat_timeout to 1s or more on all peers",
+		len(e.at), electionWindow)}}
 }

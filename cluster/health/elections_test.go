@@ -12,19 +12,19 @@ import (
 func TestElections(t *testing.T) {
 	var e elections
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	e.note(unrestFrom-1, now)
+	e.observe(electionAlertThreshold-1, now)
 	if found := e.condition(); len(found) > 0 {
 		t.Errorf("an upgrade: %v", found)
 	}
-	e.note(unrestFrom, now.Add(unrestTime/2))
+	e.observe(electionAlertThreshold, now.Add(electionWindow/2))
 	if found := e.condition(); len(found) != 1 || found[0].Name != api.AlertElections {
 		t.Errorf("one more: %v", found)
 	}
-	e.note(unrestFrom, now.Add(unrestTime))
+	e.observe(electionAlertThreshold, now.Add(electionWindow))
 	if found := e.condition(); len(found) > 0 {
 		t.Errorf("after a rest: %v", found)
 	}
-	e.note(2*unrestFrom, now.Add(unrestTime))
+	e.observe(2*electionAlertThreshold, now.Add(electionWindow))
 	if found := e.condition(); len(found) != 1 {
 		t.Errorf("again: %v", found)
 	}

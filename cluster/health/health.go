@@ -12,41 +12,40 @@ import (
 )
 
 const (
-	// leaderLook is how often a peer looks whether it has a leader.
-	leaderLook = 500 * time.Millisecond
-	// electionTime is how long a peer may be without a leader before that is an
-	// alert: elections take a second or two.
-	electionTime = 3 * time.Second
-	// confirmLimit is how old a leader's last word to this peer may be. Reports
-	// are answered every two seconds.
-	confirmLimit = 8 * time.Second
-	// nodeWait is how long the IPFS node may take to say that it works.
-	nodeWait = 2 * time.Second
+	// leaderCheckInterval is how often a peer checks that it has a leader.
+	leaderCheckInterval = 500 * time.Millisecond
+	// noLeaderGrace is how long a peer may have no leader before an alert is raised. An election takes
+	// a second or two.
+	noLeaderGrace = 3 * time.Second
+	// maxLeaderSilence is how long the leader may leave this peer's reports unanswered. Reports are
+	// sent every two seconds.
+	maxLeaderSilence = 8 * time.Second
+	// nodeCheckTimeout bounds the health check of the IPFS node.
+	nodeCheckTimeout = 2 * time.Second
 )
 
-// Readiness says whether this peer can take writes now: it has a leader that
-// has answered it lately, its IPFS node works, and no part of it says that
-// nothing can be written.
+// Readiness reports whether this peer can accept writes: the leader has answered it recently, its
+// IPFS node works, and no active condition blocks writes.
 func (c *Health) Readiness(ctx context.Context) api.Readiness {
-	var because []api.Condition
-	if why := c.leaderless(); why != "" {
-		_, since := c.following.without()
-		because = append(because, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
+	var reasons []api.Condition
+	if why := c.noLeaderMessage(); why != "" {
+		_, since := c.leaderLoss.lostFor()
+		reasons = append(reasons, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
 	}
-	for _, condition := range c.conditions.now(c.wall()) {
+	for _, condition := range c.conditions.current(c.wall()) {
 		if api.StopsWrites(condition.Name) && condition.Name != api.AlertNoLeader {
-			because = append(because, condition)
+			reasons = append(reasons, condition)
 		}
 	}
 	if why := c.nodeError(ctx); why != "" {
-		because = append(because, api.Condition{Name: api.AlertIPFS, Message: nodeBroken + why})
+		reasons = append(reasons, api.Condition{Name: api.AlertIPFS, Message: nodeErrorPrefix + why})
 	}
-	return api.NotReady(because...)
+	return api.NotReady(reasons...)
 }
 
-// nodeError says why the IPFS node cannot work; "": it works.
+// nodeError returns why the IPFS node is not working, or "" if it works.
 func (c *Health) nodeError(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, nodeWait)
+	ctx, cancel := context.WithTimeout(ctx, nodeCheckTimeout)
 	defer cancel()
 	_, err := c.node.Free(ctx)
 	if err == nil {
@@ -58,15 +57,15 @@ func (c *Health) nodeError(ctx context.Context) string {
 	return ""
 }
 
-// following remembers since when this peer has no leader.
-type following struct {
+// leaderTracker records since when this peer has had no leader.
+type leaderTracker struct {
 	mu   sync.Mutex
-	lost time.Time // zero: it has one
-	wall time.Time // what the machine's clock said then
+	lost time.Time // monotonic; zero while there is a leader
+	wall time.Time // wall clock time of the loss
 }
 
-// note says whether there is a leader now.
-func (f *following) note(has bool, wall time.Time) {
+// observe records whether there is a leader now.
+func (f *leaderTracker) observe(has bool, wall time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
@@ -77,9 +76,9 @@ func (f *following) note(has bool, wall time.Time) {
 	}
 }
 
-// without is for how long there has been no leader, 0 if there is one, and when
-// that began by the machine's clock.
-func (f *following) without() (time.Duration, time.Time) {
+// lostFor returns how long there has been no leader (0 if there is one) and the wall clock time of the
+// loss.
+func (f *leaderTracker) lostFor() (time.Duration, time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.lost.IsZero() {
@@ -88,62 +87,65 @@ func (f *following) without() (time.Duration, time.Time) {
 	return time.Since(f.lost), f.wall
 }
 
-// Run looks for the leader until ctx ends. While raft reads its log, as it does
-// for long after a crash, nobody is known and nobody is missing.
+// Run tracks leader loss and leader changes until ctx is cancelled. While Raft replays its log,
+// which can take long after a crash, no members are known and the leader does not count as missing.
 func (c *Health) Run(ctx context.Context) {
-	backoff.Every(ctx, leaderLook, func() {
-		reading := len(c.log.Members()) == 0
-		c.following.note(reading || c.leaderless() == "", c.wall())
+	backoff.Every(ctx, leaderCheckInterval, func() {
+		replaying := len(c.log.Members()) == 0
+		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.wall())
 		if c.term != nil {
 			_, changes := c.term()
-			c.elections.note(changes, time.Now())
+			c.elections.observe(changes, time.Now())
 		}
 	})
 }
 
-// leaderless says why this peer has no leader that listens to it, and what to
-// do; "" when it has one.
-func (c *Health) leaderless() string {
+// noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""
+// if there is one.
+func (c *Health) noLeaderMessage() string {
 	leader, known := c.log.Leader()
 	if known && leader == c.cfg.Self {
 		return ""
 	}
 	age, ever := c.monitor.Confirmed()
 	switch {
-	case known && ever && age < confirmLimit:
+	case known && ever && age < maxLeaderSilence:
 		return ""
 	case known && ever:
-		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail; look at the network between the two, and at the leader's load",
+		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail. "+
+			"Check the network between the two peers and the leader's load",
 			c.peers.Called(leader), age.Round(time.Second))
 	case known:
 		return fmt.Sprintf("the leader %s has not answered this peer yet", c.peers.Called(leader))
 	}
 	voters := 0
-	var away []string
+	var unreachable []string
 	for _, m := range c.log.Members() {
 		if m.Voter {
 			voters++
 		}
 		if m.ID != c.cfg.Self && !c.peers.Sees(m.ID) {
-			away = append(away, c.peers.Called(m.ID))
+			unreachable = append(unreachable, c.peers.Called(m.ID))
 		}
 	}
-	text := fmt.Sprintf("this peer knows no leader: of %d voters %d must be up and reach one another. Writes are refused, and reads show what was known before", voters, voters/2+1)
-	if len(away) > 0 {
-		text += "; not reached from here: " + strings.Join(away, ", ")
+	text := fmt.Sprintf("this peer has no leader: of the %d voters, %d must be up and connected to each other to elect one. "+
+		"Writes are rejected and reads may be stale", voters, voters/2+1)
+	if len(unreachable) > 0 {
+		text += ". Unreachable from this peer: " + strings.Join(unreachable, ", ")
 	}
-	return text + ". Start the peers that are away, or repair the network. If they are lost for good, see \"When the majority is lost\" in docs/deployment.md"
+	return text + ". Start the missing peers or repair the network. If they are permanently lost, see docs/operations/recovery.md"
 }
 
-// ownConditions are what the use cases themselves find wrong with this peer.
+// ownConditions returns the conditions that this package detects: no leader, frequent elections and clock
+// skew.
 func (c *Health) ownConditions() []api.Condition {
 	var found []api.Condition
-	if without, since := c.following.without(); without >= electionTime {
-		if why := c.leaderless(); why != "" {
+	if lostFor, since := c.leaderLoss.lostFor(); lostFor >= noLeaderGrace {
+		if why := c.noLeaderMessage(); why != "" {
 			found = append(found, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
 		}
 	}
-	if leader, known := c.log.Leader(); known && leader == c.cfg.Self { // one of them tells
+	if leader, known := c.log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
 		found = append(found, c.elections.condition()...)
 	}
 	return append(found, c.clock.Conditions()...)

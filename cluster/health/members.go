@@ -12,25 +12,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// ID tells who this peer is.
+// ID returns this peer's identity and health.
 func (c *Health) ID(ctx context.Context) (api.ID, error) { return c.LocalID(ctx) }
 
-// Version is that of this peer's program.
+// Version returns the version of this peer's program.
 func (c *Health) Version() api.Version { return c.cfg.Version }
 
-// Peers tells who the members are, in the order of their IDs. One that cannot
-// be asked has Error set.
+// Peers yields the identity and health of every member, ordered by peer ID. An unreachable member
+// has Error set.
 func (c *Health) Peers(ctx context.Context) iter.Seq2[api.ID, error] {
 	return func(yield func(api.ID, error) bool) {
 		ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 		defer cancel()
 		members, alerts := c.peers.Members(), c.Alerts()
 		ids := make([]api.ID, len(members))
-		var asked sync.WaitGroup
+		var wg sync.WaitGroup
 		for i, member := range members {
-			asked.Go(func() { ids[i] = c.askID(ctx, member, alerts) })
+			wg.Go(func() { ids[i] = c.fetchID(ctx, member, alerts) })
 		}
-		asked.Wait()
+		wg.Wait()
 		for _, id := range ids {
 			if !yield(id, nil) {
 				return
@@ -39,8 +39,8 @@ func (c *Health) Peers(ctx context.Context) iter.Seq2[api.ID, error] {
 	}
 }
 
-func (c *Health) askID(ctx context.Context, member peer.ID, alerts []api.Alert) api.ID {
-	ask := func() (api.ID, error) {
+func (c *Health) fetchID(ctx context.Context, member peer.ID, alerts []api.Alert) api.ID {
+	fetch := func() (api.ID, error) {
 		if member == c.cfg.Self {
 			return c.LocalID(ctx)
 		}
@@ -52,7 +52,7 @@ func (c *Health) askID(ctx context.Context, member peer.ID, alerts []api.Alert) 
 		return id, err
 	}
 	began := time.Now()
-	id, err := ask()
+	id, err := fetch()
 	if latency := time.Since(began).Round(10 * time.Microsecond).Seconds(); err == nil && member != c.cfg.Self {
 		id.LatencySeconds = &latency
 	}

@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Log knows who leads.
+// Log gives the Raft leader and configuration.
 type Log interface {
 	Leader() (peer.ID, bool)
 	Members() []api.RaftMember
 }
 
-// Monitor knows which peers are alive and what they last reported.
+// Monitor is the failure detector: it has each peer's state and last report.
 type Monitor interface {
 	View() []api.PeerView
-	// Confirmed is how long ago a leader answered this peer; false: none has.
+	// Confirmed returns the time since a leader last answered this peer, or false if none has.
 	Confirmed() (time.Duration, bool)
 }
 
@@ -29,39 +29,38 @@ type Monitor interface {
 type Node interface {
 	ID() peer.ID
 	Addresses() []multiaddr.Multiaddr
-	RepoSize(ctx context.Context) (uint64, error) // cheap
+	RepoSize(ctx context.Context) (uint64, error) // must be cheap
 	Free(ctx context.Context) (uint64, error)
 }
 
-// Tracker knows how many pins this peer shall have and how many wait, and how much it has
-// pinned.
+// Tracker gives the pin counts of the local pin tracker.
 type Tracker interface {
 	Known() uint64
-	// Looked is the log index up to which it has looked at all pins; 0: it has not yet.
+	// Looked returns the log index up to which the tracker has processed all pins, or 0 before its first pass.
 	Looked() uint64
 	Queued() uint64
 	Held() api.Held
 }
 
-// Remote asks other peers who they are.
+// Remote fetches the identity of another peer.
 type Remote interface {
 	ID(ctx context.Context, to peer.ID) (api.ID, error)
 }
 
-// Config says who this peer is.
+// Config describes this peer.
 type Config struct {
 	Self    peer.ID
 	Name    string
 	Version api.Version
 	Tags    map[string]string
-	PinMost uint64 // the bytes of the largest pin that this peer fetches; 0: any
-	// NoLevels says that its IPFS node cannot keep some levels of a DAG.
+	PinMost uint64 // size limit in bytes for pins that this peer fetches; 0 means no limit
+	// NoLevels is true if the IPFS node does not support depth-limited pins.
 	NoLevels bool
-	// PeerTimeout bounds a question to one other peer.
+	// PeerTimeout bounds a call to another peer.
 	PeerTimeout time.Duration
 }
 
-// Deps are what the health of a peer is told from.
+// Deps holds the dependencies of Health.
 type Deps struct {
 	State      *state.Pinset
 	Log        Log
@@ -71,15 +70,15 @@ type Deps struct {
 	Remote     Remote
 	Peers      *peers.Peers
 	Clock      *peers.Clock
-	Term       func() (term, leaders uint64) // nil: not told
-	Collecting func() time.Duration          // for how long it has been collecting garbage; 0: it is not
-	Backup     func() api.BackupReport       // nil: this peer makes none
-	Conditions func() []api.Condition        // of this peer's parts; nil: not told
-	Unpins     func() []api.UnpinAccount     // what this peer counts as the leader
+	Term       func() (term, leaders uint64) // Raft term and number of leader changes; may be nil
+	Collecting func() time.Duration          // duration of the running GC; 0 if none
+	Backup     func() api.BackupReport       // nil if this peer makes no backups
+	Conditions func() []api.Condition        // conditions of other components; may be nil
+	Unpins     func() []api.UnpinAccount     // the leader's unpin guard counters
 	Wall       func() time.Time
 }
 
-// Health is what a peer knows of its own health, and of the others'.
+// Health reports the health of this peer and its view of the others.
 type Health struct {
 	cfg        Config
 	state      *state.Pinset
@@ -96,15 +95,15 @@ type Health struct {
 	unpins     func() []api.UnpinAccount
 	wall       func() time.Time
 	conditions conditions
-	following  following
+	leaderLoss leaderTracker
 	elections  elections
-	began      time.Time // when this peer started
+	startedAt  time.Time
 }
 
-// New returns the health of one peer; it starts nothing.
+// New returns a Health. Call Run to track the leader.
 func New(cfg Config, deps Deps) *Health {
 	c := &Health{cfg: cfg, state: deps.State, log: deps.Log, monitor: deps.Monitor, node: deps.Node, tracker: deps.Tracker, remote: deps.Remote,
-		peers: deps.Peers, clock: deps.Clock, term: deps.Term, collecting: deps.Collecting, backup: deps.Backup, unpins: deps.Unpins, wall: deps.Wall, conditions: conditions{tell: deps.Conditions}, began: time.Now()}
+		peers: deps.Peers, clock: deps.Clock, term: deps.Term, collecting: deps.Collecting, backup: deps.Backup, unpins: deps.Unpins, wall: deps.Wall, conditions: conditions{external: deps.Conditions}, startedAt: time.Now()}
 	c.conditions.own = c.ownConditions
 	return c
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// LocalReport is what this peer tells the leader about itself.
+// LocalReport builds the report that this peer sends to the leader.
 func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 	known, looked := c.tracker.Known(), c.tracker.Looked()
 	report := api.PeerReport{Peer: c.cfg.Self, Name: c.cfg.Name, Addresses: c.peers.Addresses(),
 		Version: c.cfg.Version.Version, Commit: c.cfg.Version.Commit, IPFS: c.node.ID(), IPFSAddresses: c.node.Addresses(),
-		PinMost: c.cfg.PinMost, NoLevels: c.cfg.NoLevels, PinQueue: c.tracker.Queued(), PinsKnown: &known, Looked: &looked, Tags: c.cfg.Tags, Applied: c.state.Applied(), Wall: c.wall().Round(0).UTC(), Collecting: c.collecting(), Backup: c.localBackup(), Conditions: c.conditions.now(c.wall()), Unpins: c.unpins(), Doubts: c.peers.OwnDoubts()}
+		PinMost: c.cfg.PinMost, NoLevels: c.cfg.NoLevels, PinQueue: c.tracker.Queued(), PinsKnown: &known, Looked: &looked, Tags: c.cfg.Tags, Applied: c.state.Applied(), Wall: c.wall().Round(0).UTC(), Collecting: c.collecting(), Backup: c.localBackup(), Conditions: c.conditions.current(c.wall()), Unpins: c.unpins(), Doubts: c.peers.OwnDoubts()}
 	held := c.tracker.Held()
 	report.Held = &held
 	free, err := c.node.Free(ctx)
@@ -33,7 +33,7 @@ func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 	return report
 }
 
-// LocalID tells who this peer is.
+// LocalID returns this peer's identity and health.
 func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 	members, err := c.state.Members()
 	if err != nil {
@@ -51,7 +51,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 			}
 		}
 	}
-	uptime := time.Since(c.began).Round(time.Second).Seconds()
+	uptime := time.Since(c.startedAt).Round(time.Second).Seconds()
 	id.UptimeSeconds = &uptime
 	if c.term != nil {
 		id.Term, id.LeaderChanges = c.term()
@@ -65,8 +65,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 	return id, nil
 }
 
-// describe writes into an ID what the leader thinks of the peer, and what is wrong
-// with it as far as this peer knows.
+// describe adds the peer's alerts, role, and the leader's view of it to id.
 func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 	for _, alert := range alerts {
 		if alert.Peer == id.ID {
@@ -83,9 +82,9 @@ func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 			id.DrainPinsLeft = &left
 		}
 	}
-	for _, rest := range []api.Span{c.peers.AllRest(), c.peers.Rests(id.ID)} {
-		if !rest.Until.IsZero() && (id.MaintenanceUntil == nil || rest.Until.After(*id.MaintenanceUntil)) {
-			id.MaintenanceUntil = &rest.Until
+	for _, maintenance := range []api.Span{c.peers.AllRest(), c.peers.Rests(id.ID)} {
+		if !maintenance.Until.IsZero() && (id.MaintenanceUntil == nil || maintenance.Until.After(*id.MaintenanceUntil)) {
+			id.MaintenanceUntil = &maintenance.Until
 		}
 	}
 	view, ok := c.peers.View(id.ID)
@@ -102,8 +101,8 @@ func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 	if view.State == api.PeerUnknown {
 		id.Lag = nil
 		if id.ID != c.cfg.Self {
-			heard := view.Silent.Round(time.Millisecond).Seconds()
-			id.HeardSeconds = &heard
+			silent := view.Silent.Round(time.Millisecond).Seconds()
+			id.HeardSeconds = &silent
 		}
 		return
 	}
@@ -112,13 +111,13 @@ func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 		id.ClockSkewSeconds = &skew
 	}
 	leader, _ := c.log.Leader()
-	if first, ok := c.peers.View(leader); ok && view.Report.Applied > 0 {
-		id.Lag = &api.Lag{Entries: first.Report.Applied - min(first.Report.Applied, view.Report.Applied),
+	if leaderView, ok := c.peers.View(leader); ok && view.Report.Applied > 0 {
+		id.Lag = &api.Lag{Entries: leaderView.Report.Applied - min(leaderView.Report.Applied, view.Report.Applied),
 			SilentSeconds: view.Silent.Round(time.Millisecond).Seconds()}
 	}
 }
 
-// role says what part a peer has in the agreement.
+// role returns a peer's Raft role, or "" if it is not a member.
 func (c *Health) role(id peer.ID) string {
 	if leader, ok := c.log.Leader(); ok && leader == id {
 		return "leader"

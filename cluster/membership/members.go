@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Remote asks the leader, when that is another peer.
+// Remote calls the leader when it is another peer.
 type Remote interface {
 	RemovePeer(ctx context.Context, to peer.ID, in api.RemoveRequest) error
 	SetRole(ctx context.Context, to peer.ID, in api.RoleRequest) error
@@ -24,8 +24,7 @@ type Remote interface {
 	Join(ctx context.Context, to peer.ID, in api.JoinRequest) (api.JoinReply, error)
 }
 
-// Members takes what is wanted of the membership at any peer, and has the leader
-// decide it.
+// Members accepts membership requests on any peer and forwards them to the leader.
 type Members struct {
 	cfg       Config
 	state     *state.Pinset
@@ -35,50 +34,45 @@ type Members struct {
 	remote    Remote
 }
 
-// NewMembers returns the membership as one peer sees it, which leads with seats.
+// NewMembers returns a Members that uses seats while this peer leads.
 func NewMembers(seats *Seats, remote Remote) *Members {
 	return &Members{cfg: seats.cfg, state: seats.state, seats: seats, agreement: seats.agreement, peers: seats.peers, remote: remote}
 }
 
-// CreateToken makes the cluster remember a join token by its hash.
+// CreateToken stores the hash of a join token.
 func (c *Members) CreateToken(ctx context.Context, req api.TokenRequest) error {
 	return agreement.Tell(ctx, c.agreement, req, c.seats.CreateToken, c.remote.CreateToken)
 }
 
-// Join admits a peer that holds a valid token: it becomes a member and a
-// learner. Asking again with the same token is safe. Errors: forbidden (the
-// token), invalid (versions or clocks that do not fit), conflict (a peer with its
-// key runs).
+// Join admits a peer with a valid token as a learner. It is idempotent. Errors: forbidden (bad
+// token), invalid (version or clock mismatch), conflict (a peer with the same key is running).
 func (c *Members) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
-	if err := c.seats.fits(req); err != nil {
+	if err := c.seats.checkCompatible(req); err != nil {
 		return api.JoinReply{}, err
 	}
 	return agreement.Ask(ctx, c.agreement, req, c.seats.admit, c.remote.Join)
 }
 
-// PutMember stores a member's present name and addresses.
+// PutMember updates a member's name and addresses.
 func (c *Members) PutMember(ctx context.Context, member api.Member) error {
 	return agreement.Tell(ctx, c.agreement, member, c.seats.PutMember, c.remote.PutMember)
 }
 
-// RemovePeer removes a member; its pins are placed elsewhere afterwards.
-// Refused when the rest would have no quorum, unless it is forced. Errors:
-// not_found, invalid.
+// RemovePeer removes a member; its pins are then reallocated. Unless forced, it fails if quorum or
+// the last copy of a pin would be lost. Errors: not_found, invalid, conflict.
 func (c *Members) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	return agreement.Tell(ctx, c.agreement, req, c.seats.RemovePeer, c.remote.RemovePeer)
 }
 
-// SetRole stores what a member shall be in the votes, and carries it out. A
-// voter keeps its vote as long as it is fit for it, and another loses its own
-// when there would be too many; a learner is not given one; auto leaves both to
-// the leader. Errors: not_found, invalid (the quorum would be lost),
-// conflict (the member is not fit to vote now).
+// SetRole stores and applies a member's desired role. A voter keeps its vote while it is healthy,
+// displacing another if there are too many; a learner is never promoted; auto leaves the choice to
+// the leader. Errors: not_found, invalid (quorum would be lost), conflict (the member is down or behind).
 func (c *Members) SetRole(ctx context.Context, req api.RoleRequest) error {
 	return agreement.Tell(ctx, c.agreement, req, c.seats.SetRole, c.remote.SetRole)
 }
 
-// TransferLeadership makes another voter the leader. Errors: not_found,
-// conflict (it has no vote, is not up, is behind, or did not take over).
+// TransferLeadership makes another voter the leader. Errors: not_found, conflict (the peer is not a
+// voter, is down or behind, or did not take over).
 func (c *Members) TransferLeadership(ctx context.Context, to peer.ID) error {
 	return agreement.Tell(ctx, c.agreement, to, c.seats.TransferLeadership,
 		func(ctx context.Context, leader, to peer.ID) error {
@@ -89,18 +83,18 @@ func (c *Members) TransferLeadership(ctx context.Context, to peer.ID) error {
 		})
 }
 
-// IsMember says whether this peer's pinset names a peer as a member.
+// IsMember reports whether id is in this peer's copy of the member list.
 func (c *Members) IsMember(_ context.Context, id peer.ID) (bool, error) {
 	_, known, err := c.state.Member(id)
 	return known, err
 }
 
-// Standing tells a peer whether it is a member, by what a majority knows: this
-// peer may be behind. Errors: no_leader, unavailable.
+// Standing returns a peer's membership status after a read barrier, since this peer may be behind.
+// Errors: no_leader, unavailable.
 func (c *Members) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
-	index, err := c.agreement.SharedReadIndex(ctx) // strangers may ask, as often as they like
+	index, err := c.agreement.SharedReadIndex(ctx) // rate-limited, because non-members can call this
 	if err != nil {
 		return api.Standing{}, err
 	}
@@ -111,8 +105,8 @@ func (c *Members) Standing(ctx context.Context, id peer.ID) (api.Standing, error
 	return api.Standing{Member: member, Recovered: c.cfg.Recovered}, err
 }
 
-// Announce tells the cluster this peer's name and addresses when they differ from
-// what it knows. It is to be called from time to time.
+// Announce updates this peer's name, addresses and command version in the member list if they
+// changed. Call it periodically.
 func (c *Members) Announce(ctx context.Context) error {
 	known, exists, err := c.state.Member(c.cfg.Self)
 	if err != nil {

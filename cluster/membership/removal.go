@@ -13,32 +13,32 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// RemovePeer takes a member's seat away.
+// RemovePeer removes a member, after the quorum and last-copy checks unless forced.
 func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removing.Lock()
 	defer c.removing.Unlock()
-	members, _, err := c.seatOf(req.Peer)
+	members, _, err := c.findMember(req.Peer)
 	if err != nil {
 		return err
 	}
-	if err := c.quorumWithout(members, req.Peer); err != nil && (!req.Force || onlyVoter(members, req.Peer)) {
+	if err := c.checkQuorumWithout(members, req.Peer); err != nil && (!req.Force || onlyVoter(members, req.Peer)) {
 		return err
 	}
 	if !req.Force {
-		if err := c.copiesWithout(ctx, req.Peer); err != nil {
+		if err := c.checkLastCopies(ctx, req.Peer); err != nil {
 			return err
 		}
 	}
 	if req.Peer == c.cfg.Self {
 		return c.stepDown(ctx, members)
 	}
-	c.missed.note(req.Peer, !req.Force)
-	// The pinset first: the removed peer still hears of that, and so learns why
-	// nobody talks to it any more.
+	c.removals.set(req.Peer, !req.Force)
+	// Update the member list before the Raft configuration, so that the removed peer still learns of
+	// its removal.
 	if _, err := c.agreement.Propose(ctx, state.RemoveMemberCommand{ID: req.Peer}); err != nil && !errors.Is(err, api.ErrNotFound) {
 		return err
 	}
-	return c.membership.Remove(ctx, req.Peer)
+	return c.raft.Remove(ctx, req.Peer)
 }
 
 func onlyVoter(members []api.RaftMember, id peer.ID) bool {
@@ -50,55 +50,55 @@ func onlyVoter(members []api.RaftMember, id peer.ID) bool {
 	return true
 }
 
-// Spares refuses when the others could decide nothing without a member. Errors:
-// no_leader, not_found, invalid.
+// Spares returns nil if the cluster keeps its quorum without member id. Errors: no_leader,
+// not_found, invalid.
 func (c *Seats) Spares(id peer.ID) error {
-	members, _, err := c.seatOf(id)
+	members, _, err := c.findMember(id)
 	if err != nil {
 		return err
 	}
-	return c.quorumWithout(members, id)
+	return c.checkQuorumWithout(members, id)
 }
 
-// quorumWithout refuses the loss of a vote after which no majority of the
-// voters would be alive.
-func (c *Seats) quorumWithout(members []api.RaftMember, id peer.ID) error {
+// checkQuorumWithout fails if no majority of the remaining voters would be alive without id.
+func (c *Seats) checkQuorumWithout(members []api.RaftMember, id peer.ID) error {
 	voters, live := 0, 0
 	for _, m := range members {
 		if !m.Voter || m.ID == id {
 			continue
 		}
 		voters++
-		// One that a new leader has not judged yet is none that is down.
+		// A peer that a new leader has no view of yet counts as alive.
 		if view, known := c.peers.View(m.ID); m.ID == c.cfg.Self || !known || view.State != api.PeerDown {
 			live++
 		}
 	}
 	switch {
 	case voters == 0:
-		return api.Errorf(api.CodeInvalid, "%s is the only voter; a cluster cannot be without one", id)
+		return api.Errorf(api.CodeInvalid, "%s is the only voter; a cluster needs at least one", id)
 	case live < voters/2+1:
-		return api.Errorf(api.CodeInvalid, "without %s only %d of %d voters would be alive and the cluster could decide nothing; bring the others back or remove the dead ones first (or force it: 'cluster-ctl peers rm --force')", id, live, voters)
+		return api.Errorf(api.CodeInvalid, "without %s only %d of %d voters would be alive, which is not a quorum; "+
+			"bring the others back or remove the dead ones first, or override with 'cluster-ctl peers rm --force'", id, live, voters)
 	}
 	return nil
 }
 
-// handOverRounds is how often each voter is asked to take over. Raft waits for one no longer than
-// for an election, which a disk that stalls may take.
+// handOverRounds is the number of transfer attempts per voter. Raft allows each attempt one
+// election timeout, which a stalled disk can exceed.
 const handOverRounds = 3
 
-// handOver gives leadership to the first other voter that takes it.
+// handOver transfers leadership to the first other voter that accepts it.
 func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
-	return c.progress.patiently(ctx, func() error {
+	return c.progress.retryWhileNew(ctx, func() error {
 		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
 		for _, m := range slices.Repeat(members, handOverRounds) {
-			if !c.log.IsLeader() { // one may have taken over late
+			if !c.log.IsLeader() { // an earlier transfer may have completed late
 				return agreement.NotLeader()
 			}
-			if m.ID == c.cfg.Self || c.fitToLead(m.ID) != nil {
+			if m.ID == c.cfg.Self || c.checkCanLead(m.ID) != nil {
 				continue
 			}
-			if err = c.membership.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
+			if err = c.raft.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
 				return err
 			}
 		}
@@ -106,14 +106,13 @@ func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
 	})
 }
 
-// unmissed are the peers that this leader has removed after the others were seen to lack
-// nothing of what they had.
-type unmissed struct {
+// safeRemovals records the peers that this leader removed after they passed the last-copy check.
+type safeRemovals struct {
 	mu  sync.Mutex
 	ids map[peer.ID]bool
 }
 
-func (u *unmissed) note(id peer.ID, is bool) {
+func (u *safeRemovals) set(id peer.ID, is bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.ids == nil {
@@ -122,16 +121,16 @@ func (u *unmissed) note(id peer.ID, is bool) {
 	u.ids[id] = is
 }
 
-func (u *unmissed) begin() {
+func (u *safeRemovals) reset() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	clear(u.ids)
 }
 
-// LeftNothing says whether a peer that is no member any more was seen to have nothing
-// that the others lack, be it content that nobody has. The next leader does not know.
+// LeftNothing reports whether a removed peer passed the last-copy check, so that no content was
+// lost with it. Only the leader that removed the peer knows.
 func (c *Seats) LeftNothing(id peer.ID) bool {
-	c.missed.mu.Lock()
-	defer c.missed.mu.Unlock()
-	return c.missed.ids[id]
+	c.removals.mu.Lock()
+	defer c.removals.mu.Unlock()
+	return c.removals.ids[id]
 }

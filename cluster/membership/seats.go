@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Raft changes who takes part in the agreement. Only the leader can.
+// Raft changes the Raft configuration. Only the leader can do so.
 type Raft interface {
 	Members() []api.RaftMember
 	AddLearner(ctx context.Context, id peer.ID) error
@@ -25,29 +25,29 @@ type Raft interface {
 	TransferLeadership(ctx context.Context, id peer.ID) error
 }
 
-// Log is the agreed order of commands.
+// Log is the replicated Raft log.
 type Log interface {
 	IsLeader() bool
 	WaitApplied(ctx context.Context, index uint64) error
 }
 
-// Config says who this peer is, and how patient the leader is with votes.
+// Config describes this peer and the voter policy.
 type Config struct {
 	Self      peer.ID
 	Name      string
-	ClusterID string // of a new cluster; the first leader writes it
-	Version   string // of the program
+	ClusterID string // for a new cluster; the first leader stores it
+	Version   string // program version
 	Recovered time.Time
-	// Voters is how many peers take part in votes, at most.
+	// Voters is the maximum number of voters.
 	Voters int
-	// SettleTime is how long a learner must be up before it is given a vote, and
-	// LostTime how long a voter must be down before its vote goes to another.
+	// SettleTime is how long a learner must be up before promotion. LostTime is how long a voter must
+	// be down before it is replaced.
 	SettleTime, LostTime time.Duration
-	// PeerTimeout bounds a question to one other peer.
+	// PeerTimeout bounds a call to another peer.
 	PeerTimeout time.Duration
 }
 
-// Deps are what decisions about members are made with.
+// Deps holds the dependencies of Seats.
 type Deps struct {
 	State     *state.Pinset
 	Log       Log
@@ -60,32 +60,32 @@ type Deps struct {
 	Logger    *slog.Logger
 }
 
-// Seats decides who belongs to the cluster and who votes. It never forwards a
-// request: a peer that is not the leader says no_leader, and who asked looks for
-// the leader anew.
+// Seats is the leader's membership controller: it admits and removes members and chooses the
+// voters. It never forwards a request: on a follower it returns no_leader, and the caller retries
+// with the current leader.
 type Seats struct {
-	cfg        Config
-	state      *state.Pinset
-	log        Log
-	membership Raft
-	statuses   Statuses
-	agreement  *agreement.Agreement
-	peers      *peers.Peers
-	clock      *peers.Clock
-	wall       func() time.Time
-	logger     *slog.Logger
-	progress   progress
-	missed     unmissed
-	removing   sync.Mutex // held by who takes a seat away: two at once could take the majority
+	cfg       Config
+	state     *state.Pinset
+	log       Log
+	raft      Raft
+	statuses  Statuses
+	agreement *agreement.Agreement
+	peers     *peers.Peers
+	clock     *peers.Clock
+	wall      func() time.Time
+	logger    *slog.Logger
+	progress  progress
+	removals  safeRemovals
+	removing  sync.Mutex // serializes removals; two at once could lose quorum
 }
 
-// NewSeats returns what one peer decides about members while it leads.
+// NewSeats returns a membership controller.
 func NewSeats(cfg Config, deps Deps) *Seats {
-	return &Seats{cfg: cfg, state: deps.State, log: deps.Log, membership: deps.Raft, statuses: deps.Statuses, agreement: deps.Agreement, peers: deps.Peers,
+	return &Seats{cfg: cfg, state: deps.State, log: deps.Log, raft: deps.Raft, statuses: deps.Statuses, agreement: deps.Agreement, peers: deps.Peers,
 		clock: deps.Clock, wall: deps.Wall, logger: deps.Logger}
 }
 
-// Found records a new cluster's identity and first member, once.
+// Found bootstraps a new cluster by committing its ID and first member. It is idempotent.
 func (c *Seats) Found(ctx context.Context) error {
 	if c.state.ClusterID() != "" || c.cfg.ClusterID == "" {
 		return nil

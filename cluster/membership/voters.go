@@ -11,52 +11,48 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// seat is a member as the decision about votes sees it.
-type seat struct {
+// memberState is the input to voter selection for one member.
+type memberState struct {
 	ID    peer.ID
 	Voter bool
-	Wish  api.Role // "": auto
-	Self  bool     // it leads, and decides
-	Up    bool     // it works and answers now
-	Down  bool     // the leader has given it up for now
+	Wish  api.Role // the role set by an operator; "" means auto
+	Self  bool     // the leader
+	Up    bool     // healthy and reporting
+	Down  bool     // marked down by the failure detector
 	For   time.Duration
-	Lag   time.Duration // how long it has been without what the leader has
+	Lag   time.Duration // replication lag
 }
 
-// votePolicy is how patient the decision is.
+// votePolicy holds the limits for voter selection.
 type votePolicy struct {
-	Wanted int // voters at most
-	// SettleTime is how long a learner must be up before it gets a vote. Below
-	// three voters it gets one at once: the cluster is young, or in need.
+	Wanted int // maximum number of voters
+	// SettleTime is how long a learner must be up before promotion. It does not apply below three voters.
 	SettleTime time.Duration
-	// LostTime is how long a voter must be down before its vote may go.
+	// LostTime is how long a voter must be down before it can be demoted.
 	LostTime time.Duration
-	// MaxLag is how far a learner may be behind.
+	// MaxLag is the most that a learner may lag and be promoted.
 	MaxLag time.Duration
 }
 
-// lost says whether a member has been down for so long that it is given up.
-func (p votePolicy) lost(s seat) bool { return s.Down && s.For >= p.LostTime }
+// lost reports whether a member has been down for at least LostTime.
+func (p votePolicy) lost(s memberState) bool { return s.Down && s.For >= p.LostTime }
 
-// voteChange is one step.
+// voteChange is one promotion or demotion.
 type voteChange struct {
 	ID    peer.ID
-	Voter bool // what it shall be
+	Voter bool // true to promote
 	Why   string
 }
 
-// decideVote returns the next step towards the voters that there should be, or
-// false when all is well or no step is safe. Every step leaves a majority of
-// the voters up; the next is decided when this one is committed.
+// decideVote returns the next promotion or demotion, or false if none is needed or safe. Every step
+// leaves a majority of the voters up; the next is decided after this one commits.
 //
-// The aim is the most voters up to policy.Wanted that are alive, and an odd
-// number of them: the fourth adds a vote to every quorum and outlives no more
-// failures than three do. Two are the exception, for then every write is on two
-// disks. A dead voter goes when another can take its place, or when fewer
-// voters outlive more: of five with two dead not one more may fail, three
-// living ones can lose one. A voter that works is replaced by nobody, unless an
-// operator wishes it.
-func decideVote(seats []seat, policy votePolicy) (voteChange, bool) {
+// The target is the largest odd number of live voters up to policy.Wanted: a fourth voter enlarges
+// the quorum but tolerates no more failures than three. Two voters are the exception, because every
+// write is then on two disks. A dead voter is demoted when a learner can replace it or when fewer
+// voters tolerate more failures: five with two dead tolerate none, three live ones tolerate one. A
+// healthy voter is replaced only at an operator's request.
+func decideVote(seats []memberState, policy votePolicy) (voteChange, bool) {
 	var voters, up int
 	for _, s := range seats {
 		if s.Voter {
@@ -66,25 +62,24 @@ func decideVote(seats []seat, policy votePolicy) (voteChange, bool) {
 			}
 		}
 	}
-	aim := aimOf(seats, policy, voters)
-	if !worthwhile(seats, aim, voters, up) {
+	target := targetVoters(seats, policy, voters)
+	if !worthwhile(seats, target, voters, up) {
 		return voteChange{}, false
 	}
-	var promote, demote *seat
+	var promote, demote *memberState
 	for i := range seats {
 		s := &seats[i]
-		switch wanted := slices.Contains(aim, s.ID); {
+		switch wanted := slices.Contains(target, s.ID); {
 		case wanted && !s.Voter:
-			promote = better(promote, s)
+			promote = betterCandidate(promote, s)
 		case !wanted && s.Voter && !s.Up && !policy.lost(*s) && s.Wish != api.RoleLearner:
-			// It may come back at any moment.
+			// Not lost yet; it may return at any moment.
 		case !wanted && s.Voter && !s.Self && (demote == nil || demote.Up && !s.Up):
 			demote = s
 		}
 	}
-	// First what leaves more votes to lose. Of equals the dead one goes first,
-	// so that the quorum does not grow on its account; but a voter that works
-	// stays until its successor votes.
+	// Take the step that leaves the larger failure margin. On a tie, demote a dead voter first so that
+	// the quorum does not grow, but keep a healthy voter until its successor votes.
 	add, drop := -1, -1
 	if promote != nil {
 		add = up + 1 - quorum(voters+1)
@@ -104,44 +99,43 @@ func decideVote(seats []seat, policy votePolicy) (voteChange, bool) {
 	return voteChange{}, false
 }
 
-// quorum is how many of n voters are a majority.
+// quorum returns the majority of n voters.
 func quorum(n int) int { return n/2 + 1 }
 
-// aimOf returns who should vote.
-func aimOf(seats []seat, policy votePolicy, voters int) []peer.ID {
-	var fit []seat
+// targetVoters returns the members that should vote.
+func targetVoters(seats []memberState, policy votePolicy, voters int) []peer.ID {
+	var eligible []memberState
 	for _, s := range seats {
 		settled := s.For >= policy.SettleTime || voters < 3
 		switch {
 		case s.Wish == api.RoleLearner && !s.Self:
 		case s.Voter && !policy.lost(s),
 			!s.Voter && s.Up && settled && s.Lag <= policy.MaxLag:
-			fit = append(fit, s)
+			eligible = append(eligible, s)
 		}
 	}
-	slices.SortFunc(fit, func(a, b seat) int {
-		return cmp.Or(order(b.Self, a.Self), order(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter),
-			order(b.Voter, a.Voter), order(b.Up, a.Up), cmp.Compare(a.Lag, b.Lag), strings.Compare(string(a.ID), string(b.ID)))
+	slices.SortFunc(eligible, func(a, b memberState) int {
+		return cmp.Or(compareBool(b.Self, a.Self), compareBool(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter),
+			compareBool(b.Voter, a.Voter), compareBool(b.Up, a.Up), cmp.Compare(a.Lag, b.Lag), strings.Compare(string(a.ID), string(b.ID)))
 	})
 	var out []peer.ID
-	for _, s := range fit[:VotersAmong(len(fit), policy.Wanted)] {
+	for _, s := range eligible[:VotersAmong(len(eligible), policy.Wanted)] {
 		out = append(out, s.ID)
 	}
 	return out
 }
 
-// VotersAmong is how many of so many living peers vote when at most wanted
-// shall.
-func VotersAmong(living, wanted int) int {
-	count := min(living, wanted)
+// VotersAmong returns the number of voters for the given number of live peers and maximum.
+func VotersAmong(live, wanted int) int {
+	count := min(live, wanted)
 	if count%2 == 0 && count > 2 {
 		count--
 	}
 	return count
 }
 
-// order sorts false before true.
-func order(a, b bool) int {
+// compareBool orders false before true.
+func compareBool(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -151,51 +145,50 @@ func order(a, b bool) int {
 	return 1
 }
 
-// worthwhile says whether the aim is better than what is. Changes that gain
-// nothing are not made: each is a risk, and a dead voter that comes back soon is
-// worth its seat.
-func worthwhile(seats []seat, aim []peer.ID, voters, up int) bool {
-	aimUp := 0
+// worthwhile reports whether the target improves on the current voters. Every change is a risk, and
+// a dead voter may soon return, so changes without gain are skipped.
+func worthwhile(seats []memberState, target []peer.ID, voters, up int) bool {
+	targetUp := 0
 	for _, s := range seats {
-		wanted := slices.Contains(aim, s.ID)
+		wanted := slices.Contains(target, s.ID)
 		if wanted && s.Up {
-			aimUp++
+			targetUp++
 		}
 		if s.Voter && !wanted && s.Wish == api.RoleLearner || wanted && !s.Voter && s.Wish == api.RoleVoter {
-			return true // an operator wishes it
+			return true // requested by an operator
 		}
 	}
-	now, then := up-quorum(voters), aimUp-quorum(len(aim))
+	now, then := up-quorum(voters), targetUp-quorum(len(target))
 	switch {
 	case then != now:
 		return then > now
 	case voters < 3:
-		return len(aim) > voters
+		return len(target) > voters
 	}
-	return voters%2 == 0 && voters > len(aim) && aimUp == len(aim)
+	return voters%2 == 0 && voters > len(target) && targetUp == len(target)
 }
 
-func better(a, b *seat) *seat {
-	if a == nil || order(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter) > 0 ||
+func betterCandidate(a, b *memberState) *memberState {
+	if a == nil || compareBool(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter) > 0 ||
 		(a.Wish == api.RoleVoter) == (b.Wish == api.RoleVoter) && b.Lag < a.Lag {
 		return b
 	}
 	return a
 }
 
-func whyDemoted(s seat) string {
+func whyDemoted(s memberState) string {
 	switch {
 	case s.Wish == api.RoleLearner:
-		return "an operator wishes it to be a learner"
+		return "an operator set its role to learner"
 	case s.Down:
-		return "it is down for " + s.For.Round(time.Second).String()
+		return "it has been down for " + s.For.Round(time.Second).String()
 	}
-	return "another voter takes its place, or there would be an even number"
+	return "another voter replaces it, or the number of voters would be even"
 }
 
-func whyPromoted(s seat) string {
+func whyPromoted(s memberState) string {
 	if s.Wish == api.RoleVoter {
-		return "an operator wishes it to vote"
+		return "an operator set its role to voter"
 	}
-	return "it works and has caught up"
+	return "it is healthy and has caught up"
 }

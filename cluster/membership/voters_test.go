@@ -27,10 +27,10 @@ func testPeer(i int) peer.ID {
 // seatsOf reads a picture: V voter, l learner; lower-case marks follow: d down
 // for long, s suspect, n down or up since a moment only, b behind, + wishes to
 // vote, - wishes not to. The first one leads.
-func seatsOf(text string) []seat {
-	var out []seat
+func seatsOf(text string) []memberState {
+	var out []memberState
 	for i, word := range strings.Fields(text) {
-		s := seat{ID: testPeer(i), Voter: word[0] == 'V', Self: i == 0, Up: true, For: time.Hour}
+		s := memberState{ID: testPeer(i), Voter: word[0] == 'V', Self: i == 0, Up: true, For: time.Hour}
 		for _, mark := range word[1:] {
 			switch mark {
 			case 'd':
@@ -53,7 +53,7 @@ func seatsOf(text string) []seat {
 }
 
 // settle decides until nothing is left to do.
-func settle(t *testing.T, seats []seat, policy votePolicy) (steps []string, after []seat) {
+func settle(t *testing.T, seats []memberState, policy votePolicy) (steps []string, after []memberState) {
 	t.Helper()
 	after = slices.Clone(seats)
 	for range 4 * len(seats) {
@@ -61,7 +61,7 @@ func settle(t *testing.T, seats []seat, policy votePolicy) (steps []string, afte
 		if !ok {
 			return steps, after
 		}
-		i := slices.IndexFunc(after, func(s seat) bool { return s.ID == change.ID })
+		i := slices.IndexFunc(after, func(s memberState) bool { return s.ID == change.ID })
 		if after[i].Voter == change.Voter || change.Why == "" {
 			t.Fatalf("no change: %+v of %+v", change, after[i])
 		}
@@ -119,10 +119,10 @@ func TestDecideVoteAtRandom(t *testing.T) {
 	for range 20_000 {
 		policy := patient
 		policy.Wanted = 1 + dice.IntN(7)
-		seats := make([]seat, 1+dice.IntN(9))
+		seats := make([]memberState, 1+dice.IntN(9))
 		for i := range seats {
 			s := &seats[i]
-			*s = seat{ID: testPeer(i), Self: i == 0, Voter: i == 0 || dice.IntN(2) == 0, Lag: time.Duration(dice.IntN(7)) * time.Second,
+			*s = memberState{ID: testPeer(i), Self: i == 0, Voter: i == 0 || dice.IntN(2) == 0, Lag: time.Duration(dice.IntN(7)) * time.Second,
 				For: time.Duration(dice.IntN(30)) * time.Second, Up: i == 0 || dice.IntN(3) > 0}
 			s.Down = !s.Up && dice.IntN(3) > 0
 			if dice.IntN(5) == 0 {
@@ -136,7 +136,7 @@ func TestDecideVoteAtRandom(t *testing.T) {
 	}
 }
 
-func checkDecision(t *testing.T, seats []seat, policy votePolicy) {
+func checkDecision(t *testing.T, seats []memberState, policy votePolicy) {
 	t.Helper()
 	now := slices.Clone(seats)
 	for range 4 * len(seats) {
@@ -145,7 +145,7 @@ func checkDecision(t *testing.T, seats []seat, policy votePolicy) {
 			checkRest(t, now, policy)
 			return
 		}
-		i := slices.IndexFunc(now, func(s seat) bool { return s.ID == change.ID })
+		i := slices.IndexFunc(now, func(s memberState) bool { return s.ID == change.ID })
 		switch s := now[i]; {
 		case s.Voter == change.Voter:
 			t.Errorf("no change: %+v", change)
@@ -164,7 +164,7 @@ func checkDecision(t *testing.T, seats []seat, policy votePolicy) {
 	t.Error("it does not come to rest")
 }
 
-func count(seats []seat) (up, voters int) {
+func count(seats []memberState) (up, voters int) {
 	for _, s := range seats {
 		if s.Voter {
 			voters++
@@ -178,7 +178,7 @@ func count(seats []seat) (up, voters int) {
 
 // checkRest compares what the decision leaves with the best that any choice of
 // living, fit members could do.
-func checkRest(t *testing.T, seats []seat, policy votePolicy) {
+func checkRest(t *testing.T, seats []memberState, policy votePolicy) {
 	t.Helper()
 	up, voters := count(seats)
 	if up < quorum(voters) {

@@ -1,5 +1,4 @@
-// Package observing tells operators how the peers are connected, what they report and how much they talk.
-//
-// It only asks: the use cases, the reports of the peers, and what libp2p has
-// counted. So it is plugged in beside the use cases, by internal/daemon.
+// Package observing serves read-only diagnostics: the connection graph, bandwidth counters, and
+// peer metrics in the format of IPFS Cluster. It depends on the other use cases only through
+// interfaces; internal/daemon wires it up.
 package observing

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// askTime bounds the questions for the connections of the IPFS nodes.
-const askTime = 5 * time.Second
+// nodeLinksTimeout bounds the queries for the IPFS nodes' connections.
+const nodeLinksTimeout = 5 * time.Second
 
-// ConnectGraph asks every peer with whom it is connected.
+// ConnectGraph returns the connections between the cluster peers and between their IPFS nodes.
 func (o *Observer) ConnectGraph(ctx context.Context) (api.ConnectGraph, error) {
 	graph := api.ConnectGraph{ClusterID: o.deps.Self.String(), PeerNames: map[string]string{}, NodeLinks: map[string][]peer.ID{},
 		PeerLinks: map[string][]peer.ID{}, Trusted: map[string]bool{}, NodesOfPeers: map[string]peer.ID{}}
@@ -37,15 +37,14 @@ func (o *Observer) ConnectGraph(ctx context.Context) (api.ConnectGraph, error) {
 	return graph, ctx.Err()
 }
 
-// linkNodes asks all peers at once. One that does not answer, or cannot, as its
-// version is an earlier one, is left out.
+// linkNodes queries all peers in parallel. Peers that fail or run an older version are omitted.
 func (o *Observer) linkNodes(ctx context.Context, links map[string][]peer.ID, peers []api.ID) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, nodeLinksTimeout)
 	defer cancel()
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	var mu sync.Mutex
 	for _, id := range peers {
-		asking.Go(func() {
+		wg.Go(func() {
 			nodes, err := o.deps.Nodes.ConnectedNodes(ctx, id.ID)
 			if err != nil {
 				return
@@ -55,5 +54,5 @@ func (o *Observer) linkNodes(ctx context.Context, links map[string][]peer.ID, pe
 			links[id.IPFS.ID.String()] = append([]peer.ID{}, nodes...)
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 }

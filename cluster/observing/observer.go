@@ -15,45 +15,45 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Cluster knows the peers, and how many pins each shall hold.
+// Cluster lists the peers and counts pins.
 type Cluster interface {
 	Peers(context.Context) iter.Seq2[api.ID, error]
 	Count(context.Context, api.PinFilter) (uint64, error)
 }
 
-// Reports are what the peers told the leader last.
+// Reports gives the peers' last reports to the leader.
 type Reports interface{ View() []api.PeerView }
 
-// Nodes asks a peer, also this one, with which IPFS nodes its own is connected.
+// Nodes lists the IPFS nodes that a peer's node is connected to. The peer may be this one.
 type Nodes interface {
 	ConnectedNodes(ctx context.Context, to peer.ID) ([]peer.ID, error)
 }
 
-// Deps are what an Observer asks.
+// Deps holds the dependencies of an Observer.
 type Deps struct {
 	Self      peer.ID
 	Cluster   Cluster
 	Reports   Reports
 	Nodes     Nodes
-	Bandwidth func() map[string]api.Bandwidth // of this peer, by protocol
+	Bandwidth func() map[string]api.Bandwidth // this peer's traffic, by protocol
 	Wall      func() time.Time
 }
 
-// Observer answers the questions of operators.
+// Observer serves the diagnostics.
 type Observer struct{ deps Deps }
 
 // New returns an Observer.
 func New(deps Deps) *Observer { return &Observer{deps} }
 
-// Bandwidth is what this peer has moved in the cluster swarm, by protocol.
+// Bandwidth returns this peer's traffic in the cluster swarm, by protocol.
 func (o *Observer) Bandwidth() map[string]api.Bandwidth { return o.deps.Bandwidth() }
 
-// counts is how long a report counts: as long as its peer is not called down.
-const counts = 8 * time.Second
+// metricTTL is how long a report is valid. It equals the time after which a silent peer is marked down.
+const metricTTL = 8 * time.Second
 
 const tagPrefix = "tag:"
 
-// MetricNames are the names of the metrics that some peer has now, sorted.
+// MetricNames returns the sorted names of the metrics that any peer currently has.
 func (o *Observer) MetricNames() []string {
 	names := []string{}
 	for _, view := range o.alive() {
@@ -69,21 +69,19 @@ func (o *Observer) MetricNames() []string {
 	return slices.Compact(names)
 }
 
-// alive are the peers whose last report counts. One that has not reported yet is
-// without an IPFS node.
+// alive returns the peers with a valid report. A peer that has not reported has no IPFS ID.
 func (o *Observer) alive() []api.PeerView {
 	return slices.DeleteFunc(slices.Clone(o.deps.Reports.View()), func(v api.PeerView) bool {
-		return v.State != api.PeerUp && v.State != api.PeerSuspect || v.Report.IPFS == "" || v.Silent >= counts
+		return v.State != api.PeerUp && v.State != api.PeerSuspect || v.Report.IPFS == "" || v.Silent >= metricTTL
 	})
 }
 
-// Metrics are what the peers reported last under a name; none for a name that
-// nobody has.
+// Metrics returns the peers' latest values of the named metric. An unknown name gives an empty list.
 func (o *Observer) Metrics(ctx context.Context, name string) ([]api.Metric, error) {
 	out := []api.Metric{}
 	for _, view := range o.alive() {
 		received := o.deps.Wall().Add(-view.Silent)
-		m := api.Metric{Name: name, Peer: view.Report.Peer, Valid: true, ReceivedAt: received.UnixNano(), Expire: received.Add(counts).UnixNano()}
+		m := api.Metric{Name: name, Peer: view.Report.Peer, Valid: true, ReceivedAt: received.UnixNano(), Expire: received.Add(metricTTL).UnixNano()}
 		known, err := o.measure(ctx, &m, view.Report)
 		if err != nil {
 			return nil, err
@@ -95,7 +93,7 @@ func (o *Observer) Metrics(ctx context.Context, name string) ([]api.Metric, erro
 	return out, nil
 }
 
-// measure writes the value into a metric; false: the peer has none of its name.
+// measure sets the value of m from a report. known is false if the peer has no such metric.
 func (o *Observer) measure(ctx context.Context, m *api.Metric, report api.PeerReport) (known bool, err error) {
 	number := func(n uint64, weight int64) { m.Value, m.Weight = strconv.FormatUint(n, 10), weight }
 	switch m.Name {
@@ -122,9 +120,9 @@ func (o *Observer) measure(ctx context.Context, m *api.Metric, report api.PeerRe
 	return isTag && known, nil
 }
 
-// ping is who the peer is, as the incumbent's metric of this name has it.
+// ping returns the value of IPFS Cluster's ping metric, which identifies the peer.
 func ping(report api.PeerReport) string {
-	data, _ := json.Marshal(struct { // texts and addresses always encode
+	data, _ := json.Marshal(struct { // strings and addresses always encode
 		Name      string                `json:"peer_name"`
 		Node      peer.ID               `json:"ipfs_id"`
 		Addresses []multiaddr.Multiaddr `json:"ipfs_addresses"`

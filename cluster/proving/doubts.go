@@ -13,100 +13,99 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// How the leader comes to doubt a copy. See docs/internals/decisions/storage-proofs.md.
+// Pacing and thresholds of the leader's rechecks.
 const (
-	// examineInterval is between two questions, and examinePause between two about one copy:
-	// time enough to restart, or to fetch again what is missing.
+	// examineInterval is the time between any two challenges. recheckDelay is the time between two for
+	// the same copy, enough for a restart or for refetching missing blocks.
 	examineInterval = 4 * time.Second
-	examinePause    = 2 * time.Minute
-	examineTime     = 15 * time.Second // that a question may take
-	// doubtFrom is how many questions a peer must have failed, less those that it passed. It is
-	// believed again when it has passed as many as it failed.
-	doubtFrom = 3
-	// maxSuspects is how many copies are looked at in turn.
-	maxSuspects = int(examinePause / examineInterval)
-	// suspectFor is how long a copy is remembered of which nothing more was found out.
-	suspectFor = time.Hour
+	recheckDelay    = 2 * time.Minute
+	examineTimeout  = 15 * time.Second // per challenge
+	// doubtThreshold is the number of failed minus passed challenges at which a copy is distrusted. It
+	// is trusted again when that number returns to zero.
+	doubtThreshold = 3
+	// maxSuspects limits the copies under examination.
+	maxSuspects = int(recheckDelay / examineInterval)
+	// suspectTTL is how long a suspect is kept without a conclusive challenge.
+	suspectTTL = time.Hour
 )
 
-// suspect is a copy that a peer may not have, though it says so.
+// suspect is a copy that a peer reports as pinned but may not have.
 type suspect struct {
 	api.Doubt
-	failed  int // questions, less those that it passed since
-	doubted bool
-	least   int // it is forgotten when failed has come down to this
-	asked   time.Time
-	told    time.Time // when it last failed or passed one
+	failed       int // failed minus passed challenges
+	doubted      bool
+	clearAt      int // the suspect is cleared when failed drops to this
+	challengedAt time.Time
+	concludedAt  time.Time // time of the last pass or failure
 }
 
-// examiner finds out, on the leader, whether those who accuse others are right.
+// examiner is the leader's state for rechecking the failures that other peers report.
 type examiner struct {
 	*Prover
 	suspects []*suspect
 }
 
-// Examine asks about the copies that others could not be shown, as long as this peer
-// leads. What it finds out itself counts alone, and no word of another peer.
+// Examine rechecks copies that failed other peers' challenges, until ctx is cancelled. It runs on
+// the leader and distrusts a copy only on the results of its own challenges.
 func (p *Prover) Examine(ctx context.Context) {
 	e := &examiner{Prover: p}
 	for _, doubt := range p.deps.Peers.Inherited(maxSuspects) {
-		// There may be another copy already, which must not be taken back while nobody knows
-		// which of them is real. So the first good answer does not settle it.
-		e.suspects = append(e.suspects, &suspect{Doubt: doubt, least: -doubtFrom, told: time.Now()})
+		// A replacement copy may already exist and must not be dropped while it is unclear which copy is
+		// real, so one pass does not clear an inherited suspect.
+		e.suspects = append(e.suspects, &suspect{Doubt: doubt, clearAt: -doubtThreshold, concludedAt: time.Now()})
 	}
-	e.tell()
+	e.publish()
 	for backoff.Sleep(ctx, examineInterval) {
 		e.next(ctx)
 	}
 }
 
-// next asks one question, if there is one to be asked.
+// next sends one challenge, if one is due.
 func (e *examiner) next(ctx context.Context) {
-	defer e.tell()
+	defer e.publish()
 	e.suspects = slices.DeleteFunc(e.suspects, func(s *suspect) bool {
 		_, held := e.heldBy(s.Doubt)
-		return !held || time.Since(s.told) > suspectFor
+		return !held || time.Since(s.concludedAt) > suspectTTL
 	})
 	one := e.due()
 	if one == nil {
 		return
 	}
 	pin, _ := e.heldBy(one.Doubt)
-	one.asked = time.Now()
-	came, why := e.question(ctx, pin, one.Peer)
-	switch came {
+	one.challengedAt = time.Now()
+	result, why := e.challengeOne(ctx, pin, one.Peer)
+	switch result {
 	case failed:
-		if one.told = time.Now(); one.failed <= 0 {
+		if one.concludedAt = time.Now(); one.failed <= 0 {
 			one.failed, one.Since = 0, e.deps.Wall().Round(0).UTC()
 		}
-		one.failed = min(one.failed+1, doubtFrom)
-		if one.failed == doubtFrom && !one.doubted {
+		one.failed = min(one.failed+1, doubtThreshold)
+		if one.failed == doubtThreshold && !one.doubted {
 			one.doubted = true
-			e.deps.Logger.Warn("a peer does not show what it says it has; another copy is made", "peer", one.Peer, "cid", one.Cid, "since", one.Since, "why", why)
+			e.deps.Logger.Warn("peer keeps failing storage proofs for a pin; making another copy", "peer", one.Peer, "cid", one.Cid, "since", one.Since, "why", why)
 		}
-	case honest:
-		one.told = time.Now()
+	case passed:
+		one.concludedAt = time.Now()
 		one.failed--
 		one.doubted = one.doubted && one.failed > 0
 	}
-	if one.failed <= one.least {
+	if one.failed <= one.clearAt {
 		e.suspects = slices.DeleteFunc(e.suspects, func(s *suspect) bool { return s == one })
 	}
 }
 
-// heldBy returns the pin that a peer is said to lack, if that still is its duty and others
-// could have it in its place.
+// heldBy returns the doubted pin if it is still allocated to that member and could be moved to another.
 func (e *examiner) heldBy(d api.Doubt) (pin api.Pin, held bool) {
 	pin, exists, err := e.deps.State.Get(d.Cid.Cid)
 	return pin, err == nil && exists && !pin.IsEverywhere() && pin.AllocatedTo(d.Peer) && slices.Contains(e.deps.Peers.Members(), d.Peer)
 }
 
-// due is the next copy to ask about: a known one if it is its turn, else another that
-// somebody could not be shown, or one more of a peer that is doubted; nil: none.
+// due returns the next copy to challenge, or nil: a suspect that is due, else a newly reported
+// failure, else another pin of a distrusted peer.
 func (e *examiner) due() *suspect {
 	if len(e.suspects) > 0 {
-		longest := slices.MinFunc(e.suspects, func(a, b *suspect) int { return a.asked.Compare(b.asked) })
-		if time.Since(longest.asked) >= examinePause {
+		longest := slices.MinFunc(e.suspects, func(a, b *suspect) int { return a.challengedAt.Compare(b.challengedAt) })
+		if time.Since(longest.challengedAt) >= recheckDelay {
 			return longest
 		}
 	}
@@ -115,24 +114,24 @@ func (e *examiner) due() *suspect {
 	}
 	doubt, found := e.accused()
 	if !found {
-		doubt, found = e.further()
+		doubt, found = e.anotherOfDoubted()
 	}
 	if !found {
 		return nil
 	}
-	one := &suspect{Doubt: doubt, told: time.Now()}
+	one := &suspect{Doubt: doubt, concludedAt: time.Now()}
 	e.suspects = append(e.suspects, one)
 	return one
 }
 
-// accused is a copy that some peer could not be shown. Each accuser is heard alike, however
-// much it says.
+// accused picks a newly reported failure. Each reporter has the same chance, however many failures it
+// reports.
 func (e *examiner) accused() (api.Doubt, bool) {
-	said := e.deps.Peers.Accused()
-	accusers := slices.Collect(maps.Keys(said))
+	reports := e.deps.Peers.Accused()
+	accusers := slices.Collect(maps.Keys(reports))
 	mathrand.Shuffle(len(accusers), func(i, j int) { accusers[i], accusers[j] = accusers[j], accusers[i] })
 	for _, by := range accusers {
-		all := said[by]
+		all := reports[by]
 		for _, i := range mathrand.Perm(len(all)) {
 			if e.isNew(all[i]) {
 				return all[i], true
@@ -142,14 +141,14 @@ func (e *examiner) accused() (api.Doubt, bool) {
 	return api.Doubt{}, false
 }
 
-// further is any pin of a peer that is doubted already: who lacks one may lack many.
-func (e *examiner) further() (api.Doubt, bool) {
+// anotherOfDoubted picks a random pin of a distrusted peer, since a peer that lacks one pin may lack many.
+func (e *examiner) anotherOfDoubted() (api.Doubt, bool) {
 	doubts := e.deps.Peers.OwnDoubts()
 	if len(doubts) == 0 {
 		return api.Doubt{}, false
 	}
 	holder := doubts[mathrand.IntN(len(doubts))].Peer
-	pin, found, err := e.anyPin(holder)
+	pin, found, err := e.randomPin(holder)
 	doubt := api.Doubt{Peer: holder, Cid: pin.Cid}
 	return doubt, err == nil && found && e.isNew(doubt)
 }
@@ -159,8 +158,9 @@ func (e *examiner) isNew(d api.Doubt) bool {
 	return held && !slices.ContainsFunc(e.suspects, func(s *suspect) bool { return s.Peer == d.Peer && s.Cid.Equals(d.Cid.Cid) })
 }
 
-// tell has the others know what repair does not count on, and this leader what is not known yet.
-func (e *examiner) tell() {
+// publish shares the distrusted copies with all peers, and the full list of suspects with the
+// leader's other loops.
+func (e *examiner) publish() {
 	var doubts, all []api.Doubt
 	for _, s := range e.suspects {
 		if all = append(all, s.Doubt); s.doubted {
@@ -170,24 +170,24 @@ func (e *examiner) tell() {
 	e.deps.Peers.Doubt(doubts, all)
 }
 
-// question has a peer show a pin to this one. silent: it could not be asked, or does not
-// say that it has the pin, or nobody has the blocks to compare.
-func (p *Prover) question(ctx context.Context, pin api.Pin, holder peer.ID) (came outcome, why string) {
-	in := p.anywhere(ctx, pin) // before the time of the question begins
-	ctx, cancel := context.WithTimeout(ctx, examineTime)
+// challengeOne challenges one holder. The result is inconclusive if the holder is unreachable or
+// does not claim the pin, or if no peer has the blocks to compare with.
+func (p *Prover) challengeOne(ctx context.Context, pin api.Pin, holder peer.ID) (result outcome, why string) {
+	in := p.newChallenge(ctx, pin) // not counted against the challenge timeout
+	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
-	report, outcomes, err := p.ask(ctx, pin, in, []peer.ID{holder})
+	report, outcomes, err := p.challenge(ctx, pin, in, []peer.ID{holder})
 	if err != nil {
-		return silent, err.Error()
+		return inconclusive, err.Error()
 	}
-	if why = report.Peers[0].Error; outcomes[0] == honest && why != "" {
-		return silent, why
+	if why = report.Peers[0].Error; outcomes[0] == passed && why != "" {
+		return inconclusive, why
 	}
 	return outcomes[0], why
 }
 
-// Shows says whether a peer shows this one now that it has a pin.
+// Shows challenges holder now and reports whether it proved that it has pin.
 func (p *Prover) Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool {
-	came, _ := p.question(ctx, pin, holder)
-	return came == honest
+	result, _ := p.challengeOne(ctx, pin, holder)
+	return result == passed
 }

@@ -24,8 +24,8 @@ func TestEachPinIsDrawn(t *testing.T) {
 		"none":               {},
 		"a few of one form":  {raw: 10},
 		"a few of each form": {old: 2, raw: 5, rare: 4, inline: 12},
-		"many":               {old: 2 * window},
-		"many, and a few":    {old: 1, raw: 2 * window, rare: 2},
+		"many":               {old: 2 * windowSize},
+		"many, and a few":    {old: 1, raw: 2 * windowSize, rare: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var cids []cid.Cid
@@ -44,7 +44,7 @@ func TestEachPinIsDrawn(t *testing.T) {
 
 // TestMadeUpCidsDrawNoMore: CIDs that lie close together do not look like a huge number of them.
 func TestMadeUpCidsDrawNoMore(t *testing.T) {
-	near := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), window, "\x00\x00\x00\x00\x00\x00")
+	near := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), windowSize, "\x00\x00\x00\x00\x00\x00")
 	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 10, "")
 	drawn := draws(t, append(near, honest...), 100)
 	for _, c := range honest {
@@ -93,7 +93,7 @@ func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
 		drawn[c] = 0
 	}
 	for range max(1, each*len(cids)) {
-		pin, found, err := w.members[0].anyPin(holder)
+		pin, found, err := w.members[0].randomPin(holder)
 		if _, held := drawn[pin.Cid.Cid]; err != nil || found != held || found != (len(cids) > 0) {
 			t.Fatalf("%s was drawn: %v, %v", pin.Cid, found, err)
 		}
@@ -108,22 +108,22 @@ func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
 // leave questions for the pins behind them.
 func TestMadeUpFormsHideNothing(t *testing.T) {
 	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 1, "")
-	w, holder := holding(t, slices.Concat(honest, madeUp(t, mostForms, 1)))
+	w, holder := holding(t, slices.Concat(honest, madeUp(t, maxPrefixes, 1)))
 	met := false
 	for range 2 {
-		pin, _, err := w.members[0].anyPin(holder)
+		pin, _, err := w.members[0].randomPin(holder)
 		met = met || err == nil && pin.Cid.Cid == honest[0]
 	}
 	if !met {
-		t.Errorf("the pin behind %d forms is not drawn", mostForms)
+		t.Errorf("the pin behind %d forms is not drawn", maxPrefixes)
 	}
-	w, holder = holding(t, madeUp(t, 1, window))
-	first, err := read(w.state, api.PinFilter{Peer: holder})
+	w, holder = holding(t, madeUp(t, 1, windowSize))
+	first, err := readPins(w.state, api.PinFilter{Peer: holder})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 200 {
-		if _, count, err := formOf(first[0].Cid.Cid).sample(w.state, holder, first); err != nil || count > 256 {
+		if _, count, err := prefixOf(first[0].Cid.Cid).sample(w.state, holder, first); err != nil || count > 256 {
 			t.Fatalf("there are 256 digests of a byte, and %g pins of them: %v", count, err)
 		}
 	}

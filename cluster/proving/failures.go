@@ -11,60 +11,61 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// failure is a pin that a peer calls pinned and could not show.
+// failure is a failed challenge.
 type failure struct {
-	peer  peer.ID
-	cid   api.Cid
-	why   string
-	asked time.Time // the last time
+	peer         peer.ID
+	cid          api.Cid
+	why          string
+	challengedAt time.Time // time of the last challenge
 }
 
-// failures remembers them until they are shown, or need not be any more.
+// failures holds failed challenges until the peer passes or no longer holds the pin.
 type failures struct {
 	mu  sync.Mutex
 	all []failure
 }
 
-// maxFailures is how many are remembered: a peer with more has one fault, not many.
+// maxFailures limits the list. More failures than this have a common cause.
 const maxFailures = 100
 
-// note takes what came of a question. A peer that could not be asked is asked again.
-func (f *failures) note(who peer.ID, c api.Cid, came outcome, why string) {
+// record stores the outcome of a challenge. An inconclusive one leaves a failure on the list.
+func (f *failures) record(holder peer.ID, c api.Cid, result outcome, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	i := slices.IndexFunc(f.all, func(one failure) bool { return one.peer == who && one.cid.Equals(c.Cid) })
+	i := slices.IndexFunc(f.all, func(one failure) bool { return one.peer == holder && one.cid.Equals(c.Cid) })
 	switch {
-	case i >= 0 && came == honest:
+	case i >= 0 && result == passed:
 		f.all = slices.Delete(f.all, i, i+1)
-	case i >= 0 && came == silent:
-		f.all[i].asked = time.Now()
+	case i >= 0 && result == inconclusive:
+		f.all[i].challengedAt = time.Now()
 	case i >= 0:
-		f.all[i].why, f.all[i].asked = why, time.Now()
-	case came == failed && len(f.all) < maxFailures:
-		f.all = append(f.all, failure{peer: who, cid: c, why: why, asked: time.Now()})
+		f.all[i].why, f.all[i].challengedAt = why, time.Now()
+	case result == failed && len(f.all) < maxFailures:
+		f.all = append(f.all, failure{peer: holder, cid: c, why: why, challengedAt: time.Now()})
 	}
 }
 
-// oldest is the one that was not asked about for the longest time, if that is a while: what
-// cannot be shown for good must not keep others from being found.
-func (f *failures) oldest() (who peer.ID, c api.Cid, found bool) {
+// oldest returns the failure that was retried least recently, if a retry is due. The delay keeps a
+// permanent failure from using up every round.
+func (f *failures) oldest() (holder peer.ID, c api.Cid, found bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.all) == 0 {
 		return "", api.Cid{}, false
 	}
-	one := slices.MinFunc(f.all, func(a, b failure) int { return a.asked.Compare(b.asked) })
-	return one.peer, one.cid, time.Since(one.asked) > interval*3/2
+	one := slices.MinFunc(f.all, func(a, b failure) int { return a.challengedAt.Compare(b.challengedAt) })
+	return one.peer, one.cid, time.Since(one.challengedAt) > challengeInterval*3/2
 }
 
-// Conditions are the peers that could not show what they call pinned.
+// Conditions returns an alert condition for each failed challenge.
 func (p *Prover) Conditions() []api.Condition {
 	p.failed.mu.Lock()
 	defer p.failed.mu.Unlock()
 	var out []api.Condition
 	for _, one := range p.failed.all {
 		out = append(out, api.Condition{Name: api.AlertUnproven, Subject: api.Doubt{Peer: one.peer, Cid: one.cid}.Subject(), Message: fmt.Sprintf(
-			"%s said that it has pinned %s, and could not show it: %s. It looks at that pin again; check its disk if this does not pass, or happens again",
+			"%s reports %s as pinned but failed a storage proof: %s. "+
+				"The peer is checking and repairing the pin; check its disk if this alert persists or recurs",
 			p.deps.Peers.Called(one.peer), one.cid, one.why)})
 	}
 	return out

@@ -54,14 +54,14 @@ func TestProveDeep(t *testing.T) {
 	pin, down := w.chain(101, api.ModeRecursive)
 	for range 200 {
 		for _, m := range []*member{b, c} {
-			if came, why := a.question(t.Context(), pin, m.id); came != honest {
+			if result, why := a.challengeOne(t.Context(), pin, m.id); result != passed {
 				t.Fatalf("it has the chain, and %s", why)
 			}
 		}
 	}
 	delete(b.blocks, down[100])
 	for range 200 { // each finds it with a chance of a third
-		if came, _ := a.question(t.Context(), pin, b.id); came == failed {
+		if result, _ := a.challengeOne(t.Context(), pin, b.id); result == failed {
 			return
 		}
 	}
@@ -78,10 +78,10 @@ func TestProveSomeLevels(t *testing.T) {
 		delete(b.blocks, c)
 	}
 	for range 200 {
-		if in := a.anywhere(t.Context(), pin); in.From.Defined() {
+		if in := a.newChallenge(t.Context(), pin); in.From.Defined() {
 			t.Fatalf("it is asked from %s on", in.From)
 		}
-		if came, why := a.question(t.Context(), pin, b.id); came != honest {
+		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
 			t.Fatalf("it has its five levels, and %s", why)
 		}
 	}
@@ -100,13 +100,13 @@ func TestProveAnotherMode(t *testing.T) {
 		pin, _ := w.chain(101, modes[0])
 		pin.Mode = modes[1]
 		for range 20 {
-			if came, why := a.question(t.Context(), pin, b.id); came != silent || b.recovered > 0 {
-				t.Fatalf("%v: %d, %s", modes, came, why)
+			if result, why := a.challengeOne(t.Context(), pin, b.id); result != inconclusive || b.recovered > 0 {
+				t.Fatalf("%v: %d, %s", modes, result, why)
 			}
 		}
 		b.lies = true
-		if came, why := a.question(t.Context(), pin, b.id); came != failed {
-			t.Errorf("%v: it lies, which is %d, %s", modes, came, why)
+		if result, why := a.challengeOne(t.Context(), pin, b.id); result != failed {
+			t.Errorf("%v: it lies, which is %d, %s", modes, result, why)
 		}
 	}
 }
@@ -122,12 +122,12 @@ func TestProveAnotherModeKnowingly(t *testing.T) {
 			what              string
 			revision, applied uint64
 			want              outcome
-		}{{"it is behind", pin.Revision, pin.Revision - 1, silent}, {"it knows", pin.Revision, pin.Revision, failed}, {"the pin has changed meanwhile", pin.Revision - 1, pin.Revision, silent}} {
-			asked := pin
-			asked.Revision = test.revision
+		}{{"it is behind", pin.Revision, pin.Revision - 1, inconclusive}, {"it knows", pin.Revision, pin.Revision, failed}, {"the pin has changed meanwhile", pin.Revision - 1, pin.Revision, inconclusive}} {
+			wg := pin
+			wg.Revision = test.revision
 			w.view = []api.PeerView{{State: api.PeerUp, Report: api.PeerReport{Peer: b.id, Applied: test.applied}}}
-			if came, why := a.question(t.Context(), asked, b.id); came != test.want {
-				t.Errorf("%s: %d, %s", test.what, came, why)
+			if result, why := a.challengeOne(t.Context(), wg, b.id); result != test.want {
+				t.Errorf("%s: %d, %s", test.what, result, why)
 			}
 		}
 	})
@@ -152,8 +152,8 @@ func TestProveDeepSlowly(t *testing.T) {
 		a, b := w.members[0], w.members[1]
 		pin, _ := w.chain(1001, api.ModeRecursive)
 		a.deps.Node = slow{a}
-		if came, why := a.question(t.Context(), pin, b.id); came != honest {
-			t.Errorf("it has the chain, and %d, %s", came, why)
+		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
+			t.Errorf("it has the chain, and %d, %s", result, why)
 		}
 	})
 }
@@ -179,8 +179,8 @@ func TestProveDeepUncompared(t *testing.T) {
 	pin, _ := w.chain(101, api.ModeRecursive)
 	a.deps.Node, a.status = rootless{a, pin.Cid.Cid}, api.StatusPinning
 	for range 50 {
-		if came, why := a.question(t.Context(), pin, c.id); came != silent || c.recovered > 0 {
-			t.Fatalf("%d, %s", came, why)
+		if result, why := a.challengeOne(t.Context(), pin, c.id); result != inconclusive || c.recovered > 0 {
+			t.Fatalf("%d, %s", result, why)
 		}
 	}
 }

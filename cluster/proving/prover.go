@@ -21,65 +21,66 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Node has blocks.
+// Node reads blocks.
 type Node interface {
-	// LocalBlock reads one of this node alone; not_found: it is not there, or damaged.
+	// LocalBlock reads from local storage only. It returns not_found for a missing or corrupt block.
 	LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error)
-	// Block reads one of this node, or else of a connected one.
+	// Block reads from local storage or else from a connected node.
 	Block(ctx context.Context, c cid.Cid) ([]byte, error)
 }
 
-// Tracker says what this peer calls pinned, and looks at it again.
+// Tracker is the local pin tracker.
 type Tracker interface {
 	StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	Recover(c cid.Cid) (bool, error)
 }
 
-// Remote asks other peers.
+// Remote calls other peers.
 type Remote interface {
 	Prove(ctx context.Context, to peer.ID, in api.Challenge) (api.ChallengeAnswer, error)
 	Recover(ctx context.Context, to peer.ID, in api.Cid) (api.PinInfo, error)
 	Status(ctx context.Context, to peer.ID, in api.Cid) (api.PinInfo, error)
 }
 
-// Deps are what proofs are made with.
+// Deps holds the dependencies of a Prover.
 type Deps struct {
 	Self    peer.ID
-	Key     crypto.PrivKey // of this peer; nil: it cannot sign
+	Key     crypto.PrivKey // this peer's key; without it the peer cannot answer challenges
 	State   *state.Pinset
 	Node    Node
 	Tracker Tracker
 	Remote  Remote
 	Peers   *peers.Peers
-	Timeout time.Duration // bounds a question to another peer
+	Timeout time.Duration // bounds a call to another peer
 	Wall    func() time.Time
 	Logger  *slog.Logger
 }
 
-// Prover shows what this peer has, and asks others for the same.
+// Prover answers storage challenges and sends them to other peers.
 type Prover struct {
-	deps   Deps
-	turns  chan struct{} // has room for the samples that are read for others at a time
-	failed failures
-	drawn  sync.Map // by peer, the api.Cid at which a draw has stopped: see mostForms
+	deps        Deps
+	slots       chan struct{} // limits concurrent answers
+	failed      failures
+	drawCursors sync.Map // peer.ID to the api.Cid where its last draw stopped; see maxPrefixes
 }
 
-// atOnce is how many samples a peer reads at a time for those who ask it: each is some
-// megabytes.
-const atOnce = 2
+// maxConcurrentAnswers limits the challenges answered at a time. Each reads several megabytes.
+const maxConcurrentAnswers = 2
 
-// New returns the proofs of one peer; it starts nothing.
-func New(deps Deps) *Prover { return &Prover{deps: deps, turns: make(chan struct{}, atOnce)} }
+// New returns a Prover. Call Run to start sending challenges.
+func New(deps Deps) *Prover {
+	return &Prover{deps: deps, slots: make(chan struct{}, maxConcurrentAnswers)}
+}
 
-// LocalProve shows that this peer has a pin that it calls pinned. Where it does not have a
-// block, the pin is looked at and fetched again. Errors: invalid; not_found, if the
-// pinset asks nothing of this peer; unsupported, if it has no key.
+// LocalProve answers a challenge for a pin that this peer reports as pinned. A missing block
+// triggers a repair of the pin. Errors: invalid; not_found if the pin is not allocated here;
+// unsupported if this peer has no key.
 func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.ChallengeAnswer, error) {
 	if err := in.Validate(); err != nil {
 		return api.ChallengeAnswer{}, err
 	}
 	if p.deps.Key == nil {
-		return api.ChallengeAnswer{}, api.Errorf(api.CodeUnsupported, "this peer has no key to sign with")
+		return api.ChallengeAnswer{}, api.Errorf(api.CodeUnsupported, "this peer has no key to sign storage proofs with")
 	}
 	pin, exists, err := p.deps.State.Get(in.Cid.Cid)
 	if err != nil {
@@ -92,12 +93,12 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if err != nil || status.Status != api.StatusPinned {
 		return api.ChallengeAnswer{Status: status.Status}, err
 	}
-	if !whole(pin) { // who asks may not know yet that it keeps less now
+	if !isUnlimited(pin) { // the challenger may not know of a new depth limit yet
 		in.From = api.Cid{}
 	}
 	select {
-	case p.turns <- struct{}{}:
-		defer func() { <-p.turns }()
+	case p.slots <- struct{}{}:
+		defer func() { <-p.slots }()
 	case <-ctx.Done():
 		return api.ChallengeAnswer{}, ctx.Err()
 	}
@@ -116,7 +117,7 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if err != nil {
 		return api.ChallengeAnswer{}, err
 	}
-	if in.From.Defined() { // nobody counts what is below a block
+	if in.From.Defined() { // totals are known only for the entire pin
 		status.Blocks, status.Bytes = 0, 0
 	}
 	signed, err := proof.Sign(p.deps.Key, proof.Statement{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce,
@@ -124,8 +125,8 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	return api.ChallengeAnswer{Status: api.StatusPinned, Statement: signed}, err
 }
 
-// statusOf is how far this peer got with a pin that it holds. What it has pinned of less than is
-// wanted by now, which its tracker may not have seen yet, is not pinned.
+// statusOf returns the local status of pin. A copy pinned to less depth than is now required counts as
+// queued.
 func (p *Prover) statusOf(pin api.Pin) (status api.PinInfo, err error) {
 	for status, err = range p.deps.Tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{pin.Cid}}) {
 		if err != nil {
@@ -140,9 +141,9 @@ func (p *Prover) statusOf(pin api.Pin) (status api.PinInfo, err error) {
 
 func modeOf(pin api.Pin) api.PinMode { return cmp.Or(pin.Mode, api.ModeRecursive) }
 
-// Prove has all holders of a pin show that they have it. A nonce that the caller gives
-// is one that no peer can have known; "": one is made. Errors: invalid; not_found, if
-// it is not pinned, or no peer that can be asked has the blocks that were chosen.
+// Prove challenges all holders of a pin. The caller may supply a nonce that no peer could have
+// predicted; an empty one is generated. Errors: invalid; not_found if the CID is not pinned or no
+// reachable peer has the sampled blocks.
 func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	if in.Nonce == "" {
 		in.Nonce = rand.Text()
@@ -157,25 +158,24 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 	if !exists {
 		return api.Proof{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset", in.Cid)
 	}
-	report, _, err := p.ask(ctx, pin, api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}, slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) }))
+	report, _, err := p.challenge(ctx, pin, api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}, slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) }))
 	return report, err
 }
 
-// ask has some holders of a pin show that they have it, and checks what they show. It says
-// what came of it for each.
-func (p *Prover) ask(ctx context.Context, pin api.Pin, in api.Challenge, holders []peer.ID) (out api.Proof, came []outcome, err error) {
+// challenge sends a challenge to holders, verifies the answers and returns an outcome for each.
+func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge, holders []peer.ID) (out api.Proof, result []outcome, err error) {
 	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
-	came = make([]outcome, len(holders))
-	applied := make([]uint64, len(holders)) // before they answer
-	var asked sync.WaitGroup
+	result = make([]outcome, len(holders))
+	applied := make([]uint64, len(holders)) // each holder's log index before it answers
+	var wg sync.WaitGroup
 	for i, holder := range holders {
 		view, _ := p.deps.Peers.View(holder)
 		applied[i] = view.Report.Applied
-		asked.Go(func() { out.Peers[i], came[i] = p.askOne(ctx, holder, in, out.Mode) })
+		wg.Go(func() { out.Peers[i], result[i] = p.collectAnswer(ctx, holder, in, out.Mode) })
 	}
-	asked.Wait()
-	// The sample is read after the answers: reading it stores missing blocks, with which this peer
-	// would pass its own challenge. It takes no turn, because it waits for blocks that no peer has.
+	wg.Wait()
+	// Read the sample after the answers: reading stores missing blocks, with which this peer would pass
+	// its own challenge. It takes no slot, because it may wait for blocks that no peer has.
 	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); err != nil {
 		return out, nil, err
 	}
@@ -185,20 +185,20 @@ func (p *Prover) ask(ctx context.Context, pin api.Pin, in api.Challenge, holders
 	}
 	for i, one := range proven {
 		if out.Peers[i].Error = one.Error; len(out.Peers[i].Statement) > 0 && one.Error != "" {
-			came[i] = p.otherwise(ctx, pin, out, out.Peers[i], applied[i])
+			result[i] = p.judgeMismatch(ctx, pin, out, out.Peers[i], applied[i])
 		}
 		switch {
 		case len(out.Peers[i].Statement) == 0:
-		case came[i] == honest:
+		case result[i] == passed:
 			out.Peers[i].Error = ""
-		case came[i] == failed:
-			if err := p.lookAgain(ctx, one.Peer, pin.Cid); err != nil {
-				p.deps.Logger.Warn("a peer that has shown something wrong does not look at its pin again", "peer", one.Peer, "cid", pin.Cid, "err", err)
+		case result[i] == failed:
+			if err := p.requestRepair(ctx, one.Peer, pin.Cid); err != nil {
+				p.deps.Logger.Warn("cannot start a repair on a peer that failed a storage proof", "peer", one.Peer, "cid", pin.Cid, "err", err)
 			}
 		}
-		p.failed.note(one.Peer, pin.Cid, came[i], out.Peers[i].Error)
+		p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)
 	}
-	return out, came, nil
+	return out, result, nil
 }
 
 // sampleReader reads the blocks that answers are compared with, from any node. If this peer
@@ -215,66 +215,67 @@ func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byt
 			}
 			pinned = false
 			if _, err := p.deps.Tracker.Recover(pin.Cid.Cid); err != nil {
-				p.deps.Logger.Warn("a pinned block cannot be read, and its pin cannot be checked", "cid", pin.Cid, "block", c, "err", err)
+				p.deps.Logger.Warn("cannot read a pinned block or start a repair of its pin", "cid", pin.Cid, "block", c, "err", err)
 			}
 		}
 		return p.deps.Node.Block(ctx, c)
 	}
 }
 
-// maxStatement is more than a statement can take. Reports are kept in memory, and handed on.
+// maxStatement exceeds the size of any valid statement. It bounds the memory of proofs, which are
+// kept and passed on.
 const maxStatement = 16 << 10
 
-// outcome is what came of a question.
+// outcome is the result of a challenge.
 type outcome int
 
 const (
-	silent outcome = iota // the peer could not be asked, or cannot answer
-	honest                // it has shown the pin, or does not say that it has it
-	failed                // it says so and does not
+	inconclusive outcome = iota // the peer is unreachable or cannot answer
+	passed                      // the peer proved the pin, or does not claim to have it
+	failed                      // the peer claims the pin but did not prove it
 )
 
-// askOne returns what one holder shows of a pin of some mode. Whether that is true is not looked at.
-func (p *Prover) askOne(ctx context.Context, holder peer.ID, in api.Challenge, mode api.PinMode) (api.PeerProof, outcome) {
+// collectAnswer gets one holder's answer without verifying its statement.
+func (p *Prover) collectAnswer(ctx context.Context, holder peer.ID, in api.Challenge, mode api.PinMode) (api.PeerProof, outcome) {
 	ctx, cancel := context.WithTimeout(ctx, p.deps.Timeout)
 	defer cancel()
 	out := api.PeerProof{Peer: holder, PeerName: p.deps.Peers.NameOf(holder)}
-	answer, err := p.answerOf(ctx, holder, in)
+	answer, err := p.sendChallenge(ctx, holder, in)
 	evades := false
-	if err == nil && saysNothing(answer) && p.callsPinned(ctx, holder, in.Cid, mode) {
-		answer, err = p.answerOf(ctx, holder, in) // it may have become so just now
-		evades = err == nil && saysNothing(answer)
+	if err == nil && isEmpty(answer) && p.claimsPinned(ctx, holder, in.Cid, mode) {
+		answer, err = p.sendChallenge(ctx, holder, in) // the pin may have just completed
+		evades = err == nil && isEmpty(answer)
 	}
 	if len(answer.Statement) > maxStatement {
-		out.Error = "it has shown something else: " + humanize.IBytes(uint64(len(answer.Statement))) + ", which no statement takes"
+		out.Error = "the peer sent an oversized statement of " + humanize.IBytes(uint64(len(answer.Statement)))
 		return out, failed
 	}
 	out.Statement = answer.Statement
 	switch {
 	case api.CodeOf(err) == api.CodeUnavailable:
-		out.Error = "it does not answer" // and not at which address: reports are handed on
-		return out, silent
+		out.Error = "the peer does not answer" // omit its address: proofs are shared with third parties
+		return out, inconclusive
 	case err != nil:
 		out.Error = err.Error()
-		return out, silent
+		return out, inconclusive
 	case answer.Missing.Defined():
-		out.Error = "block " + answer.Missing.String() + " is not there, and is fetched again"
+		out.Error = "block " + answer.Missing.String() + " is missing and is being fetched again"
 		return out, failed
 	case evades:
-		out.Error = "it shows nothing, and tells others that it has the pin"
+		out.Error = "the peer reports the pin as pinned but sends no proof"
 		return out, failed
-	case saysNothing(answer):
-		out.Error = "it does not have all of it yet: it is " + answer.Status.String()
+	case isEmpty(answer):
+		out.Error = "the peer has no complete copy yet: its status is " + answer.Status.String()
 	}
-	return out, honest
+	return out, passed
 }
 
-// saysNothing says that an answer neither shows a pin nor what is missing of it.
-func saysNothing(answer api.ChallengeAnswer) bool {
+// isEmpty reports whether an answer has neither a statement nor a missing block.
+func isEmpty(answer api.ChallengeAnswer) bool {
 	return len(answer.Statement) == 0 && !answer.Missing.Defined()
 }
 
-func (p *Prover) answerOf(ctx context.Context, holder peer.ID, in api.Challenge) (answer api.ChallengeAnswer, err error) {
+func (p *Prover) sendChallenge(ctx context.Context, holder peer.ID, in api.Challenge) (answer api.ChallengeAnswer, err error) {
 	if holder == p.deps.Self {
 		return p.LocalProve(ctx, in)
 	}
@@ -285,8 +286,8 @@ func (p *Prover) answerOf(ctx context.Context, holder peer.ID, in api.Challenge)
 	return answer, err
 }
 
-// callsPinned says whether another peer calls a pin of some mode pinned to who does not ask for a proof.
-func (p *Prover) callsPinned(ctx context.Context, holder peer.ID, c api.Cid, mode api.PinMode) bool {
+// claimsPinned reports whether another peer's ordinary status for c is pinned in the given mode.
+func (p *Prover) claimsPinned(ctx context.Context, holder peer.ID, c api.Cid, mode api.PinMode) bool {
 	if holder == p.deps.Self {
 		return false
 	}
@@ -298,8 +299,8 @@ func (p *Prover) callsPinned(ctx context.Context, holder peer.ID, c api.Cid, mod
 	return err == nil && info.Status == api.StatusPinned && info.Mode.Covers(mode)
 }
 
-// lookAgain has a peer look at a pin block by block.
-func (p *Prover) lookAgain(ctx context.Context, at peer.ID, c api.Cid) error {
+// requestRepair makes a peer verify a pin block by block.
+func (p *Prover) requestRepair(ctx context.Context, at peer.ID, c api.Cid) error {
 	if at == p.deps.Self {
 		_, err := p.deps.Tracker.Recover(c.Cid)
 		return err

@@ -249,7 +249,7 @@ func TestProve(t *testing.T) {
 		t.Errorf("the third sends very much: %+v, %+v", proven, a.Conditions())
 	}
 	c.floods, c.lies, c.away = false, false, true
-	if proven := w.shown(a); proven[2].Error != "it does not answer" || len(a.Conditions()) != 1 {
+	if proven := w.shown(a); proven[2].Error != "the peer does not answer" || len(a.Conditions()) != 1 {
 		t.Errorf("it is away: %+v, %+v", proven, a.Conditions())
 	}
 
@@ -285,8 +285,8 @@ func TestRoundWithoutBlocks(t *testing.T) {
 		for _, m := range w.members {
 			m.set(nil)
 		}
-		a.failed.note(b.id, w.pin.Cid, failed, "gone")
-		time.Sleep(2 * interval)
+		a.failed.record(b.id, w.pin.Cid, failed, "gone")
+		time.Sleep(2 * challengeInterval)
 		if err := a.round(t.Context()); err == nil {
 			t.Error("it was asked about what nobody has")
 		}
@@ -372,7 +372,7 @@ func TestFailuresAreBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.note("peer", api.NewCid(cid.NewCidV1(cid.Raw, hash)), failed, "gone")
+		f.record("peer", api.NewCid(cid.NewCidV1(cid.Raw, hash)), failed, "gone")
 	}
 	if len(f.all) != maxFailures {
 		t.Errorf("%d are remembered", len(f.all))

@@ -11,25 +11,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// interval is between two questions of a peer: it costs each side a few blocks.
-const interval = time.Minute
+// challengeInterval is the mean time between this peer's challenges. Each costs both sides a few blocks.
+const challengeInterval = time.Minute
 
-// Run asks other peers about pins that this one has, too, one after the other, until ctx
-// ends.
+// Run periodically challenges other holders of this peer's pins until ctx is cancelled.
 func (p *Prover) Run(ctx context.Context) {
-	for backoff.Sleep(ctx, interval/2+rand.N(interval)) {
+	for backoff.Sleep(ctx, challengeInterval/2+rand.N(challengeInterval)) {
 		if err := p.round(ctx); err != nil && ctx.Err() == nil {
-			p.deps.Logger.Debug("no peer was asked to show a pin", "err", err)
+			p.deps.Logger.Debug("storage proof round failed", "err", err)
 		}
 	}
 }
 
-// round asks one peer about one pin: about that which it could not show the longest time
-// ago, if there is one.
+// round sends one challenge: a retry of the oldest failure if one is due, otherwise for a random pin.
 func (p *Prover) round(ctx context.Context) error {
 	holder, c, again := p.failed.oldest()
 	if !again {
-		pin, found, err := p.anyPin(p.deps.Self)
+		pin, found, err := p.randomPin(p.deps.Self)
 		if err != nil || !found {
 			return err
 		}
@@ -37,7 +35,7 @@ func (p *Prover) round(ctx context.Context) error {
 		if len(others) == 0 {
 			return nil
 		}
-		_, _, err = p.ask(ctx, pin, p.anywhere(ctx, pin), []peer.ID{others[rand.IntN(len(others))]})
+		_, _, err = p.challenge(ctx, pin, p.newChallenge(ctx, pin), []peer.ID{others[rand.IntN(len(others))]})
 		return err
 	}
 	pin, exists, err := p.deps.State.Get(c.Cid)
@@ -45,11 +43,11 @@ func (p *Prover) round(ctx context.Context) error {
 		return err
 	}
 	if !exists || !pin.AllocatedTo(holder) || !slices.Contains(p.deps.Peers.Members(), holder) {
-		p.failed.note(holder, c, honest, "") // it need not have it any more
+		p.failed.record(holder, c, passed, "") // the peer no longer has to hold it
 		return nil
 	}
-	if _, _, err = p.ask(ctx, pin, p.anywhere(ctx, pin), []peer.ID{holder}); err != nil {
-		p.failed.note(holder, c, silent, "") // nobody has the blocks to compare: it is others' turn
+	if _, _, err = p.challenge(ctx, pin, p.newChallenge(ctx, pin), []peer.ID{holder}); err != nil {
+		p.failed.record(holder, c, inconclusive, "") // no blocks to compare with; retry other failures first
 	}
 	return err
 }

@@ -1,2 +1,3 @@
-// Package alertlog remembers which alerts a peer has seen, since when, and when they ended.
+// Package alertlog keeps a persistent history of the alerts that a peer has seen, with their start
+// and end times.
 package alertlog

@@ -19,43 +19,42 @@ import (
 )
 
 const (
-	// lookEvery is how often the alerts are looked at: shorter ones may go unseen.
-	lookEvery = 2 * time.Second
-	// lingers is how long an alert must be gone to have ended. While the leader
-	// changes or a peer restarts, nobody tells of some for a moment.
-	lingers = 30 * time.Second
-	// opening is how long an IPFS node may take to open until that is an alert.
-	opening = 10 * time.Second
-	// maxRecords is how many are remembered, the latest ones.
+	// pollInterval is how often alerts are polled. Shorter alerts may be missed.
+	pollInterval = 2 * time.Second
+	// resolveDelay is how long an alert must be absent to count as ended. Alerts can vanish briefly
+	// during a leader change or a restart.
+	resolveDelay = 30 * time.Second
+	// startupGrace is how long the IPFS node may take to start before alerts are recorded.
+	startupGrace = 10 * time.Second
+	// maxRecords limits the history; the oldest records are dropped.
 	maxRecords = 1000
 )
 
-// Deps are what a history is made of.
+// Deps holds the dependencies of a History.
 type Deps struct {
 	Self   peer.ID
-	Alerts func() []api.Alert // what is wrong now, with any peer of the cluster
-	Opened <-chan struct{}    // closed when the peer's IPFS node is open; nil: it is
-	Wall   func() time.Time   // the machine's clock; nil: time.Now
+	Alerts func() []api.Alert // the active alerts of all peers
+	Opened <-chan struct{}    // closed when the IPFS node has started; nil if it already has
+	Wall   func() time.Time   // defaults to time.Now
 	Logger *slog.Logger
 }
 
-// History is what a peer has seen. Every peer is told of the alerts of all, so each
-// has a history of the whole cluster for as long as it ran, whoever led.
+// History records alerts. Every peer receives all peers' alerts, so each history covers the entire
+// cluster for the time that its peer was running.
 type History struct {
-	path string // "": in memory only
+	path string // empty for an in-memory history
 	deps Deps
 
 	mu      sync.Mutex
-	records []*record // by their beginning
+	records []*record // oldest first
 }
 
 type record struct {
 	api.AlertRecord
-	missed time.Time // since when nobody tells of it; zero: somebody does
+	absentSince time.Time // when the alert was first absent; zero while it is active
 }
 
-// Open reads the history from its file. Without one, or with a damaged one, it begins
-// anew.
+// Open loads the history from path. A missing or corrupt file gives an empty history.
 func Open(path string, deps Deps) *History {
 	if deps.Wall == nil {
 		deps.Wall = time.Now
@@ -70,7 +69,7 @@ func Open(path string, deps Deps) *History {
 		err = json.Unmarshal(data, &stored)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		deps.Logger.Warn("the history of alerts begins anew", "file", path, "err", err)
+		deps.Logger.Warn("cannot read the alert history; starting an empty one", "file", path, "err", err)
 		return h
 	}
 	for _, r := range stored {
@@ -79,11 +78,11 @@ func Open(path string, deps Deps) *History {
 	return h
 }
 
-// Run follows the alerts until ctx ends. It begins when the IPFS node is open, as one that still
-// opens is no alert, and at the latest when that takes longer than a start should.
+// Run records alerts until ctx is cancelled. It first waits up to startupGrace for the IPFS node,
+// so that a normal start raises no alert.
 func (h *History) Run(ctx context.Context) error {
 	if h.deps.Opened != nil {
-		late := time.NewTimer(opening)
+		late := time.NewTimer(startupGrace)
 		defer late.Stop()
 		select {
 		case <-h.deps.Opened:
@@ -92,11 +91,11 @@ func (h *History) Run(ctx context.Context) error {
 			return nil
 		}
 	}
-	backoff.Every(ctx, lookEvery, h.look)
+	backoff.Every(ctx, pollInterval, h.poll)
 	return nil
 }
 
-// Records are the alerts that were seen, newest first.
+// Records returns the history, newest first.
 func (h *History) Records() []api.AlertRecord {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -107,9 +106,8 @@ func (h *History) Records() []api.AlertRecord {
 	return out
 }
 
-// look compares what is wrong now with what was, and writes the file when something
-// has begun or ended.
-func (h *History) look() {
+// poll updates the records from the active alerts, and saves them if an alert began or ended.
+func (h *History) poll() {
 	now, alerts := h.deps.Wall().UTC(), h.deps.Alerts()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -117,45 +115,44 @@ func (h *History) look() {
 	open := map[string]*record{}
 	for _, r := range h.records {
 		if r.EndedAt == nil {
-			open[nameOf(r.Alert)] = r
+			open[alertKey(r.Alert)] = r
 		}
 	}
-	blind := false // this peer hears nothing of the others
+	noLeader := false // without a leader, other peers' alerts are unknown
 	for _, alert := range slices.Backward(alerts) {
-		blind = blind || alert.Name == api.AlertNoLeader && alert.Peer == h.deps.Self
-		r := open[nameOf(alert)]
+		noLeader = noLeader || alert.Name == api.AlertNoLeader && alert.Peer == h.deps.Self
+		r := open[alertKey(alert)]
 		if r == nil {
 			r = &record{}
 			h.records = append(h.records, r)
-			h.tell(slog.LevelWarn, "alert", alert)
+			h.logOwn(slog.LevelWarn, "alert", alert)
 			changed = true
 		} else {
 			alert.TriggeredAt, alert.Expire = r.TriggeredAt, r.Expire
-			delete(open, nameOf(alert))
+			delete(open, alertKey(alert))
 		}
-		r.Alert, r.missed = alert, time.Time{}
+		r.Alert, r.absentSince = alert, time.Time{}
 	}
 	for _, r := range open {
 		switch {
-		case blind && r.Peer != h.deps.Self:
-		case r.missed.IsZero():
-			r.missed = now
-		case now.Sub(r.missed) >= lingers:
-			ended := r.missed
+		case noLeader && r.Peer != h.deps.Self:
+		case r.absentSince.IsZero():
+			r.absentSince = now
+		case now.Sub(r.absentSince) >= resolveDelay:
+			ended := r.absentSince
 			r.EndedAt = &ended
-			h.tell(slog.LevelInfo, "alert is over", r.Alert)
+			h.logOwn(slog.LevelInfo, "alert resolved", r.Alert)
 			changed = true
 		}
 	}
 	if changed {
 		h.records = h.records[max(0, len(h.records)-maxRecords):]
-		h.write()
+		h.save()
 	}
 }
 
-// nameOf tells alerts apart. One that the leader raises is the same one when the next
-// leader does.
-func nameOf(a api.Alert) string {
+// alertKey identifies an alert. An alert raised by the leader keeps its key across leader changes.
+func alertKey(a api.Alert) string {
 	by := string(a.Peer)
 	if api.RaisedByLeader(a.Name) {
 		by = ""
@@ -163,15 +160,15 @@ func nameOf(a api.Alert) string {
 	return a.Name + "\x00" + by + "\x00" + a.Subject
 }
 
-// tell logs what this peer itself raises: the others do so with theirs.
-func (h *History) tell(level slog.Level, text string, a api.Alert) {
+// logOwn logs an alert if it is this peer's. Other peers log their own.
+func (h *History) logOwn(level slog.Level, text string, a api.Alert) {
 	if a.Peer == h.deps.Self {
 		h.deps.Logger.Log(context.Background(), level, text, "name", a.Name, "subject", a.Subject, "message", a.Message)
 	}
 }
 
-// write replaces the file. Under mu.
-func (h *History) write() {
+// save atomically replaces the file. The caller holds h.mu.
+func (h *History) save() {
 	if h.path == "" {
 		return
 	}
@@ -184,6 +181,6 @@ func (h *History) write() {
 		err = atomicfile.ReplacePrivate(h.path, data)
 	}
 	if err != nil {
-		h.deps.Logger.Warn("the history of alerts is not written", "file", h.path, "err", err)
+		h.deps.Logger.Warn("cannot write the alert history", "file", h.path, "err", err)
 	}
 }

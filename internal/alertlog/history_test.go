@@ -52,9 +52,9 @@ func alert(name string, of peer.ID) api.Alert {
 // goOn lets time pass with other alerts than before.
 func (s *scene) goOn(d time.Duration, alerts ...api.Alert) {
 	s.alerts = alerts
-	for range d / lookEvery {
-		time.Sleep(lookEvery)
-		s.look()
+	for range d / pollInterval {
+		time.Sleep(pollInterval)
+		s.poll()
 	}
 }
 
@@ -141,8 +141,8 @@ func TestHistoryIsBounded(t *testing.T) {
 		for i := range maxRecords + 10 {
 			many = append(many, api.Alert{Name: api.AlertDamage, Peer: other, Subject: fmt.Sprint(i)})
 		}
-		s.goOn(lookEvery, many...)
-		s.goOn(lookEvery, alert(api.AlertPing, other))
+		s.goOn(pollInterval, many...)
+		s.goOn(pollInterval, alert(api.AlertPing, other))
 		if got := s.Records(); len(got) != maxRecords || got[0].Name != api.AlertPing {
 			t.Errorf("%d records, the first %+v", len(got), got[0])
 		}

@@ -1,2 +1,3 @@
-// Package proof shows that a peer has the blocks of a pin, also to those who were not there.
+// Package proof creates and verifies storage proofs. A nonce selects a sample of a pin's blocks,
+// and the holder signs a hash of them. Anyone can verify the result offline.
 package proof

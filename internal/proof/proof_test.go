@@ -50,15 +50,15 @@ func (s *store) link(to ...cid.Cid) cid.Cid {
 
 // tree is a root with branches of leaves.
 func (s *store) tree(branches, leaves int) (root cid.Cid) {
-	var below []cid.Cid
+	var links []cid.Cid
 	for b := range branches {
 		var ends []cid.Cid
 		for l := range leaves {
 			ends = append(ends, s.put(multicodec.Raw, fmt.Appendf(nil, "leaf %d of %d", l, b)))
 		}
-		below = append(below, s.link(ends...))
+		links = append(links, s.link(ends...))
 	}
-	return s.link(below...)
+	return s.link(links...)
 }
 
 var errMissing = errors.New("it is not there")
@@ -233,14 +233,14 @@ func TestSampleMeetsAll(t *testing.T) {
 // The check of a report ends soon, whoever made it.
 func TestVerifyIsBounded(t *testing.T) {
 	s := newStore()
-	slow := s.put(multicodec.DagJson, []byte("["+strings.Repeat("[],", maxLinked/3)+"0]"))
+	slow := s.put(multicodec.DagJson, []byte("["+strings.Repeat("[],", maxLinkedBlockSize/3)+"0]"))
 	p := api.Proof{Cid: api.NewCid(slow), Mode: api.ModeRecursive, Nonce: nonce, Blocks: []api.ProofBlock{{Cid: api.NewCid(slow), Data: s.blocks[slow]}}}
 	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "for links") {
 		t.Errorf("a block that takes long: %v", err)
 	}
-	large := s.put(multicodec.Raw, make([]byte, 2*maxLinked))
+	large := s.put(multicodec.Raw, make([]byte, 2*maxLinkedBlockSize))
 	p.Cid, p.Blocks = api.NewCid(large), []api.ProofBlock{{Cid: api.NewCid(large), Data: s.blocks[large]}}
-	for n := range maxHashed/(2*maxLinked) + 1 {
+	for n := range maxHashedBytes/(2*maxLinkedBlockSize) + 1 {
 		p.Peers = append(p.Peers, api.PeerProof{Peer: peer.ID(fmt.Sprint("peer ", n))})
 	}
 	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "names 1025 peers") {
@@ -259,9 +259,9 @@ func TestSampleIsBounded(t *testing.T) {
 	for range 1000 {
 		end = chain.link(end)
 	}
-	var below []cid.Cid
+	var links []cid.Cid
 	for n := range byte(64) {
-		below = append(below, large.link(large.put(multicodec.Raw, bytes.Repeat([]byte{n}, 5<<20))))
+		links = append(links, large.link(large.put(multicodec.Raw, bytes.Repeat([]byte{n}, 5<<20))))
 	}
 	for what, test := range map[string]struct {
 		s           *store
@@ -270,7 +270,7 @@ func TestSampleIsBounded(t *testing.T) {
 		blocks, min int
 	}{
 		"a chain":        {chain, end, api.ModeRecursive, maxDepth, maxDepth},
-		"large blocks":   {large, large.link(below...), api.ModeRecursive, 6, 5},
+		"large blocks":   {large, large.link(links...), api.ModeRecursive, 6, 5},
 		"a direct pin":   {chain, end, api.ModeDirect, 1, 1},
 		"a block alone":  {large, large.put(multicodec.Raw, []byte("x")), api.ModeRecursive, 1, 1},
 		"what is no DAG": {large, large.put(multicodec.DagPb, []byte("x")), api.ModeRecursive, 1, 1},
@@ -298,7 +298,7 @@ func TestLower(t *testing.T) {
 	}
 	asked := store{blocks: s.blocks, reads: map[cid.Cid]int{}}
 	for range 1000 {
-		from, err := Lower(t.Context(), end, s.read)
+		from, err := RandomStart(t.Context(), end, s.read)
 		if err != nil || !from.Defined() {
 			t.Fatal(from, err)
 		}
@@ -309,7 +309,7 @@ func TestLower(t *testing.T) {
 	if len(asked.reads) != len(s.blocks) {
 		t.Errorf("%d of %d blocks were ever asked for", len(asked.reads), len(s.blocks))
 	}
-	if from, err := Lower(t.Context(), s.tree(3, 3), s.read); err != nil || from.Defined() {
+	if from, err := RandomStart(t.Context(), s.tree(3, 3), s.read); err != nil || from.Defined() {
 		t.Errorf("a sample comes to the end of a tree, and it is asked from %s on, %v", from, err)
 	}
 }

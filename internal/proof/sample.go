@@ -13,24 +13,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// What a question costs at most: the blocks on so many ways from the root down.
+// Limits on the size of a sample.
 const (
-	ways     = 4
-	maxDepth = 32      // blocks of one way
-	maxBytes = 8 << 20 // of all; the block that reaches it is the last
+	numPaths = 4
+	maxDepth = 32      // blocks per path
+	maxBytes = 8 << 20 // total; the block that reaches the limit is included
 )
 
-// Sample reads the blocks of a pin that a nonce chooses: from the root down, as far as the
-// pin goes, at each block one of its links, four times. Who does not have the whole pin cannot know which
-// these will be. A block that is met again comes once. An error is that of read.
+// Sample reads the blocks that nonce selects: numPaths paths from root down to the pin's depth,
+// following one link at each block. A peer without a complete copy cannot predict them. Each block
+// is returned once. Errors come from read.
 func Sample(ctx context.Context, root cid.Cid, mode api.PinMode, nonce string, read func(context.Context, cid.Cid) ([]byte, error)) ([]api.ProofBlock, error) {
 	var out []api.ProofBlock
-	known := map[cid.Cid][]cid.Cid{} // what the blocks lead to
+	known := map[cid.Cid][]cid.Cid{} // links of the blocks read so far
 	size, depth := 0, mode.MaxDepth()
-	for way := range ways {
+	for path := range numPaths {
 		for at, level := root, 0; level < maxDepth; level++ {
-			below, met := known[at]
-			if !met {
+			links, seen := known[at]
+			if !seen {
 				if size >= maxBytes {
 					return out, nil
 				}
@@ -41,20 +41,20 @@ func Sample(ctx context.Context, root cid.Cid, mode api.PinMode, nonce string, r
 				size += len(data)
 				out = append(out, api.ProofBlock{Cid: api.NewCid(at), Data: data})
 				if depth != 0 {
-					below, _, _ = dag.Decode(at, data) // where nothing can be read a way ends, for everybody who looks
+					links, _, _ = dag.Decode(at, data) // an undecodable block ends the path, for prover and verifier alike
 				}
-				known[at] = below
+				known[at] = links
 			}
-			if len(below) == 0 || level == depth {
+			if len(links) == 0 || level == depth {
 				break
 			}
-			at = below[choose(nonce, way, level, len(below))]
+			at = links[choose(nonce, path, level, len(links))]
 		}
 	}
 	return out, nil
 }
 
-// readOne reads a block, unless the CID itself is all of it.
+// readOne reads a block, or takes it from an identity CID.
 func readOne(ctx context.Context, c cid.Cid, read func(context.Context, cid.Cid) ([]byte, error)) ([]byte, error) {
 	if hash, err := multihash.Decode(c.Hash()); err == nil && hash.Code == multihash.IDENTITY {
 		return hash.Digest, nil
@@ -62,14 +62,14 @@ func readOne(ctx context.Context, c cid.Cid, read func(context.Context, cid.Cid)
 	return read(ctx, c)
 }
 
-// choose is a number below n that follows from the nonce.
-func choose(nonce string, way, level, n int) int {
-	sum := sha256.Sum256(append([]byte(nonce), byte(way), byte(level)))
+// choose derives a number below n from the nonce.
+func choose(nonce string, path, level, n int) int {
+	sum := sha256.Sum256(append([]byte(nonce), byte(path), byte(level)))
 	return int(binary.BigEndian.Uint64(sum[:8]) % uint64(n))
 }
 
-// digest stands for some blocks, read for a nonce by one peer: nobody can use what
-// another has answered.
+// digest hashes the sampled blocks with the nonce and the peer's ID, so that no peer can reuse
+// another's answer.
 func digest(nonce string, by peer.ID, blocks []api.ProofBlock) []byte {
 	sum := sha256.New()
 	part := func(data []byte) {

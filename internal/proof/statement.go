@@ -12,31 +12,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Statement is what a peer signs: that it has read the blocks of a pin that a nonce
-// chose.
+// Statement is a peer's signed claim to have read the blocks that a nonce selected.
 type Statement struct {
 	Cid    api.Cid     `json:"cid"`
 	Mode   api.PinMode `json:"mode"`
 	Nonce  string      `json:"nonce"`
 	Digest []byte      `json:"digest"`
-	At     time.Time   `json:"at"`               // by the peer's clock
-	Blocks uint64      `json:"blocks,omitempty"` // of the whole pin, as it was fetched
+	At     time.Time   `json:"at"`               // the signer's clock
+	Blocks uint64      `json:"blocks,omitempty"` // of the entire pin, counted when it was fetched
 	Bytes  uint64      `json:"bytes,omitempty"`
 }
 
-// Domain keeps signatures of statements apart from all others of the same key.
+// Domain implements record.Record. It separates these signatures from other uses of the key.
 func (s *Statement) Domain() string { return "holdfast-proof" }
 
-// Codec names the form of a statement.
+// Codec implements record.Record.
 func (s *Statement) Codec() []byte { return []byte("/holdfast/proof/1") }
 
-// MarshalRecord writes a statement.
+// MarshalRecord implements record.Record.
 func (s *Statement) MarshalRecord() ([]byte, error) { return json.Marshal(s) }
 
-// UnmarshalRecord reads one.
+// UnmarshalRecord implements record.Record.
 func (s *Statement) UnmarshalRecord(data []byte) error { return json.Unmarshal(data, s) }
 
-// Sign states that the blocks of a sample were read here. It fills in the digest.
+// Sign sets the statement's digest from blocks and returns the signed envelope.
 func Sign(key crypto.PrivKey, s Statement, blocks []api.ProofBlock) ([]byte, error) {
 	by, err := peer.IDFromPrivateKey(key)
 	if err != nil {
@@ -50,21 +49,21 @@ func Sign(key crypto.PrivKey, s Statement, blocks []api.ProofBlock) ([]byte, err
 	return envelope.Marshal()
 }
 
-// open reads a statement and tells who has signed it.
-func open(signed []byte) (by peer.ID, s Statement, err error) {
+// openStatement verifies a signed statement and returns it with its signer.
+func openStatement(signed []byte) (by peer.ID, s Statement, err error) {
 	envelope, err := record.ConsumeTypedEnvelope(signed, &s)
 	if err != nil {
-		return "", s, api.Errorf(api.CodeInvalid, "the signature is wrong: %w", err)
+		return "", s, api.Errorf(api.CodeInvalid, "invalid signature: %w", err)
 	}
 	if by, err = peer.IDFromPublicKey(envelope.PublicKey); err != nil {
-		return "", s, api.Errorf(api.CodeInvalid, "the key is none: %w", err)
+		return "", s, api.Errorf(api.CodeInvalid, "invalid public key: %w", err)
 	}
 	return by, s, nil
 }
 
-// ModeOf returns the mode of the pin that a statement is about; "": it is no statement.
+// ModeOf returns the pin mode of a signed statement, or "" if the statement is invalid.
 func ModeOf(signed []byte) api.PinMode {
-	_, s, err := open(signed)
+	_, s, err := openStatement(signed)
 	if mode, unknown := api.ParsePinMode(string(s.Mode)); err != nil || unknown != nil || mode != s.Mode {
 		return ""
 	}

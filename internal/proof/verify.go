@@ -13,55 +13,52 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// What the check of a report costs at most, whoever made it: some seconds.
+// Limits that keep the verification of an untrusted proof to a few seconds.
 const (
-	// maxLinked is the size of a block whose links are read: more is not exchanged between
-	// peers, so none of an honest report has it. Blocks of JSON and CBOR can be made so that
-	// each byte of them takes long.
-	maxLinked = 2 << 20
-	// maxHashed is how many bytes are hashed for the statements: each peer signs the blocks
-	// anew.
-	maxHashed = 4 << 30
+	// maxLinkedBlockSize limits blocks that are decoded for links, because crafted JSON or CBOR is slow
+	// to decode. Peers do not exchange larger blocks, so no honest proof has one.
+	maxLinkedBlockSize = 2 << 20
+	// maxHashedBytes limits the total hashing. The blocks are hashed once per peer.
+	maxHashedBytes = 4 << 30
 )
 
-// Verify checks a proof, and asks nobody. It returns what is true of each peer in it.
-// The error is invalid when the proof is not about the content of its CID, its blocks are
-// not those that its nonce chooses, or it names a peer twice: then it says nothing of any.
+// Verify checks a proof offline and returns a result for each peer in it. It fails with code
+// invalid if the blocks do not match their CIDs or the nonce's selection, or a peer is listed twice.
 func Verify(p api.Proof) ([]api.Proven, error) {
 	if err := (api.Challenge{Nonce: p.Nonce}).Validate(); err != nil {
 		return nil, err
 	}
 	if !p.Cid.Defined() {
-		return nil, api.Errorf(api.CodeInvalid, "the proof does not say of what: its cid is missing")
+		return nil, api.Errorf(api.CodeInvalid, "the proof has no cid")
 	}
 	if mode, err := api.ParsePinMode(string(p.Mode)); err != nil || mode != p.Mode {
-		return nil, api.Errorf(api.CodeInvalid, "the proof is of a pin in mode %q, which there is not", p.Mode)
+		return nil, api.Errorf(api.CodeInvalid, "the proof has unknown pin mode %q", p.Mode)
 	}
 	named := map[peer.ID]bool{}
 	for _, one := range p.Peers {
 		if named[one.Peer] {
-			return nil, api.Errorf(api.CodeInvalid, "the proof names %s twice, as if it were two peers", one.Peer)
+			return nil, api.Errorf(api.CodeInvalid, "the proof lists peer %s twice", one.Peer)
 		}
 		named[one.Peer] = true
 	}
-	there := map[cid.Cid][]byte{}
+	provided := map[cid.Cid][]byte{}
 	for _, block := range p.Blocks {
 		if !block.Cid.Defined() {
-			return nil, api.Errorf(api.CodeInvalid, "a block of the proof has no CID")
+			return nil, api.Errorf(api.CodeInvalid, "a block in the proof has no CID")
 		}
 		sum, err := block.Cid.Prefix().Sum(block.Data)
 		if err != nil || !sum.Equals(block.Cid.Cid) {
-			return nil, api.Errorf(api.CodeInvalid, "the bytes of block %s are not those of its CID", block.Cid)
+			return nil, api.Errorf(api.CodeInvalid, "the data of block %s does not match its CID", block.Cid)
 		}
-		if block.Cid.Type() != cid.Raw && len(block.Data) > maxLinked {
-			return nil, api.Errorf(api.CodeInvalid, "block %s has %d bytes, and at most %d are looked through for links, which could take for ever", block.Cid, len(block.Data), maxLinked)
+		if block.Cid.Type() != cid.Raw && len(block.Data) > maxLinkedBlockSize {
+			return nil, api.Errorf(api.CodeInvalid, "block %s has %d bytes; the limit for a block with links is %d", block.Cid, len(block.Data), maxLinkedBlockSize)
 		}
-		there[block.Cid.Cid] = block.Data
+		provided[block.Cid.Cid] = block.Data
 	}
 	blocks, err := Sample(context.Background(), p.Cid.Cid, p.Mode, p.Nonce, func(_ context.Context, c cid.Cid) ([]byte, error) {
-		data, ok := there[c]
+		data, ok := provided[c]
 		if !ok {
-			return nil, api.Errorf(api.CodeInvalid, "block %s is missing, which the nonce chooses", c)
+			return nil, api.Errorf(api.CodeInvalid, "block %s is selected by the nonce but missing from the proof", c)
 		}
 		return data, nil
 	})
@@ -72,52 +69,52 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 	for _, block := range blocks {
 		size += len(block.Data)
 	}
-	if most := maxHashed / int64(max(size, 1)); int64(len(p.Peers)) > most {
-		return nil, api.Errorf(api.CodeInvalid, "the proof names %d peers, and with blocks of %d bytes at most %d are checked", len(p.Peers), size, most)
+	if maxPeers := maxHashedBytes / int64(max(size, 1)); int64(len(p.Peers)) > maxPeers {
+		return nil, api.Errorf(api.CodeInvalid, "the proof lists %d peers; with %d bytes of blocks at most %d can be verified", len(p.Peers), size, maxPeers)
 	}
-	out, less := make([]api.Proven, len(p.Peers)), partly(p.Mode, blocks)
+	out, note := make([]api.Proven, len(p.Peers)), coverageNote(p.Mode, blocks)
 	for i, one := range p.Peers {
-		if out[i] = verify(p, one, blocks); out[i].Error == "" {
-			out[i].Partly = less
+		if out[i] = verifyPeer(p, one, blocks); out[i].Error == "" {
+			out[i].Partly = note
 		}
 	}
 	return out, nil
 }
 
-// partly says why some blocks do not stand for all that is below the root; "": they do.
-func partly(mode api.PinMode, blocks []api.ProofBlock) string {
+// coverageNote explains why a sample does not cover the entire DAG, or returns "" if it does.
+func coverageNote(mode api.PinMode, blocks []api.ProofBlock) string {
 	if mode == api.ModeDirect {
-		return "a direct pin is the one block of its CID, without what is below it"
+		return "a direct pin covers only its root block"
 	}
 	if depth := mode.MaxDepth(); depth > 0 {
-		return fmt.Sprintf("the pin keeps what is at most %d levels below its root, and no more", depth)
+		return fmt.Sprintf("the pin covers only blocks down to depth %d", depth)
 	}
 	for _, block := range blocks {
 		if dag.CheckCodec(block.Cid.Cid) != nil {
-			return fmt.Sprintf("what is below blocks of codec %s is not looked at", multicodec.Code(block.Cid.Type()))
+			return fmt.Sprintf("links in blocks of codec %s are not followed", multicodec.Code(block.Cid.Type()))
 		}
 	}
 	return ""
 }
 
-func verify(p api.Proof, one api.PeerProof, blocks []api.ProofBlock) api.Proven {
+func verifyPeer(p api.Proof, one api.PeerProof, blocks []api.ProofBlock) api.Proven {
 	out := api.Proven{Cid: p.Cid, Nonce: p.Nonce, Peer: one.Peer, PeerName: one.PeerName, Error: one.Error}
 	if len(one.Statement) == 0 {
 		if out.Error == "" {
-			out.Error = "it has shown nothing"
+			out.Error = "the peer sent no proof"
 		}
 		return out
 	}
-	by, s, err := open(one.Statement)
+	by, s, err := openStatement(one.Statement)
 	switch {
 	case err != nil:
 		out.Error = err.Error()
 	case by != one.Peer:
 		out.Error = "the statement was signed by " + by.String()
 	case !s.Cid.Equals(p.Cid.Cid) || s.Mode != p.Mode || s.Nonce != p.Nonce:
-		out.Error = "the statement is about something else"
+		out.Error = "the statement is for a different CID, mode or nonce"
 	case !bytes.Equal(s.Digest, digest(p.Nonce, by, blocks)):
-		out.Error = "the hash is wrong: it has not read these blocks"
+		out.Error = "digest mismatch: the peer did not read these blocks"
 	default:
 		out.Error, out.At, out.Blocks, out.Bytes = "", &s.At, s.Blocks, s.Bytes
 	}
