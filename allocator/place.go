@@ -375,3 +375,43 @@ func (s *placement) decision() Decision {
 	}
 	return d
 }
+
+// isLeaving reports whether peer i's replica must be replaced.
+func (s *placement) isLeaving(i int) bool {
+	return s.all[i].Leaving || s.all[i].ID == s.Giving || s.doubted(i)
+}
+
+// doubted reports whether peer i failed storage proofs for the pin.
+func (s *placement) doubted(i int) bool { return slices.Contains(s.Doubted, s.all[i].ID) }
+
+// keepLeaving keeps the live replicas that are being replaced and returns their number.
+func (s *placement) keepLeaving() int {
+	before := len(s.chosen)
+	for i := range s.holders {
+		switch c := &s.all[i]; {
+		case !c.Live || s.wasDropped(droppedExcess, i):
+		case s.doubted(i):
+			s.choose(i, keptDoubted)
+		case s.isLeaving(i):
+			s.choose(i, keptLeaving)
+		default:
+			s.choose(i, keptMisplaced)
+		}
+	}
+	return len(s.chosen) - before
+}
+
+// incompleteness ranks a holder: 0 if it is complete or Status is nil, 1 if its status is unknown,
+// 2 if it is incomplete.
+func (s *placement) incompleteness(i int) int {
+	if s.Status == nil {
+		return 0
+	}
+	switch s.Status(s.all[i].ID) {
+	case api.StatusPinned:
+		return 0
+	case api.StatusClusterError, api.StatusUndefined:
+		return 1
+	}
+	return 2
+}

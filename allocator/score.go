@@ -4,8 +4,6 @@ import (
 	"math"
 
 	"github.com/ipfs/go-cid"
-
-	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // score implements weighted rendezvous hashing. u in (0,1) is a hash of content and peer. The
@@ -40,19 +38,4 @@ func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
-}
-
-// incompleteness ranks a holder: 0 if it is complete or Status is nil, 1 if its status is unknown,
-// 2 if it is incomplete.
-func (s *placement) incompleteness(i int) int {
-	if s.Status == nil {
-		return 0
-	}
-	switch s.Status(s.all[i].ID) {
-	case api.StatusPinned:
-		return 0
-	case api.StatusClusterError, api.StatusUndefined:
-		return 1
-	}
-	return 2
 }

@@ -19,8 +19,8 @@ func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport
 	if report.Peer != from {
 		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer may only report about itself", from, report.Peer)
 	}
-	leader, _ := m.leader()
-	members := m.members()
+	leader, _ := m.deps.Leader()
+	members := m.deps.Members()
 	if report.Stopping && slices.Contains(members, from) {
 		m.recordShutdown(report)
 	}
@@ -52,7 +52,7 @@ func (m *Monitor) View() []api.PeerView {
 
 // ViewOf is View for the selected peers only, which avoids copying the others.
 func (m *Monitor) ViewOf(selected func(peer.ID) bool) []api.PeerView {
-	leader, _ := m.leader()
+	leader, _ := m.deps.Leader()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.leading {
@@ -105,7 +105,7 @@ func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) 
 	m.syncMembers(members, now)
 	for id, s := range m.peers {
 		// A peer that announced its shutdown is probably restarting.
-		s.view.Refuses = !s.view.Report.Stopping && m.refuses(id) >= m.cfg.RefusedAfter
+		s.view.Refuses = !s.view.Report.Stopping && m.deps.Refuses(id) >= m.cfg.RefusedAfter
 		switch silent := now.Sub(s.lastReport); {
 		case silent >= m.cfg.DownAfter, s.view.Refuses:
 			s.goodReports = 0
@@ -135,7 +135,8 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 		m.leading, m.peers = true, make(map[peer.ID]*peerStatus)
 		for _, view := range m.digest { // the last leader's view, however old
 			view.Report.Wall, view.Skew = time.Time{}, 0 // unknown until the next report
-			if last := m.shutdowns[view.Report.Peer]; last.process == view.Report.Process && !last.at.IsZero() && now.Sub(last.at) < m.cfg.DownAfter {
+			last := m.shutdowns[view.Report.Peer]
+			if last.process == view.Report.Process && !last.at.IsZero() && now.Sub(last.at) < m.cfg.DownAfter {
 				view.Report.Stopping = true
 			}
 			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
@@ -249,7 +250,7 @@ func (m *Monitor) views(selected func(peer.ID) bool) []api.PeerView {
 		view.Silent = now.Sub(s.lastReport)
 		if wall := view.Report.Wall; !wall.IsZero() && view.Report.Peer != m.cfg.Self {
 			// Advance the reported time by its age and compare it with the current clock, which may just have been set.
-			view.Skew = wall.Add(view.Silent).Sub(m.wall())
+			view.Skew = wall.Add(view.Silent).Sub(m.deps.Wall())
 		}
 		out = append(out, view)
 	}
@@ -277,10 +278,10 @@ func (m *Monitor) emitEvents() {
 		next := m.pendingEvents[0]
 		m.pendingEvents = m.pendingEvents[1:]
 		m.mu.Unlock()
-		m.logger.Info("peer state changed", "peer", next.view.Report.Peer, "state", next.view.State,
+		m.deps.Logger.Info("peer state changed", "peer", next.view.Report.Peer, "state", next.view.State,
 			"before", next.before, "node_error", next.view.Report.NodeError, "refuses", next.view.Refuses)
-		if m.events.StateChanged != nil {
-			m.events.StateChanged(next.view, next.before)
+		if m.deps.Events.StateChanged != nil {
+			m.deps.Events.StateChanged(next.view, next.before)
 		}
 		m.mu.Lock()
 	}

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math/rand/v2"
@@ -59,14 +60,7 @@ type Deps struct {
 // it caches the leader's view. It is safe for concurrent use.
 type Monitor struct {
 	cfg     Config
-	sender  Sender
-	collect func(context.Context) api.PeerReport
-	leader  func() (peer.ID, bool)
-	members func() []peer.ID
-	refuses func(peer.ID) time.Duration
-	events  Events
-	logger  *slog.Logger
-	wall    func() time.Time
+	deps    Deps
 	process uint64        // random ID of this process, sent in reports
 	seq     atomic.Uint64 // sequence number of the last report
 
@@ -108,18 +102,10 @@ type peerStatus struct {
 
 // New returns a Monitor. Call Run to start it. Refuses, Events, Logger and Wall are optional.
 func New(cfg Config, deps Deps) *Monitor {
-	if cfg.Interval == 0 {
-		cfg.Interval = 2 * time.Second
-	}
-	if cfg.SuspectAfter == 0 {
-		cfg.SuspectAfter = 5 * time.Second
-	}
-	if cfg.DownAfter == 0 {
-		cfg.DownAfter = 8 * time.Second
-	}
-	if cfg.RefusedAfter == 0 {
-		cfg.RefusedAfter = 3 * time.Second
-	}
+	cfg.Interval = cmp.Or(cfg.Interval, 2*time.Second)
+	cfg.SuspectAfter = cmp.Or(cfg.SuspectAfter, 5*time.Second)
+	cfg.DownAfter = cmp.Or(cfg.DownAfter, 8*time.Second)
+	cfg.RefusedAfter = cmp.Or(cfg.RefusedAfter, 3*time.Second)
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -129,6 +115,6 @@ func New(cfg Config, deps Deps) *Monitor {
 	if deps.Refuses == nil {
 		deps.Refuses = func(peer.ID) time.Duration { return 0 }
 	}
-	return &Monitor{refuses: deps.Refuses, shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}, process: rand.Uint64(), wall: deps.Wall, cfg: cfg, sender: deps.Sender, collect: deps.Collect, leader: deps.Leader,
-		members: deps.Members, events: deps.Events, logger: deps.Logger, changed: make(chan struct{})}
+	return &Monitor{cfg: cfg, deps: deps, process: rand.Uint64(), changed: make(chan struct{}),
+		shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}}
 }

@@ -32,8 +32,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	)
 	defer func() { cancel() }()
 	for {
-		leader, known := m.leader()
-		members := m.members()
+		leader, known := m.deps.Leader()
+		members := m.deps.Members()
 		now := time.Now()
 		m.mu.Lock()
 		m.discountPause(now)
@@ -78,7 +78,7 @@ const shutdownReportTimeout = time.Second
 // reportShutdown announces a clean shutdown, so that it is not mistaken for a crash. A follower
 // notifies the leader; the leader notifies all possible successors.
 func (m *Monitor) reportShutdown(ctx context.Context) {
-	leader, known := m.leader()
+	leader, known := m.deps.Leader()
 	if !known {
 		return
 	}
@@ -93,7 +93,7 @@ func (m *Monitor) reportShutdown(ctx context.Context) {
 		if id == m.cfg.Self || view.State == api.PeerDown || leader != m.cfg.Self && id != leader {
 			continue
 		}
-		wg.Go(func() { _, _ = m.sender.Report(ctx, id, report) }) // best effort
+		wg.Go(func() { _, _ = m.deps.Sender.Report(ctx, id, report) }) // best effort
 	}
 }
 
@@ -104,12 +104,12 @@ func (m *Monitor) logResult(err error, failing bool, leader peer.ID) bool {
 	case errors.Is(err, context.Canceled):
 		return failing // cancelled because the leader changed
 	case err != nil && !failing:
-		m.logger.Warn("cannot send the health report to the leader; retrying", "leader", leader, "error", err)
+		m.deps.Logger.Warn("cannot send the health report to the leader; retrying", "leader", leader, "error", err)
 	case err == nil && failing:
-		m.logger.Info("health reports reach the leader again", "leader", leader)
+		m.deps.Logger.Info("health reports reach the leader again", "leader", leader)
 	}
-	if err != nil && m.events.ReportFailed != nil {
-		m.events.ReportFailed(err)
+	if err != nil && m.deps.Events.ReportFailed != nil {
+		m.deps.Events.ReportFailed(err)
 	}
 	return err != nil
 }
@@ -118,7 +118,7 @@ func (m *Monitor) logResult(err error, failing bool, leader peer.ID) bool {
 // number never carries older data.
 func (m *Monitor) nextReport(ctx context.Context) api.PeerReport {
 	seq := m.seq.Add(1)
-	report := m.collect(ctx)
+	report := m.deps.Collect(ctx)
 	report.Peer, report.Process, report.Seq = m.cfg.Self, m.process, seq
 	report.Doubled = m.doubled()
 	return report
@@ -132,7 +132,7 @@ func (m *Monitor) report(ctx context.Context, leader peer.ID) error {
 		return err
 	}
 	sent := time.Now()
-	digest, err := m.sender.Report(ctx, leader, report)
+	digest, err := m.deps.Sender.Report(ctx, leader, report)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (m *Monitor) report(ctx context.Context, leader peer.ID) error {
 // Report sends a report immediately, for a change that affects the leader's decisions. It returns
 // no_leader or the error of the call.
 func (m *Monitor) Report(ctx context.Context) error {
-	leader, known := m.leader()
+	leader, known := m.deps.Leader()
 	if !known {
 		return api.Errorf(api.CodeNoLeader, "there is no leader to report to")
 	}

@@ -86,7 +86,7 @@ func Play(cfg Config) (*Cluster, error) {
 	var peers *allocator.Peers
 	for n := range cfg.Pins.Count {
 		if n%snapshotEvery == 0 {
-			peers = c.see(-1)
+			peers = c.snapshot(c.used, -1)
 		}
 		pin := cfg.Pins.At(n)
 		got, err := peers.Place(c.request(pin, nil))
@@ -117,8 +117,6 @@ func (c *Cluster) addUsage(used []uint64, i int32, bytes uint64) {
 }
 
 // snapshot returns the peers with the given usage. lost is the index of a lost peer, or -1.
-func (c *Cluster) see(lost int) *allocator.Peers { return c.snapshot(c.used, lost) }
-
 func (c *Cluster) snapshot(used []uint64, lost int) *allocator.Peers {
 	out := make([]allocator.Candidate, len(c.ids))
 	for i, p := range c.cfg.Peers {
@@ -150,7 +148,7 @@ func (m *Move) finish(all uint64) {
 func (c *Cluster) Lose(lost int) (Move, error) {
 	out := Move{Peer: c.cfg.Peers[lost].Name}
 	used := slices.Clone(c.used)
-	peers, moved := c.see(lost), 0
+	peers, moved := c.snapshot(c.used, lost), 0
 	for n := range c.cfg.Pins.Count {
 		holders := c.holders[n*c.cfg.Replicas : (n+1)*c.cfg.Replicas]
 		if !slices.Contains(holders, int32(lost)) {

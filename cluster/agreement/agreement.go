@@ -2,12 +2,16 @@ package agreement
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -41,13 +45,7 @@ type Deps struct {
 // Agreement is this peer's access to consensus: it proposes commands, forwards requests to the
 // leader and orders reads.
 type Agreement struct {
-	self        peer.ID
-	state       *state.Pinset
-	log         Log
-	remote      Remote
-	logger      *slog.Logger
-	leaderWait  time.Duration
-	holdVersion bool
+	deps        Deps
 	leaderReads *readIndexBatcher // confirms that this peer still leads
 	sharedReads *readIndexBatcher // read indexes for non-members' requests
 
@@ -58,7 +56,65 @@ type Agreement struct {
 
 // New returns an Agreement.
 func New(deps Deps) *Agreement {
-	c := &Agreement{self: deps.Self, state: deps.State, log: deps.Log, remote: deps.Remote, logger: deps.Logger, leaderWait: deps.LeaderWait, holdVersion: deps.HoldVersion}
-	c.leaderReads, c.sharedReads = newReadIndexBatcher(c.log.ReadIndex), newReadIndexBatcher(c.ReadIndex)
+	c := &Agreement{deps: deps}
+	c.leaderReads, c.sharedReads = newReadIndexBatcher(c.deps.Log.ReadIndex), newReadIndexBatcher(c.ReadIndex)
 	return c
+}
+
+// Command is a change to the replicated state.
+type Command interface{ Encode() []byte }
+
+// ErrNothingToDo is returned by a decision that needs no command.
+var ErrNothingToDo = errors.New("nothing to do")
+
+// NotLeader returns the no_leader error of a peer that is not the leader.
+func NotLeader() error { return api.Errorf(api.CodeNoLeader, "this peer is not the leader") }
+
+// Propose commits one command to the log and returns its result.
+func (c *Agreement) Propose(ctx context.Context, cmd Command) (*state.Result, error) {
+	if err := c.Allowed(cmd); err != nil {
+		return nil, err
+	}
+	index, value, err := c.deps.Log.Propose(ctx, cmd.Encode())
+	if err != nil {
+		return nil, err
+	}
+	result, ok := value.(*state.Result)
+	if !ok {
+		return nil, api.Errorf(api.CodeInternal, "unexpected result of type %T from the Raft log", value)
+	}
+	if result.Err != nil {
+		return nil, result.Err
+	}
+	if result.Index == 0 {
+		result.Index = index
+	}
+	return result, nil
+}
+
+// ProposeHere proposes a command if this peer is the leader.
+func (c *Agreement) ProposeHere(ctx context.Context, cmd Command) (*state.Result, error) {
+	if !c.deps.Log.IsLeader() {
+		return nil, NotLeader()
+	}
+	return c.Propose(ctx, cmd)
+}
+
+// Certain confirms leadership before it returns a rejection that is based on the pinset, because a
+// deposed leader could be reading stale state. Confirmations are batched, so it may wait briefly.
+func (c *Agreement) Certain(ctx context.Context, refusal error) error {
+	switch api.CodeOf(refusal) {
+	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected:
+		if _, err := c.leaderReads.get(ctx); err != nil {
+			return err
+		}
+	}
+	return refusal
+}
+
+// NewRequestID returns a random request ID.
+func NewRequestID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
+	return hex.EncodeToString(b[:])
 }

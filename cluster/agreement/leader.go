@@ -36,13 +36,13 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 	var result T
 	var err error
 	ambiguous := false
-	deadline := time.Now().Add(c.leaderWait)
+	deadline := time.Now().Add(c.deps.LeaderWait)
 	for retry := backoff.New(20*time.Millisecond, 500*time.Millisecond); ; {
-		leader, known := c.log.Leader()
+		leader, known := c.deps.Log.Leader()
 		switch {
 		case !known:
 			err = api.Errorf(api.CodeNoLeader, "the cluster has no leader: a majority of the voters must be reachable; check them with 'cluster-ctl peers ls'")
-		case leader == c.self:
+		case leader == c.deps.Self:
 			result, err = here(ctx)
 		default:
 			result, err = forward(ctx, c, leader, there)
@@ -81,7 +81,7 @@ func finalError(ctx context.Context, last error, ambiguous bool) error {
 
 // Leads returns a no_leader error unless this peer is the leader.
 func (c *Agreement) Leads() error {
-	if !c.log.IsLeader() {
+	if !c.deps.Log.IsLeader() {
 		return NotLeader()
 	}
 	return nil
@@ -105,7 +105,7 @@ func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there fun
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for backoff.Sleep(ctx, leaderPollInterval) {
-			if now, known := c.log.Leader(); known && now != leader {
+			if now, known := c.deps.Log.Leader(); known && now != leader {
 				cancel()
 			}
 		}

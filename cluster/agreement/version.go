@@ -20,11 +20,11 @@ func (c *Agreement) Allowed(cmd Command) error {
 }
 
 func (c *Agreement) allows(version uint32) error {
-	if version <= c.state.Version() {
+	if version <= c.deps.State.Version() {
 		return nil
 	}
 	return api.Errorf(api.CodeUnsupported, "this feature needs command version %d, but the cluster uses version %d; "+
-		"upgrade all peers and turn off cluster.hold_version on all of them", version, c.state.Version())
+		"upgrade all peers and turn off cluster.hold_version on all of them", version, c.deps.State.Version())
 }
 
 // AllowsOptions rejects pin options that are newer than the cluster's command version. The
@@ -43,15 +43,15 @@ func (c *Agreement) AllowsOptions(ctx context.Context, options api.PinOptions) e
 // Offered returns the highest command version that this peer allows. With HoldVersion it is the
 // current version, so that no leader of any release raises it.
 func (c *Agreement) Offered() uint32 {
-	if c.holdVersion {
-		return c.state.Version()
+	if c.deps.HoldVersion {
+		return c.deps.State.Version()
 	}
-	return c.state.Known()
+	return c.deps.State.Known()
 }
 
 // MinVersion returns the highest command version that all members offer.
 func (c *Agreement) MinVersion() (uint32, error) {
-	members, err := c.state.Members()
+	members, err := c.deps.State.Members()
 	if err != nil || len(members) == 0 {
 		return 1, err
 	}
@@ -66,15 +66,15 @@ func (c *Agreement) MinVersion() (uint32, error) {
 func (c *Agreement) RaiseVersion(ctx context.Context) {
 	version, err := c.MinVersion()
 	if err != nil {
-		c.logger.Error("cannot read the member list", "err", err)
+		c.deps.Logger.Error("cannot read the member list", "err", err)
 		return
 	}
-	if version <= c.state.Version() {
+	if version <= c.deps.State.Version() {
 		return
 	}
 	if _, err := c.Propose(ctx, state.RaiseVersionCommand{Version: version}); err != nil {
-		c.logger.Warn("cannot raise the command version", "version", version, "err", err)
+		c.deps.Logger.Warn("cannot raise the command version", "version", version, "err", err)
 		return
 	}
-	c.logger.Info("raised the command version: all peers support it", "version", version)
+	c.deps.Logger.Info("raised the command version: all peers support it", "version", version)
 }

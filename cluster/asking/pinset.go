@@ -1,6 +1,7 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
@@ -49,17 +50,7 @@ func (c *Pinset) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
 
 // Allocations streams the pins that filter selects, ordered by CID bytes.
 func (c *Pinset) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
-	return func(yield func(api.Pin, error) bool) {
-		c.agreement.CatchUp(ctx)
-		for pin, err := range c.state.Select(ctx, filter) {
-			if err == nil {
-				err = ctx.Err()
-			}
-			if !yield(pin, err) || err != nil {
-				return
-			}
-		}
-	}
+	return c.stream(ctx, filter, c.state.Select)
 }
 
 // Count returns the number of pins that filter selects, ignoring After and Limit.
@@ -71,13 +62,17 @@ func (c *Pinset) Count(ctx context.Context, filter api.PinFilter) (uint64, error
 // Newest streams the pins that filter selects, newest first, ignoring After. It suits time ranges
 // and filters that match most pins.
 func (c *Pinset) Newest(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
+	return c.stream(ctx, filter, c.state.Newest)
+}
+
+type pinLister func(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
+
+// stream waits for this peer's own writes and then yields from list until an error or cancellation.
+func (c *Pinset) stream(ctx context.Context, filter api.PinFilter, list pinLister) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		c.agreement.CatchUp(ctx)
-		for pin, err := range c.state.Newest(ctx, filter) {
-			if err == nil {
-				err = ctx.Err()
-			}
-			if !yield(pin, err) || err != nil {
+		for pin, err := range list(ctx, filter) {
+			if err = cmp.Or(err, ctx.Err()); !yield(pin, err) || err != nil {
 				return
 			}
 		}

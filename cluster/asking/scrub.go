@@ -2,8 +2,12 @@ package asking
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -30,7 +34,7 @@ func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub
 	var wg sync.WaitGroup
 	for i, member := range members {
 		wg.Go(func() {
-			if out[i], failed[i] = c.scrubPeer(ctx, member, req); failed[i] != nil {
+			if out[i], failed[i] = callPeer(ctx, c.peers, member, req, c.local.LocalScrub, c.remote.Scrub); failed[i] != nil {
 				out[i] = api.Scrub{Error: failed[i].Error()}
 			}
 			out[i].Peer, out[i].PeerName = member, c.peers.NameOf(member)
@@ -43,13 +47,48 @@ func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub
 	return out, nil
 }
 
-func (c *Statuses) scrubPeer(ctx context.Context, member peer.ID, req api.ScrubRequest) (out api.Scrub, err error) {
-	if member == c.cfg.Self {
-		return c.local.LocalScrub(ctx, req)
+// Recover makes the holders of a failed pin retry it now.
+func (c *Statuses) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	return c.callHolders(ctx, id, local, c.local.LocalRecover, c.remote.Recover)
+}
+
+// RecoverAll makes the peers retry their failed pins now and streams the pins they queued. A peer's
+// failure does not stop the others; errors are yielded last.
+func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		members := []peer.ID{c.cfg.Self}
+		if !local {
+			members = c.peers.Members()
+		}
+		var failed []error
+		for _, member := range members {
+			items, begun := c.local.LocalRecoverAll(ctx), time.Now()
+			if member != c.cfg.Self {
+				if err := c.peers.Reachable(member); err != nil {
+					c.logger.Warn("recover skipped an unreachable peer", "peer", member, "err", err)
+					continue
+				}
+				items = c.remote.RecoverAll(ctx, member)
+			}
+			for info, err := range items {
+				if err != nil {
+					c.peers.Unanswered(ctx, member, begun, err)
+					failed = append(failed, fmt.Errorf("peer %s (%s): %w", c.peers.NameOf(member), member, err))
+					break
+				}
+				pin, exists := c.pinOf(info.Cid)
+				if exists {
+					info.PinInfoShort = c.adjustForLag(member, pin, info)
+				}
+				global := pin.GlobalInfo()
+				global.PeerMap[member.String()] = info.PinInfoShort
+				if !yield(global, nil) {
+					return
+				}
+			}
+		}
+		if err := errors.Join(failed...); err != nil {
+			yield(api.GlobalPinInfo{}, err)
+		}
 	}
-	err = c.peers.Ask(ctx, member, func() error {
-		out, err = c.remote.Scrub(ctx, member, req)
-		return err
-	})
-	return out, err
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"iter"
 	"maps"
-	"sync"
+	"slices"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
@@ -59,91 +57,142 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 	}
 }
 
-// StatusOf fetches the statuses of pins from all peers in parallel, under one deadline. Statuses
-// that q.Filter does not select are omitted.
-func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
-	if len(pins) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
-	defer cancel()
-	members := []peer.ID{c.cfg.Self}
-	if !q.Local {
-		members = c.peers.Members()
-	}
-	reported := make([]map[string]api.PinInfo, len(members))
-	failed := make([]error, len(members))
-	var wg sync.WaitGroup
-	for i, member := range members {
-		wg.Go(func() { reported[i], failed[i] = c.fetchStatuses(ctx, member, pins) })
-	}
-	wg.Wait()
-	// Look up each member's name and addresses once, not per pin.
-	remote := make([]api.PinInfoShort, len(members))
-	for i, member := range members {
-		remote[i] = c.localView(member, api.StatusRemote, time.Time{}, "")
-	}
-	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
-	for _, pin := range pins {
-		global := pin.GlobalInfo()
-		for i, member := range members {
-			short := api.PinInfoShort{}
-			info, known := reported[i][pin.Cid.KeyString()]
-			switch {
-			case known:
-				short = c.adjustForLag(member, pin, info)
-			case !pin.AllocatedTo(member):
-				short = remote[i]
-				short.Timestamp = pin.Timestamp
-			case failed[i] != nil:
-				short = remote[i]
-				short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed[i].Error()
-			default: // committed, but not yet seen by the peer's tracker
-				short = remote[i]
-				short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
-			}
-			global.PeerMap[member.String()] = short
+// statusStuck is StatusAll for a filter that includes api.StatusStuck. That is a property of all
+// holders of a pin together, so every status is read and the filter is applied here.
+func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		if q.Local {
+			yield(api.GlobalPinInfo{}, api.Errorf(api.CodeInvalid, "the filter 'stuck' needs the status of every holder and cannot be combined with 'local'"))
+			return
 		}
-		maps.DeleteFunc(global.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
-		if peers.Mark(global, doubts); len(global.PeerMap) > 0 {
-			out = append(out, global)
-		}
-	}
-	return out
-}
-
-// fetchStatuses returns one peer's statuses for pins, keyed by Cid.KeyString. On error it also
-// returns those received so far.
-func (c *Statuses) fetchStatuses(ctx context.Context, member peer.ID, pins []api.Pin) (map[string]api.PinInfo, error) {
-	query := api.StatusQuery{SignedOnce: true}
-	for _, pin := range pins {
-		query.Cids = append(query.Cids, pin.Cid)
-	}
-	out, identity := map[string]api.PinInfo{}, peerIdentity{}
-	collect := func(items iter.Seq2[api.PinInfo, error]) error {
-		for info, err := range items {
+		all, sent := q, 0
+		all.Filter, all.Limit = api.StatusUndefined, 0
+		for info, err := range c.StatusAll(ctx, all) {
 			if err != nil {
-				return err
+				yield(api.GlobalPinInfo{}, err)
+				return
 			}
-			identity.restore(&info.PinInfoShort)
-			out[info.Cid.KeyString()] = info
+			shown := q.Filter
+			if c.isStuck(info) {
+				shown |= unfinished | api.StatusClusterError | api.StatusPinned
+				addRemovedHolders(info)
+			}
+			maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(shown) })
+			if len(info.PeerMap) == 0 {
+				continue
+			}
+			if sent++; !yield(info, nil) || sent == q.Limit {
+				return
+			}
 		}
-		return nil
 	}
-	if member == c.cfg.Self {
-		return out, collect(c.local.LocalStatusAll(ctx, query))
-	}
-	err := c.peers.Ask(ctx, member, func() error { return collect(c.remote.StatusAll(ctx, member, query)) })
-	return out, err
 }
 
-// StatusesAt streams one peer's statuses, ordered by CID bytes.
-func (c *Statuses) StatusesAt(ctx context.Context, member peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
-	if member == c.cfg.Self {
-		return c.local.LocalStatusAll(ctx, q)
+// isStuck is false for a CID that is not in the pinset.
+func (c *Statuses) isStuck(info api.GlobalPinInfo) bool {
+	if !info.Stuck(time.Now()) {
+		return false
 	}
-	if err := c.peers.Reachable(member); err != nil {
-		return func(yield func(api.PinInfo, error) bool) { yield(api.PinInfo{}, err) }
+	_, exists := c.pinOf(info.Cid)
+	return exists
+}
+
+// addRemovedHolders adds a status for each holder that is no longer a member.
+func addRemovedHolders(info api.GlobalPinInfo) {
+	for _, id := range info.Allocations {
+		if _, member := info.PeerMap[id.String()]; !member {
+			info.PeerMap[id.String()] = api.PinInfoShort{Status: api.StatusClusterError, Timestamp: time.Now(), Error: "the peer was removed from the cluster"}
+		}
 	}
-	return c.remote.StatusAll(ctx, member, q)
+}
+
+// StatusAll streams the statuses that q selects, ordered by CID bytes. It merges the peers' ordered
+// streams in constant memory.
+func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	if q.Filter&api.StatusStuck != 0 {
+		return c.statusStuck(ctx, q)
+	}
+	if len(q.Cids) > 0 {
+		return c.statusEach(ctx, q)
+	}
+	if !q.Pins.SelectsAll() {
+		return c.statusSelected(ctx, q)
+	}
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		c.agreement.CatchUp(ctx)
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		m := c.newMerge(ctx, q)
+		defer m.stop()
+		doubts := c.peers.Doubts()
+		for sent := 0; q.Limit == 0 || sent < q.Limit; {
+			info, ok, err := m.next(ctx)
+			if err != nil {
+				yield(api.GlobalPinInfo{}, err)
+				return
+			}
+			if !ok {
+				return
+			}
+			if len(info.PeerMap) == 0 {
+				continue
+			}
+			if peers.Mark(info, doubts); !yield(info, nil) {
+				return
+			}
+			sent++
+		}
+	}
+}
+
+// statusEach streams the statuses of q.Cids, fetched in batches.
+func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		c.agreement.CatchUp(ctx)
+		for cids := range slices.Chunk(q.Cids, statusBatch) {
+			infos, err := c.statusOfEach(ctx, cids, q)
+			if err != nil {
+				yield(api.GlobalPinInfo{}, err)
+				return
+			}
+			for _, id := range cids {
+				if info, ok := infos[id.KeyString()]; ok && !yield(info, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// statusOfEach returns the statuses that q selects, keyed by Cid.KeyString. CIDs that are not in
+// the pinset are rare and are fetched one by one.
+func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery) (map[string]api.GlobalPinInfo, error) {
+	out := map[string]api.GlobalPinInfo{}
+	var pins []api.Pin
+	for _, id := range cids {
+		pin, exists, err := c.state.Get(id.Cid)
+		switch {
+		case err != nil:
+			return nil, err
+		case exists && len(cids) > 1:
+			if q.Pins.Selects(pin) {
+				pins = append(pins, pin)
+			}
+			continue
+		case !q.Pins.SelectsAll() && !(exists && q.Pins.Selects(pin)):
+			continue
+		}
+		info, err := c.Status(ctx, id, q.Local)
+		if err != nil {
+			return nil, err
+		}
+		maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
+		if len(info.PeerMap) > 0 {
+			out[id.KeyString()] = info
+		}
+	}
+	for _, info := range c.StatusOf(ctx, pins, q) {
+		out[info.Cid.KeyString()] = info
+	}
+	return out, nil
 }

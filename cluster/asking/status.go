@@ -2,12 +2,10 @@ package asking
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -69,11 +67,6 @@ func (c *Statuses) Status(ctx context.Context, id api.Cid, local bool) (api.Glob
 	return c.callHolders(ctx, id, local, c.local.LocalStatus, c.remote.Status)
 }
 
-// Recover makes the holders of a failed pin retry it now.
-func (c *Statuses) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return c.callHolders(ctx, id, local, c.local.LocalRecover, c.remote.Recover)
-}
-
 func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
 	callLocal func(context.Context, api.Cid) (api.PinInfo, error),
 	callRemote func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.GlobalPinInfo, error) {
@@ -103,7 +96,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
 			continue
 		}
 		wg.Go(func() {
-			info, err := c.callPeer(ctx, member, id, callLocal, callRemote)
+			info, err := callPeer(ctx, c.peers, member, id, callLocal, callRemote)
 			if err != nil {
 				info.PinInfoShort = c.localView(member, api.StatusClusterError, time.Now(), err.Error())
 			}
@@ -136,18 +129,17 @@ func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInf
 	return answer
 }
 
-func (c *Statuses) callPeer(ctx context.Context, member peer.ID, id api.Cid,
-	callLocal func(context.Context, api.Cid) (api.PinInfo, error),
-	callRemote func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.PinInfo, error) {
-	if member == c.cfg.Self {
-		return callLocal(ctx, id)
+// callPeer passes in to local if member is this peer, and to remote otherwise.
+func callPeer[In, Out any](ctx context.Context, all *peers.Peers, member peer.ID, in In,
+	local func(context.Context, In) (Out, error), remote func(context.Context, peer.ID, In) (Out, error)) (out Out, err error) {
+	if member == all.Self() {
+		return local(ctx, in)
 	}
-	var info api.PinInfo
-	err := c.peers.Ask(ctx, member, func() (err error) {
-		info, err = callRemote(ctx, member, id)
+	err = all.Ask(ctx, member, func() (err error) {
+		out, err = remote(ctx, member, in)
 		return err
 	})
-	return info, err
+	return out, err
 }
 
 // localView builds a status for another peer from local knowledge, without calling it.
@@ -176,138 +168,6 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	return pinned >= pin.Needed()
 }
 
-// StatusAll streams the statuses that q selects, ordered by CID bytes. It merges the peers' ordered
-// streams in constant memory.
-func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
-	if q.Filter&api.StatusStuck != 0 {
-		return c.statusStuck(ctx, q)
-	}
-	if len(q.Cids) > 0 {
-		return c.statusEach(ctx, q)
-	}
-	if !q.Pins.SelectsAll() {
-		return c.statusSelected(ctx, q)
-	}
-	return func(yield func(api.GlobalPinInfo, error) bool) {
-		c.agreement.CatchUp(ctx)
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		m := c.newMerge(ctx, q)
-		defer m.stop()
-		doubts := c.peers.Doubts()
-		for sent := 0; q.Limit == 0 || sent < q.Limit; {
-			info, ok, err := m.next(ctx)
-			if err != nil {
-				yield(api.GlobalPinInfo{}, err)
-				return
-			}
-			if !ok {
-				return
-			}
-			if len(info.PeerMap) == 0 {
-				continue
-			}
-			if peers.Mark(info, doubts); !yield(info, nil) {
-				return
-			}
-			sent++
-		}
-	}
-}
-
-// statusEach streams the statuses of q.Cids, fetched in batches.
-func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
-	return func(yield func(api.GlobalPinInfo, error) bool) {
-		c.agreement.CatchUp(ctx)
-		for cids := range slices.Chunk(q.Cids, statusBatch) {
-			infos, err := c.statusOfEach(ctx, cids, q)
-			if err != nil {
-				yield(api.GlobalPinInfo{}, err)
-				return
-			}
-			for _, id := range cids {
-				if info, ok := infos[id.KeyString()]; ok && !yield(info, nil) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// statusOfEach returns the statuses that q selects, keyed by Cid.KeyString. CIDs that are not in
-// the pinset are rare and are fetched one by one.
-func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery) (map[string]api.GlobalPinInfo, error) {
-	out := map[string]api.GlobalPinInfo{}
-	var pins []api.Pin
-	for _, id := range cids {
-		pin, exists, err := c.state.Get(id.Cid)
-		switch {
-		case err != nil:
-			return nil, err
-		case exists && len(cids) > 1:
-			if q.Pins.Selects(pin) {
-				pins = append(pins, pin)
-			}
-			continue
-		case !q.Pins.SelectsAll() && !(exists && q.Pins.Selects(pin)):
-			continue
-		}
-		info, err := c.Status(ctx, id, q.Local)
-		if err != nil {
-			return nil, err
-		}
-		maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
-		if len(info.PeerMap) > 0 {
-			out[id.KeyString()] = info
-		}
-	}
-	for _, info := range c.StatusOf(ctx, pins, q) {
-		out[info.Cid.KeyString()] = info
-	}
-	return out, nil
-}
-
-// RecoverAll makes the peers retry their failed pins now and streams the pins they queued. A peer's
-// failure does not stop the others; errors are yielded last.
-func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
-	return func(yield func(api.GlobalPinInfo, error) bool) {
-		members := []peer.ID{c.cfg.Self}
-		if !local {
-			members = c.peers.Members()
-		}
-		var failed []error
-		for _, member := range members {
-			items, begun := c.local.LocalRecoverAll(ctx), time.Now()
-			if member != c.cfg.Self {
-				if err := c.peers.Reachable(member); err != nil {
-					c.logger.Warn("recover skipped an unreachable peer", "peer", member, "err", err)
-					continue
-				}
-				items = c.remote.RecoverAll(ctx, member)
-			}
-			for info, err := range items {
-				if err != nil {
-					c.peers.Unanswered(ctx, member, begun, err)
-					failed = append(failed, fmt.Errorf("peer %s (%s): %w", c.peers.NameOf(member), member, err))
-					break
-				}
-				pin, exists := c.pinOf(info.Cid)
-				if exists {
-					info.PinInfoShort = c.adjustForLag(member, pin, info)
-				}
-				global := pin.GlobalInfo()
-				global.PeerMap[member.String()] = info.PinInfoShort
-				if !yield(global, nil) {
-					return
-				}
-			}
-		}
-		if err := errors.Join(failed...); err != nil {
-			yield(api.GlobalPinInfo{}, err)
-		}
-	}
-}
-
 // pinOf returns the pin for id, or a pin with only its CID set and false.
 func (c *Statuses) pinOf(id api.Cid) (api.Pin, bool) {
 	pin, exists, err := c.state.Get(id.Cid)
@@ -315,4 +175,93 @@ func (c *Statuses) pinOf(id api.Cid) (api.Pin, bool) {
 		return api.Pin{Cid: id}, false
 	}
 	return pin, true
+}
+
+// StatusOf fetches the statuses of pins from all peers in parallel, under one deadline. Statuses
+// that q.Filter does not select are omitted.
+func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
+	if len(pins) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	defer cancel()
+	members := []peer.ID{c.cfg.Self}
+	if !q.Local {
+		members = c.peers.Members()
+	}
+	reported := make([]map[string]api.PinInfo, len(members))
+	failed := make([]error, len(members))
+	var wg sync.WaitGroup
+	for i, member := range members {
+		wg.Go(func() { reported[i], failed[i] = c.fetchStatuses(ctx, member, pins) })
+	}
+	wg.Wait()
+	// Look up each member's name and addresses once, not per pin.
+	remote := make([]api.PinInfoShort, len(members))
+	for i, member := range members {
+		remote[i] = c.localView(member, api.StatusRemote, time.Time{}, "")
+	}
+	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
+	for _, pin := range pins {
+		global := pin.GlobalInfo()
+		for i, member := range members {
+			short := api.PinInfoShort{}
+			info, known := reported[i][pin.Cid.KeyString()]
+			switch {
+			case known:
+				short = c.adjustForLag(member, pin, info)
+			case !pin.AllocatedTo(member):
+				short = remote[i]
+				short.Timestamp = pin.Timestamp
+			case failed[i] != nil:
+				short = remote[i]
+				short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed[i].Error()
+			default: // committed, but not yet seen by the peer's tracker
+				short = remote[i]
+				short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
+			}
+			global.PeerMap[member.String()] = short
+		}
+		maps.DeleteFunc(global.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
+		if peers.Mark(global, doubts); len(global.PeerMap) > 0 {
+			out = append(out, global)
+		}
+	}
+	return out
+}
+
+// fetchStatuses returns one peer's statuses for pins, keyed by Cid.KeyString. On error it also
+// returns those received so far.
+func (c *Statuses) fetchStatuses(ctx context.Context, member peer.ID, pins []api.Pin) (map[string]api.PinInfo, error) {
+	query := api.StatusQuery{SignedOnce: true}
+	for _, pin := range pins {
+		query.Cids = append(query.Cids, pin.Cid)
+	}
+	out, identity := map[string]api.PinInfo{}, peerIdentity{}
+	collect := func(items iter.Seq2[api.PinInfo, error]) error {
+		for info, err := range items {
+			if err != nil {
+				return err
+			}
+			identity.restore(&info.PinInfoShort)
+			out[info.Cid.KeyString()] = info
+		}
+		return nil
+	}
+	if member == c.cfg.Self {
+		return out, collect(c.local.LocalStatusAll(ctx, query))
+	}
+	err := c.peers.Ask(ctx, member, func() error { return collect(c.remote.StatusAll(ctx, member, query)) })
+	return out, err
+}
+
+// StatusesAt streams one peer's statuses, ordered by CID bytes.
+func (c *Statuses) StatusesAt(ctx context.Context, member peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
+	if member == c.cfg.Self {
+		return c.local.LocalStatusAll(ctx, q)
+	}
+	if err := c.peers.Reachable(member); err != nil {
+		return func(yield func(api.PinInfo, error) bool) { yield(api.PinInfo{}, err) }
+	}
+	return c.remote.StatusAll(ctx, member, q)
 }

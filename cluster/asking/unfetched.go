@@ -79,7 +79,8 @@ func (c *Statuses) unfetchedAt(ctx context.Context, member peer.ID, settled uint
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	pins := peers.Unfetched{}
-	for info, err := range c.StatusesAt(ctx, member, api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, Limit: unfetchedMax, SignedOnce: true}) {
+	q := api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, Limit: unfetchedMax, SignedOnce: true}
+	for info, err := range c.StatusesAt(ctx, member, q) {
 		if err != nil {
 			return nil, err
 		}

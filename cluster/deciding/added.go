@@ -2,12 +2,16 @@ package deciding
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 )
 
 // keepHolders chooses the holders of content that was just added to the peers in added. If the
@@ -21,9 +25,9 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 	}
 	var kept []peer.ID
 	if slices.ContainsFunc(current.Allocations, func(id peer.ID) bool { return !slices.Contains(added, id) }) {
-		status, err := c.statuses.Status(ctx, current.Cid, false)
+		status, err := c.deps.Statuses.Status(ctx, current.Cid, false)
 		if err != nil {
-			c.logger.Debug("cannot get the status of an earlier add", "cid", current.Cid, "err", err)
+			c.deps.Logger.Debug("cannot get the status of an earlier add", "cid", current.Cid, "err", err)
 		}
 		for _, id := range current.Allocations {
 			if slices.Contains(added, id) || status.PeerMap[id.String()].Trusted() == api.StatusPinned {
@@ -45,7 +49,7 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 // to one peer or lost destinations. Failed destinations are excluded explicitly, because the leader
 // may consider them up for a few more seconds. If too few peers qualify, the pin stays
 // under-replicated until repair finds more.
-func fillUp(ctx context.Context, c *Decider, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
+func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.PinOptions, holders []peer.ID) []peer.ID {
 	missing := options.ReplicationFactorMax - len(holders)
 	if missing <= 0 {
 		return holders
@@ -54,7 +58,7 @@ func fillUp(ctx context.Context, c *Decider, req api.PinRequest, options api.Pin
 	for _, id := range req.Failed {
 		failed[id] = !slices.Contains(holders, id) // unless it already had the pin
 	}
-	request := newRequest(c, req.Cid, options, holders)
+	request := c.newRequest(req.Cid, options, holders)
 	if len(failed) > 0 { // one disk filled up, so others may be nearly full
 		request.Bytes = max(request.Bytes, req.Written)
 	}
@@ -67,4 +71,45 @@ func fillUp(ctx context.Context, c *Decider, req api.PinRequest, options api.Pin
 		}
 	}
 	return holders
+}
+
+// decidePlacement is the leader's side of Allocate.
+func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, error) {
+	if !c.deps.Log.IsLeader() {
+		return api.Placement{}, agreement.NotLeader()
+	}
+	if err := c.applyDefaults(&options, api.Pin{}, c.deps.Wall()); err != nil {
+		return api.Placement{}, c.deps.Agreement.Certain(ctx, err)
+	}
+	if options.ReplicationFactorMin == api.Everywhere {
+		placement := api.Placement{Min: 1}
+		err := c.withPeers(ctx, func(peers *allocator.Peers) error {
+			for _, candidate := range peers.Candidates() {
+				if candidate.Usable {
+					placement.Peers = append(placement.Peers, candidate.ID)
+				}
+			}
+			if len(placement.Peers) == 0 {
+				return api.Errorf(api.CodeNotEnoughPeers, "no peer can accept blocks now; 'cluster-ctl peers ls' shows why")
+			}
+			return nil
+		})
+		return placement, err
+	}
+	// The root CID is not known yet. A random one spreads adds across the peers.
+	request := c.newRequest(api.NewCid(randomCid()), options, nil)
+	request.Near = at
+	decision, err := c.place(ctx, request)
+	return api.Placement{Peers: decision.Allocations, Min: options.ReplicationFactorMin}, err
+}
+
+// randomCid returns a placeholder for a root that is not known yet.
+func randomCid() cid.Cid {
+	var seed [32]byte
+	_, _ = rand.Read(seed[:]) // never fails (crypto/rand)
+	digest, err := multihash.Encode(seed[:], multihash.SHA2_256)
+	if err != nil {
+		return cid.Undef // unreachable: the length matches the hash function
+	}
+	return cid.NewCidV1(cid.Raw, digest)
 }

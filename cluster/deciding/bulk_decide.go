@@ -10,7 +10,6 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -31,7 +30,7 @@ type bulkDecision struct {
 
 // decideBulk is the leader's side of BulkChunk.
 func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
-	if !c.log.IsLeader() {
+	if !c.deps.Log.IsLeader() {
 		return nil, agreement.NotLeader()
 	}
 	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)), throttleUntil: time.Now().Add(maxThrottleTime), counted: make([]bool, len(lines))}
@@ -112,8 +111,9 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 	if err != nil {
 		return nil, err
 	}
-	now := d.c.wall()
-	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), batchHolderStatuses(d.c, current)} // members may have changed since the last round
+	now := d.c.deps.Wall()
+	// Members may have changed since the last round.
+	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), d.c.batchHolderStatuses(current)}
 	var proposed, unchanged []int
 	var commands [][]byte
 	created, unpinned := 0, 0
@@ -124,7 +124,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 			unpinned++
 		}
 		if err == nil {
-			err = d.c.agreement.Allowed(cmd)
+			err = d.c.deps.Agreement.Allowed(cmd)
 		}
 		switch {
 		case errors.Is(err, agreement.ErrNothingToDo):
@@ -145,7 +145,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		d.c.Unpins.credit(d.by, created, now)
 	} else if len(unchanged) > 0 {
 		// "Unchanged" is a valid answer only if this peer still leads.
-		_, err = d.c.log.ReadIndex(ctx)
+		_, err = d.c.deps.Log.ReadIndex(ctx)
 	}
 	d.c.Unpins.release(unpinned)
 	if err != nil {
@@ -162,7 +162,7 @@ func (d *bulkDecision) read(of []int) ([]api.Pin, error) {
 		cids[k] = d.lines[i].Cid.Cid
 	}
 	pins := make([]api.Pin, len(cids))
-	return pins, d.c.state.GetMany(cids, pins)
+	return pins, d.c.deps.State.GetMany(cids, pins)
 }
 
 // decide returns the command for a line, or agreement.ErrNothingToDo if the pin already matches.
@@ -201,7 +201,7 @@ func (d *bulkDecision) plan(ctx context.Context, line api.BulkLine, current api.
 
 // propose commits commands and returns the lines that hit a revision conflict.
 func (d *bulkDecision) propose(ctx context.Context, lines []int, commands [][]byte) (again []int, err error) {
-	values, err := d.c.log.ProposeAll(ctx, commands)
+	values, err := d.c.deps.Log.ProposeAll(ctx, commands)
 	if err != nil {
 		return nil, err
 	}
@@ -245,24 +245,4 @@ func (d *bulkDecision) confirm(unchanged []int) (changed []int, err error) {
 		d.results[i].Index = current[k].Revision
 	}
 	return changed, nil
-}
-
-// placeFunc chooses the holders of a pin.
-type placeFunc func(context.Context, allocator.Request) (allocator.Decision, error)
-
-// placeMany returns a placeFunc for a batch. It reuses one peer snapshot, and only the first pin
-// that finds too few peers waits for their reports.
-func (c *Decider) placeMany() placeFunc {
-	peers := c.Peers(nil)
-	waited := false
-	return func(ctx context.Context, req allocator.Request) (allocator.Decision, error) {
-		decision, err := peers.Place(req)
-		if errors.Is(err, api.ErrNotEnoughPeers) && !waited {
-			waited = true
-			decision, err = c.place(ctx, req)
-			peers = c.Peers(nil)
-			return decision, err
-		}
-		return decision, asNoSpace(err, peers, &req)
-	}
 }

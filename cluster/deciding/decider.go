@@ -67,27 +67,19 @@ type Decider struct {
 	*overReplicated
 	*bulkThrottle
 
-	cfg       Config
-	state     *state.Pinset
-	log       Log
-	monitor   Monitor
-	statuses  Statuses
-	agreement *agreement.Agreement
-	peers     *peers.Peers
-	wall      func() time.Time
-	logger    *slog.Logger
-	declines  declines
-	sizes     *sizeCache
-	locks     cidLocks
-	creation  creationClock
-	snapshot  atomic.Pointer[peerSnapshot]
+	cfg      Config
+	deps     Deps
+	declines declines
+	sizes    *sizeCache
+	locks    cidLocks
+	creation creationClock
+	snapshot atomic.Pointer[peerSnapshot]
 }
 
 // NewDecider returns a Decider.
 func NewDecider(cfg Config, deps Deps) *Decider {
-	return &Decider{cfg: cfg, state: deps.State, log: deps.Log, monitor: deps.Monitor, statuses: deps.Statuses,
-		agreement: deps.Agreement, peers: deps.Peers, wall: deps.Wall, logger: deps.Logger, bulkThrottle: newBulkThrottle(), sizes: newSizeCache(), overReplicated: &overReplicated{},
-		Unpins: newUnpins(cfg.Unpins, deps)}
+	return &Decider{cfg: cfg, deps: deps, sizes: newSizeCache(),
+		Unpins: newUnpins(cfg.Unpins, deps), overReplicated: &overReplicated{}, bulkThrottle: newBulkThrottle()}
 }
 
 // Pin validates, allocates and commits a pin.

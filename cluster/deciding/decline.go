@@ -44,7 +44,7 @@ type declines struct {
 	attempts map[string]map[peer.ID]attempt // keyed by Cid.KeyString
 }
 
-// add records a decline by a peer whose pin size limit is maxSize, and returns all attempts for the pin.
+// add records a decline by a peer with the given pin size limit, and returns all attempts for the pin.
 //
 // The space that proved insufficient is what was free at allocation, capped at twice the bytes
 // fetched, since other pins used the rest. None is recorded if the pin hit the size limit, so that
@@ -96,20 +96,10 @@ func (d *declines) attemptsFor(id api.Cid, now time.Time) map[peer.ID]attempt {
 	return d.attempts[key]
 }
 
-// maxPinSizeOf returns a peer's pin size limit in bytes, or 0 if it has none.
-func maxPinSizeOf(monitor Monitor, id peer.ID) uint64 {
-	for _, v := range monitor.View() {
-		if v.Report.Peer == id {
-			return v.Report.PinMost
-		}
-	}
-	return 0
-}
-
 // recordFreeSpace records the free space of the peers to which a pin has just moved.
-func recordFreeSpace(c *Decider, id api.Cid, before, now []peer.ID) {
+func (c *Decider) recordFreeSpace(id api.Cid, before, now []peer.ID) {
 	free := map[peer.ID]uint64{}
-	for _, v := range c.monitor.View() {
+	for _, v := range c.deps.Monitor.View() {
 		if to := v.Report.Peer; slices.Contains(now, to) && !slices.Contains(before, to) {
 			free[to] = v.Report.FreeBytes
 		}
@@ -119,7 +109,7 @@ func recordFreeSpace(c *Decider, id api.Cid, before, now []peer.ID) {
 
 // unablePeers returns the peers that should not get a pin because they declined it, including the
 // peer that declines it now. Their estimated garbage is ignored, since it has proved insufficient.
-func unablePeers(ctx context.Context, c *Decider, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
+func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
 	out := map[peer.ID]bool{}
 	candidates, _ := c.Look(nil)
 	for _, candidate := range candidates {
@@ -136,7 +126,7 @@ func unablePeers(ctx context.Context, c *Decider, req *allocator.Request, now pe
 	// An earlier decliner may have completed the pin and have the last copy. Exclude it only if it
 	// reports an error.
 	if slices.ContainsFunc(req.Have, func(id peer.ID) bool { return id != now && out[id] }) {
-		info, err := c.statuses.Status(ctx, api.NewCid(req.Cid), false)
+		info, err := c.deps.Statuses.Status(ctx, api.NewCid(req.Cid), false)
 		for _, id := range req.Have {
 			if id != now && (err != nil || info.PeerMap[id.String()].Status != api.StatusPinError) {
 				delete(out, id)
@@ -151,28 +141,29 @@ func unablePeers(ctx context.Context, c *Decider, req *allocator.Request, now pe
 // limit is removed instead. Errors: no_space if no other peer has enough free space;
 // not_enough_peers.
 func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
-	if pin, _, err := c.state.Get(req.Cid.Cid); err != nil || pin.Exceeded(req.Bytes) {
-		return cmp.Or(err, dropMaxSize(ctx, c, pin))
+	if pin, _, err := c.deps.State.Get(req.Cid.Cid); err != nil || pin.Exceeded(req.Bytes) {
+		return cmp.Or(err, c.dropMaxSize(ctx, pin))
 	}
 	var before []peer.ID // previous holders; nil unless the pin moved
-	attempts := c.declines.add(req, maxPinSizeOf(c.monitor, req.Peer), time.Now())
+	view, _ := c.deps.Peers.View(req.Peer)
+	attempts := c.declines.add(req, view.Report.PinMost, time.Now())
 	c.sizes.update(req.Cid, pinSize{req.Bytes, true})
 	result, err := c.Decide(ctx, req.Cid, func(ctx context.Context) (agreement.Command, error) {
-		pin, exists, err := c.state.Get(req.Cid.Cid)
+		pin, exists, err := c.deps.State.Get(req.Cid.Cid)
 		if err != nil {
 			return nil, err
 		}
 		if !exists || pin.IsEverywhere() || !pin.AllocatedTo(req.Peer) {
 			return nil, agreement.ErrNothingToDo
 		}
-		request := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
-		unable := unablePeers(ctx, c, &request, req.Peer, attempts)
-		cmd, err := reallocate(ctx, c, pin, unable)
+		request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+		unable := c.unablePeers(ctx, &request, req.Peer, attempts)
+		cmd, err := c.reallocate(ctx, pin, unable)
 		if err == nil {
 			before = pin.Allocations
 		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
-			err = cmp.Or(noSpaceError(c, pin, unable), err)
+			err = cmp.Or(c.noSpaceError(pin, unable), err)
 		}
 		return cmd, err
 	})
@@ -180,8 +171,8 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		return nil
 	}
 	if before != nil && err == nil {
-		recordFreeSpace(c, req.Cid, before, result.Pin.Allocations)
-		c.logger.Info("moved a replica away from a peer that cannot store it", "cid", req.Cid, "peer", req.Peer, "reason", req.Reason)
+		c.recordFreeSpace(req.Cid, before, result.Pin.Allocations)
+		c.deps.Logger.Info("moved a replica away from a peer that cannot store it", "cid", req.Cid, "peer", req.Peer, "reason", req.Reason)
 	}
 	return err
 }
@@ -189,8 +180,8 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 // dropMaxSize removes the max-size of a pin that exceeds it but that a peer holds, or held before
 // losing blocks. That peer was unreachable when the limit was set, or the change would have been
 // rejected. With the limit, no other peer could ever fetch a copy.
-func dropMaxSize(ctx context.Context, c *Decider, pin api.Pin) error {
-	info, err := c.statuses.Status(ctx, pin.Cid, false)
+func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
+	info, err := c.deps.Statuses.Status(ctx, pin.Cid, false)
 	if err != nil {
 		return err
 	}
@@ -202,7 +193,7 @@ func dropMaxSize(ctx context.Context, c *Decider, pin api.Pin) error {
 		return nil
 	}
 	_, err = c.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
-		current, _, err := c.state.Get(pin.Cid.Cid)
+		current, _, err := c.deps.State.Get(pin.Cid.Cid)
 		if err != nil {
 			return nil, err
 		}
@@ -210,13 +201,13 @@ func dropMaxSize(ctx context.Context, c *Decider, pin api.Pin) error {
 			return nil, agreement.ErrNothingToDo
 		}
 		current.MaxSize = 0
-		return state.PinCommand{Pin: current, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: c.wall()}, nil
+		return state.PinCommand{Pin: current, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: c.deps.Wall()}, nil
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return nil
 	}
 	if err == nil {
-		c.logger.Warn("removed a pin's max-size: one peer already holds the pin, and the limit kept others from copying it", "cid", pin.Cid, "max-size", pin.MaxSize)
+		c.deps.Logger.Warn("removed a pin's max-size: one peer already holds the pin, and the limit kept others from copying it", "cid", pin.Cid, "max-size", pin.MaxSize)
 	}
 	return err
 }
@@ -224,19 +215,19 @@ func dropMaxSize(ctx context.Context, c *Decider, pin api.Pin) error {
 // reallocate moves a pin off the unable peers. If its size is known, it accepts fewer replicas than
 // the minimum. Otherwise it requires the minimum, because a pin that fits nowhere would fill one
 // peer after another.
-func reallocate(ctx context.Context, c *Decider, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
+func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
-	cmd, err := replace(ctx, c, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
+	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
 	for lowest := pin.ReplicationFactorMin - 1; lowest > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.get(pin.Cid).bytes > 0; lowest-- {
-		cmd, err = replace(ctx, c, pin, c.Peers(unable), live, lowest)
+		cmd, err = c.replace(ctx, pin, c.Peers(unable), live, lowest)
 	}
 	return cmd, err
 }
 
 // noSpaceError returns a no_space error if no eligible non-holder has space for pin. It returns nil
 // if one has, or if the size is unknown.
-func noSpaceError(c *Decider, pin api.Pin, unable map[peer.ID]bool) error {
-	req := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
+func (c *Decider) noSpaceError(pin api.Pin, unable map[peer.ID]bool) error {
+	req := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
 	candidates, _ := c.Look(nil)
 	free := uint64(0)
 	for _, candidate := range candidates {

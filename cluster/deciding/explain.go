@@ -22,19 +22,19 @@ func (c *Pins) Explain(ctx context.Context, id api.Cid) (api.Explanation, error)
 }
 
 func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, error) {
-	pin, exists, err := c.state.Get(id.Cid)
+	pin, exists, err := c.deps.State.Get(id.Cid)
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	if !exists {
 		return api.Explanation{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset; pin it with 'cluster-ctl pin add'", id)
 	}
-	status, err := c.statuses.Status(ctx, id, false)
+	status, err := c.deps.Statuses.Status(ctx, id, false)
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	peers := c.Peers(nil)
-	request := newRequest(c, pin.Cid, pin.PinOptions, pin.Allocations)
+	request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
 	if reported := largest(status); reported.improves(pinSize{request.Bytes, request.More}) {
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}
@@ -43,16 +43,16 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	for _, reason := range reasons {
 		short := status.PeerMap[reason.Peer.String()]
 		held := pin.IsEverywhere() || pin.AllocatedTo(reason.Peer)
-		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.peers.NameOf(reason.Peer), Tags: reason.Tags,
-			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score, Does: describeStatus(short, pin.Mode, held, c.wall()), Status: short})
+		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.deps.Peers.NameOf(reason.Peer), Tags: reason.Tags,
+			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score, Does: describeStatus(short, pin.Mode, held, c.deps.Wall()), Status: short})
 	}
 	slices.SortStableFunc(out.Peers, func(a, b api.PeerReason) int {
 		return cmp.Or(trueFirst(a.Allocated, b.Allocated), trueFirst(a.Chosen, b.Chosen), b.Score-a.Score)
 	})
 	out.Summary = summary(out, refusal)
-	out.Former = slices.DeleteFunc(c.state.Former(pin.Cid.Cid), func(f api.FormerHolder) bool { return pin.AllocatedTo(f.Peer) })
+	out.Former = slices.DeleteFunc(c.deps.State.Former(pin.Cid.Cid), func(f api.FormerHolder) bool { return pin.AllocatedTo(f.Peer) })
 	for i := range out.Former {
-		out.Former[i].PeerName = c.peers.NameOf(out.Former[i].Peer)
+		out.Former[i].PeerName = c.deps.Peers.NameOf(out.Former[i].Peer)
 	}
 	return out, nil
 }

@@ -26,15 +26,15 @@ func (c *Decider) planImport(ctx context.Context, line api.BulkLine, current api
 	options.MaxSize = inheritMaxSize(&options, &current)
 	open := unionInherited(inherited(&line.Options, &line.Options, api.Inherited{}), current.Inherited.Still(current.PinOptions, options))
 	pin := api.Pin{PinOptions: options, Cid: line.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
-		Timestamp: truncateForVersion(c.state.Version(), line.Import.Timestamp), Inherited: storedInherited(c.state.Version(), open, &options)}
+		Timestamp: truncateForVersion(c.deps.State.Version(), line.Import.Timestamp), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
 	if pin.Timestamp.IsZero() {
-		pin.Timestamp = c.creation.created(c.state.Version(), now)
+		pin.Timestamp = c.creation.created(c.deps.State.Version(), now)
 	}
 	if pin.IsEverywhere() {
 		return pin, nil
 	}
 	var err error
-	pin.Allocations, err = placeImport(ctx, c, pin, line.Import.Allocations, current, by)
+	pin.Allocations, err = c.placeImport(ctx, pin, line.Import.Allocations, current, by)
 	return pin, err
 }
 
@@ -42,31 +42,31 @@ func (c *Decider) planImport(ctx context.Context, line api.BulkLine, current api
 // those in the export may be outdated. A new pin goes to the exported holders that are members,
 // since they may have the blocks, and is filled up from the other peers. A cluster smaller than the
 // pin's minimum stores one replica per peer; repair adds more as peers join.
-func placeImport(ctx context.Context, c *Decider, pin api.Pin, named []peer.ID, current api.Pin, by placer) ([]peer.ID, error) {
+func (c *Decider) placeImport(ctx context.Context, pin api.Pin, named []peer.ID, current api.Pin, by placer) ([]peer.ID, error) {
 	members, have := by.members(), current.Allocations
 	if current.IsEverywhere() {
 		have = slices.Clone(members)
 	} else if len(have) == 0 {
-		have = slices.DeleteFunc(filterMembers(nil, named, members), c.peers.Draining)
+		have = slices.DeleteFunc(filterMembers(named, members), c.deps.Peers.Draining)
 	}
 	lo, hi := min(pin.ReplicationFactorMin, max(len(members), 1)), pin.ReplicationFactorMax
 	if lo <= len(have) && len(have) <= hi && len(have) >= min(len(named), hi) {
 		return have, nil
 	}
-	request := newRepinRequest(ctx, c, by, current, pin.Cid, pin.PinOptions, have)
+	request := c.newRepinRequest(ctx, by, current, pin.Cid, pin.PinOptions, have)
 	request.Min, request.Prefer = lo, named
 	decision, err := by.place(ctx, request)
 	return decision.Allocations, err
 }
 
 // filterMembers returns the distinct ids that are in members.
-func filterMembers(to, ids, members []peer.ID) []peer.ID {
+func filterMembers(ids, members []peer.ID) (out []peer.ID) {
 	for _, id := range ids {
-		if slices.Contains(members, id) && !slices.Contains(to, id) {
-			to = append(to, id)
+		if slices.Contains(members, id) && !slices.Contains(out, id) {
+			out = append(out, id)
 		}
 	}
-	return to
+	return out
 }
 
 // samePin reports whether two pins are equal apart from their revision.

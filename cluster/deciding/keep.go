@@ -1,11 +1,15 @@
 package deciding
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // mergeOptions returns the options for re-pinning an existing pin. Options that the request omits
@@ -109,4 +113,154 @@ func mergeWithMFS(requested, current api.Pin, both api.PinOptions) api.PinOption
 		both.Metadata = withoutKeys(both.Metadata, api.MetaFilesOf, api.MetaFilesIn)
 	}
 	return both
+}
+
+// inherited reports which options come from the cluster's defaults rather than from a user.
+// requested holds the request's options, options the merged ones before defaults are applied, and
+// before the flags of the pin they were merged from.
+func inherited(requested, options *api.PinOptions, before api.Inherited) api.Inherited {
+	noFactors := func(o *api.PinOptions) bool { return o.ReplicationFactorMin == 0 && o.ReplicationFactorMax == 0 }
+	return api.Inherited{
+		Replication: noFactors(options) || before.Replication && noFactors(requested),
+		Require:     len(options.Require) == 0 || before.Require && len(requested.Require) == 0,
+		Avoid:       len(options.Avoid) == 0 || before.Avoid && len(requested.Avoid) == 0,
+	}
+}
+
+func unionInherited(a, b api.Inherited) api.Inherited {
+	return api.Inherited{Replication: a.Replication || b.Replication, Require: a.Require || b.Require, Avoid: a.Avoid || b.Avoid}
+}
+
+// storedInherited returns the flags to store with a pin: none until the command version supports
+// them, and none for empty constraints.
+func storedInherited(version uint32, i api.Inherited, options *api.PinOptions) api.Inherited {
+	if version < (state.SetPolicyCommand{}).Version() { // introduced in the same version
+		return api.Inherited{}
+	}
+	i.Require, i.Avoid = i.Require && len(options.Require) > 0, i.Avoid && len(options.Avoid) > 0
+	return i
+}
+
+// inherit resolves a pin-update. It returns the options taken from the source pin, the holders to
+// start from, and the source's Inherited flags.
+func (c *Decider) inherit(options api.PinOptions, current api.Pin, now time.Time) (api.PinOptions, []peer.ID, api.Inherited, error) {
+	if !options.PinUpdate.Defined() {
+		return options, current.Allocations, api.Inherited{}, nil
+	}
+	from, exists, err := c.deps.State.Get(options.PinUpdate.Cid)
+	if err != nil {
+		return options, nil, api.Inherited{}, err
+	}
+	if !exists {
+		return options, nil, api.Inherited{}, api.Errorf(api.CodeNotFound, "pin-update: %s is not part of the pinset", options.PinUpdate)
+	}
+	have := current.Allocations
+	if len(have) == 0 {
+		have = c.successors(from.Allocations) // they already have most of the blocks
+	}
+	out := options.Updating(from.PinOptions)
+	if options.ExpireAt.IsZero() { // the request sets no expiry
+		if out.ExpireAt = inheritExpiry(from, now); current.Revision != 0 {
+			out.ExpireAt = laterExpiry(out.ExpireAt, current.ExpireAt)
+		}
+	}
+	if options.MaxSize == 0 {
+		out.MaxSize = inheritMaxSize(&out, &current)
+	}
+	return out, have, from.Inherited, nil
+}
+
+// applyDefaults fills in default options and runs the checks that need cluster state. A protected
+// pin stays protected when it is pinned again, so that a routine re-add does not unprotect it.
+func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now time.Time) error {
+	options.Protect = options.Protect || current.Protect
+	if options.Mode == "" {
+		options.Mode = api.ModeRecursive
+	}
+	lo, hi := options.ReplicationFactorMin, options.ReplicationFactorMax
+	switch {
+	case lo == 0 && hi == 0:
+		lo, hi = c.cfg.DefaultMin, c.cfg.DefaultMax
+	case lo == 0 && hi == api.Everywhere:
+		lo = api.Everywhere
+	case lo == 0:
+		lo = min(max(c.cfg.DefaultMin, 1), hi)
+	case hi == 0 && lo == api.Everywhere:
+		hi = api.Everywhere
+	case hi == 0:
+		hi = max(c.cfg.DefaultMax, lo)
+	}
+	if err := api.ValidateFactors(lo, hi); err != nil {
+		return err
+	}
+	options.ReplicationFactorMin, options.ReplicationFactorMax = lo, hi
+	defaults := api.PinOptions{Require: c.cfg.Require, Avoid: c.cfg.Avoid}
+	if defaults.AsksNew() && defaults.Since() <= c.deps.State.Version() {
+		*options = defaults.Under(*options)
+	}
+	if !options.ExpireAt.IsZero() && !options.ExpireAt.After(now) {
+		return api.Errorf(api.CodeInvalid, "expire-at %s is in the past", options.ExpireAt.Format(time.RFC3339))
+	}
+	options.ExpireAt = options.ExpireAt.UTC().Truncate(time.Second)
+	for _, id := range options.UserAllocations {
+		if _, member, err := c.deps.State.Member(id); err != nil {
+			return err
+		} else if !member {
+			return api.Errorf(api.CodeInvalid, "user-allocations: %s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
+		}
+	}
+	return c.checkDepthSupport(options)
+}
+
+// checkModeCovers rejects a mode that keeps fewer blocks than the current pin.
+func checkModeCovers(current api.Pin, mode api.PinMode) error {
+	if current.Revision == 0 || mode.Covers(current.Mode) {
+		return nil
+	}
+	return api.Errorf(api.CodeInvalid, "%s is pinned in mode %s, and %s keeps fewer blocks; "+
+		"unpin it first, or use 'cluster-ctl pin add --force', or force=true in the REST API", current.Cid, current.Mode, mode)
+}
+
+// checkMaxSize rejects a max-size below the size of an existing copy. No other peer could ever
+// fetch that pin.
+func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.PinOptions) error {
+	lower := options.MaxSize > 0 && (current.MaxSize == 0 || options.MaxSize < current.MaxSize)
+	if !lower || current.Revision == 0 || current.Mode != options.Mode {
+		return nil
+	}
+	for _, short := range by.holders(ctx, current).PeerMap {
+		if pinnedLargerThan(short, options.MaxSize) {
+			return api.Errorf(api.CodeInvalid, "%s is already pinned with size %s, which exceeds max-size %s; unpin it first, or omit max-size", current.Cid, api.Bytes(short.Bytes), options.MaxSize)
+		}
+	}
+	return nil
+}
+
+// pinnedLargerThan reports whether a peer has a complete copy larger than size.
+func pinnedLargerThan(short api.PinInfoShort, size api.Bytes) bool {
+	return short.Status == api.StatusPinned && short.Bytes > uint64(size)
+}
+
+// earlierExpiryError rejects an earlier expiry for a protected pin, which would amount to an unpin.
+func earlierExpiryError(current api.Pin) error {
+	stays := "indefinitely"
+	if !current.ExpireAt.IsZero() {
+		stays = "until " + current.ExpireAt.Format(time.RFC3339)
+	}
+	return api.Errorf(api.CodeProtected, "%s is protected and pinned %s; "+
+		"to set an earlier expiry anyway use 'cluster-ctl pin add --force', or force=true in the REST API", current.Cid, stays)
+}
+
+// checkDepthSupport rejects a depth-limited pin on all peers if some peer does not support such pins.
+func (c *Decider) checkDepthSupport(o *api.PinOptions) error {
+	if o.Mode.MaxDepth() < 1 || o.ReplicationFactorMin != api.Everywhere {
+		return nil
+	}
+	for _, v := range c.deps.Monitor.View() {
+		if v.Report.NoLevels {
+			return api.Errorf(api.CodeUnsupported, "%s uses an external IPFS node, which does not support depth-limited pins, so this pin cannot go on every peer; "+
+				"set a replica count, for example --replication 2", v.Report.Name)
+		}
+	}
+	return nil
 }

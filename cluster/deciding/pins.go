@@ -35,7 +35,7 @@ type Pins struct {
 
 // NewPins returns a Pins that uses decider while this peer leads.
 func NewPins(self peer.ID, decider *Decider, remote Remote, resolver Resolver) *Pins {
-	return &Pins{self: self, decider: decider, agreement: decider.agreement, remote: remote, resolver: resolver}
+	return &Pins{self: self, decider: decider, agreement: decider.deps.Agreement, remote: remote, resolver: resolver}
 }
 
 // Pin commits a pin and returns it as stored. Errors: invalid, not_found (for PinUpdate),
@@ -64,7 +64,7 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 // caller returns the caller's identity from ctx, with this peer as the entry point.
 func (c *Pins) caller(ctx context.Context) api.Asker {
 	by := api.AskerOf(ctx)
-	by.Via = c.decider.peers.Self()
+	by.Via = c.decider.deps.Peers.Self()
 	return by
 }
 

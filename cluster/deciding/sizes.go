@@ -66,17 +66,17 @@ func (s pinSize) improves(before pinSize) bool {
 // placeWithSize runs the allocator. If the pin might not fit on a chosen peer, or fits nowhere by a
 // size that is only an estimate, it fetches the size from the holders and runs it again. A new pin
 // has no known size; a peer that cannot fit it declines it.
-func placeWithSize(ctx context.Context, c *Decider, peers *allocator.Peers, req allocator.Request) (allocator.Decision, error) {
+func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req allocator.Request) (allocator.Decision, error) {
 	decision, err := peers.Place(req)
 	if needsSize := decision.Unsized || req.More && errors.Is(err, api.ErrNotEnoughPeers); !needsSize || len(req.Have) == 0 {
 		return decision, err
 	}
 	// req.Have may be the holders of another pin, or of a depth-limited one.
-	if pin, exists, failed := c.state.Get(req.Cid); failed != nil || !exists || pin.Mode != api.ModeRecursive {
+	if pin, exists, failed := c.deps.State.Get(req.Cid); failed != nil || !exists || pin.Mode != api.ModeRecursive {
 		return decision, err
 	}
 	id := api.NewCid(req.Cid)
-	info, failed := c.statuses.Status(ctx, id, false)
+	info, failed := c.deps.Statuses.Status(ctx, id, false)
 	if failed != nil {
 		return decision, err
 	}

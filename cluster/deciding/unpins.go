@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Guard configures how many pins one user may unpin before further unpins need confirmation. See
@@ -249,4 +250,19 @@ func (u *Unpins) TakeOver() {
 		}
 		u.mu.Unlock()
 	}
+}
+
+// unpin returns the command that removes current. An unpin may be decided several times; counted
+// records whether the guard has already counted it.
+func (u *Unpins) unpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+	if current.Protect && !req.Force {
+		return nil, api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
+	}
+	if current.Revision != 0 && req.Revision == 0 && !*counted {
+		if err := u.admit(req.By, req.Confirm, now); err != nil {
+			return nil, err
+		}
+		*counted = true
+	}
+	return state.UnpinCommand{Cid: req.Cid.Cid, Expect: current.Revision, RequestID: req.RequestID, At: now}, nil
 }

@@ -26,7 +26,7 @@ const (
 	maxRecheck = time.Minute
 	// idleRecheck is how often an unchanged root is checked, in case a user unpinned it.
 	idleRecheck = 10 * time.Minute
-	// maxTrees is how many trees Register lets accumulate before it unpins superseded ones.
+	// maxTrees is how many roots Register lets accumulate before it unpins superseded ones.
 	maxTrees = 8
 )
 

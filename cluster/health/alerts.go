@@ -1,8 +1,11 @@
 package health
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -13,7 +16,7 @@ import (
 func (c *Health) Alerts() []api.Alert {
 	out := []api.Alert{}
 	selfSeen := false
-	views, seen := c.monitor.View(), c.wall()
+	views, seen := c.deps.Monitor.View(), c.deps.Wall()
 	for _, view := range views {
 		if view.Report.Peer == c.cfg.Self {
 			selfSeen = true
@@ -34,18 +37,18 @@ func (c *Health) Alerts() []api.Alert {
 func (c *Health) applyLocalState(view *api.PeerView) {
 	nodeErr := c.nodeError(context.Background())
 	if nodeErr != "" && (view.Report.NodeError == "" || view.Since.IsZero()) {
-		view.Since = c.wall()
+		view.Since = c.deps.Wall()
 	}
-	view.Report.NodeError, view.Report.Backup, view.Report.Conditions = nodeErr, c.localBackup(), c.conditions.current(c.wall())
+	view.Report.NodeError, view.Report.Backup, view.Report.Conditions = nodeErr, c.localBackup(), c.conditions.current(c.deps.Wall())
 }
 
 const nodeErrorPrefix = "the peer's IPFS node is not working: "
 
 func (c *Health) localBackup() *api.BackupReport {
-	if c.backup == nil {
+	if c.deps.Backup == nil {
 		return nil
 	}
-	report := c.backup()
+	report := c.deps.Backup()
 	return &report
 }
 
@@ -87,4 +90,51 @@ func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 		out[len(out)-1].Subject = condition.Subject
 	}
 	return out
+}
+
+// maxConditions limits the number of conditions in one report.
+const maxConditions = 64
+
+// conditions collects this peer's alert conditions and tracks when each began.
+type conditions struct {
+	own      func() []api.Condition // conditions detected by this package; may be nil
+	external func() []api.Condition // conditions of other components; may be nil
+
+	mu    sync.Mutex
+	since map[[2]string]time.Time // start times, by name and subject
+}
+
+// current returns the active conditions, sorted by name and subject, with their start times. A
+// condition that clears and recurs gets a new start time.
+func (c *conditions) current(wall time.Time) []api.Condition {
+	var found []api.Condition
+	for _, source := range []func() []api.Condition{c.own, c.external} {
+		if source != nil {
+			found = append(found, source()...)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	since := make(map[[2]string]time.Time, len(found))
+	for i := range found {
+		key := [2]string{found[i].Name, found[i].Subject}
+		began, known := c.since[key]
+		switch {
+		case !found[i].Since.IsZero(): // the component supplied its own start time
+			began = found[i].Since.UTC()
+		case !known:
+			began = wall.UTC()
+		}
+		since[key], found[i].Since = began, began
+	}
+	c.since = since
+	slices.SortStableFunc(found, func(a, b api.Condition) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Subject, b.Subject))
+	})
+	if more := len(found) - maxConditions; more > 0 {
+		found = found[:maxConditions]
+		last := &found[maxConditions-1]
+		last.Message = fmt.Sprintf("%s (and %d more alerts not listed)", last.Message, more)
+	}
+	return found
 }

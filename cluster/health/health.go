@@ -32,7 +32,7 @@ func (c *Health) Readiness(ctx context.Context) api.Readiness {
 		_, since := c.leaderLoss.lostFor()
 		reasons = append(reasons, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
 	}
-	for _, condition := range c.conditions.current(c.wall()) {
+	for _, condition := range c.conditions.current(c.deps.Wall()) {
 		if api.StopsWrites(condition.Name) && condition.Name != api.AlertNoLeader {
 			reasons = append(reasons, condition)
 		}
@@ -47,9 +47,9 @@ func (c *Health) Readiness(ctx context.Context) api.Readiness {
 func (c *Health) nodeError(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, nodeCheckTimeout)
 	defer cancel()
-	_, err := c.node.Free(ctx)
+	_, err := c.deps.Node.Free(ctx)
 	if err == nil {
-		_, err = c.node.RepoSize(ctx)
+		_, err = c.deps.Node.RepoSize(ctx)
 	}
 	if err != nil {
 		return err.Error()
@@ -91,10 +91,10 @@ func (f *leaderTracker) lostFor() (time.Duration, time.Time) {
 // which can take long after a crash, no members are known and the leader does not count as missing.
 func (c *Health) Run(ctx context.Context) {
 	backoff.Every(ctx, leaderCheckInterval, func() {
-		replaying := len(c.log.Members()) == 0
-		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.wall())
-		if c.term != nil {
-			_, changes := c.term()
+		replaying := len(c.deps.Log.Members()) == 0
+		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.deps.Wall())
+		if c.deps.Term != nil {
+			_, changes := c.deps.Term()
 			c.elections.observe(changes, time.Now())
 		}
 	})
@@ -103,29 +103,29 @@ func (c *Health) Run(ctx context.Context) {
 // noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""
 // if there is one.
 func (c *Health) noLeaderMessage() string {
-	leader, known := c.log.Leader()
+	leader, known := c.deps.Log.Leader()
 	if known && leader == c.cfg.Self {
 		return ""
 	}
-	age, ever := c.monitor.Confirmed()
+	age, ever := c.deps.Monitor.Confirmed()
 	switch {
 	case known && ever && age < maxLeaderSilence:
 		return ""
 	case known && ever:
 		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail. "+
 			"Check the network between the two peers and the leader's load",
-			c.peers.Called(leader), age.Round(time.Second))
+			c.deps.Peers.Called(leader), age.Round(time.Second))
 	case known:
-		return fmt.Sprintf("the leader %s has not answered this peer yet", c.peers.Called(leader))
+		return fmt.Sprintf("the leader %s has not answered this peer yet", c.deps.Peers.Called(leader))
 	}
 	voters := 0
 	var unreachable []string
-	for _, m := range c.log.Members() {
+	for _, m := range c.deps.Log.Members() {
 		if m.Voter {
 			voters++
 		}
-		if m.ID != c.cfg.Self && !c.peers.Sees(m.ID) {
-			unreachable = append(unreachable, c.peers.Called(m.ID))
+		if m.ID != c.cfg.Self && !c.deps.Peers.Sees(m.ID) {
+			unreachable = append(unreachable, c.deps.Peers.Called(m.ID))
 		}
 	}
 	text := fmt.Sprintf("this peer has no leader: of the %d voters, %d must be up and connected to each other to elect one. "+
@@ -145,8 +145,8 @@ func (c *Health) ownConditions() []api.Condition {
 			found = append(found, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
 		}
 	}
-	if leader, known := c.log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
+	if leader, known := c.deps.Log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
 		found = append(found, c.elections.condition()...)
 	}
-	return append(found, c.clock.Conditions()...)
+	return append(found, c.deps.Clock.Conditions()...)
 }

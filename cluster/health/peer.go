@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -81,19 +82,7 @@ type Deps struct {
 // Health reports the health of this peer and its view of the others.
 type Health struct {
 	cfg        Config
-	state      *state.Pinset
-	log        Log
-	monitor    Monitor
-	node       Node
-	tracker    Tracker
-	remote     Remote
-	peers      *peers.Peers
-	clock      *peers.Clock
-	term       func() (term, leaders uint64)
-	collecting func() time.Duration
-	backup     func() api.BackupReport
-	unpins     func() []api.UnpinAccount
-	wall       func() time.Time
+	deps       Deps
 	conditions conditions
 	leaderLoss leaderTracker
 	elections  elections
@@ -102,8 +91,33 @@ type Health struct {
 
 // New returns a Health. Call Run to track the leader.
 func New(cfg Config, deps Deps) *Health {
-	c := &Health{cfg: cfg, state: deps.State, log: deps.Log, monitor: deps.Monitor, node: deps.Node, tracker: deps.Tracker, remote: deps.Remote,
-		peers: deps.Peers, clock: deps.Clock, term: deps.Term, collecting: deps.Collecting, backup: deps.Backup, unpins: deps.Unpins, wall: deps.Wall, conditions: conditions{external: deps.Conditions}, startedAt: time.Now()}
-	c.conditions.own = c.ownConditions
+	c := &Health{cfg: cfg, deps: deps, startedAt: time.Now()}
+	c.conditions.own, c.conditions.external = c.ownConditions, deps.Conditions
 	return c
+}
+
+// LocalReport builds the report that this peer sends to the leader.
+func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
+	tracker := c.deps.Tracker
+	known, looked, held := tracker.Known(), tracker.Looked(), tracker.Held()
+	report := api.PeerReport{
+		Peer: c.cfg.Self, Name: c.cfg.Name, Addresses: c.deps.Peers.Addresses(), Tags: c.cfg.Tags,
+		Version: c.cfg.Version.Version, Commit: c.cfg.Version.Commit,
+		IPFS: c.deps.Node.ID(), IPFSAddresses: c.deps.Node.Addresses(), PinMost: c.cfg.PinMost, NoLevels: c.cfg.NoLevels,
+		PinQueue: tracker.Queued(), PinsKnown: &known, Looked: &looked, Held: &held,
+		Applied: c.deps.State.Applied(), Wall: c.deps.Wall().Round(0).UTC(), Collecting: c.deps.Collecting(),
+		Backup: c.localBackup(), Conditions: c.conditions.current(c.deps.Wall()),
+		Unpins: c.deps.Unpins(), Doubts: c.deps.Peers.OwnDoubts(),
+	}
+	free, err := c.deps.Node.Free(ctx)
+	if err != nil {
+		report.NodeError, report.NodeAway = err.Error(), errors.Is(err, api.ErrNodeAway)
+		return report
+	}
+	report.FreeBytes = free
+	report.RepoBytes, err = c.deps.Node.RepoSize(ctx)
+	if err != nil {
+		report.NodeError = err.Error()
+	}
+	return report
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -42,7 +41,7 @@ type Statuses interface {
 // holder that is still fetching has no copy yet. An unreachable peer is assumed to have all its
 // pins (INV-LAST).
 func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
-	if view, ok := c.peers.View(id); id != c.cfg.Self && (!ok || view.State != api.PeerUp) {
+	if view, ok := c.deps.Peers.View(id); id != c.cfg.Self && (!ok || view.State != api.PeerUp) {
 		return c.checkLastCopiesOffline(ctx, id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, copyCheckTimeout)
@@ -50,7 +49,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	var atRisk []string
 	died := false // the peer died during the check
 	check := func(pins []api.Pin) bool {
-		infos := c.statuses.StatusOf(ctx, pins, api.StatusQuery{})
+		infos := c.deps.Statuses.StatusOf(ctx, pins, api.StatusQuery{})
 		if ctx.Err() != nil {
 			return false // the statuses are all timeouts
 		}
@@ -60,14 +59,14 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 				return false
 			}
 			own := info.PeerMap[id.String()]
-			searching := own.Status == api.StatusPinning && own.Blocks == 0 && !c.peers.MayHave(id, pins[i])
+			searching := own.Status == api.StatusPinning && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
 			if !searching && hasBestCopy(info, id) {
 				atRisk = append(atRisk, info.Cid.String())
 			}
 		}
 		return len(atRisk) == 0 // one batch with findings is enough
 	}
-	err := inBatches(c.state.Select(ctx, api.PinFilter{Peer: id}), check)
+	err := inBatches(c.deps.State.Select(ctx, api.PinFilter{Peer: id}), check)
 	if err == nil && len(atRisk) == 0 && !died {
 		err = inBatches(c.movedAway(ctx, id), check)
 	}
@@ -100,12 +99,12 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		if !backoff.Sleep(ctx, copyCheckPoll) {
 			return api.Errorf(api.CodeConflict, "%s does not answer, and the IPFS node of %s is flapping, so the remaining copies cannot be checked. "+
 				"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
-				c.peers.Called(id), c.peers.Called(other))
+				c.deps.Peers.Called(id), c.deps.Peers.Called(other))
 		}
 	}
-	for _, err := range c.state.Select(ctx, api.PinFilter{Peer: id}) {
+	for _, err := range c.deps.State.Select(ctx, api.PinFilter{Peer: id}) {
 		if err == nil { // the peer has at least one pin
-			err = awaitTrackers(ctx, c.peers, id, c.state.Applied())
+			err = c.awaitTrackers(ctx, id, c.deps.State.Applied())
 		}
 		if err != nil {
 			return err
@@ -114,14 +113,14 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	}
 	var some []string
 	pins, suffix := 0, ""
-	for pin, err := range c.statuses.LastCopies(ctx, []peer.ID{id}) {
+	for pin, err := range c.deps.Statuses.LastCopies(ctx, []peer.ID{id}) {
 		switch {
 		case err == nil:
 		case !errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 			return err
 		case pins == 0:
 			return api.Errorf(api.CodeConflict, "%s has too many pins to check within %s that other peers have copies. "+
-				"Try again later, or risk losing pins with 'cluster-ctl peers rm --force'", c.peers.Called(id), copyCheckTimeout)
+				"Try again later, or risk losing pins with 'cluster-ctl peers rm --force'", c.deps.Peers.Called(id), copyCheckTimeout)
 		}
 		if err != nil {
 			suffix = " or more"
@@ -140,14 +139,14 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	return api.Errorf(api.CodeConflict, "%s does not answer, and no live peer has a complete copy of %d%s of its pins: %s. "+
 		"Restart it, on another machine if necessary, and keep it running until other peers have them, "+
 		"or lose them with 'cluster-ctl peers rm --force'",
-		c.peers.Called(id), pins, suffix, strings.Join(some, ", "))
+		c.deps.Peers.Called(id), pins, suffix, strings.Join(some, ", "))
 }
 
 // flappingPeer returns a peer other than id whose IPFS node has just stopped answering. Within
 // seconds it either recovers or counts as lost.
 func (c *Seats) flappingPeer(id peer.ID) (other peer.ID, is bool) {
-	for _, member := range c.peers.Members() {
-		if view, known := c.peers.View(member); member != id && known && view.Report.NodeAway && !view.State.Lost() {
+	for _, member := range c.deps.Peers.Members() {
+		if view, known := c.deps.Peers.View(member); member != id && known && view.Report.NodeAway && !view.State.Lost() {
 			return member, true
 		}
 	}
@@ -160,26 +159,26 @@ func (c *Seats) flappingPeer(id peer.ID) (other peer.ID, is bool) {
 //
 // A timeout is a conflict, not unavailable, which would leave the caller unsure whether the peer
 // was removed.
-func awaitTrackers(ctx context.Context, among *peers.Peers, id peer.ID, index uint64) error {
+func (c *Seats) awaitTrackers(ctx context.Context, id peer.ID, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, trackerSyncTimeout)
 	defer cancel()
 	for {
-		other, is := laggingPeer(among, id, index)
+		other, is := c.laggingPeer(id, index)
 		if !is {
 			return nil
 		}
 		if !backoff.Sleep(ctx, copyCheckPoll) {
 			return api.Errorf(api.CodeConflict, "%s does not answer, and %s has not processed the latest pinset changes, so the remaining copies cannot be checked. "+
 				"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
-				among.Called(id), among.Called(other))
+				c.deps.Peers.Called(id), c.deps.Peers.Called(other))
 		}
 	}
 }
 
 // laggingPeer returns a live peer other than id whose tracker has not reached index.
-func laggingPeer(among *peers.Peers, id peer.ID, index uint64) (other peer.ID, is bool) {
-	for _, member := range among.Members() {
-		view, _ := among.View(member)
+func (c *Seats) laggingPeer(id peer.ID, index uint64) (other peer.ID, is bool) {
+	for _, member := range c.deps.Peers.Members() {
+		view, _ := c.deps.Peers.View(member)
 		looked := view.Report.Applied
 		if view.Report.Looked != nil {
 			looked = min(looked, *view.Report.Looked)
@@ -213,11 +212,11 @@ func inBatches(pins iter.Seq2[api.Pin, error], check func([]api.Pin) bool) error
 func (c *Seats) movedAway(ctx context.Context, id peer.ID) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		leaving := api.StatusQuery{Filter: api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError}
-		for info, err := range c.statuses.StatusesAt(ctx, id, leaving) {
+		for info, err := range c.deps.Statuses.StatusesAt(ctx, id, leaving) {
 			var pin api.Pin
 			exists := false
 			if err == nil {
-				pin, exists, err = c.state.Get(info.Cid.Cid)
+				pin, exists, err = c.deps.State.Get(info.Cid.Cid)
 			}
 			if err != nil {
 				yield(api.Pin{}, err)

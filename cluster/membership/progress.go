@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -84,13 +85,7 @@ func (p *progress) lag(index uint64, now time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	missing, _ := slices.BinarySearchFunc(p.samples, index+1, func(s progressSample, wanted uint64) int {
-		switch {
-		case s.index < wanted:
-			return -1
-		case s.index > wanted:
-			return 1
-		}
-		return 0
+		return cmp.Compare(s.index, wanted)
 	})
 	switch {
 	case len(p.samples) > 0 && missing == len(p.samples):

@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -35,19 +34,14 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removals.set(req.Peer, !req.Force)
 	// Update the member list before the Raft configuration, so that the removed peer still learns of
 	// its removal.
-	if _, err := c.agreement.Propose(ctx, state.RemoveMemberCommand{ID: req.Peer}); err != nil && !errors.Is(err, api.ErrNotFound) {
+	if _, err := c.deps.Agreement.Propose(ctx, state.RemoveMemberCommand{ID: req.Peer}); err != nil && !errors.Is(err, api.ErrNotFound) {
 		return err
 	}
-	return c.raft.Remove(ctx, req.Peer)
+	return c.deps.Raft.Remove(ctx, req.Peer)
 }
 
 func onlyVoter(members []api.RaftMember, id peer.ID) bool {
-	for _, m := range members {
-		if m.Voter && m.ID != id {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(members, func(m api.RaftMember) bool { return m.Voter && m.ID != id })
 }
 
 // Spares returns nil if the cluster keeps its quorum without member id. Errors: no_leader,
@@ -69,7 +63,7 @@ func (c *Seats) checkQuorumWithout(members []api.RaftMember, id peer.ID) error {
 		}
 		voters++
 		// A peer that a new leader has no view of yet counts as alive.
-		if view, known := c.peers.View(m.ID); m.ID == c.cfg.Self || !known || view.State != api.PeerDown {
+		if view, known := c.deps.Peers.View(m.ID); m.ID == c.cfg.Self || !known || view.State != api.PeerDown {
 			live++
 		}
 	}
@@ -81,29 +75,6 @@ func (c *Seats) checkQuorumWithout(members []api.RaftMember, id peer.ID) error {
 			"bring the others back or remove the dead ones first, or override with 'cluster-ctl peers rm --force'", id, live, voters)
 	}
 	return nil
-}
-
-// handOverRounds is the number of transfer attempts per voter. Raft allows each attempt one
-// election timeout, which a stalled disk can exceed.
-const handOverRounds = 3
-
-// handOver transfers leadership to the first other voter that accepts it.
-func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
-	return c.progress.retryWhileNew(ctx, func() error {
-		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
-		for _, m := range slices.Repeat(members, handOverRounds) {
-			if !c.log.IsLeader() { // an earlier transfer may have completed late
-				return agreement.NotLeader()
-			}
-			if m.ID == c.cfg.Self || c.checkCanLead(m.ID) != nil {
-				continue
-			}
-			if err = c.raft.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
-				return err
-			}
-		}
-		return err
-	})
 }
 
 // safeRemovals records the peers that this leader removed after they passed the last-copy check.
@@ -133,4 +104,24 @@ func (c *Seats) LeftNothing(id peer.ID) bool {
 	c.removals.mu.Lock()
 	defer c.removals.mu.Unlock()
 	return c.removals.ids[id]
+}
+
+// finishRemoval completes a removal that a leader change interrupted: the peer is gone from the
+// member list but still in the Raft configuration. This cannot be a joining peer, which enters the
+// member list first.
+func (c *Seats) finishRemoval(ctx context.Context) bool {
+	members := c.deps.Raft.Members()
+	for _, m := range members {
+		_, known, err := c.deps.State.Member(m.ID)
+		if err != nil || known || m.ID == c.cfg.Self || m.Voter && c.checkQuorumWithout(members, m.ID) != nil {
+			continue
+		}
+		if err := c.deps.Raft.Remove(ctx, m.ID); err != nil {
+			c.deps.Logger.Warn("cannot finish an interrupted peer removal", "peer", m.ID, "err", err)
+			return true
+		}
+		c.deps.Logger.Info("finished an interrupted peer removal", "peer", m.ID)
+		return true
+	}
+	return false
 }

@@ -64,34 +64,24 @@ type Deps struct {
 // voters. It never forwards a request: on a follower it returns no_leader, and the caller retries
 // with the current leader.
 type Seats struct {
-	cfg       Config
-	state     *state.Pinset
-	log       Log
-	raft      Raft
-	statuses  Statuses
-	agreement *agreement.Agreement
-	peers     *peers.Peers
-	clock     *peers.Clock
-	wall      func() time.Time
-	logger    *slog.Logger
-	progress  progress
-	removals  safeRemovals
-	removing  sync.Mutex // serializes removals; two at once could lose quorum
+	cfg      Config
+	deps     Deps
+	progress progress
+	removals safeRemovals
+	removing sync.Mutex // serializes removals; two at once could lose quorum
 }
 
 // NewSeats returns a membership controller.
-func NewSeats(cfg Config, deps Deps) *Seats {
-	return &Seats{cfg: cfg, state: deps.State, log: deps.Log, raft: deps.Raft, statuses: deps.Statuses, agreement: deps.Agreement, peers: deps.Peers,
-		clock: deps.Clock, wall: deps.Wall, logger: deps.Logger}
-}
+func NewSeats(cfg Config, deps Deps) *Seats { return &Seats{cfg: cfg, deps: deps} }
 
 // Found bootstraps a new cluster by committing its ID and first member. It is idempotent.
 func (c *Seats) Found(ctx context.Context) error {
-	if c.state.ClusterID() != "" || c.cfg.ClusterID == "" {
+	if c.deps.State.ClusterID() != "" || c.cfg.ClusterID == "" {
 		return nil
 	}
-	_, err := c.agreement.Propose(ctx, state.InitClusterCommand{ClusterID: c.cfg.ClusterID,
-		Member: api.Member{ID: c.cfg.Self, Name: c.cfg.Name, Addresses: c.peers.Announced(), CommandVersion: c.state.Known(), JoinedAt: c.wall().UTC()}})
+	self := api.Member{ID: c.cfg.Self, Name: c.cfg.Name, Addresses: c.deps.Peers.Announced(),
+		CommandVersion: c.deps.State.Known(), JoinedAt: c.deps.Wall().UTC()}
+	_, err := c.deps.Agreement.Propose(ctx, state.InitClusterCommand{ClusterID: c.cfg.ClusterID, Member: self})
 	if errors.Is(err, api.ErrConflict) {
 		return nil
 	}

@@ -15,11 +15,11 @@ import (
 type memberState struct {
 	ID    peer.ID
 	Voter bool
-	Wish  api.Role // the role set by an operator; "" means auto
-	Self  bool     // the leader
-	Up    bool     // healthy and reporting
-	Down  bool     // marked down by the failure detector
-	For   time.Duration
+	Role  api.Role      // the role set by an operator; "" means auto
+	Self  bool          // the leader
+	Up    bool          // healthy and reporting
+	Down  bool          // marked down by the failure detector
+	For   time.Duration // time in its current state
 	Lag   time.Duration // replication lag
 }
 
@@ -72,7 +72,7 @@ func decideVote(seats []memberState, policy votePolicy) (voteChange, bool) {
 		switch wanted := slices.Contains(target, s.ID); {
 		case wanted && !s.Voter:
 			promote = betterCandidate(promote, s)
-		case !wanted && s.Voter && !s.Up && !policy.lost(*s) && s.Wish != api.RoleLearner:
+		case !wanted && s.Voter && !s.Up && !policy.lost(*s) && s.Role != api.RoleLearner:
 			// Not lost yet; it may return at any moment.
 		case !wanted && s.Voter && !s.Self && (demote == nil || demote.Up && !s.Up):
 			demote = s
@@ -108,14 +108,14 @@ func targetVoters(seats []memberState, policy votePolicy, voters int) []peer.ID 
 	for _, s := range seats {
 		settled := s.For >= policy.SettleTime || voters < 3
 		switch {
-		case s.Wish == api.RoleLearner && !s.Self:
+		case s.Role == api.RoleLearner && !s.Self:
 		case s.Voter && !policy.lost(s),
 			!s.Voter && s.Up && settled && s.Lag <= policy.MaxLag:
 			eligible = append(eligible, s)
 		}
 	}
 	slices.SortFunc(eligible, func(a, b memberState) int {
-		return cmp.Or(compareBool(b.Self, a.Self), compareBool(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter),
+		return cmp.Or(compareBool(b.Self, a.Self), compareBool(b.Role == api.RoleVoter, a.Role == api.RoleVoter),
 			compareBool(b.Voter, a.Voter), compareBool(b.Up, a.Up), cmp.Compare(a.Lag, b.Lag), strings.Compare(string(a.ID), string(b.ID)))
 	})
 	var out []peer.ID
@@ -154,7 +154,7 @@ func worthwhile(seats []memberState, target []peer.ID, voters, up int) bool {
 		if wanted && s.Up {
 			targetUp++
 		}
-		if s.Voter && !wanted && s.Wish == api.RoleLearner || wanted && !s.Voter && s.Wish == api.RoleVoter {
+		if s.Voter && !wanted && s.Role == api.RoleLearner || wanted && !s.Voter && s.Role == api.RoleVoter {
 			return true // requested by an operator
 		}
 	}
@@ -169,8 +169,8 @@ func worthwhile(seats []memberState, target []peer.ID, voters, up int) bool {
 }
 
 func betterCandidate(a, b *memberState) *memberState {
-	if a == nil || compareBool(b.Wish == api.RoleVoter, a.Wish == api.RoleVoter) > 0 ||
-		(a.Wish == api.RoleVoter) == (b.Wish == api.RoleVoter) && b.Lag < a.Lag {
+	if a == nil || compareBool(b.Role == api.RoleVoter, a.Role == api.RoleVoter) > 0 ||
+		(a.Role == api.RoleVoter) == (b.Role == api.RoleVoter) && b.Lag < a.Lag {
 		return b
 	}
 	return a
@@ -178,7 +178,7 @@ func betterCandidate(a, b *memberState) *memberState {
 
 func whyDemoted(s memberState) string {
 	switch {
-	case s.Wish == api.RoleLearner:
+	case s.Role == api.RoleLearner:
 		return "an operator set its role to learner"
 	case s.Down:
 		return "it has been down for " + s.For.Round(time.Second).String()
@@ -187,7 +187,7 @@ func whyDemoted(s memberState) string {
 }
 
 func whyPromoted(s memberState) string {
-	if s.Wish == api.RoleVoter {
+	if s.Role == api.RoleVoter {
 		return "an operator set its role to voter"
 	}
 	return "it is healthy and has caught up"

@@ -42,9 +42,9 @@ func seatsOf(text string) []memberState {
 			case 'b':
 				s.Lag = time.Minute
 			case '+':
-				s.Wish = api.RoleVoter
+				s.Role = api.RoleVoter
 			case '-':
-				s.Wish = api.RoleLearner
+				s.Role = api.RoleLearner
 			}
 		}
 		out = append(out, s)
@@ -126,7 +126,7 @@ func TestDecideVoteAtRandom(t *testing.T) {
 				For: time.Duration(dice.IntN(30)) * time.Second, Up: i == 0 || dice.IntN(3) > 0}
 			s.Down = !s.Up && dice.IntN(3) > 0
 			if dice.IntN(5) == 0 {
-				s.Wish = []api.Role{api.RoleVoter, api.RoleLearner}[dice.IntN(2)]
+				s.Role = []api.Role{api.RoleVoter, api.RoleLearner}[dice.IntN(2)]
 			}
 		}
 		checkDecision(t, seats, policy)
@@ -149,11 +149,11 @@ func checkDecision(t *testing.T, seats []memberState, policy votePolicy) {
 		switch s := now[i]; {
 		case s.Voter == change.Voter:
 			t.Errorf("no change: %+v", change)
-		case change.Voter && (!s.Up || s.Wish == api.RoleLearner || s.Lag > policy.MaxLag):
+		case change.Voter && (!s.Up || s.Role == api.RoleLearner || s.Lag > policy.MaxLag):
 			t.Errorf("unfit for a vote: %+v", s)
 		case !change.Voter && s.Self:
 			t.Error("the leader demoted itself")
-		case !change.Voter && s.Down && s.For < policy.LostTime && s.Wish != api.RoleLearner:
+		case !change.Voter && s.Down && s.For < policy.LostTime && s.Role != api.RoleLearner:
 			t.Errorf("lost its vote too soon: %+v", s)
 		}
 		now[i].Voter = change.Voter
@@ -190,7 +190,7 @@ func checkRest(t *testing.T, seats []memberState, policy votePolicy) {
 			return // it is given time to come back
 		}
 		settled := s.For >= policy.SettleTime || voters < 3
-		if s.Up && (s.Self || s.Wish != api.RoleLearner) && (s.Voter || settled && s.Lag <= policy.MaxLag) {
+		if s.Up && (s.Self || s.Role != api.RoleLearner) && (s.Voter || settled && s.Lag <= policy.MaxLag) {
 			best++
 		}
 	}

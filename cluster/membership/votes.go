@@ -8,49 +8,31 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Balance promotes or demotes at most one member to approach the target set of voters. It runs on
 // the leader; led is when its term began.
 func (c *Seats) Balance(ctx context.Context, led time.Time) {
-	c.progress.record(c.state.Applied(), time.Now())
+	c.progress.record(c.deps.State.Applied(), time.Now())
 	if c.finishRemoval(ctx) {
 		return
 	}
-	change, ok := decideVote(c.memberStates(led), votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag})
+	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag}
+	change, ok := decideVote(c.memberStates(led), policy)
 	if !ok {
 		return
 	}
-	step, done := c.raft.Demote, "demoted voter to learner"
+	step, done := c.deps.Raft.Demote, "demoted voter to learner"
 	if change.Voter {
-		step, done = c.raft.AddVoter, "promoted learner to voter"
+		step, done = c.deps.Raft.AddVoter, "promoted learner to voter"
 	}
 	if err := step(ctx, change.ID); err != nil {
-		c.logger.Warn("cannot change the set of voters", "peer", change.ID, "voter", change.Voter, "why", change.Why, "err", err)
+		c.deps.Logger.Warn("cannot change the set of voters", "peer", change.ID, "voter", change.Voter, "why", change.Why, "err", err)
 		return
 	}
-	c.logger.Info(done, "peer", change.ID, "name", c.peers.NameOf(change.ID), "why", change.Why)
-}
-
-// finishRemoval completes a removal that a leader change interrupted: the peer is gone from the
-// member list but still in the Raft configuration. This cannot be a joining peer, which enters the
-// member list first.
-func (c *Seats) finishRemoval(ctx context.Context) bool {
-	members := c.raft.Members()
-	for _, m := range members {
-		_, known, err := c.state.Member(m.ID)
-		if err != nil || known || m.ID == c.cfg.Self || m.Voter && c.checkQuorumWithout(members, m.ID) != nil {
-			continue
-		}
-		if err := c.raft.Remove(ctx, m.ID); err != nil {
-			c.logger.Warn("cannot finish an interrupted peer removal", "peer", m.ID, "err", err)
-			return true
-		}
-		c.logger.Info("finished an interrupted peer removal", "peer", m.ID)
-		return true
-	}
-	return false
+	c.deps.Logger.Info(done, "peer", change.ID, "name", c.deps.Peers.NameOf(change.ID), "why", change.Why)
 }
 
 // memberStates returns the input to decideVote. Durations are capped at this leader's term, because
@@ -59,9 +41,9 @@ func (c *Seats) memberStates(led time.Time) []memberState {
 	now := time.Now()
 	roles := c.desiredRoles()
 	var out []memberState
-	for _, m := range c.raft.Members() {
-		s := memberState{ID: m.ID, Voter: m.Voter, Wish: roles[m.ID], Self: m.ID == c.cfg.Self, Lag: unknownLag}
-		if view, ok := c.peers.View(m.ID); ok {
+	for _, m := range c.deps.Raft.Members() {
+		s := memberState{ID: m.ID, Voter: m.Voter, Role: roles[m.ID], Self: m.ID == c.cfg.Self, Lag: unknownLag}
+		if view, ok := c.deps.Peers.View(m.ID); ok {
 			s.Up, s.Down = view.State == api.PeerUp && view.Report.Applied > 0, view.State == api.PeerDown
 			s.For = max(0, min(now.Sub(view.Since), now.Sub(led)))
 			s.Lag = c.progress.lag(view.Report.Applied, now)
@@ -74,9 +56,9 @@ func (c *Seats) memberStates(led time.Time) []memberState {
 
 // desiredRoles returns the roles set by operators.
 func (c *Seats) desiredRoles() map[peer.ID]api.Role {
-	members, err := c.state.Members()
+	members, err := c.deps.State.Members()
 	if err != nil {
-		c.logger.Error("cannot read the member list", "err", err)
+		c.deps.Logger.Error("cannot read the member list", "err", err)
 	}
 	out := map[peer.ID]api.Role{}
 	for _, m := range members {
@@ -107,24 +89,24 @@ func (c *Seats) SetRole(ctx context.Context, req api.RoleRequest) error {
 	default:
 		return api.Errorf(api.CodeInvalid, "unknown role %q; use %s, %s or %s", req.Role, api.RoleAuto, api.RoleVoter, api.RoleLearner)
 	}
-	if _, err := c.agreement.Propose(ctx, state.SetRoleCommand{ID: req.Peer, Role: req.Role}); err != nil {
+	if _, err := c.deps.Agreement.Propose(ctx, state.SetRoleCommand{ID: req.Peer, Role: req.Role}); err != nil {
 		return err
 	}
 	switch {
 	case req.Role == api.RoleVoter && !member.Voter:
-		return c.raft.AddVoter(ctx, req.Peer)
+		return c.deps.Raft.AddVoter(ctx, req.Peer)
 	case req.Role == api.RoleLearner && member.Voter:
-		return c.raft.Demote(ctx, req.Peer)
+		return c.deps.Raft.Demote(ctx, req.Peer)
 	}
 	return nil
 }
 
 // findMember returns all Raft members and the one with id. It fails on a follower.
 func (c *Seats) findMember(id peer.ID) ([]api.RaftMember, api.RaftMember, error) {
-	if !c.log.IsLeader() {
-		return nil, api.RaftMember{}, api.Errorf(api.CodeNoLeader, "this peer is not the leader")
+	if !c.deps.Log.IsLeader() {
+		return nil, api.RaftMember{}, agreement.NotLeader()
 	}
-	members := c.raft.Members()
+	members := c.deps.Raft.Members()
 	i := slices.IndexFunc(members, func(m api.RaftMember) bool { return m.ID == id })
 	if i < 0 {
 		return nil, api.RaftMember{}, api.Errorf(api.CodeNotFound, "%s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
@@ -157,14 +139,14 @@ func (c *Seats) checkCanVote(ctx context.Context, member api.RaftMember) error {
 
 // checkUpToDate fails if a peer is down or behind. why explains the harm of it being down.
 func (c *Seats) checkUpToDate(id peer.ID, why string) error {
-	view, ok := c.peers.View(id)
+	view, ok := c.deps.Peers.View(id)
 	if !ok || view.State != api.PeerUp {
 		return api.Errorf(api.CodeConflict, "%s is not up, and %s; start it first", id, why)
 	}
-	c.progress.record(c.state.Applied(), time.Now())
+	c.progress.record(c.deps.State.Applied(), time.Now())
 	if c.progress.lag(view.Report.Applied, time.Now()) > maxVoterLag {
 		return api.Errorf(api.CodeConflict, "%s is behind, at log index %d of %d; let it catch up first ('cluster-ctl peers ls' shows its progress)",
-			id, view.Report.Applied, c.state.Applied())
+			id, view.Report.Applied, c.deps.State.Applied())
 	}
 	return nil
 }
@@ -183,11 +165,34 @@ func (c *Seats) TransferLeadership(ctx context.Context, to peer.ID) error {
 	if err := c.progress.retryWhileNew(ctx, func() error { return c.checkCanLead(to) }); err != nil {
 		return err
 	}
-	return c.raft.TransferLeadership(ctx, to)
+	return c.deps.Raft.TransferLeadership(ctx, to)
 }
 
 // Begin resets per-term state. Call it when this peer becomes leader.
 func (c *Seats) Begin() {
 	c.progress.reset()
 	c.removals.reset()
+}
+
+// handOverRounds is the number of transfer attempts per voter. Raft allows each attempt one
+// election timeout, which a stalled disk can exceed.
+const handOverRounds = 3
+
+// handOver transfers leadership to the first other voter that accepts it.
+func (c *Seats) handOver(ctx context.Context, members []api.RaftMember) error {
+	return c.progress.retryWhileNew(ctx, func() error {
+		err := error(api.Errorf(api.CodeConflict, "no other voter is up to take over leadership"))
+		for _, m := range slices.Repeat(members, handOverRounds) {
+			if !c.deps.Log.IsLeader() { // an earlier transfer may have completed late
+				return agreement.NotLeader()
+			}
+			if m.ID == c.cfg.Self || c.checkCanLead(m.ID) != nil {
+				continue
+			}
+			if err = c.deps.Raft.TransferLeadership(ctx, m.ID); api.CodeOf(err) != api.CodeConflict {
+				return err
+			}
+		}
+		return err
+	})
 }

@@ -3,7 +3,12 @@ package proving
 import (
 	"context"
 	"crypto/rand"
+	"sync"
 	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/proof"
@@ -70,4 +75,153 @@ func (p *Prover) staysUnchanged(ctx context.Context, pin api.Pin) bool {
 	}
 	now, exists, err := p.deps.State.Get(pin.Cid.Cid)
 	return err == nil && exists && now.Revision == pin.Revision
+}
+
+// maxStatement exceeds the size of any valid statement. It bounds the memory of proofs, which are
+// kept and passed on.
+const maxStatement = 16 << 10
+
+// outcome is the result of a challenge.
+type outcome int
+
+const (
+	inconclusive outcome = iota // the peer is unreachable or cannot answer
+	passed                      // the peer proved the pin, or does not claim to have it
+	failed                      // the peer claims the pin but did not prove it
+)
+
+// challenge sends a challenge to holders, verifies the answers and returns an outcome for each.
+func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge, holders []peer.ID) (out api.Proof, result []outcome, err error) {
+	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
+	result = make([]outcome, len(holders))
+	applied := make([]uint64, len(holders)) // each holder's log index before it answers
+	var wg sync.WaitGroup
+	for i, holder := range holders {
+		view, _ := p.deps.Peers.View(holder)
+		applied[i] = view.Report.Applied
+		wg.Go(func() { out.Peers[i], result[i] = p.collectAnswer(ctx, holder, in, out.Mode) })
+	}
+	wg.Wait()
+	// Read the sample after the answers: reading stores missing blocks, with which this peer would pass
+	// its own challenge. It takes no slot, because it may wait for blocks that no peer has.
+	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); err != nil {
+		return out, nil, err
+	}
+	proven, err := proof.Verify(out)
+	if err != nil {
+		return out, nil, err
+	}
+	for i, one := range proven {
+		if out.Peers[i].Error = one.Error; len(out.Peers[i].Statement) > 0 && one.Error != "" {
+			result[i] = p.judgeMismatch(ctx, pin, out, out.Peers[i], applied[i])
+		}
+		switch {
+		case len(out.Peers[i].Statement) == 0:
+		case result[i] == passed:
+			out.Peers[i].Error = ""
+		case result[i] == failed:
+			if err := p.requestRepair(ctx, one.Peer, pin.Cid); err != nil {
+				p.deps.Logger.Warn("cannot start a repair on a peer that failed a storage proof", "peer", one.Peer, "cid", pin.Cid, "err", err)
+			}
+		}
+		p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)
+	}
+	return out, result, nil
+}
+
+// sampleReader reads the blocks that answers are compared with, from any node. If this peer
+// reports the pin as pinned and lacks one of them, it first has the pin checked and repaired:
+// the fetch would hide the loss.
+func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byte, error) {
+	status, err := p.statusOf(pin)
+	pinned := err == nil && pin.AllocatedTo(p.deps.Self) && status.Status == api.StatusPinned
+	return func(ctx context.Context, c cid.Cid) ([]byte, error) {
+		if pinned {
+			data, err := p.deps.Node.LocalBlock(ctx, c)
+			if err == nil {
+				return data, nil
+			}
+			pinned = false
+			if _, err := p.deps.Tracker.Recover(pin.Cid.Cid); err != nil {
+				p.deps.Logger.Warn("cannot read a pinned block or start a repair of its pin", "cid", pin.Cid, "block", c, "err", err)
+			}
+		}
+		return p.deps.Node.Block(ctx, c)
+	}
+}
+
+// collectAnswer gets one holder's answer without verifying its statement.
+func (p *Prover) collectAnswer(ctx context.Context, holder peer.ID, in api.Challenge, mode api.PinMode) (api.PeerProof, outcome) {
+	ctx, cancel := context.WithTimeout(ctx, p.deps.Timeout)
+	defer cancel()
+	out := api.PeerProof{Peer: holder, PeerName: p.deps.Peers.NameOf(holder)}
+	answer, err := p.sendChallenge(ctx, holder, in)
+	evades := false
+	if err == nil && isEmpty(answer) && p.claimsPinned(ctx, holder, in.Cid, mode) {
+		answer, err = p.sendChallenge(ctx, holder, in) // the pin may have just completed
+		evades = err == nil && isEmpty(answer)
+	}
+	if len(answer.Statement) > maxStatement {
+		out.Error = "the peer sent an oversized statement of " + humanize.IBytes(uint64(len(answer.Statement)))
+		return out, failed
+	}
+	out.Statement = answer.Statement
+	switch {
+	case api.CodeOf(err) == api.CodeUnavailable:
+		out.Error = "the peer does not answer" // omit its address: proofs are shared with third parties
+		return out, inconclusive
+	case err != nil:
+		out.Error = err.Error()
+		return out, inconclusive
+	case answer.Missing.Defined():
+		out.Error = "block " + answer.Missing.String() + " is missing and is being fetched again"
+		return out, failed
+	case evades:
+		out.Error = "the peer reports the pin as pinned but sends no proof"
+		return out, failed
+	case isEmpty(answer):
+		out.Error = "the peer has no complete copy yet: its status is " + answer.Status.String()
+	}
+	return out, passed
+}
+
+// isEmpty reports whether an answer has neither a statement nor a missing block.
+func isEmpty(answer api.ChallengeAnswer) bool {
+	return len(answer.Statement) == 0 && !answer.Missing.Defined()
+}
+
+func (p *Prover) sendChallenge(ctx context.Context, holder peer.ID, in api.Challenge) (answer api.ChallengeAnswer, err error) {
+	if holder == p.deps.Self {
+		return p.LocalProve(ctx, in)
+	}
+	err = p.deps.Peers.Ask(ctx, holder, func() error {
+		answer, err = p.deps.Remote.Prove(ctx, holder, in)
+		return err
+	})
+	return answer, err
+}
+
+// claimsPinned reports whether another peer's ordinary status for c is pinned in the given mode.
+func (p *Prover) claimsPinned(ctx context.Context, holder peer.ID, c api.Cid, mode api.PinMode) bool {
+	if holder == p.deps.Self {
+		return false
+	}
+	var info api.PinInfo
+	err := p.deps.Peers.Ask(ctx, holder, func() (err error) {
+		info, err = p.deps.Remote.Status(ctx, holder, c)
+		return err
+	})
+	return err == nil && info.Status == api.StatusPinned && info.Mode.Covers(mode)
+}
+
+// requestRepair makes a peer verify a pin block by block.
+func (p *Prover) requestRepair(ctx context.Context, at peer.ID, c api.Cid) error {
+	if at == p.deps.Self {
+		_, err := p.deps.Tracker.Recover(c.Cid)
+		return err
+	}
+	return p.deps.Peers.Ask(ctx, at, func() error {
+		_, err := p.deps.Remote.Recover(ctx, at, c)
+		return err
+	})
 }

@@ -2,12 +2,15 @@ package proving
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -50,4 +53,64 @@ func (p *Prover) round(ctx context.Context) error {
 		p.failed.record(holder, c, inconclusive, "") // no blocks to compare with; retry other failures first
 	}
 	return err
+}
+
+// failure is a failed challenge.
+type failure struct {
+	peer         peer.ID
+	cid          api.Cid
+	why          string
+	challengedAt time.Time // time of the last challenge
+}
+
+// failures holds failed challenges until the peer passes or no longer holds the pin.
+type failures struct {
+	mu  sync.Mutex
+	all []failure
+}
+
+// maxFailures limits the list. More failures than this have a common cause.
+const maxFailures = 100
+
+// record stores the outcome of a challenge. An inconclusive one leaves a failure on the list.
+func (f *failures) record(holder peer.ID, c api.Cid, result outcome, why string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	i := slices.IndexFunc(f.all, func(one failure) bool { return one.peer == holder && one.cid.Equals(c.Cid) })
+	switch {
+	case i >= 0 && result == passed:
+		f.all = slices.Delete(f.all, i, i+1)
+	case i >= 0 && result == inconclusive:
+		f.all[i].challengedAt = time.Now()
+	case i >= 0:
+		f.all[i].why, f.all[i].challengedAt = why, time.Now()
+	case result == failed && len(f.all) < maxFailures:
+		f.all = append(f.all, failure{peer: holder, cid: c, why: why, challengedAt: time.Now()})
+	}
+}
+
+// oldest returns the failure that was retried least recently, if a retry is due. The delay keeps a
+// permanent failure from using up every round.
+func (f *failures) oldest() (holder peer.ID, c api.Cid, found bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.all) == 0 {
+		return "", api.Cid{}, false
+	}
+	one := slices.MinFunc(f.all, func(a, b failure) int { return a.challengedAt.Compare(b.challengedAt) })
+	return one.peer, one.cid, time.Since(one.challengedAt) > challengeInterval*3/2
+}
+
+// Conditions returns an alert condition for each failed challenge.
+func (p *Prover) Conditions() []api.Condition {
+	p.failed.mu.Lock()
+	defer p.failed.mu.Unlock()
+	var out []api.Condition
+	for _, one := range p.failed.all {
+		out = append(out, api.Condition{Name: api.AlertUnproven, Subject: api.Doubt{Peer: one.peer, Cid: one.cid}.Subject(), Message: fmt.Sprintf(
+			"%s reports %s as pinned but failed a storage proof: %s. "+
+				"The peer is checking and repairing the pin; check its disk if this alert persists or recurs",
+			p.deps.Peers.Called(one.peer), one.cid, one.why)})
+	}
+	return out
 }
