@@ -53,7 +53,8 @@ func (p *Peers) Explain(r Request) ([]Reason, error) {
 		case s.Copied:
 			out = append(out, Reason{Peer: id, Text: "dropped: it is not a peer of this cluster"})
 		default:
-			out = append(out, Reason{Peer: id, Chosen: true, Text: "kept: it is no longer a peer of this cluster, but may have the last copy"})
+			out = append(out, Reason{Peer: id, Chosen: true,
+				Text: "kept: it is no longer a peer of this cluster, but may have the last copy"})
 		}
 	}
 	for _, id := range s.Prefer {
@@ -91,7 +92,8 @@ func (s *placement) reasonText(i int) string {
 	if s.all[i].Resting {
 		return "not chosen: it is in maintenance, and other peers meet the minimum"
 	}
-	text := fmt.Sprintf("not chosen: %d %s enough, and other peers rank higher", s.Max, english.PluralWord(s.Max, "replica is", "replicas are"))
+	text := fmt.Sprintf("not chosen: %d %s enough, and other peers rank higher",
+		s.Max, english.PluralWord(s.Max, "replica is", "replicas are"))
 	if shared := s.sharedWith(i); shared != "" {
 		text += "; it shares " + shared + " with another holder"
 	}
@@ -184,7 +186,8 @@ func (s *placement) notEnoughPeersError() error {
 	if free, lacks := s.emptiest(); lacks {
 		text += fmt.Sprintf("; its size is %s; the emptiest other peer has %s free", s.Size(), humanize.IBytes(free))
 	}
-	return api.Errorf(api.CodeNotEnoughPeers, "%s. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", text)
+	return api.Errorf(api.CodeNotEnoughPeers,
+		"%s. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", text)
 }
 
 func joinLimited(texts []string, separator string) string {

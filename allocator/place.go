@@ -71,7 +71,8 @@ func (p *Peers) place(r Request) (*placement, error) {
 		return nil, nil
 	}
 	if r.Min <= 0 || r.Max < r.Min {
-		return nil, api.Errorf(api.CodeInvalid, "cannot place %s with replication factors min %d and max %d: give 1 <= min <= max, or -1 for both", r.Cid, r.Min, r.Max)
+		return nil, api.Errorf(api.CodeInvalid,
+			"cannot place %s with replication factors min %d and max %d: give 1 <= min <= max, or -1 for both", r.Cid, r.Min, r.Max)
 	}
 	s := newPlacement(p, r)
 	s.keepLive()
@@ -98,7 +99,8 @@ type placement struct {
 }
 
 func newPlacement(p *Peers, r Request) *placement {
-	s := &placement{Peers: p, Request: r, domains: p.domains, weights: p.weightsFor(&r), key: contentKey(r.Cid), chosen: make([]choice, 0, min(r.Max, len(p.all)))}
+	s := &placement{Peers: p, Request: r, domains: p.domains, weights: p.weightsFor(&r), key: contentKey(r.Cid),
+		chosen: make([]choice, 0, min(r.Max, len(p.all)))}
 	if len(r.SpreadBy) > 0 {
 		s.domains = newDomains(p.all, r.SpreadBy)
 	}

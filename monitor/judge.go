@@ -17,7 +17,8 @@ import (
 // no_leader on a follower.
 func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport) (api.Digest, error) {
 	if report.Peer != from {
-		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer may only report about itself", from, report.Peer)
+		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer may only report about itself",
+			from, report.Peer)
 	}
 	leader, _ := m.deps.Leader()
 	members := m.deps.Members()
@@ -181,7 +182,8 @@ func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) b
 		return false
 	}
 	last, stopped := s.view.Report, m.shutdowns[report.Peer]
-	return report.Process == stopped.process && now.Sub(stopped.at) < m.cfg.DownAfter || report.Process == last.Process && (last.Stopping || report.Seq <= last.Seq)
+	return report.Process == stopped.process && now.Sub(stopped.at) < m.cfg.DownAfter ||
+		report.Process == last.Process && (last.Stopping || report.Seq <= last.Seq)
 }
 
 // applyReport updates a peer's state from its report. The caller holds m.mu.

@@ -134,7 +134,8 @@ func (m *Monitor) flagDuplicate(s *peerStatus, now time.Time) {
 	if now.Sub(s.view.Twin) < duplicateAlertTTL {
 		return
 	}
-	m.deps.Logger.Error("duplicate identity: two processes are using one peer's key, probably from a copied machine or data directory; stop the copy", "peer", s.view.Report.Peer, "name", s.view.Report.Name)
+	m.deps.Logger.Error("duplicate identity: two processes are using one peer's key, probably from a copied machine or data directory; "+
+		"stop the copy", "peer", s.view.Report.Peer, "name", s.view.Report.Name)
 	s.view.Twin = now
 	m.signalChange()
 }

@@ -72,7 +72,8 @@ const maxReplicas = 250_000_000
 // Play runs the simulation, placing the pins in order. Errors: invalid.
 func Play(cfg Config) (*Cluster, error) {
 	if cfg.Replicas > 0 && cfg.Pins.Count > maxReplicas/cfg.Replicas {
-		return nil, api.Errorf(api.CodeInvalid, "%d pins with %d replicas each exceed the simulation's limit of %d replicas; use fewer, larger pins", cfg.Pins.Count, cfg.Replicas, maxReplicas)
+		return nil, api.Errorf(api.CodeInvalid, "%d pins with %d replicas each exceed the simulation's limit of %d replicas; "+
+			"use fewer, larger pins", cfg.Pins.Count, cfg.Replicas, maxReplicas)
 	}
 	c := &Cluster{cfg: cfg, at: map[peer.ID]int32{}, used: make([]uint64, len(cfg.Peers)), pins: make([]uint64, len(cfg.Peers)),
 		holders: make([]int32, 0, cfg.Pins.Count*cfg.Replicas)}
@@ -120,7 +121,8 @@ func (c *Cluster) addUsage(used []uint64, i int32, bytes uint64) {
 func (c *Cluster) snapshot(used []uint64, lost int) *allocator.Peers {
 	out := make([]allocator.Candidate, len(c.ids))
 	for i, p := range c.cfg.Peers {
-		out[i] = allocator.Candidate{ID: c.ids[i], Free: p.Capacity - used[i], Used: used[i], Usable: i != lost, Live: i != lost, Tags: p.Tags, Why: "it is lost"}
+		out[i] = allocator.Candidate{ID: c.ids[i], Free: p.Capacity - used[i], Used: used[i], Usable: i != lost,
+			Live: i != lost, Tags: p.Tags, Why: "it is lost"}
 	}
 	return allocator.NewPeers(out, c.cfg.SpreadBy)
 }

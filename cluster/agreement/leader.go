@@ -18,21 +18,24 @@ import (
 //
 // If an attempt may have been applied, a later failure is reported as unknown_outcome. The codes in
 // certain are exempt: the log remembers results by request ID, so these rejections are definite.
-func Ask[In, Out any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) (Out, error), there func(context.Context, peer.ID, In) (Out, error), certain ...api.Code) (Out, error) {
+func Ask[In, Out any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) (Out, error),
+	there func(context.Context, peer.ID, In) (Out, error), certain ...api.Code) (Out, error) {
 	return onLeader(ctx, c,
 		func(ctx context.Context) (Out, error) { return here(ctx, in) },
 		func(ctx context.Context, leader peer.ID) (Out, error) { return there(ctx, leader, in) }, certain...)
 }
 
 // Tell is Ask for a request without a result.
-func Tell[In any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) error, there func(context.Context, peer.ID, In) error) error {
+func Tell[In any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) error,
+	there func(context.Context, peer.ID, In) error) error {
 	_, err := onLeader(ctx, c,
 		func(ctx context.Context) (struct{}, error) { return struct{}{}, here(ctx, in) },
 		func(ctx context.Context, leader peer.ID) (struct{}, error) { return struct{}{}, there(ctx, leader, in) })
 	return err
 }
 
-func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Context) (T, error), there func(context.Context, peer.ID) (T, error), certain ...api.Code) (T, error) {
+func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Context) (T, error),
+	there func(context.Context, peer.ID) (T, error), certain ...api.Code) (T, error) {
 	var result T
 	var err error
 	ambiguous := false
@@ -41,7 +44,8 @@ func onLeader[T any](ctx context.Context, c *Agreement, here func(context.Contex
 		leader, known := c.deps.Log.Leader()
 		switch {
 		case !known:
-			err = api.Errorf(api.CodeNoLeader, "the cluster has no leader: a majority of the voters must be reachable; check them with 'cluster-ctl peers ls'")
+			err = api.Errorf(api.CodeNoLeader,
+				"the cluster has no leader: a majority of the voters must be reachable; check them with 'cluster-ctl peers ls'")
 		case leader == c.deps.Self:
 			result, err = here(ctx)
 		default:
@@ -90,9 +94,11 @@ func (c *Agreement) Leads() error {
 // Unknown wraps err as unknown_outcome: the change may or may not have been applied.
 func Unknown(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return api.Errorf(api.CodeUnknownOutcome, "the request timed out; the change may or may not have been made, and it is safe to retry: %w", err)
+		return api.Errorf(api.CodeUnknownOutcome,
+			"the request timed out; the change may or may not have been made, and it is safe to retry: %w", err)
 	}
-	return api.Errorf(api.CodeUnknownOutcome, "the leader was lost during the request; the change may or may not have been made, and it is safe to retry: %w", err)
+	return api.Errorf(api.CodeUnknownOutcome,
+		"the leader was lost during the request; the change may or may not have been made, and it is safe to retry: %w", err)
 }
 
 // leaderPollInterval is how often a forwarded request checks for a new leader.

@@ -42,7 +42,8 @@ func (c *Agreement) ReadIndex(ctx context.Context) (uint64, error) {
 	remote := func(ctx context.Context, leader peer.ID) (uint64, error) { return c.deps.Remote.ReadIndex(ctx, leader) }
 	index, err := onLeader(ctx, c, c.deps.Log.ReadIndex, remote)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return 0, api.Errorf(api.CodeUnavailable, "the request timed out before the leader confirmed that this peer is up to date: %w", context.DeadlineExceeded)
+		return 0, api.Errorf(api.CodeUnavailable, "the request timed out before the leader confirmed that this peer is up to date: %w",
+			context.DeadlineExceeded)
 	}
 	return index, err
 }
@@ -128,7 +129,8 @@ func (c *readIndexBatcher) get(ctx context.Context) (uint64, error) {
 		default: // ctx ended before the batch finished; another caller runs it
 		}
 	}
-	return 0, api.Errorf(api.CodeUnavailable, "gave up waiting for a quorum to confirm the leader; nothing was changed: %w", context.Cause(ctx))
+	return 0, api.Errorf(api.CodeUnavailable, "gave up waiting for a quorum to confirm the leader; nothing was changed: %w",
+		context.Cause(ctx))
 }
 
 func (c *readIndexBatcher) join() *readIndexBatch {

@@ -1,6 +1,7 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -141,9 +142,7 @@ func (c *Local) withIdentity(ctx context.Context, items iter.Seq2[api.PinInfo, e
 	return func(yield func(api.PinInfo, error) bool) {
 		own, first := c.identity(), true
 		for info, err := range items {
-			if err == nil {
-				err = ctx.Err()
-			}
+			err = cmp.Or(err, ctx.Err())
 			info.Peer = c.cfg.Self
 			if first || !once {
 				own.write(&info.PinInfoShort)

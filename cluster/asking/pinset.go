@@ -123,9 +123,7 @@ func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Se
 // withCurrentPin attaches the CID's current pin to a change.
 func (c *Pinset) withCurrentPin(ctx context.Context, change api.Change) (api.PinChange, error) {
 	pin, exists, err := c.state.Get(change.Cid.Cid)
-	if err == nil {
-		err = ctx.Err()
-	}
+	err = cmp.Or(err, ctx.Err())
 	out := api.PinChange{Index: change.Index, Cid: change.Cid, Removed: !exists}
 	if exists {
 		out.Pin = &pin

@@ -158,7 +158,8 @@ func (s *Latest) searchPages(ctx context.Context, q query, found *topN, next pag
 
 // unpinnedStatuses covers every pin that the Pinning Service API does not report as pinned: at
 // least one peer has one of these statuses for it.
-const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned | api.StatusQueued | api.StatusUnexpectedlyUnpinned
+const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned |
+	api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
 // searchUnpinned searches the pins that are unfinished on some peer.
 func (s *Latest) searchUnpinned(ctx context.Context, q query, found *topN) error {

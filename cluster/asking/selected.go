@@ -1,6 +1,7 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
@@ -39,10 +40,7 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 		}
 		var batch []api.Pin
 		for pin, err := range c.state.Select(ctx, filter) {
-			if err == nil {
-				err = ctx.Err()
-			}
-			if err != nil {
+			if err = cmp.Or(err, ctx.Err()); err != nil {
 				yield(api.GlobalPinInfo{}, err)
 				return
 			}
@@ -62,7 +60,8 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		if q.Local {
-			yield(api.GlobalPinInfo{}, api.Errorf(api.CodeInvalid, "the filter 'stuck' needs the status of every holder and cannot be combined with 'local'"))
+			yield(api.GlobalPinInfo{},
+				api.Errorf(api.CodeInvalid, "the filter 'stuck' needs the status of every holder and cannot be combined with 'local'"))
 			return
 		}
 		all, sent := q, 0
@@ -101,7 +100,8 @@ func (c *Statuses) isStuck(info api.GlobalPinInfo) bool {
 func addRemovedHolders(info api.GlobalPinInfo) {
 	for _, id := range info.Allocations {
 		if _, member := info.PeerMap[id.String()]; !member {
-			info.PeerMap[id.String()] = api.PinInfoShort{Status: api.StatusClusterError, Timestamp: time.Now(), Error: "the peer was removed from the cluster"}
+			info.PeerMap[id.String()] = api.PinInfoShort{Status: api.StatusClusterError, Timestamp: time.Now(),
+				Error: "the peer was removed from the cluster"}
 		}
 	}
 }

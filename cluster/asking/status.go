@@ -57,7 +57,8 @@ type Statuses struct {
 
 // NewStatuses returns a Statuses.
 func NewStatuses(cfg Config, deps Deps) *Statuses {
-	return &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement, peers: deps.Peers, logger: deps.Logger}
+	return &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement,
+		peers: deps.Peers, logger: deps.Logger}
 }
 
 // Status fetches a pin's status from its holders in parallel, under one deadline. A holder that
@@ -125,7 +126,8 @@ func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInf
 		return answer
 	}
 	answer.Status, answer.Timestamp = api.StatusPinQueued, pin.Timestamp
-	answer.Error = fmt.Sprintf("%s has not seen the current version of this pin: it or this peer is behind on the Raft log (pin revision %d)", c.peers.NameOf(member), pin.Revision)
+	answer.Error = fmt.Sprintf("%s has not seen the current version of this pin: "+
+		"it or this peer is behind on the Raft log (pin revision %d)", c.peers.NameOf(member), pin.Revision)
 	return answer
 }
 

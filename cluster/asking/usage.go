@@ -1,6 +1,7 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -182,10 +183,7 @@ func (c *Statuses) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[ap
 			return true
 		}
 		for pin, err := range c.state.Select(ctx, filter) {
-			if err == nil {
-				err = ctx.Err()
-			}
-			if err != nil {
+			if err = cmp.Or(err, ctx.Err()); err != nil {
 				yield(api.SizedPin{}, err)
 				return
 			}

@@ -33,7 +33,8 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 	if !c.deps.Log.IsLeader() {
 		return nil, agreement.NotLeader()
 	}
-	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)), throttleUntil: time.Now().Add(maxThrottleTime), counted: make([]bool, len(lines))}
+	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)),
+		throttleUntil: time.Now().Add(maxThrottleTime), counted: make([]bool, len(lines))}
 	if len(lines) > 0 && lines[0].By != nil {
 		d.by = *lines[0].By
 	}
@@ -101,7 +102,8 @@ func (d *bulkDecision) decideLocked(ctx context.Context, i int) error {
 			return err
 		}
 	}
-	d.results[i].Err = api.Errorf(api.CodeConflict, "line %d conflicted with concurrent changes to the same pin %d times; try again", d.lines[i].Line, maxRedecisions)
+	d.results[i].Err = api.Errorf(api.CodeConflict, "line %d conflicted with concurrent changes to the same pin %d times; try again",
+		d.lines[i].Line, maxRedecisions)
 	return nil
 }
 
@@ -173,7 +175,8 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 		if line.Revision != 0 && line.Revision != current.Revision {
 			return nil, agreement.ErrNothingToDo
 		}
-		return d.c.unpin(api.UnpinRequest{Cid: line.Cid, RequestID: line.RequestID, Force: line.Force, Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, &d.counted[i])
+		return d.c.unpin(api.UnpinRequest{Cid: line.Cid, RequestID: line.RequestID, Force: line.Force,
+			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, &d.counted[i])
 	}
 	pin, err := d.plan(ctx, line, current, now)
 	if err != nil {
@@ -196,7 +199,8 @@ func (d *bulkDecision) plan(ctx context.Context, line api.BulkLine, current api.
 	if line.Import != nil {
 		return d.c.planImport(ctx, line, current, now, d.place)
 	}
-	return d.c.plan(ctx, api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force}, current, now, d.place)
+	return d.c.plan(ctx, api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force},
+		current, now, d.place)
 }
 
 // propose commits commands and returns the lines that hit a revision conflict.

@@ -207,7 +207,8 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 		return nil
 	}
 	if err == nil {
-		c.deps.Logger.Warn("removed a pin's max-size: one peer already holds the pin, and the limit kept others from copying it", "cid", pin.Cid, "max-size", pin.MaxSize)
+		c.deps.Logger.Warn("removed a pin's max-size: one peer already holds the pin, and the limit kept others from copying it",
+			"cid", pin.Cid, "max-size", pin.MaxSize)
 	}
 	return err
 }
@@ -218,8 +219,8 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
 	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
-	for lowest := pin.ReplicationFactorMin - 1; lowest > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.get(pin.Cid).bytes > 0; lowest-- {
-		cmd, err = c.replace(ctx, pin, c.Peers(unable), live, lowest)
+	for n := pin.ReplicationFactorMin - 1; n > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.get(pin.Cid).bytes > 0; n-- {
+		cmd, err = c.replace(ctx, pin, c.Peers(unable), live, n)
 	}
 	return cmd, err
 }

@@ -38,18 +38,19 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	if reported := largest(status); reported.improves(pinSize{request.Bytes, request.More}) {
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}
-	reasons, refusal := peers.Explain(request)
+	reasons, placeErr := peers.Explain(request)
 	out := api.Explanation{Pin: pin}
 	for _, reason := range reasons {
 		short := status.PeerMap[reason.Peer.String()]
 		held := pin.IsEverywhere() || pin.AllocatedTo(reason.Peer)
 		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.deps.Peers.NameOf(reason.Peer), Tags: reason.Tags,
-			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score, Does: describeStatus(short, pin.Mode, held, c.deps.Wall()), Status: short})
+			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score,
+			Does: describeStatus(short, pin.Mode, held, c.deps.Wall()), Status: short})
 	}
 	slices.SortStableFunc(out.Peers, func(a, b api.PeerReason) int {
 		return cmp.Or(trueFirst(a.Allocated, b.Allocated), trueFirst(a.Chosen, b.Chosen), b.Score-a.Score)
 	})
-	out.Summary = summary(out, refusal)
+	out.Summary = summary(out, placeErr)
 	out.Former = slices.DeleteFunc(c.deps.State.Former(pin.Cid.Cid), func(f api.FormerHolder) bool { return pin.AllocatedTo(f.Peer) })
 	for i := range out.Former {
 		out.Former[i].PeerName = c.deps.Peers.NameOf(out.Former[i].Peer)
@@ -82,7 +83,7 @@ func trueFirst(a, b bool) int {
 }
 
 // summary describes a pin's overall state. placeErr is why it cannot be placed now, or nil.
-func summary(e api.Explanation, refusal error) string {
+func summary(e api.Explanation, placeErr error) string {
 	holders, complete, moving := 0, 0, false
 	var doubts []string
 	for _, p := range e.Peers {
@@ -92,17 +93,19 @@ func summary(e api.Explanation, refusal error) string {
 				complete++
 			}
 			if p.Status.UnprovenSince != nil {
-				doubts = append(doubts, fmt.Sprintf("%s has been failing storage proofs since %s", cmp.Or(p.PeerName, p.Peer.String()), p.Status.UnprovenSince.UTC().Format(time.RFC3339)))
+				doubts = append(doubts, fmt.Sprintf("%s has been failing storage proofs since %s",
+					cmp.Or(p.PeerName, p.Peer.String()), p.Status.UnprovenSince.UTC().Format(time.RFC3339)))
 			}
 		}
 		moving = moving || p.Allocated != p.Chosen
 	}
-	text := fmt.Sprintf("%d of its %s %s %s", complete, english.Plural(holders, "holder", ""), english.PluralWord(complete, "has", "have"), describeMode(e.Pin.Mode))
+	text := fmt.Sprintf("%d of its %s %s %s", complete, english.Plural(holders, "holder", ""),
+		english.PluralWord(complete, "has", "have"), describeMode(e.Pin.Mode))
 	switch {
 	case len(doubts) > 0:
 		text += "; " + strings.Join(doubts, ", ") + "; " + remedy(e.Pin, holders-len(doubts), moving)
-	case refusal != nil:
-		text += "; it cannot be placed as required: " + refusal.Error()
+	case placeErr != nil:
+		text += "; it cannot be placed as required: " + placeErr.Error()
 	case moving:
 		text += "; better holders are available, and the leader will move it within minutes"
 	case !e.Pin.IsEverywhere() && holders < e.Pin.ReplicationFactorMax:
@@ -128,7 +131,8 @@ func describeStatus(s api.PinInfoShort, mode api.PinMode, held bool, now time.Ti
 	switch s.Status {
 	case api.StatusPinned:
 		if s.UnprovenSince != nil {
-			return "claims to have " + describeMode(mode) + ", but has been failing storage proofs since " + s.UnprovenSince.UTC().Format(time.RFC3339)
+			return "claims to have " + describeMode(mode) + ", but has been failing storage proofs since " +
+				s.UnprovenSince.UTC().Format(time.RFC3339)
 		}
 		return "has " + describeMode(mode)
 	case api.StatusRemote, api.StatusUnpinned, api.StatusUndefined:

@@ -26,7 +26,8 @@ func (c *Decider) planImport(ctx context.Context, line api.BulkLine, current api
 	options.MaxSize = inheritMaxSize(&options, &current)
 	open := unionInherited(inherited(&line.Options, &line.Options, api.Inherited{}), current.Inherited.Still(current.PinOptions, options))
 	pin := api.Pin{PinOptions: options, Cid: line.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
-		Timestamp: truncateForVersion(c.deps.State.Version(), line.Import.Timestamp), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
+		Timestamp: truncateForVersion(c.deps.State.Version(), line.Import.Timestamp),
+		Inherited: storedInherited(c.deps.State.Version(), open, &options)}
 	if pin.Timestamp.IsZero() {
 		pin.Timestamp = c.creation.created(c.deps.State.Version(), now)
 	}
@@ -71,5 +72,6 @@ func filterMembers(ids, members []peer.ID) (out []peer.ID) {
 
 // samePin reports whether two pins are equal apart from their revision.
 func samePin(a, b api.Pin) bool {
-	return a.Same(b.PinOptions) && a.Type == b.Type && a.Inherited == b.Inherited && a.Timestamp.Equal(b.Timestamp) && slices.Equal(a.Allocations, b.Allocations)
+	return a.Same(b.PinOptions) && a.Type == b.Type && a.Inherited == b.Inherited && a.Timestamp.Equal(b.Timestamp) &&
+		slices.Equal(a.Allocations, b.Allocations)
 }

@@ -230,7 +230,8 @@ func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.
 	}
 	for _, short := range by.holders(ctx, current).PeerMap {
 		if pinnedLargerThan(short, options.MaxSize) {
-			return api.Errorf(api.CodeInvalid, "%s is already pinned with size %s, which exceeds max-size %s; unpin it first, or omit max-size", current.Cid, api.Bytes(short.Bytes), options.MaxSize)
+			return api.Errorf(api.CodeInvalid, "%s is already pinned with size %s, which exceeds max-size %s; "+
+				"unpin it first, or omit max-size", current.Cid, api.Bytes(short.Bytes), options.MaxSize)
 		}
 	}
 	return nil
@@ -258,8 +259,9 @@ func (c *Decider) checkDepthSupport(o *api.PinOptions) error {
 	}
 	for _, v := range c.deps.Monitor.View() {
 		if v.Report.NoLevels {
-			return api.Errorf(api.CodeUnsupported, "%s uses an external IPFS node, which does not support depth-limited pins, so this pin cannot go on every peer; "+
-				"set a replica count, for example --replication 2", v.Report.Name)
+			return api.Errorf(api.CodeUnsupported,
+				"%s uses an external IPFS node, which does not support depth-limited pins, so this pin cannot go on every peer; "+
+					"set a replica count, for example --replication 2", v.Report.Name)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -85,10 +86,12 @@ func (c *Decider) Decide(ctx context.Context, about api.Cid, next func(context.C
 }
 
 // decideLocked runs Decide's loop under the CID lock. refusal is the error returned by next.
-func (c *Decider) decideLocked(ctx context.Context, about api.Cid, next func(context.Context) (agreement.Command, error)) (_ api.PinResult, refusal, err error) {
+func (c *Decider) decideLocked(ctx context.Context, about api.Cid,
+	next func(context.Context) (agreement.Command, error)) (_ api.PinResult, refusal, err error) {
 	done, err := c.locks.lock(ctx, about.Cid)
 	if err != nil {
-		return api.PinResult{}, nil, api.Errorf(api.CodeUnavailable, "%s was still queued behind other changes to the same pin; nothing was changed: %w", about, err)
+		return api.PinResult{}, nil, api.Errorf(api.CodeUnavailable,
+			"%s was still queued behind other changes to the same pin; nothing was changed: %w", about, err)
 	}
 	defer done()
 	for range maxRedecisions {
@@ -106,7 +109,8 @@ func (c *Decider) decideLocked(ctx context.Context, about api.Cid, next func(con
 		pin, err := result.Pin()
 		return api.PinResult{Pin: pin, Index: result.Index}, nil, err
 	}
-	return api.PinResult{}, nil, api.Errorf(api.CodeConflict, "%s conflicted with concurrent changes %d times; try again", about, maxRedecisions)
+	return api.PinResult{}, nil, api.Errorf(api.CodeConflict, "%s conflicted with concurrent changes %d times; try again",
+		about, maxRedecisions)
 }
 
 // plan builds the pin to store for a request.
@@ -178,4 +182,52 @@ func (c *Decider) successors(holders []peer.ID) []peer.ID {
 		view, known := c.deps.Peers.View(id)
 		return c.deps.Peers.Draining(id) || known && view.State.Lost()
 	})
+}
+
+// creationClock gives each pin a unique creation time, so that listings can be paginated by time.
+// It is not carried across leaders; a collision between two leaders within a microsecond is negligible.
+type creationClock struct {
+	mu   sync.Mutex
+	last time.Time
+}
+
+const (
+	// maxClockLead is how far creation times may run ahead of the clock, as they do in a bulk write. A
+	// larger lead means that the clock was set back, and the clock wins.
+	maxClockLead = time.Second
+	// creationSpacing is the preferred gap between creation times. JavaScript clients have millisecond
+	// precision and miss pins if a page ends within a millisecond.
+	creationSpacing = 100 * time.Microsecond
+)
+
+// next returns now, or a slightly later time if now was already used. It never returns an exact
+// second, which marks a time without sub-second precision.
+func (m *creationClock) next(now time.Time) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now = now.UTC().Truncate(time.Microsecond)
+	if early := m.last.Sub(now); early >= 0 && early < maxClockLead {
+		room := float64(maxClockLead-early) / float64(maxClockLead)
+		now = m.last.Add(max(time.Duration(room*float64(creationSpacing)), time.Microsecond).Truncate(time.Microsecond))
+	}
+	if now.Nanosecond() == 0 {
+		now = now.Add(time.Microsecond)
+	}
+	m.last = now
+	return now
+}
+
+// created returns the creation time for a new pin, at the precision that the cluster's command
+// version supports.
+func (m *creationClock) created(version uint32, now time.Time) time.Time {
+	return truncateForVersion(version, m.next(now))
+}
+
+// truncateForVersion truncates at to seconds unless the command version supports microseconds.
+func truncateForVersion(version uint32, at time.Time) time.Time {
+	at = at.UTC().Truncate(time.Microsecond)
+	if (state.PinCommand{Pin: api.Pin{Timestamp: at}}).Version() > version {
+		return at.Truncate(time.Second)
+	}
+	return at
 }

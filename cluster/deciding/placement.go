@@ -94,13 +94,15 @@ func (c *Decider) Fewer(pin api.Pin, status func(peer.ID) api.TrackerStatus) (al
 // withStatuses adds the holders' statuses to req.
 func (c *Decider) withStatuses(req allocator.Request, status func(peer.ID) api.TrackerStatus) allocator.Request {
 	req.Status = status
-	req.Copied = slices.ContainsFunc(req.Have, func(id peer.ID) bool { return status(id) == api.StatusPinned && !c.deps.Peers.Draining(id) })
+	req.Copied = slices.ContainsFunc(req.Have,
+		func(id peer.ID) bool { return status(id) == api.StatusPinned && !c.deps.Peers.Draining(id) })
 	return req
 }
 
 // newRepinRequest is newRequest for a pin that may already exist. If it has more holders than the
 // new maximum, their statuses are fetched so that complete copies are kept.
-func (c *Decider) newRepinRequest(ctx context.Context, by placer, current api.Pin, id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
+func (c *Decider) newRepinRequest(ctx context.Context, by placer, current api.Pin, id api.Cid, o api.PinOptions,
+	have []peer.ID) allocator.Request {
 	if current.Revision != 0 && current.IsEverywhere() {
 		have = c.members()
 	}
@@ -139,7 +141,8 @@ func (c *Decider) batchHolderStatuses(batch []api.Pin) func(context.Context, api
 	return func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
 		if _, is := known[pin.Cid.KeyString()]; !is {
 			one := len(pin.Allocations) == 1
-			alike := slices.DeleteFunc(slices.Clone(batch), func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
+			alike := slices.DeleteFunc(slices.Clone(batch),
+				func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
 			for _, info := range c.deps.Statuses.StatusOf(ctx, alike, api.StatusQuery{}) {
 				known[info.Cid.KeyString()] = info
 			}

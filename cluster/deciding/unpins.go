@@ -60,7 +60,8 @@ func (u *Unpins) account(by api.Asker, now time.Time) *api.UnpinAccount {
 	a := u.users[by.User]
 	if a == nil {
 		if len(u.users) >= maxAccounts {
-			lowest := slices.MinFunc(slices.Collect(maps.Keys(u.users)), func(x, y string) int { return cmp.Compare(u.users[x].Net, u.users[y].Net) })
+			lowest := slices.MinFunc(slices.Collect(maps.Keys(u.users)),
+				func(x, y string) int { return cmp.Compare(u.users[x].Net, u.users[y].Net) })
 			delete(u.users, lowest)
 		}
 		a = &api.UnpinAccount{At: now}
@@ -196,7 +197,8 @@ func (u *Unpins) ConfirmUnpins(_ context.Context, token string) (api.UnpinsConfi
 			return api.UnpinsConfirmed{User: user, From: a.By.From, Until: a.Meant.UTC().Truncate(time.Second)}, nil
 		}
 	}
-	return api.UnpinsConfirmed{}, api.Errorf(api.CodeNotFound, "no unpins are waiting for the token %q; find the current token in the unpin error or with 'cluster-ctl health alerts'", token)
+	return api.UnpinsConfirmed{}, api.Errorf(api.CodeNotFound,
+		"no unpins are waiting for the token %q; find the current token in the unpin error or with 'cluster-ctl health alerts'", token)
 }
 
 // Conditions returns, on the leader, an alert condition for each user whose unpins are blocked.
@@ -256,7 +258,8 @@ func (u *Unpins) TakeOver() {
 // records whether the guard has already counted it.
 func (u *Unpins) unpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
 	if current.Protect && !req.Force {
-		return nil, api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
+		return nil, api.Errorf(api.CodeProtected,
+			"%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
 	}
 	if current.Revision != 0 && req.Revision == 0 && !*counted {
 		if err := u.admit(req.By, req.Confirm, now); err != nil {

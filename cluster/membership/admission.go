@@ -38,14 +38,17 @@ func (c *Seats) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, e
 // checkCompatible rejects a join with a different protocol, a different cluster ID or a skewed clock.
 func (c *Seats) checkCompatible(req api.JoinRequest) error {
 	if req.Protocol != api.RPCProtocol {
-		return api.Errorf(api.CodeInvalid, "the new peer (version %s) uses protocol %s, but this cluster (version %s) uses %s; install the same version on both",
+		return api.Errorf(api.CodeInvalid,
+			"the new peer (version %s) uses protocol %s, but this cluster (version %s) uses %s; install the same version on both",
 			req.Version, req.Protocol, c.cfg.Version, api.RPCProtocol)
 	}
 	if id := c.deps.State.ClusterID(); req.ClusterID != "" && id != "" && req.ClusterID != id {
-		return api.Errorf(api.CodeInvalid, "the join token is for cluster %s, but this peer belongs to %s; create a token on a peer of the cluster you want to join", req.ClusterID, id)
+		return api.Errorf(api.CodeInvalid, "the join token is for cluster %s, but this peer belongs to %s; "+
+			"create a token on a peer of the cluster you want to join", req.ClusterID, id)
 	}
 	if skew := time.Since(req.Time).Abs(); skew > maxSkew {
-		return api.Errorf(api.CodeInvalid, "the clocks of the two peers differ by %s; synchronize both with NTP and try again", skew.Round(time.Second))
+		return api.Errorf(api.CodeInvalid, "the clocks of the two peers differ by %s; synchronize both with NTP and try again",
+			skew.Round(time.Second))
 	}
 	return req.Validate()
 }
@@ -122,9 +125,10 @@ func (c *Seats) checkUniqueKey(join state.JoinCommand) error {
 	if !running {
 		return nil
 	}
-	return api.Errorf(api.CodeConflict, "a peer with this key is already running in this cluster: %s (%s). If the new peer is a different one, it needs its own key: "+
-		"move its data directory away and join again without --from-ipfs-cluster. "+
-		"If it is the same peer and has just stopped, join again in a minute", known.Name, known.ID)
+	return api.Errorf(api.CodeConflict,
+		"a peer with this key is already running in this cluster: %s (%s). If the new peer is a different one, it needs its own key: "+
+			"move its data directory away and join again without --from-ipfs-cluster. "+
+			"If it is the same peer and has just stopped, join again in a minute", known.Name, known.ID)
 }
 
 // checkUniqueNode rejects a peer whose IPFS node has the same ID as another member's. Such nodes
@@ -132,9 +136,12 @@ func (c *Seats) checkUniqueKey(join state.JoinCommand) error {
 func (c *Seats) checkUniqueNode(req api.JoinRequest) error {
 	for _, id := range c.deps.Peers.Members() {
 		if view, _ := c.deps.Peers.View(id); id != req.Member.ID && req.IPFS != "" && view.Report.IPFS.String() == req.IPFS {
-			return api.Errorf(api.CodeConflict, "the new peer's IPFS repository has the same key (%s) as that of the member %s, so one is a copy of the other. "+
-				"Join with a new data directory, and either leave out --ipfs-repo or give the copy a new key first ('ipfs --repo-dir COPY key rotate --oldkey old'). "+
-				"If the new peer replaces that member, remove the member first with 'cluster-ctl peers rm'", req.IPFS, c.deps.Peers.Called(id))
+			return api.Errorf(api.CodeConflict,
+				"the new peer's IPFS repository has the same key (%s) as that of the member %s, so one is a copy of the other. "+
+					"Join with a new data directory, and either leave out --ipfs-repo or give the copy a new key first "+
+					"('ipfs --repo-dir COPY key rotate --oldkey old'). "+
+					"If the new peer replaces that member, remove the member first with 'cluster-ctl peers rm'",
+				req.IPFS, c.deps.Peers.Called(id))
 		}
 	}
 	return nil

@@ -76,7 +76,8 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	case len(atRisk) > 0:
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 		return api.Errorf(api.CodeConflict, "%s has too many pins to check within %s that other peers have copies. "+
-			"Drain it first with 'cluster-ctl peers drain --wait %s', or risk losing pins with 'cluster-ctl peers rm --force'", id, copyCheckTimeout, id)
+			"Drain it first with 'cluster-ctl peers drain --wait %s', or risk losing pins with 'cluster-ctl peers rm --force'",
+			id, copyCheckTimeout, id)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	default:
@@ -97,8 +98,9 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	defer cancel()
 	for other, is := c.flappingPeer(id); is; other, is = c.flappingPeer(id) {
 		if !backoff.Sleep(ctx, copyCheckPoll) {
-			return api.Errorf(api.CodeConflict, "%s does not answer, and the IPFS node of %s is flapping, so the remaining copies cannot be checked. "+
-				"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
+			return api.Errorf(api.CodeConflict,
+				"%s does not answer, and the IPFS node of %s is flapping, so the remaining copies cannot be checked. "+
+					"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
 				c.deps.Peers.Called(id), c.deps.Peers.Called(other))
 		}
 	}
@@ -168,8 +170,9 @@ func (c *Seats) awaitTrackers(ctx context.Context, id peer.ID, index uint64) err
 			return nil
 		}
 		if !backoff.Sleep(ctx, copyCheckPoll) {
-			return api.Errorf(api.CodeConflict, "%s does not answer, and %s has not processed the latest pinset changes, so the remaining copies cannot be checked. "+
-				"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
+			return api.Errorf(api.CodeConflict,
+				"%s does not answer, and %s has not processed the latest pinset changes, so the remaining copies cannot be checked. "+
+					"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
 				c.deps.Peers.Called(id), c.deps.Peers.Called(other))
 		}
 	}

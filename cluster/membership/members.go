@@ -159,7 +159,8 @@ func (c *Members) checkReplicasWithoutSelf(ctx context.Context) error {
 		}
 	}
 	if missing > 0 {
-		return api.Errorf(api.CodeConflict, "without this peer %d pins would have fewer live replicas than their minimum, for example %s", missing, first)
+		return api.Errorf(api.CodeConflict, "without this peer %d pins would have fewer live replicas than their minimum, for example %s",
+			missing, first)
 	}
 	return nil
 }

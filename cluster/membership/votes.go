@@ -109,7 +109,8 @@ func (c *Seats) findMember(id peer.ID) ([]api.RaftMember, api.RaftMember, error)
 	members := c.deps.Raft.Members()
 	i := slices.IndexFunc(members, func(m api.RaftMember) bool { return m.ID == id })
 	if i < 0 {
-		return nil, api.RaftMember{}, api.Errorf(api.CodeNotFound, "%s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
+		return nil, api.RaftMember{}, api.Errorf(api.CodeNotFound,
+			"%s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
 	}
 	return members, members[i], nil
 }
@@ -145,7 +146,8 @@ func (c *Seats) checkUpToDate(id peer.ID, why string) error {
 	}
 	c.progress.record(c.deps.State.Applied(), time.Now())
 	if c.progress.lag(view.Report.Applied, time.Now()) > maxVoterLag {
-		return api.Errorf(api.CodeConflict, "%s is behind, at log index %d of %d; let it catch up first ('cluster-ctl peers ls' shows its progress)",
+		return api.Errorf(api.CodeConflict,
+			"%s is behind, at log index %d of %d; let it catch up first ('cluster-ctl peers ls' shows its progress)",
 			id, view.Report.Applied, c.deps.State.Applied())
 	}
 	return nil

@@ -82,7 +82,8 @@ func (e *examiner) next(ctx context.Context) {
 		one.failed = min(one.failed+1, doubtThreshold)
 		if one.failed == doubtThreshold && !one.doubted {
 			one.doubted = true
-			e.deps.Logger.Warn("peer keeps failing storage proofs for a pin; making another copy", "peer", one.Peer, "cid", one.Cid, "since", one.Since, "why", why)
+			e.deps.Logger.Warn("peer keeps failing storage proofs for a pin; making another copy",
+				"peer", one.Peer, "cid", one.Cid, "since", one.Since, "why", why)
 		}
 	case passed:
 		one.concludedAt = time.Now()

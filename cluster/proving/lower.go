@@ -91,7 +91,8 @@ const (
 )
 
 // challenge sends a challenge to holders, verifies the answers and returns an outcome for each.
-func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge, holders []peer.ID) (out api.Proof, result []outcome, err error) {
+func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
+	holders []peer.ID) (out api.Proof, result []outcome, err error) {
 	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
 	result = make([]outcome, len(holders))
 	applied := make([]uint64, len(holders)) // each holder's log index before it answers
@@ -121,7 +122,8 @@ func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge, h
 			out.Peers[i].Error = ""
 		case result[i] == failed:
 			if err := p.requestRepair(ctx, one.Peer, pin.Cid); err != nil {
-				p.deps.Logger.Warn("cannot start a repair on a peer that failed a storage proof", "peer", one.Peer, "cid", pin.Cid, "err", err)
+				p.deps.Logger.Warn("cannot start a repair on a peer that failed a storage proof",
+					"peer", one.Peer, "cid", pin.Cid, "err", err)
 			}
 		}
 		p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)

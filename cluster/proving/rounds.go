@@ -107,7 +107,8 @@ func (p *Prover) Conditions() []api.Condition {
 	defer p.failed.mu.Unlock()
 	var out []api.Condition
 	for _, one := range p.failed.all {
-		out = append(out, api.Condition{Name: api.AlertUnproven, Subject: api.Doubt{Peer: one.peer, Cid: one.cid}.Subject(), Message: fmt.Sprintf(
+		subject := api.Doubt{Peer: one.peer, Cid: one.cid}.Subject()
+		out = append(out, api.Condition{Name: api.AlertUnproven, Subject: subject, Message: fmt.Sprintf(
 			"%s reports %s as pinned but failed a storage proof: %s. "+
 				"The peer is checking and repairing the pin; check its disk if this alert persists or recurs",
 			p.deps.Peers.Called(one.peer), one.cid, one.why)})

@@ -24,7 +24,8 @@ const (
 // Sample reads the blocks that nonce selects: numPaths paths from root down to the pin's depth,
 // following one link at each block. A peer without a complete copy cannot predict them. Each block
 // is returned once. Errors come from read.
-func Sample(ctx context.Context, root cid.Cid, mode api.PinMode, nonce string, read func(context.Context, cid.Cid) ([]byte, error)) ([]api.ProofBlock, error) {
+func Sample(ctx context.Context, root cid.Cid, mode api.PinMode, nonce string,
+	read func(context.Context, cid.Cid) ([]byte, error)) ([]api.ProofBlock, error) {
 	var out []api.ProofBlock
 	known := map[cid.Cid][]cid.Cid{} // links of the blocks read so far
 	size, depth := 0, mode.MaxDepth()

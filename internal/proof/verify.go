@@ -51,7 +51,8 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 			return nil, api.Errorf(api.CodeInvalid, "the data of block %s does not match its CID", block.Cid)
 		}
 		if block.Cid.Type() != cid.Raw && len(block.Data) > maxLinkedBlockSize {
-			return nil, api.Errorf(api.CodeInvalid, "block %s has %d bytes; the limit for a block with links is %d", block.Cid, len(block.Data), maxLinkedBlockSize)
+			return nil, api.Errorf(api.CodeInvalid, "block %s has %d bytes; the limit for a block with links is %d",
+				block.Cid, len(block.Data), maxLinkedBlockSize)
 		}
 		provided[block.Cid.Cid] = block.Data
 	}
@@ -70,7 +71,8 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 		size += len(block.Data)
 	}
 	if maxPeers := maxHashedBytes / int64(max(size, 1)); int64(len(p.Peers)) > maxPeers {
-		return nil, api.Errorf(api.CodeInvalid, "the proof lists %d peers; with %d bytes of blocks at most %d can be verified", len(p.Peers), size, maxPeers)
+		return nil, api.Errorf(api.CodeInvalid, "the proof lists %d peers; with %d bytes of blocks at most %d can be verified",
+			len(p.Peers), size, maxPeers)
 	}
 	out, note := make([]api.Proven, len(p.Peers)), coverageNote(p.Mode, blocks)
 	for i, one := range p.Peers {
