@@ -2,28 +2,125 @@ package health
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
-	"sync"
+	"errors"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-const (
-	// leaderCheckInterval is how often a peer checks that it has a leader.
-	leaderCheckInterval = 500 * time.Millisecond
-	// noLeaderGrace is how long a peer may have no leader before an alert is raised. An election takes
-	// a second or two.
-	noLeaderGrace = 3 * time.Second
-	// maxLeaderSilence is how long the leader may leave this peer's reports unanswered. Reports are
-	// sent every two seconds.
-	maxLeaderSilence = 8 * time.Second
-	// nodeCheckTimeout bounds the health check of the IPFS node.
-	nodeCheckTimeout = 2 * time.Second
-)
+// Log gives the Raft leader and configuration.
+type Log interface {
+	Leader() (peer.ID, bool)
+	Members() []api.RaftMember
+}
+
+// Monitor is the failure detector: it has each peer's state and last report.
+type Monitor interface {
+	View() []api.PeerView
+	// Confirmed returns the time since a leader last answered this peer, or false if none has.
+	Confirmed() (time.Duration, bool)
+}
+
+// Node is this peer's IPFS node.
+type Node interface {
+	ID() peer.ID
+	Addresses() []multiaddr.Multiaddr
+	RepoSize(ctx context.Context) (uint64, error) // must be cheap
+	Free(ctx context.Context) (uint64, error)
+}
+
+// Tracker gives the pin counts of the local pin tracker.
+type Tracker interface {
+	Known() uint64
+	// Looked returns the log index up to which the tracker has processed all pins, or 0 before its first pass.
+	Looked() uint64
+	Queued() uint64
+	Held() api.Held
+}
+
+// Remote fetches the identity of another peer.
+type Remote interface {
+	ID(ctx context.Context, to peer.ID) (api.ID, error)
+}
+
+// Config describes this peer.
+type Config struct {
+	Self    peer.ID
+	Name    string
+	Version api.Version
+	Tags    map[string]string
+	PinMost uint64 // size limit in bytes for pins that this peer fetches; 0 means no limit
+	// NoLevels is true if the IPFS node does not support depth-limited pins.
+	NoLevels bool
+	// PeerTimeout bounds a call to another peer.
+	PeerTimeout time.Duration
+}
+
+// Deps holds the dependencies of Health.
+type Deps struct {
+	State      *state.Pinset
+	Log        Log
+	Monitor    Monitor
+	Node       Node
+	Tracker    Tracker
+	Remote     Remote
+	Peers      *peers.Peers
+	Clock      *peers.Clock
+	Term       func() (term, leaders uint64) // Raft term and number of leader changes; may be nil
+	Collecting func() time.Duration          // duration of the running GC; 0 if none
+	Backup     func() api.BackupReport       // nil if this peer makes no backups
+	Conditions func() []api.Condition        // conditions of other components; may be nil
+	Unpins     func() []api.UnpinAccount     // the leader's unpin guard counters
+	Wall       func() time.Time
+}
+
+// Health reports the health of this peer and its view of the others.
+type Health struct {
+	cfg        Config
+	deps       Deps
+	conditions conditions
+	leaderLoss leaderTracker
+	elections  elections
+	startedAt  time.Time
+}
+
+// New returns a Health. Call Run to track the leader.
+func New(cfg Config, deps Deps) *Health {
+	c := &Health{cfg: cfg, deps: deps, startedAt: time.Now()}
+	c.conditions.own, c.conditions.external = c.ownConditions, deps.Conditions
+	return c
+}
+
+// LocalReport builds the report that this peer sends to the leader.
+func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
+	tracker := c.deps.Tracker
+	known, looked, held := tracker.Known(), tracker.Looked(), tracker.Held()
+	report := api.PeerReport{
+		Peer: c.cfg.Self, Name: c.cfg.Name, Addresses: c.deps.Peers.Addresses(), Tags: c.cfg.Tags,
+		Version: c.cfg.Version.Version, Commit: c.cfg.Version.Commit,
+		IPFS: c.deps.Node.ID(), IPFSAddresses: c.deps.Node.Addresses(), PinMost: c.cfg.PinMost, NoLevels: c.cfg.NoLevels,
+		PinQueue: tracker.Queued(), PinsKnown: &known, Looked: &looked, Held: &held,
+		Applied: c.deps.State.Applied(), Wall: c.deps.Wall().Round(0).UTC(), Collecting: c.deps.Collecting(),
+		Backup: c.localBackup(), Conditions: c.conditions.current(c.deps.Wall()),
+		Unpins: c.deps.Unpins(), Doubts: c.deps.Peers.OwnDoubts(),
+	}
+	free, err := c.deps.Node.Free(ctx)
+	if err != nil {
+		report.NodeError, report.NodeAway = err.Error(), errors.Is(err, api.ErrNodeAway)
+		return report
+	}
+	report.FreeBytes = free
+	report.RepoBytes, err = c.deps.Node.RepoSize(ctx)
+	if err != nil {
+		report.NodeError = err.Error()
+	}
+	return report
+}
 
 // Readiness reports whether this peer can accept writes: the leader has answered it recently, its
 // IPFS node works, and no active condition blocks writes.
@@ -44,6 +141,9 @@ func (c *Health) Readiness(ctx context.Context) api.Readiness {
 	return api.NotReady(reasons...)
 }
 
+// nodeCheckTimeout bounds the health check of the IPFS node.
+const nodeCheckTimeout = 2 * time.Second
+
 // nodeError returns why the IPFS node is not working, or "" if it works.
 func (c *Health) nodeError(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, nodeCheckTimeout)
@@ -56,138 +156,4 @@ func (c *Health) nodeError(ctx context.Context) string {
 		return err.Error()
 	}
 	return ""
-}
-
-// leaderTracker records since when this peer has had no leader.
-type leaderTracker struct {
-	mu   sync.Mutex
-	lost time.Time // monotonic; zero while there is a leader
-	wall time.Time // wall clock time of the loss
-}
-
-// observe records whether there is a leader now.
-func (f *leaderTracker) observe(has bool, wall time.Time) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	switch {
-	case has:
-		f.lost, f.wall = time.Time{}, time.Time{}
-	case f.lost.IsZero():
-		f.lost, f.wall = time.Now(), wall.UTC()
-	}
-}
-
-// lostFor returns how long there has been no leader (0 if there is one) and the wall clock time of the
-// loss.
-func (f *leaderTracker) lostFor() (time.Duration, time.Time) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.lost.IsZero() {
-		return 0, time.Time{}
-	}
-	return time.Since(f.lost), f.wall
-}
-
-// Run tracks leader loss and leader changes until ctx is cancelled. While Raft replays its log,
-// which can take long after a crash, no members are known and the leader does not count as missing.
-func (c *Health) Run(ctx context.Context) {
-	backoff.Every(ctx, leaderCheckInterval, func() {
-		replaying := len(c.deps.Log.Members()) == 0
-		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.deps.Wall())
-		if c.deps.Term != nil {
-			_, changes := c.deps.Term()
-			c.elections.observe(changes, time.Now())
-		}
-	})
-}
-
-// noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""
-// if there is one.
-func (c *Health) noLeaderMessage() string {
-	leader, known := c.deps.Log.Leader()
-	if known && leader == c.cfg.Self {
-		return ""
-	}
-	age, ever := c.deps.Monitor.Confirmed()
-	switch {
-	case known && ever && age < maxLeaderSilence:
-		return ""
-	case known && ever:
-		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail. "+
-			"Check the network between the two peers and the leader's load",
-			c.deps.Peers.Called(leader), age.Round(time.Second))
-	case known:
-		return fmt.Sprintf("the leader %s has not answered this peer yet", c.deps.Peers.Called(leader))
-	}
-	voters := 0
-	var unreachable []string
-	for _, m := range c.deps.Log.Members() {
-		if m.Voter {
-			voters++
-		}
-		if m.ID != c.cfg.Self && !c.deps.Peers.Sees(m.ID) {
-			unreachable = append(unreachable, c.deps.Peers.Called(m.ID))
-		}
-	}
-	text := fmt.Sprintf("this peer has no leader: of the %d voters, %d must be up and connected to each other to elect one. "+
-		"Writes are rejected and reads may be stale", voters, voters/2+1)
-	if len(unreachable) > 0 {
-		text += ". Unreachable from this peer: " + strings.Join(unreachable, ", ")
-	}
-	return text + ". Start the missing peers or repair the network. If they are permanently lost, see docs/operations/recovery.md"
-}
-
-// ownConditions returns the conditions that this package detects: no leader, frequent elections and clock
-// skew.
-func (c *Health) ownConditions() []api.Condition {
-	var found []api.Condition
-	if lostFor, since := c.leaderLoss.lostFor(); lostFor >= noLeaderGrace {
-		if why := c.noLeaderMessage(); why != "" {
-			found = append(found, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
-		}
-	}
-	if leader, known := c.deps.Log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
-		found = append(found, c.elections.condition()...)
-	}
-	return append(found, c.deps.Clock.Conditions()...)
-}
-
-const (
-	// electionWindow is the period over which leader changes are counted.
-	electionWindow = 10 * time.Minute
-	// electionAlertThreshold is the number of leader changes in electionWindow that raises an alert. A
-	// rolling restart of five peers causes fewer.
-	electionAlertThreshold = 8
-)
-
-// elections records the times of recent leader changes.
-type elections struct {
-	mu      sync.Mutex
-	counted uint64 // leader changes recorded since start
-	at      []time.Time
-}
-
-// observe records the total number of leader changes since start and drops those outside
-// electionWindow.
-func (e *elections) observe(changes uint64, now time.Time) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for ; e.counted < changes; e.counted++ {
-		e.at = append(e.at, now)
-	}
-	e.at = slices.DeleteFunc(e.at, func(at time.Time) bool { return now.Sub(at) >= electionWindow })
-}
-
-// condition returns an alert condition if the leader changes too often.
-func (e *elections) condition() (found []api.Condition) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(e.at) < electionAlertThreshold {
-		return nil
-	}
-	return []api.Condition{{Name: api.AlertElections, Message: fmt.Sprintf(
-		"the leader changed %d times in %s, pausing writes for about a second each time. "+
-			"Unless peers are being restarted, one of them is overloaded or has a slow disk. "+
-			"Give it more resources, or set raft.heartbeat_timeout to 1s or more on all peers",
-		len(e.at), electionWindow)}}
 }

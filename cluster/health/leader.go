@@ -1,0 +1,158 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+const (
+	// leaderCheckInterval is how often a peer checks that it has a leader.
+	leaderCheckInterval = 500 * time.Millisecond
+	// noLeaderGrace is how long a peer may have no leader before an alert is raised. An election takes
+	// a second or two.
+	noLeaderGrace = 3 * time.Second
+	// maxLeaderSilence is how long the leader may leave this peer's reports unanswered. Reports are
+	// sent every two seconds.
+	maxLeaderSilence = 8 * time.Second
+)
+
+// leaderTracker records since when this peer has had no leader.
+type leaderTracker struct {
+	mu   sync.Mutex
+	lost time.Time // monotonic; zero while there is a leader
+	wall time.Time // wall clock time of the loss
+}
+
+// observe records whether there is a leader now.
+func (f *leaderTracker) observe(has bool, wall time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case has:
+		f.lost, f.wall = time.Time{}, time.Time{}
+	case f.lost.IsZero():
+		f.lost, f.wall = time.Now(), wall.UTC()
+	}
+}
+
+// lostFor returns how long there has been no leader (0 if there is one) and the wall clock time of the
+// loss.
+func (f *leaderTracker) lostFor() (time.Duration, time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.lost.IsZero() {
+		return 0, time.Time{}
+	}
+	return time.Since(f.lost), f.wall
+}
+
+// Run tracks leader loss and leader changes until ctx is cancelled. While Raft replays its log,
+// which can take long after a crash, no members are known and the leader does not count as missing.
+func (c *Health) Run(ctx context.Context) {
+	backoff.Every(ctx, leaderCheckInterval, func() {
+		replaying := len(c.deps.Log.Members()) == 0
+		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.deps.Wall())
+		if c.deps.Term != nil {
+			_, changes := c.deps.Term()
+			c.elections.observe(changes, time.Now())
+		}
+	})
+}
+
+// noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""
+// if there is one.
+func (c *Health) noLeaderMessage() string {
+	leader, known := c.deps.Log.Leader()
+	if known && leader == c.cfg.Self {
+		return ""
+	}
+	age, ever := c.deps.Monitor.Confirmed()
+	switch {
+	case known && ever && age < maxLeaderSilence:
+		return ""
+	case known && ever:
+		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail. "+
+			"Check the network between the two peers and the leader's load",
+			c.deps.Peers.Called(leader), age.Round(time.Second))
+	case known:
+		return fmt.Sprintf("the leader %s has not answered this peer yet", c.deps.Peers.Called(leader))
+	}
+	voters := 0
+	var unreachable []string
+	for _, m := range c.deps.Log.Members() {
+		if m.Voter {
+			voters++
+		}
+		if m.ID != c.cfg.Self && !c.deps.Peers.Sees(m.ID) {
+			unreachable = append(unreachable, c.deps.Peers.Called(m.ID))
+		}
+	}
+	text := fmt.Sprintf("this peer has no leader: of the %d voters, %d must be up and connected to each other to elect one. "+
+		"Writes are rejected and reads may be stale", voters, voters/2+1)
+	if len(unreachable) > 0 {
+		text += ". Unreachable from this peer: " + strings.Join(unreachable, ", ")
+	}
+	return text + ". Start the missing peers or repair the network. If they are permanently lost, see docs/operations/recovery.md"
+}
+
+// ownConditions returns the conditions that this package detects: no leader, frequent elections and clock
+// skew.
+func (c *Health) ownConditions() []api.Condition {
+	var found []api.Condition
+	if lostFor, since := c.leaderLoss.lostFor(); lostFor >= noLeaderGrace {
+		if why := c.noLeaderMessage(); why != "" {
+			found = append(found, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
+		}
+	}
+	if leader, known := c.deps.Log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
+		found = append(found, c.elections.condition()...)
+	}
+	return append(found, c.deps.Clock.Conditions()...)
+}
+
+const (
+	// electionWindow is the period over which leader changes are counted.
+	electionWindow = 10 * time.Minute
+	// electionAlertThreshold is the number of leader changes in electionWindow that raises an alert. A
+	// rolling restart of five peers causes fewer.
+	electionAlertThreshold = 8
+)
+
+// elections records the times of recent leader changes.
+type elections struct {
+	mu      sync.Mutex
+	counted uint64 // leader changes recorded since start
+	at      []time.Time
+}
+
+// observe records the total number of leader changes since start and drops those outside
+// electionWindow.
+func (e *elections) observe(changes uint64, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for ; e.counted < changes; e.counted++ {
+		e.at = append(e.at, now)
+	}
+	e.at = slices.DeleteFunc(e.at, func(at time.Time) bool { return now.Sub(at) >= electionWindow })
+}
+
+// condition returns an alert condition if the leader changes too often.
+func (e *elections) condition() (found []api.Condition) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.at) < electionAlertThreshold {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertElections, Message: fmt.Sprintf(
+		"the leader changed %d times in %s, pausing writes for about a second each time. "+
+			"Unless peers are being restarted, one of them is overloaded or has a slow disk. "+
+			"Give it more resources, or set raft.heartbeat_timeout to 1s or more on all peers",
+		len(e.at), electionWindow)}}
+}
