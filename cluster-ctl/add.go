@@ -19,21 +19,22 @@ import (
 func addCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "add",
-		Usage:     "add files and folders, and pin them",
+		Usage:     "Add files or directories to the cluster and pin them",
 		ArgsUsage: "PATH|URL...",
-		Description: "The CIDs are those that 'ipfs add' gives. The path \"-\" is standard input, and what a\n" +
-			"URL leads to is read from the web, by this program. Several paths are wrapped in one folder. Folders nest " + strconv.Itoa(api.MaxAddDepth) + " deep at most.",
+		Description: "Produces the same CIDs as 'ipfs add'. The path \"-\" reads standard input, and a URL is downloaded by cluster-ctl. " +
+			"Several paths are wrapped in one directory. Directories can be nested at most " + strconv.Itoa(api.MaxAddDepth) + " levels deep.\n\n" +
+			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl add -r --name website --replication 3 --wait ./site",
 		Flags: slices.Concat(addFlags(), pinFlags("mode", "r", "max-size"), dagFlags()),
 		Action: func(c *cli.Context) error {
 			params, err := addParams(c)
 			if err != nil {
 				return err
 			}
-			a := &adding{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"),
+			a := &addRun{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"),
 				files: client.Files{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Hidden: c.Bool("hidden"), Stdin: p.in}}
-			wait := waiting{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
+			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
-				return usagef("--wait and --no-pin do not go together: nothing would be pinned")
+				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
 			}
 			if err := a.measure(); err != nil {
 				return usagef("%v", err)
@@ -52,39 +53,39 @@ func addCommand(p *program) *cli.Command {
 
 func addFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "recursive", Aliases: []string{"r"}, Usage: "add folders with all that is in them"},
-		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print CIDs only"},
-		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print the last CID only"},
-		&cli.BoolFlag{Name: "no-stream", Usage: "answer and print everything at the end, as one array with --enc json"},
-		&cli.BoolFlag{Name: "local", Usage: "write the blocks to one holder only, the asked peer if it can be one; the others fetch them"},
-		&cli.BoolFlag{Name: "no-pin", Usage: "write the blocks and pin nothing"},
-		&cli.BoolFlag{Name: "wait", Usage: "return when enough peers hold everything"},
-		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "how much `TIME` to wait (implies --wait; 0: for ever)"},
+		&cli.BoolFlag{Name: "recursive", Aliases: []string{"r"}, Usage: "add directories recursively"},
+		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print only CIDs"},
+		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the root CID"},
+		&cli.BoolFlag{Name: "no-stream", Usage: "print all results at the end; with --enc json, as one array"},
+		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
+		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them"},
+		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
+		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
-		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "also add what begins with a dot"},
+		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot"},
 	}
 }
 
-// dagFlags say how files become blocks.
+// dagFlags returns the flags that control how files are split into blocks.
 func dagFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "wrap-with-directory", Aliases: []string{"w"}, Usage: "put everything into a folder"},
-		&cli.StringFlag{Name: "format", Value: "unixfs", Usage: "`FORMAT` of the input: unixfs, or car for an archive of blocks"},
-		&cli.StringFlag{Name: "layout", Value: "balanced", Usage: "`LAYOUT` of the DAG: balanced or trickle"},
-		&cli.StringFlag{Name: "chunker", Aliases: []string{"s"}, Value: "size-262144", Usage: "`CHUNKER` that cuts files: size-N, rabin-MIN-AVG-MAX or buzhash"},
-		&cli.BoolFlag{Name: "raw-leaves", Usage: "leaves are raw blocks (the default with CID version 1)"},
+		&cli.BoolFlag{Name: "wrap-with-directory", Aliases: []string{"w"}, Usage: "wrap the files in a directory"},
+		&cli.StringFlag{Name: "format", Value: "unixfs", Usage: "input `FORMAT`: unixfs (files) or car (a CAR archive)"},
+		&cli.StringFlag{Name: "layout", Value: "balanced", Usage: "DAG `LAYOUT`: balanced or trickle"},
+		&cli.StringFlag{Name: "chunker", Aliases: []string{"s"}, Value: "size-262144", Usage: "chunking `ALGORITHM`: size-N, rabin-MIN-AVG-MAX or buzhash"},
+		&cli.BoolFlag{Name: "raw-leaves", Usage: "store file data in raw blocks (the default with CID version 1)"},
 		&cli.IntFlag{Name: "cid-version", Usage: "CID `VERSION`, 0 or 1"},
-		&cli.StringFlag{Name: "hash", Value: "sha2-256", Usage: "`HASH` function; another than sha2-256 goes with CID version 1"},
+		&cli.StringFlag{Name: "hash", Value: "sha2-256", Usage: "hash `FUNCTION`; any other than sha2-256 implies CID version 1"},
 	}
 }
 
 func addParams(c *cli.Context) (api.AddParams, error) {
 	p := api.NewAddParams()
 	if c.NArg() == 0 {
-		return p, usagef("%s needs the path of a file or folder, or - for standard input", c.Command.HelpName)
+		return p, usagef("%s needs the path of a file or directory, or - for standard input", c.Command.HelpName)
 	}
 	if c.Bool("nocopy") {
-		return p, usagef("--nocopy: the peers copy what they keep, because your files are not theirs; leave it out")
+		return p, usagef("--nocopy is not supported: peers must store their own copy of the files; remove the flag")
 	}
 	var err error
 	if p.PinOptions, err = pinOptions(c); err != nil {
@@ -104,34 +105,34 @@ func addParams(c *cli.Context) (api.AddParams, error) {
 	}
 	switch {
 	case p.Format != "unixfs" && p.Format != "car":
-		return p, usagef("unknown format %q; it is unixfs or car", p.Format)
+		return p, usagef("unknown format %q; use unixfs or car", p.Format)
 	case p.Layout != "balanced" && p.Layout != "trickle":
-		return p, usagef("unknown layout %q; it is balanced or trickle", p.Layout)
+		return p, usagef("unknown layout %q; use balanced or trickle", p.Layout)
 	case p.CidVersion != 0 && p.CidVersion != 1:
-		return p, usagef("--cid-version %d is neither 0 nor 1", p.CidVersion)
+		return p, usagef("invalid --cid-version %d; use 0 or 1", p.CidVersion)
 	case p.CidVersion == 0 && p.HashFun != "sha2-256":
-		return p, usagef("CID version 0 knows sha2-256 only; leave out --cid-version 0 or --hash %s", p.HashFun)
+		return p, usagef("CID version 0 supports only sha2-256; remove --cid-version 0 or --hash %s", p.HashFun)
 	case p.Format == "car" && p.Wrap:
-		return p, usagef("an archive brings its own root: add one at a time, without --wrap-with-directory")
+		return p, usagef("a CAR archive has its own root: add one archive at a time, without --wrap-with-directory")
 	}
 	return p, nil
 }
 
-// adding is one run of the add command.
-type adding struct {
+// addRun is one run of the add command.
+type addRun struct {
 	*program
 	files          client.Files
 	total          int64 // bytes to send; -1: unknown
 	quiet, quieter bool
 	array          bool
 
-	outputs []api.AddedOutput // with array
+	outputs []api.AddedOutput // buffered results, if array is set
 	last    api.AddedOutput
 }
 
-// measure checks the paths, and counts their bytes if somebody sees how many are left: it
-// has to look at every file for that.
-func (a *adding) measure() (err error) {
+// measure checks the paths. It sums their sizes only if a progress bar is shown, because that stats every
+// file.
+func (a *addRun) measure() (err error) {
 	unknown := slices.ContainsFunc(a.files.Paths, func(path string) bool { return path == "-" || strings.Contains(path, "://") })
 	if unknown || a.quiet || a.quieter || !a.Draws() {
 		a.total = -1
@@ -141,8 +142,8 @@ func (a *adding) measure() (err error) {
 	return err
 }
 
-// run sends everything and shows what comes back.
-func (a *adding) run(ctx context.Context, params api.AddParams) error {
+// run uploads the files and prints the results.
+func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 	bar := &show.Progress{}
 	if !a.quiet && !a.quieter {
 		bar = a.Bytes("sent", a.total)
@@ -158,9 +159,9 @@ func (a *adding) run(ctx context.Context, params api.AddParams) error {
 	return a.finish()
 }
 
-// reportCopies says on standard error how many complete copies of the root exist. JSON output has
-// the number in the root's object. A peer of an earlier release does not report it.
-func (a *adding) reportCopies(copies int) {
+// reportCopies prints the number of complete copies of the root to stderr. JSON output has the
+// number in the root's object. Peers of earlier releases do not report it.
+func (a *addRun) reportCopies(copies int) {
 	switch {
 	case a.quiet || a.quieter || a.JSON || a.last.Copies == 0:
 	case copies == 1:
@@ -170,9 +171,9 @@ func (a *adding) reportCopies(copies int) {
 	}
 }
 
-// output shows one file that was added.
-func (a *adding) output(out api.AddedOutput) error {
-	if !out.Cid.Defined() { // only counts bytes
+// output prints or buffers one result.
+func (a *addRun) output(out api.AddedOutput) error {
+	if !out.Cid.Defined() { // a progress update
 		return nil
 	}
 	a.last = out
@@ -186,7 +187,7 @@ func (a *adding) output(out api.AddedOutput) error {
 	return show.One(&a.Screen, out, a.text)
 }
 
-func (a *adding) finish() error {
+func (a *addRun) finish() error {
 	switch {
 	case !a.last.Cid.Defined():
 		return errors.New("the peer added nothing")
@@ -202,7 +203,7 @@ func (a *adding) finish() error {
 	return nil
 }
 
-func (a *adding) text(w io.Writer, out api.AddedOutput) {
+func (a *addRun) text(w io.Writer, out api.AddedOutput) {
 	if a.quiet {
 		fmt.Fprintln(w, out.Cid)
 		return
@@ -214,9 +215,8 @@ func (a *adding) text(w io.Writer, out api.AddedOutput) {
 	fmt.Fprintf(w, "added %s %s\n", out.Cid, show.Name(file))
 }
 
-// waitForRoot returns when the last CID, which is the root of all, is pinned
-// on as many peers as its pin needs.
-func (a *adding) waitForRoot(ctx context.Context, w waiting) error {
+// waitForRoot waits until the root, which is the last CID, has its minimum number of replicas.
+func (a *addRun) waitForRoot(ctx context.Context, w waitOptions) error {
 	pin, err := a.cluster.Allocation(ctx, a.last.Cid)
 	if err != nil {
 		return err

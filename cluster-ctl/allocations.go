@@ -21,23 +21,24 @@ import (
 )
 
 func allocationsCommand(p *program) *cli.Command {
-	return group("allocations", "see which peers would hold what", &cli.Command{
+	return group("allocations", "Explore how pins would be placed on peers", &cli.Command{
 		Name:  "simulate",
-		Usage: "place pins on peers that need not exist, and show how full each gets and what moves when one comes or goes",
-		Description: "Decides as a cluster does. A line of --peers is NAME CAPACITY [USED] [TAG=VALUE]..., such as\n" +
-			"'a1 8TB zone=a rack=2'; a line of a file of --pins is CID [SIZE]. Pins are made up if --pins is a number:\n" +
-			"few of them hold most of the bytes, as usual.\n" +
-			"Nothing moves by itself when a peer comes: it gets up to twice its share of new pins until it is as full as the others.",
+		Usage: "Simulate pin placement on real or hypothetical peers",
+		Description: "Runs the cluster's allocator and shows how full each peer gets and how much data moves when a peer is added or lost.\n\n" +
+			"Each line of the --peers file is NAME CAPACITY [USED] [TAG=VALUE]..., such as 'a1 8TB zone=a rack=2'. Each line of a " +
+			"--pins file is CID [SIZE]. If --pins is a number, pins are generated so that a few large ones hold most of the bytes.\n\n" +
+			"Adding a peer moves no data: the peer gets up to twice its share of new pins until it is as full as the others.\n\n" +
+			"Example:\n  cluster-ctl allocations simulate --from-cluster --add 'a9 8TB zone=a'",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "peers", Usage: "the peers, in a `FILE`; -: standard input"},
-			&cli.BoolFlag{Name: "from-cluster", Usage: "the peers of the running cluster with what they hold; those of --peers come on top"},
-			&cli.StringFlag{Name: "pins", Value: "100000", Usage: "how many new pins, or a `FILE` of them"},
-			&cli.StringFlag{Name: "size", Usage: "mean `BYTES` of pins whose size is not given", DefaultText: "what fills the peers to 60 %"},
-			&cli.IntFlag{Name: "replication", Aliases: []string{"r"}, Value: 3, Usage: "the number of replicas"},
-			&cli.StringFlag{Name: "spread-by", Value: "zone,rack,host", Usage: "`TAGS` whose values get one replica each, as far as there are enough, joined by commas; the largest first"},
-			&cli.StringSliceFlag{Name: "lose", Usage: "`NAME` of a peer that is lost; may be repeated, each is lost alone", DefaultText: "the largest"},
-			&cli.StringSliceFlag{Name: "add", Usage: "a `PEER` that comes, as a line of --peers; may be repeated, each comes alone", DefaultText: "another like the largest"},
-			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "what the made-up pins follow from"},
+			&cli.StringFlag{Name: "peers", Usage: "read the peers from `FILE` (-: standard input)"},
+			&cli.BoolFlag{Name: "from-cluster", Usage: "start from the running cluster's peers and their current usage, in addition to --peers"},
+			&cli.StringFlag{Name: "pins", Value: "100000", Usage: "number of pins to generate, or a `FILE` that lists them"},
+			&cli.StringFlag{Name: "size", Usage: "mean `SIZE` of pins that have no size given", DefaultText: "enough to fill the peers to 60%"},
+			&cli.IntFlag{Name: "replication", Aliases: []string{"r"}, Value: 3, Usage: "`NUMBER` of replicas per pin"},
+			&cli.StringFlag{Name: "spread-by", Value: "zone,rack,host", Usage: "comma-separated `TAGS` of the failure domains to spread replicas across, largest domain first"},
+			&cli.StringSliceFlag{Name: "lose", Usage: "simulate losing the peer `NAME`; repeat the flag for separate scenarios", DefaultText: "the largest peer"},
+			&cli.StringSliceFlag{Name: "add", Usage: "simulate adding `PEER`, written like a line of --peers; repeat the flag for separate scenarios", DefaultText: "a copy of the largest peer"},
+			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "random seed for the generated pins"},
 		},
 		Action: p.simulate,
 	})
@@ -63,13 +64,13 @@ func (p *program) simulate(c *cli.Context) error {
 		return err
 	}
 	result := cluster.Result()
-	if result.Moves, err = moves(c, cfg.Peers, cluster); err != nil {
+	if result.Moves, err = simulateMoves(c, cfg.Peers, cluster); err != nil {
 		return err
 	}
-	return show.One(&p.Screen, result, textForecast)
+	return show.One(&p.Screen, result, writeForecast)
 }
 
-// simulatedPeers are those of the cluster, then those of the file.
+// simulatedPeers returns the peers of the running cluster, then those of the --peers file.
 func (p *program) simulatedPeers(c *cli.Context) ([]forecast.Peer, error) {
 	var out []forecast.Peer
 	if c.Bool("from-cluster") {
@@ -78,7 +79,7 @@ func (p *program) simulatedPeers(c *cli.Context) ([]forecast.Peer, error) {
 				return nil, err
 			}
 			if id.FreeBytes == nil {
-				fmt.Fprintf(p.Err, "%s is left out: it does not say how much room it has; 'cluster-ctl peers ls' shows why\n", id.ID)
+				fmt.Fprintf(p.Err, "skipping %s: it reports no free space figure; 'cluster-ctl peers ls' shows why\n", id.ID)
 				continue
 			}
 			peer := forecast.Peer{Name: id.PeerName, Capacity: *id.FreeBytes, Tags: id.Tags}
@@ -93,7 +94,7 @@ func (p *program) simulatedPeers(c *cli.Context) ([]forecast.Peer, error) {
 		}
 	}
 	if name := c.String("peers"); name != "" {
-		err := lines(name, p.in, func(words []string) error {
+		err := readFields(name, p.in, func(words []string) error {
 			peer, err := simulatedPeer(words)
 			out = append(out, peer)
 			return err
@@ -103,12 +104,12 @@ func (p *program) simulatedPeers(c *cli.Context) ([]forecast.Peer, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, usagef("no peers: give --peers FILE, whose lines are such as 'a1 8TB zone=a', or --from-cluster")
+		return nil, usagef("no peers to simulate: use --from-cluster, or --peers FILE with lines such as 'a1 8TB zone=a'")
 	}
 	return out, nil
 }
 
-// simulatedPeer reads NAME CAPACITY [USED] [TAG=VALUE]...
+// simulatedPeer parses NAME CAPACITY [USED] [TAG=VALUE]...
 func simulatedPeer(words []string) (forecast.Peer, error) {
 	peer := forecast.Peer{Name: words[0]}
 	sizes := []*uint64{&peer.Capacity, &peer.Used}
@@ -120,7 +121,7 @@ func simulatedPeer(words []string) (forecast.Peer, error) {
 			continue
 		}
 		if len(sizes) == 0 {
-			return peer, usagef("peer %s: %q is neither TAG=VALUE nor a third size", peer.Name, word)
+			return peer, usagef("peer %s: unexpected %q; only TAG=VALUE may follow the capacity and the used space", peer.Name, word)
 		}
 		if len(words) > 1 && !endsInLetter(word) && !strings.ContainsFunc(words[1], func(r rune) bool { return !unicode.IsLetter(r) }) {
 			word, words = word+" "+words[1], words[1:] // the unit
@@ -138,7 +139,7 @@ func simulatedPeer(words []string) (forecast.Peer, error) {
 		}
 	}
 	if peer.Capacity == 0 || peer.Used > peer.Capacity {
-		return peer, usagef("peer %s: give its capacity, such as '%s 8TB', and not more that is used of it", peer.Name, peer.Name)
+		return peer, usagef("peer %s: needs a capacity, such as '%s 8TB', that is at least its used space", peer.Name, peer.Name)
 	}
 	return peer, nil
 }
@@ -153,12 +154,12 @@ func leadingSize(words []string) (uint64, error) {
 
 func endsInLetter(word string) bool { return strings.TrimRightFunc(word, unicode.IsLetter) != word }
 
-// simulatedPins are those of a file, or made up.
+// simulatedPins reads the pins from the --pins file, or generates them.
 func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 	var pins []forecast.Pin
 	count, err := strconv.Atoi(c.String("pins"))
 	if err != nil {
-		err := lines(c.String("pins"), nil, func(words []string) error {
+		err := readFields(c.String("pins"), nil, func(words []string) error {
 			id, err := parseCid(words[0])
 			pin := forecast.Pin{Cid: id.Cid}
 			if err == nil && len(words) > 1 {
@@ -181,21 +182,22 @@ func simulatedPins(c *cli.Context, cfg forecast.Config) (forecast.Pins, error) {
 			return forecast.Pins{}, usagef("--size: %v", err)
 		}
 	}
-	madeUp := forecast.MadeUp(count, size, c.Uint64("seed"))
+	generated := forecast.MadeUp(count, size, c.Uint64("seed"))
 	if pins == nil {
-		return madeUp, nil
+		return generated, nil
 	}
 	return forecast.Pins{Count: count, At: func(i int) forecast.Pin {
 		pin := pins[i]
 		if pin.Bytes == 0 {
-			pin.Bytes = madeUp.At(i).Bytes
+			pin.Bytes = generated.At(i).Bytes
 		}
 		return pin
 	}}, nil
 }
 
-// lines reads the words of each line of a file but for empty ones and comments.
-func lines(name string, in io.Reader, read func(words []string) error) error {
+// readFields calls read with the fields of each line of a file, skipping blank lines and comments.
+// The name "-" selects in, unless in is nil.
+func readFields(name string, in io.Reader, read func(words []string) error) error {
 	if name != "-" || in == nil {
 		file, err := cliutil.Open(name)
 		if err != nil {
@@ -223,8 +225,9 @@ func lines(name string, in io.Reader, read func(words []string) error) error {
 	return nil
 }
 
-// moves tells what moves when peers come or go: those of the flags, or one like the largest.
-func moves(c *cli.Context, peers []forecast.Peer, cluster *forecast.Cluster) ([]forecast.Move, error) {
+// simulateMoves runs the scenarios of --add and --lose. Without either flag it adds a copy of the
+// largest peer and loses the largest peer.
+func simulateMoves(c *cli.Context, peers []forecast.Peer, cluster *forecast.Cluster) ([]forecast.Move, error) {
 	largest := slices.MaxFunc(peers, func(a, b forecast.Peer) int { return int(a.Capacity>>20) - int(b.Capacity>>20) })
 	lost, added := c.StringSlice("lose"), c.StringSlice("add")
 	var out []forecast.Move
@@ -232,7 +235,7 @@ func moves(c *cli.Context, peers []forecast.Peer, cluster *forecast.Cluster) ([]
 		if len(peers) > c.Int("replication") {
 			lost = []string{largest.Name}
 		}
-		largest.Name, largest.Used = "another like "+largest.Name, 0
+		largest.Name, largest.Used = "a copy of "+largest.Name, 0
 		move, err := cluster.Add(largest)
 		if err != nil {
 			return nil, err
@@ -257,7 +260,7 @@ func moves(c *cli.Context, peers []forecast.Peer, cluster *forecast.Cluster) ([]
 	for _, name := range lost {
 		i := slices.IndexFunc(peers, func(p forecast.Peer) bool { return p.Name == name })
 		if i < 0 {
-			return nil, usagef("--lose: no peer is called %q", name)
+			return nil, usagef("--lose: no peer is named %q", name)
 		}
 		move, err := cluster.Lose(i)
 		if err != nil {

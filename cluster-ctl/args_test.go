@@ -39,7 +39,7 @@ func TestArrange(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			app := (&program{}).app()
-			if got := strings.Join(cliutil.Arrange(app, strings.Fields(tt.in)), " "); got != tt.want {
+			if got := strings.Join(cliutil.ReorderArgs(app, strings.Fields(tt.in)), " "); got != tt.want {
 				t.Errorf("arrange(%q) = %q, want %q", tt.in, got, tt.want)
 			}
 		})

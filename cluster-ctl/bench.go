@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// benchResult is what one benchmark measured.
+// benchResult is the result of one benchmark.
 type benchResult struct {
 	Name      string  `json:"name"`
 	Clients   int     `json:"clients"`
@@ -32,18 +32,18 @@ type benchResult struct {
 	Bytes     uint64  `json:"bytes,omitempty"` // of content
 	Seconds   float64 `json:"seconds"`
 	PerSecond float64 `json:"per_second"`       // operations
-	P50       float64 `json:"p50_ms,omitempty"` // of one operation; not of those whose results come in a stream
+	P50       float64 `json:"p50_ms,omitempty"` // latency of one operation; unset for streamed results
 	P99       float64 `json:"p99_ms,omitempty"`
-	Max       float64 `json:"max_ms"` // of one operation, or between two results of a stream
+	Max       float64 `json:"max_ms"` // longest operation, or longest gap between streamed results
 }
 
-func textBench(w io.Writer, r benchResult) {
+func writeBench(w io.Writer, r benchResult) {
 	fmt.Fprintf(w, "%s: %d in %.2f s with %s: %.0f/s, ", r.Name, r.Count, r.Seconds,
 		english.Plural(r.Clients, "client", ""), r.PerSecond)
 	if r.P50 > 0 {
 		fmt.Fprintf(w, "p50 %.2f ms, p99 %.2f ms, max %.1f ms", r.P50, r.P99, r.Max)
 	} else {
-		fmt.Fprintf(w, "%.1f ms between two results at most", r.Max)
+		fmt.Fprintf(w, "longest gap between results %.1f ms", r.Max)
 	}
 	if r.Bytes > 0 {
 		fmt.Fprintf(w, ", %.1f MB/s", float64(r.Bytes)/r.Seconds/1e6)
@@ -51,43 +51,43 @@ func textBench(w io.Writer, r benchResult) {
 	fmt.Fprintln(w)
 }
 
-// benchFor is when pins of a benchmark that was killed go by themselves.
-const benchFor = time.Hour
+// benchTTL is when benchmark pins expire, in case the benchmark is killed before it removes them.
+const benchTTL = time.Hour
 
-// benchExpiry is the end of what is pinned for a benchmark.
+// benchExpiry returns the expiry time of benchmark pins, or zero with --keep.
 func benchExpiry(c *cli.Context) time.Time {
 	if c.Bool("keep") {
 		return time.Time{}
 	}
-	return time.Now().Add(benchFor)
+	return time.Now().Add(benchTTL)
 }
 
 func benchCommand(p *program) *cli.Command {
-	seed := &cli.Uint64Flag{Name: "seed", Value: uint64(time.Now().UnixNano()), DefaultText: "from the clock", Usage: "what the made-up content follows from"}
-	keep := &cli.BoolFlag{Name: "keep", Usage: "leave what was pinned in the cluster"}
-	return group("bench", "measure a running cluster; what is pinned for it is removed again, within an hour if this is killed",
+	seed := &cli.Uint64Flag{Name: "seed", Value: uint64(time.Now().UnixNano()), DefaultText: "the current time", Usage: "random seed for the generated content"}
+	keep := &cli.BoolFlag{Name: "keep", Usage: "keep the benchmark's pins; otherwise they are removed, or expire within an hour if the command is killed"}
+	return group("bench", "Benchmark a running cluster",
 		&cli.Command{
 			Name:  "pins",
-			Usage: "pin made-up CIDs one by one and tell how many per second were accepted",
-			Description: "The CIDs stand for no content, so the peers look for it until the pins are removed.\n" +
-				"Do not run it on a cluster that serves others.",
+			Usage: "Measure how many single pin requests the cluster accepts per second",
+			Description: "Pins generated CIDs that have no content, so the peers search for it until the pins are removed. " +
+				"Do not run this on a production cluster.",
 			Flags: []cli.Flag{
-				&cli.IntFlag{Name: "count", Value: 10_000, Usage: "how many `PINS`"},
-				&cli.IntFlag{Name: "clients", Value: 64, Usage: "how many requests at once"}, seed, keep},
+				&cli.IntFlag{Name: "count", Value: 10_000, Usage: "`NUMBER` of pins"},
+				&cli.IntFlag{Name: "clients", Value: 64, Usage: "`NUMBER` of concurrent requests"}, seed, keep},
 			Action: p.benchPins,
 		},
 		&cli.Command{
 			Name:  "bulk",
-			Usage: "pin made-up CIDs in one bulk write and tell how many per second were accepted",
+			Usage: "Measure how many pins per second the cluster accepts in one bulk request",
 			Flags: []cli.Flag{
-				&cli.IntFlag{Name: "count", Value: 200_000, Usage: "how many `PINS`"}, seed, keep},
+				&cli.IntFlag{Name: "count", Value: 200_000, Usage: "`NUMBER` of pins"}, seed, keep},
 			Action: p.benchBulk,
 		},
 		&cli.Command{
 			Name:  "add",
-			Usage: "add one made-up file and tell how fast",
+			Usage: "Measure how fast the cluster adds one generated file",
 			Flags: append([]cli.Flag{
-				&cli.StringFlag{Name: "size", Value: "1GiB", Usage: "how many `BYTES`"}, seed, keep}, pinFlags("mode", "max-size")...),
+				&cli.StringFlag{Name: "size", Value: "1GiB", Usage: "`SIZE` of the file"}, seed, keep}, pinFlags("mode", "max-size")...),
 			Action: p.benchAdd,
 		})
 }
@@ -102,7 +102,7 @@ func (p *program) benchPins(c *cli.Context) error {
 	}
 	ids := make([]api.Cid, count)
 	for i := range ids {
-		ids[i] = madeUpCid(c.Uint64("seed"), uint64(i))
+		ids[i] = syntheticCid(c.Uint64("seed"), uint64(i))
 	}
 	options := api.PinOptions{Name: "bench", ExpireAt: benchExpiry(c)}
 	result, err := measure("pins accepted", count, clients, func(i int) error {
@@ -110,7 +110,7 @@ func (p *program) benchPins(c *cli.Context) error {
 		return err
 	})
 	if err == nil {
-		err = show.One(&p.Screen, result, textBench)
+		err = show.One(&p.Screen, result, writeBench)
 	}
 	if !c.Bool("keep") {
 		err = firstError(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids))
@@ -118,8 +118,8 @@ func (p *program) benchPins(c *cli.Context) error {
 	return err
 }
 
-// benchBulk measures one bulk write. Its lines share the time of their chunks,
-// so only the longest wait for a result says something.
+// benchBulk measures one bulk write. Lines are committed in chunks, so only the longest gap between
+// results is meaningful, not the percentiles.
 func (p *program) benchBulk(c *cli.Context) error {
 	if err := noArgs(c); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 	lines := func(unpin bool) iter.Seq[api.BulkLine] {
 		return func(yield func(api.BulkLine) bool) {
 			for i := range count {
-				line := api.BulkLine{Cid: madeUpCid(seed, uint64(i)), Unpin: unpin}
+				line := api.BulkLine{Cid: syntheticCid(seed, uint64(i)), Unpin: unpin}
 				if !unpin {
 					line.Options = options
 				}
@@ -148,7 +148,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 		got, err, ok := next()
 		switch {
 		case !ok:
-			return api.Errorf(api.CodeInternal, "fewer results than lines")
+			return api.Errorf(api.CodeInternal, "the peer returned fewer results than lines were sent")
 		case err != nil:
 			return err
 		case got.Err != nil:
@@ -158,17 +158,17 @@ func (p *program) benchBulk(c *cli.Context) error {
 	})
 	result.P50, result.P99 = 0, 0
 	if err == nil {
-		err = show.One(&p.Screen, result, textBench)
+		err = show.One(&p.Screen, result, writeBench)
 	}
 	if !c.Bool("keep") {
 		for _, failed := range p.cluster.Bulk(context.WithoutCancel(c.Context), lines(true), "") {
-			err = firstError(err, failed) // what was not pinned is no failure
+			err = firstError(err, failed) // unpinning an absent pin is not a failure
 		}
 	}
 	return err
 }
 
-// measure calls op for 0 to count-1 from some clients at once.
+// measure calls op for 0 to count-1 from the given number of goroutines. It stops at the first error.
 func measure(name string, count, clients int, op func(int) error) (benchResult, error) {
 	var next atomic.Int64
 	var failed atomic.Pointer[error]
@@ -202,7 +202,7 @@ func measure(name string, count, clients int, op func(int) error) (benchResult, 
 		PerSecond: float64(count) / elapsed.Seconds(), P50: ms(took[count/2]), P99: ms(took[count*99/100]), Max: ms(took[count-1])}, nil
 }
 
-// unpinAll removes pins that may or may not be there.
+// unpinAll removes the pins, ignoring those that do not exist.
 func unpinAll(ctx context.Context, cluster *client.Client, ids []api.Cid) error {
 	_, err := measure("unpin", len(ids), 64, func(i int) error {
 		_, err := cluster.Unpin(ctx, ids[i])
@@ -223,8 +223,8 @@ func firstError(errs ...error) error {
 	return nil
 }
 
-// madeUpCid is a CID of nothing that anybody has.
-func madeUpCid(seed, i uint64) api.Cid {
+// syntheticCid returns a deterministic CID whose content no node stores.
+func syntheticCid(seed, i uint64) api.Cid {
 	var content [16]byte
 	binary.BigEndian.PutUint64(content[:], seed)
 	binary.BigEndian.PutUint64(content[8:], i)
@@ -245,14 +245,14 @@ func (p *program) benchAdd(c *cli.Context) error {
 		return usagef("--size: %v", err)
 	}
 	if size == 0 {
-		return usagef("--size %q is not a number of bytes such as 1GiB", c.String("size"))
+		return usagef("invalid --size %q; use a size such as 1GiB", c.String("size"))
 	}
 	params := api.NewAddParams()
 	if params.PinOptions, err = pinOptions(c); err != nil {
 		return err
 	}
 	if params.ExpireIn = c.Duration("expire-in"); params.ExpireIn == 0 && !c.Bool("keep") {
-		params.ExpireIn = benchFor
+		params.ExpireIn = benchTTL
 	}
 	var root api.Cid
 	seed := c.Uint64("seed")
@@ -270,7 +270,7 @@ func (p *program) benchAdd(c *cli.Context) error {
 	})
 	if err == nil {
 		result.Bytes = size
-		err = show.One(&p.Screen, result, textBench)
+		err = show.One(&p.Screen, result, writeBench)
 	}
 	if !c.Bool("keep") && root.Defined() {
 		err = firstError(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}))

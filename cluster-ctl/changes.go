@@ -9,14 +9,15 @@ import (
 func changesCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "changes",
-		Usage: "show what changed in the pinset since a log index",
-		Description: "Writes a line for each change: its index, the CID, and whether it is in the pinset now (ADDED)\n" +
-			"or not (REMOVED); 'cluster-ctl status' shows whether peers have the content. The feed\n" +
-			"reaches back some 100,000 changes; the answer to an older index says how to go on. To resume,\n" +
-			"give the last index of which a later one was shown, since one index may have many changes.",
+		Usage: "List changes to the pinset since a log index",
+		Description: "Prints one line per change: its log index, the CID, and whether the CID is now in the pinset (ADDED) or not (REMOVED). " +
+			"Use 'cluster-ctl status' to see whether peers have the content.\n\n" +
+			"About the last 100,000 changes are kept; the error for an older index explains how to continue. One index can have " +
+			"many changes, so resume from the last index that was followed by a higher one.\n\n" +
+			"Example:\n  cluster-ctl changes --since 1200 --follow",
 		Flags: []cli.Flag{
-			&cli.Uint64Flag{Name: "since", Usage: "the log `INDEX` after which the changes begin; 0: with the first"},
-			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for more until interrupted"},
+			&cli.Uint64Flag{Name: "since", Usage: "list changes after this log `INDEX` (0: from the first change)"},
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep waiting for new changes until interrupted"},
 		},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

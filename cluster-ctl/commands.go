@@ -10,7 +10,7 @@ import (
 func commandsCommand() *cli.Command {
 	return &cli.Command{
 		Name:   "commands",
-		Usage:  "list all commands",
+		Usage:  "List all commands",
 		Hidden: true,
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -23,7 +23,7 @@ func commandsCommand() *cli.Command {
 						continue
 					}
 					path := prefix + " " + command.Name
-					if len(command.Subcommands) == 0 || command.Description != "" { // a group has none: it does nothing itself
+					if len(command.Subcommands) == 0 || command.Description != "" { // a group has no description and no action of its own
 						fmt.Fprintln(c.App.Writer, path)
 					}
 					list(path, command.Subcommands)

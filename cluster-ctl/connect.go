@@ -22,25 +22,26 @@ import (
 
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"}, Usage: "`ADDRESSES` of peers, multiaddrs, URLs or HOST:PORT, joined by commas, tried in order"},
-		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"}, Usage: "`SECRET` of restapi.libp2p_secret, for addresses of --host that end in /p2p/ID"},
-		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "use TLS"},
-		&cli.BoolFlag{Name: "no-check-certificate", Usage: "accept any certificate (for tests: it makes TLS worthless)"},
-		&cli.StringFlag{Name: "cert", Usage: "PEM `FILE` with a certificate that stands for a password; uses TLS"},
-		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with its key; default: the file of --cert"},
-		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "`FORMAT` of the output: text or json"},
-		&cli.BoolFlag{Name: "compat", Usage: "answer as ipfs-cluster-ctl does; a link to this program with that name does, too"},
-		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "`SECONDS` to wait for an answer; 0: no limit"},
-		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "tell on the error stream what is asked of whom"},
-		&cli.BoolFlag{Name: "consistent", Usage: "show all that any peer acknowledged before; needs a leader"},
-		&cli.Uint64Flag{Name: "wait-index", Usage: "show all up to this log `INDEX`, such as that of a write; waits for it"},
-		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"}, Usage: "`USER:PASSWORD`, or in the file that $CLUSTER_CREDENTIALS_FILE names; uses TLS unless --force-http"},
-		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"}, Usage: "access `TOKEN`; uses TLS unless --force-http"},
-		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials without TLS"},
+		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"}, Usage: "comma-separated `ADDRESSES` of peers, tried in order: multiaddrs, URLs or HOST:PORT"},
+		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"}, Usage: "the peer's restapi.libp2p_secret, as `HEX`; used for --host addresses that end in /p2p/ID"},
+		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS"},
+		&cli.BoolFlag{Name: "no-check-certificate", Usage: "skip TLS certificate verification (insecure; for testing only)"},
+		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies TLS"},
+		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file)"},
+		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text or json"},
+		&cli.BoolFlag{Name: "compat", Usage: "print output as ipfs-cluster-ctl does; also enabled when the program is run under that name"},
+		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit)"},
+		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "log each HTTP request to stderr"},
+		&cli.BoolFlag{Name: "consistent", Usage: "make reads include every write that any peer has acknowledged; needs a leader"},
+		&cli.Uint64Flag{Name: "wait-index", Usage: "before reading, wait until the peer has applied this log `INDEX`, such as one returned by a write"},
+		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"}, Usage: "authenticate as `USER:PASSWORD`, or set $CLUSTER_CREDENTIALS_FILE to a file that has them; " +
+			"implies TLS unless --force-http is set"},
+		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"}, Usage: "authenticate with an access `TOKEN`; implies TLS unless --force-http is set"},
+		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP"},
 	}
 }
 
-// before turns the global flags into a client, before any command runs.
+// before builds the API client from the global flags. It runs before every command.
 func (p *program) before(c *cli.Context) error {
 	p.compat = p.compat || c.Bool("compat")
 	switch encoding := c.String("encoding"); encoding {
@@ -48,7 +49,7 @@ func (p *program) before(c *cli.Context) error {
 	case "json":
 		p.JSON = true
 	default:
-		return usagef("unknown encoding %q; it is text or json", encoding)
+		return usagef("unknown encoding %q; use text or json", encoding)
 	}
 	config := client.Config{Token: c.String("token"), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
 		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}
@@ -57,7 +58,7 @@ func (p *program) before(c *cli.Context) error {
 	}
 	var err error
 	if config.Secret, err = hex.DecodeString(strings.TrimSpace(c.String("secret"))); err != nil || len(config.Secret) != 0 && len(config.Secret) != 32 {
-		return usagef("--secret: 64 hexadecimal digits are expected, as in restapi.libp2p_secret of the peer")
+		return usagef("--secret: expected 64 hexadecimal digits, the value of the peer's restapi.libp2p_secret")
 	}
 	credentials, err := basicAuth(c)
 	if err != nil {
@@ -66,7 +67,7 @@ func (p *program) before(c *cli.Context) error {
 	if credentials != "" {
 		config.User, config.Password, _ = strings.Cut(credentials, ":")
 		if config.User == "" {
-			return usagef("--basic-auth has no user; give USER:PASSWORD")
+			return usagef("--basic-auth has no user name; use USER:PASSWORD")
 		}
 	}
 	if (config.User != "" || config.Token != "" || c.IsSet("cert")) && !c.Bool("force-http") {
@@ -80,19 +81,19 @@ func (p *program) before(c *cli.Context) error {
 	}
 	if p.cluster, err = client.New(config); err != nil {
 		if strings.Contains(c.String("host"), "@") { // a comma in a password splits it over two addresses
-			return usagef("--host: an address is invalid; give a user and password with --basic-auth, not in the address")
+			return usagef("--host: invalid address; pass the user and password with --basic-auth, not in the address")
 		}
 		return usagef("--host: %v", err)
 	}
 	return nil
 }
 
-// tlsConfig says whom to trust with TLS, and what to show; nil: the system's
-// authorities, and nothing.
+// tlsConfig returns the TLS configuration for the flags, or nil for the system's roots and no
+// client certificate.
 func tlsConfig(c *cli.Context) (*tls.Config, error) {
 	cert, key := c.String("cert"), c.String("key")
 	if cert == "" && key != "" {
-		return nil, usagef("--key: give --cert as well")
+		return nil, usagef("--key requires --cert")
 	}
 	if cert == "" && !c.Bool("no-check-certificate") {
 		return nil, nil
@@ -108,8 +109,8 @@ func tlsConfig(c *cli.Context) (*tls.Config, error) {
 	return config, nil
 }
 
-// basicAuth returns USER:PASSWORD from flag, environment or file. The file may
-// be that of the peer's http.users: the first user counts.
+// basicAuth returns USER:PASSWORD from the flag, the environment or a file. The file may be the
+// peer's http.users file, in which case its first user is used.
 func basicAuth(c *cli.Context) (string, error) {
 	path := os.Getenv("CLUSTER_CREDENTIALS_FILE")
 	if c.IsSet("basic-auth") || c.IsSet("token") || path == "" {
@@ -120,7 +121,7 @@ func basicAuth(c *cli.Context) (string, error) {
 		return "", usagef("CLUSTER_CREDENTIALS_FILE: %v", err)
 	}
 	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		return "", usagef("CLUSTER_CREDENTIALS_FILE: %s is JSON; name a file with user:password", path)
+		return "", usagef("CLUSTER_CREDENTIALS_FILE: %s is JSON; use a file that contains user:password", path)
 	}
 	users, _ := syntax.Credentials(text)
 	if len(users) == 0 {
@@ -140,7 +141,7 @@ func timeoutFlag(c *cli.Context) time.Duration {
 	return 0
 }
 
-// debugClient makes an HTTP client that tells of every request.
+// debugClient returns an HTTP client that logs every request.
 func (p *program) debugClient(config client.Config) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = config.TLS
@@ -150,14 +151,13 @@ func (p *program) debugClient(config client.Config) *http.Client {
 	}
 }
 
-// debugTransport writes a line for each request, without headers: they may
-// hold credentials.
+// debugTransport logs one line per request. It omits headers, which may contain credentials.
 type debugTransport struct {
 	next http.RoundTripper
 	out  io.Writer
 }
 
-// RoundTrip carries out a request and tells of it.
+// RoundTrip implements http.RoundTripper.
 func (d *debugTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	began := time.Now()
 	resp, err := d.next.RoundTrip(r)

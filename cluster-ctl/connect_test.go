@@ -44,9 +44,9 @@ func TestCredentialsFromFile(t *testing.T) {
 
 // TestCertificateOfTheClient shows one to a peer that asks for it.
 func TestCertificateOfTheClient(t *testing.T) {
-	shown := 0
+	succeeded := 0
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		shown = len(r.TLS.PeerCertificates)
+		succeeded = len(r.TLS.PeerCertificates)
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	server.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
@@ -69,8 +69,8 @@ func TestCertificateOfTheClient(t *testing.T) {
 		host, port, _ := strings.Cut(address, ":")
 		return p.run(t.Context(), append([]string{"cluster-ctl", "--host", "/ip4/" + host + "/tcp/" + port, "--no-check-certificate"}, append(flags, "health", "alive")...)), out.String()
 	}
-	if code, out := run("--cert", file); code != 0 || shown != 1 {
-		t.Errorf("exit %d, %d certificates shown: %s", code, shown, out)
+	if code, out := run("--cert", file); code != 0 || succeeded != 1 {
+		t.Errorf("exit %d, %d certificates shown: %s", code, succeeded, out)
 	}
 	if code, out := run("--key", file); code != 1 || !strings.Contains(out, "--cert") {
 		t.Errorf("a key alone: exit %d: %s", code, out)

@@ -19,12 +19,12 @@ import (
 )
 
 func repairCommand(p *program) *cli.Command {
-	return group("repair", "see how the cluster keeps each pin on as many peers as it should be", &cli.Command{
+	return group("repair", "Inspect the automatic repair of missing replicas", &cli.Command{
 		Name:  "status",
-		Usage: "show which pins wait for other holders, how fast they move, and what holds them up",
-		Description: "Any peer can be asked; the one that leads answers. It counts what it moved itself since it\n" +
-			"started. An estimate goes by the last minute, and by the mean size of a pin. Repair never has to\n" +
-			"be started: it is always on, within repair.pins_per_second and repair.bytes_per_second.",
+		Usage: "Show which pins need new replicas, the repair rate, and what blocks repair",
+		Description: "Repair is always on, limited by the settings repair.pins_per_second and repair.bytes_per_second.\n\n" +
+			"Any peer forwards this request to the leader. The counters cover what that peer has moved since it started. " +
+			"Time estimates are based on the last minute and the mean pin size.",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -39,38 +39,37 @@ func repairCommand(p *program) *cli.Command {
 }
 
 func maintenanceCommand(p *program) *cli.Command {
-	of := &cli.StringFlag{Name: "peer", Usage: "of the peer `PEER-ID` alone; default: of all"}
-	return group("maintenance", "keep pins where they are while a machine or the network is worked on",
+	of := &cli.StringFlag{Name: "peer", Usage: "apply to the peer `PEER-ID` only (default: all peers)"}
+	return group("maintenance", "Pause repair during planned downtime",
 		&cli.Command{
 			Name:  "on",
-			Usage: "move nothing away from a peer, or from any, for some time",
-			Description: "With --peer the pins of that peer wait for it, however long it is away until the time is\n" +
-				"over, and new pins go to others as far as these are enough. Without --peer no pin moves for\n" +
-				"any reason but one: it has fewer copies on live peers than its minimum.\n" +
-				"\n" +
-				"Not held back: new pins; and when another peer is lost meanwhile, the pins that it held get\n" +
-				"another holder as always, at once if they are below their minimum without the copies of the\n" +
-				"peer in maintenance. It ends by itself. Repeat the command for another end.",
-			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "end after `TIME`, at most a week", Value: api.DefaultMaintenance}},
+			Usage: "Put one peer or the whole cluster into maintenance mode",
+			Description: "With --peer, the peer's pins are not reallocated while it is down, and new pins go to other peers if there are " +
+				"enough. Without --peer, a pin is moved only if it has fewer replicas on live peers than its minimum.\n\n" +
+				"New pins are still accepted. If another peer is lost, its pins are repaired as usual, and immediately if they are " +
+				"below their minimum without the replicas of the peer in maintenance.\n\n" +
+				"Maintenance ends automatically after --for. Run the command again to change the end time.\n\n" +
+				"Example:\n  cluster-ctl maintenance on --peer PEER-ID --for 2h",
+			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "end maintenance after `DURATION`, at most one week", Value: api.DefaultMaintenance}},
 			Action: func(c *cli.Context) error {
 				return p.maintain(c, api.MaintenanceRequest{Begin: true, For: c.Duration("for")})
 			},
 		},
 		&cli.Command{
 			Name:   "off",
-			Usage:  "end a maintenance now",
+			Usage:  "End maintenance mode now",
 			Flags:  []cli.Flag{of},
 			Action: func(c *cli.Context) error { return p.maintain(c, api.MaintenanceRequest{End: true}) },
 		},
 		&cli.Command{
 			Name:        "status",
-			Usage:       "list the maintenance that there is, and what may have been forgotten",
-			Description: "What ended by itself is shown for a day, and as long as its peer is down.",
+			Usage:       "List active and recently expired maintenance",
+			Description: "Expired maintenance is listed for one day, and for as long as its peer stays down.",
 			Action:      func(c *cli.Context) error { return p.maintain(c, api.MaintenanceRequest{}) },
 		})
 }
 
-// maintain sends a request about the peer that the flags name, and shows what there is.
+// maintain sends req for the peer named by --peer and prints the resulting maintenance list.
 func (p *program) maintain(c *cli.Context, req api.MaintenanceRequest) error {
 	if err := noArgs(c); err != nil {
 		return err
@@ -80,7 +79,7 @@ func (p *program) maintain(c *cli.Context, req api.MaintenanceRequest) error {
 		return err
 	}
 	if req.Begin && req.For <= 0 {
-		return usagef("--for %s: give a time, such as 2h", req.For)
+		return usagef("invalid --for %s; use a positive duration such as 2h", req.For)
 	}
 	all, err := p.cluster.Maintain(c.Context, req)
 	if err != nil {
@@ -102,19 +101,19 @@ func rebalanceCommand(p *program) *cli.Command {
 			return show.One(&p.Screen, rebalance, show.Rebalance)
 		}}
 	}
-	return group("rebalance", "move pins from fuller peers to emptier ones",
-		one("plan", "show what would move, and how full each peer would be",
-			"Changes nothing. New pins go to emptier peers by themselves, so this is of use after new peers\n"+
-				"have joined, or disks were replaced. As few pins as possible move: the larger ones.", api.RebalanceRequest{Plan: true}),
-		one("start", "begin to move them",
-			"A peer keeps its copy until the new one is whole. Moves keep to repair.pins_per_second and\n"+
-				"repair.bytes_per_second, and pins in danger go first. It goes on after restarts, and ends by\n"+
-				"itself. With repair.rebalance_above it also begins by itself.", api.RebalanceRequest{Begin: true}),
-		one("status", "show how far it is", "", api.RebalanceRequest{}),
-		one("cancel", "end it; what has moved stays where it is", "", api.RebalanceRequest{Cancel: true}))
+	return group("rebalance", "Move pins from fuller peers to emptier ones",
+		one("plan", "Show what a rebalance would move and how full each peer would be",
+			"Changes nothing. New pins already prefer emptier peers, so a rebalance is mainly useful after adding peers or "+
+				"replacing disks. Larger pins are chosen first, so that as few pins as possible move.", api.RebalanceRequest{Plan: true}),
+		one("start", "Start a rebalance",
+			"A peer keeps its replica until the new one is complete. Moves are limited by repair.pins_per_second and "+
+				"repair.bytes_per_second, and under-replicated pins take priority. The rebalance survives restarts and stops when "+
+				"it is done. Set repair.rebalance_above to start one automatically.", api.RebalanceRequest{Begin: true}),
+		one("status", "Show the progress of the rebalance", "", api.RebalanceRequest{}),
+		one("cancel", "Cancel the rebalance; pins that have moved are not moved back", "", api.RebalanceRequest{Cancel: true}))
 }
 
-// peerFlag reads the flag --peer; "": it is not given.
+// peerFlag parses --peer. It returns "" if the flag is not set.
 func peerFlag(c *cli.Context) (peer.ID, error) {
 	text := c.String("peer")
 	if text == "" {
@@ -130,18 +129,18 @@ func peerFlag(c *cli.Context) (peer.ID, error) {
 func usageCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "usage",
-		Usage: "show how much the cluster keeps, in all and on each peer",
-		Description: "A block that several pins need counts for each of them, as if each were alone. Within a pin\n" +
-			"a raw leaf counts for each link to it, links in a row as one, and any other block once. ON DISK\n" +
-			"has each block once, with all that is not pinned. What is not pinned yet does not count. Of all\n" +
-			"pins it is known at once, some seconds old; of those that flags select, such as\n" +
-			"--name-prefix backups/, the peers are asked, which takes its time.",
-		Flags: slices.DeleteFunc(selectFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
+		Usage: "Show storage usage, in total and per peer",
+		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
+			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
+			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
+			"Totals for all pins return immediately and are a few seconds old. With a filter the peers are queried, which takes " +
+			"longer.\n\nExample:\n  cluster-ctl usage --name-prefix backups/",
+		Flags: slices.DeleteFunc(filterFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
 			}
-			filter, err := selection(c)
+			filter, err := parseFilter(c)
 			if err != nil {
 				return err
 			}
@@ -157,16 +156,15 @@ func usageCommand(p *program) *cli.Command {
 func proofCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "proof",
-		Usage:     "have the holders of a pin show that they have it, in a form that others can check",
+		Usage:     "Get a verifiable storage proof from the holders of a pin",
 		ArgsUsage: "CID",
-		Description: "Writes a report in JSON, whatever --enc says, and a summary to standard error:\n\n" +
-			"   cluster-ctl proof CID > proof.json\n" +
-			"   cluster-ctl proof verify proof.json\n\n" +
-			"A nonce chooses blocks on four ways through the content, and each holder signs a hash over them,\n" +
-			"the nonce and its own ID. Who has the report needs neither the cluster nor the content to check\n" +
-			"it. Whoever does not trust the cluster gives the nonce. The exit code is 1 unless all holders have\n" +
-			"shown the pin; one that could not looks at it again.",
-		Flags:       []cli.Flag{&cli.StringFlag{Name: "nonce", Usage: "a `TEXT` of 8 to 256 bytes that nobody could know", DefaultText: "the peer makes one"}},
+		Description: "Writes a JSON report to stdout, regardless of --enc, and a summary to stderr.\n\n" +
+			"A nonce selects the blocks on four paths through the DAG. Each holder signs a hash of these blocks, the nonce and " +
+			"its peer ID. The report can be verified without the cluster or the content. If you do not trust the cluster, choose " +
+			"the nonce yourself.\n\n" +
+			"The exit code is 1 unless every holder proves the pin. A holder that fails rechecks its replica.\n\n" +
+			"Examples:\n  cluster-ctl proof CID > proof.json\n  cluster-ctl proof verify proof.json",
+		Flags:       []cli.Flag{&cli.StringFlag{Name: "nonce", Usage: "unpredictable `TEXT` of 8 to 256 bytes that selects the blocks", DefaultText: "generated by the peer"}},
 		Subcommands: []*cli.Command{proofVerifyCommand(p)},
 		Action: func(c *cli.Context) error {
 			id, err := cidArg(c)
@@ -187,27 +185,26 @@ func proofCommand(p *program) *cli.Command {
 				return err
 			}
 			show.Proven(p.Err, proven)
-			return allShown(proven)
+			return requireAllProven(proven)
 		},
 	}
 }
 
-// maxProof is the size of a report at most: 8 MiB of blocks as JSON has them, and one more
-// block.
+// maxProof limits the size of a report: 8 MiB of blocks plus one more block, encoded as JSON.
 const maxProof = 64 << 20
 
 func proofVerifyCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "verify",
-		Usage:     "check a report of 'cluster-ctl proof', without asking anybody",
+		Usage:     "Verify a report of 'cluster-ctl proof' offline",
 		ArgsUsage: "FILE",
-		Description: "FILE is - for standard input. Shows which peers had the content of the CID, and when by their\n" +
-			"clocks. Give the CID and the nonce that you asked for, or compare them with what is shown, and\n" +
-			"the IDs of the peers, which come from their keys, with those that you know. How much a peer says\n" +
-			"that it keeps is its own word. The exit code is 1 unless all peers in the report have shown it.",
+		Description: "Shows which peers had the content, and when according to their own clocks. FILE can be - for standard input.\n\n" +
+			"Pass the CID and nonce that you requested, or compare them with the output. Also compare the peer IDs, which are " +
+			"derived from the signing keys, with those you expect. The sizes that peers report are not verified.\n\n" +
+			"The exit code is 1 unless every peer in the report proved the pin.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "cid", Usage: "refuse a report that is not about `CID` and all that is below it"},
-			&cli.StringFlag{Name: "nonce", Usage: "refuse a report whose blocks were not chosen by `TEXT`"},
+			&cli.StringFlag{Name: "cid", Usage: "reject the report unless it covers the entire DAG of `CID`"},
+			&cli.StringFlag{Name: "nonce", Usage: "reject the report unless its nonce is `TEXT`"},
 		},
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "file")
@@ -225,25 +222,25 @@ func proofVerifyCommand(p *program) *cli.Command {
 			}
 			var report api.Proof
 			if err := json.NewDecoder(io.LimitReader(textfile.NewReader(in), maxProof)).Decode(&report); err != nil {
-				return fmt.Errorf("%s is no report of 'cluster-ctl proof': %w", name, err)
+				return fmt.Errorf("%s is not a report of 'cluster-ctl proof': %w", name, err)
 			}
 			proven, err := proof.Verify(report)
 			if err != nil {
-				return usagef("%s shows nothing: %v", name, err) // it is not what a peer answered
+				return usagef("%s is not a valid proof: %v", name, err) // a local error: exit code 1, not 2
 			}
-			if err := asAsked(c, proven); err != nil {
+			if err := checkProofSubject(c, proven); err != nil {
 				return err
 			}
 			if err := show.One(&p.Screen, proven, show.Proven); err != nil {
 				return err
 			}
-			return allShown(proven)
+			return requireAllProven(proven)
 		},
 	}
 }
 
-// asAsked refuses a report that is true, but about something else than the flags say.
-func asAsked(c *cli.Context, proven []api.Proven) error {
+// checkProofSubject rejects a valid report whose CID or nonce differs from the flags.
+func checkProofSubject(c *cli.Context, proven []api.Proven) error {
 	var of api.Cid
 	if c.IsSet("cid") {
 		var err error
@@ -254,32 +251,32 @@ func asAsked(c *cli.Context, proven []api.Proven) error {
 	for _, one := range proven {
 		switch {
 		case of.Defined() && !one.Cid.Equals(of.Cid):
-			return fmt.Errorf("the report is about %s, not about %s", one.Cid, of)
+			return fmt.Errorf("the report is for %s, not for %s", one.Cid, of)
 		case of.Defined() && one.Partly != "":
-			return fmt.Errorf("the report is about a part of %s: %s", of, one.Partly)
+			return fmt.Errorf("the report covers only part of %s: %s", of, one.Partly)
 		case c.IsSet("nonce") && one.Nonce != c.String("nonce"):
-			return fmt.Errorf("the blocks were chosen by the nonce %q, not by %q", one.Nonce, c.String("nonce"))
+			return fmt.Errorf("the report has the nonce %q, not %q", one.Nonce, c.String("nonce"))
 		}
 	}
 	return nil
 }
 
-// allShown is an error unless all holders have shown a pin.
-func allShown(proven []api.Proven) error {
-	shown := 0
+// requireAllProven returns an error unless there is a holder and every holder proved the pin.
+func requireAllProven(proven []api.Proven) error {
+	succeeded := 0
 	for _, one := range proven {
 		if one.Error == "" {
-			shown++
+			succeeded++
 		}
 	}
-	if shown < len(proven) || shown == 0 {
-		return fmt.Errorf("%d of %d peers have shown that they have it", shown, len(proven))
+	if succeeded < len(proven) || succeeded == 0 {
+		return fmt.Errorf("%d of %d peers proved that they have the pin", succeeded, len(proven))
 	}
 	return nil
 }
 
 func policyCommand(p *program) *cli.Command {
-	from := []cli.Flag{&cli.StringFlag{Name: "from", Usage: "pins with just these replication factors follow, too, whoever chose them: `MIN:MAX`, or one number for both"}}
+	from := []cli.Flag{&cli.StringFlag{Name: "from", Usage: "also update pins that have exactly these replication factors, even if set explicitly: `MIN:MAX`, or one number for both"}}
 	one := func(name, usage, description string, flags []cli.Flag, req api.PolicyRequest, text func(io.Writer, api.PolicyChange)) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, Description: description, Flags: flags, Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -299,23 +296,23 @@ func policyCommand(p *program) *cli.Command {
 			return show.One(&p.Screen, change, text)
 		}}
 	}
-	return group("policy", "have the pins that there are follow new defaults",
-		one("diff", "show what would change, and what each peer would get",
-			"Changes nothing. The defaults are the settings replication.min, replication.max,\n"+
-				"allocator.require, allocator.avoid and allocator.spread_by of the peer that leads; give all peers\n"+
-				"the same. A pin keeps the replication factors and tags that somebody named for it. Pins that\n"+
-				"were imported, or made by a version that did not note it, count as such; --from takes them along.",
+	return group("policy", "Apply the default replication settings to existing pins",
+		one("diff", "Show which pins 'policy apply' would change and what each peer would gain or lose",
+			"Changes nothing. The defaults are the leader's settings replication.min, replication.max, allocator.require, "+
+				"allocator.avoid and allocator.spread_by, so set them to the same values on all peers.\n\n"+
+				"A pin keeps replication factors and tags that were set explicitly. Imported pins, and pins from versions that did "+
+				"not record this, count as explicit; use --from to include them.",
 			from, api.PolicyRequest{Diff: true}, show.PolicyDiff),
-		one("apply", "begin to change them",
-			"A pin gets its new copies before it loses old ones. Changes keep to repair.pins_per_second and\n"+
-				"repair.bytes_per_second, and pins in danger go first. It goes on after restarts, and ends when\n"+
-				"all pins follow. Look at 'policy diff' first.",
+		one("apply", "Start updating existing pins to the current defaults",
+			"A pin gets its new replicas before it loses old ones. Changes are limited by repair.pins_per_second and "+
+				"repair.bytes_per_second, and under-replicated pins take priority. The operation survives restarts and ends when "+
+				"all pins are updated. Run 'cluster-ctl policy diff' first.",
 			from, api.PolicyRequest{Begin: true}, show.PolicyStatus),
-		one("status", "show the defaults, and how far the pins follow them", "", nil, api.PolicyRequest{}, show.PolicyStatus),
-		one("cancel", "end it; what has changed stays as it is", "", nil, api.PolicyRequest{Cancel: true}, show.PolicyStatus))
+		one("status", "Show the defaults and the progress of 'policy apply'", "", nil, api.PolicyRequest{}, show.PolicyStatus),
+		one("cancel", "Cancel 'policy apply'; pins that were updated stay updated", "", nil, api.PolicyRequest{Cancel: true}, show.PolicyStatus))
 }
 
-// parseFactors reads the replication factors of a flag.
+// parseFactors parses replication factors written as MIN:MAX or as one number.
 func parseFactors(text string) (lo, hi int, err error) {
 	first, second, two := strings.Cut(text, ":")
 	if !two {
@@ -324,7 +321,7 @@ func parseFactors(text string) (lo, hi int, err error) {
 	lo, errLo := strconv.Atoi(first)
 	hi, errHi := strconv.Atoi(second)
 	if errLo != nil || errHi != nil || lo == 0 || hi == 0 || api.ValidateFactors(lo, hi) != nil {
-		return 0, 0, usagef("--from %q: give the replication factors that pins have, such as 2:3, or -1 for a replica on every peer", text)
+		return 0, 0, usagef("invalid --from %q; use replication factors such as 2:3, or -1 for a replica on every peer", text)
 	}
 	return lo, hi, nil
 }

@@ -1,2 +1,3 @@
-// Cluster-ctl speaks to a running peer over its REST API: it adds files, keeps and drops pins, and shows who holds what.
+// Cluster-ctl is the command-line client of a Holdfast cluster. It uses the REST API of a peer to
+// add files, manage pins and peers, and show their status.
 package main

@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
-// The exit codes, which are those of the incumbent.
+// Exit codes, the same as those of ipfs-cluster-ctl.
 const (
-	exitOK       = 0
-	exitHere     = 1   // wrong arguments, no connection, another error on this side
-	exitAnswered = 2   // the peer answered with an error
-	exitUnknown  = 3   // unknown command
-	exitTimeout  = 62  // ETIME: the time to wait is over
-	exitCanceled = 125 // ECANCELED: interrupted
+	exitOK             = 0
+	exitLocalError     = 1   // invalid arguments, connection failure or another local error
+	exitPeerError      = 2   // the peer returned an error
+	exitUnknownCommand = 3   // unknown command
+	exitTimeout        = 62  // ETIME: --wait-timeout expired
+	exitCanceled       = 125 // ECANCELED: interrupted
 )
 
-// usageError says that the command line cannot be carried out as it is.
+// usageError reports an invalid command line.
 type usageError struct{ message string }
 
 func (e *usageError) Error() string { return e.message }
@@ -32,14 +32,14 @@ type unknownCommandError struct{ message string }
 
 func (e *unknownCommandError) Error() string { return e.message }
 
-// waitTimeoutError says that the user's own time limit passed.
+// waitTimeoutError reports that --wait-timeout expired.
 type waitTimeoutError struct{ message string }
 
 func (e *waitTimeoutError) Error() string { return e.message }
 
-// answered says whether the error is what a peer answered. Such an error has
-// no cause in this process; one of the connection has.
-func answered(err error) bool {
+// isPeerError reports whether err is an error response from a peer. Unlike a connection error, such
+// an error wraps no local cause.
+func isPeerError(err error) bool {
 	var e *api.Error
 	return errors.As(err, &e) && e.Err == nil
 }
@@ -51,32 +51,32 @@ func exitCode(ctx context.Context, err error) int {
 	case err == nil:
 		return exitOK
 	case errors.As(err, &unknown):
-		return exitUnknown
+		return exitUnknownCommand
 	case errors.As(err, &timeout):
 		return exitTimeout
 	case ctx.Err() != nil:
 		return exitCanceled
-	case answered(err):
-		return exitAnswered
+	case isPeerError(err):
+		return exitPeerError
 	}
-	return exitHere
+	return exitLocalError
 }
 
-// errorJSON is an error as --enc json shows it.
+// errorJSON is the form of an error with --enc json.
 type errorJSON struct {
-	Code    int      `json:"code"` // HTTP status; 0 when no peer was asked
+	Code    int      `json:"code"` // HTTP status; 0 for a local error
 	Message string   `json:"message"`
 	Reason  api.Code `json:"reason"`
 }
 
-// report writes an error on the error stream, in the encoding that was asked. What
-// a peer answered is output to those who expect ipfs-cluster-ctl.
+// report prints err to stderr in the selected encoding. In compat mode, errors from a peer go to
+// stdout, as with ipfs-cluster-ctl.
 func (p *program) report(err error) {
 	if err == nil {
 		return
 	}
 	out := errorJSON{Message: hidePassword(p.args, err.Error()), Reason: reasonOf(err)}
-	if answered(err) {
+	if isPeerError(err) {
 		out.Code = out.Reason.HTTPStatus()
 	}
 	to := p.Err
@@ -85,12 +85,12 @@ func (p *program) report(err error) {
 	}
 	switch {
 	case p.JSON:
-		// This is the last resort: there is nowhere to report its failure.
+		// There is nowhere left to report a write error.
 		_ = show.JSON(to, out)
 	case out.Code != 0:
 		fmt.Fprintf(to, "An error occurred:\n  Code: %d\n  Message: %s\n", out.Code, show.Sentence(out.Message))
 		if out.Reason == api.CodeUnauthorized && !p.compat {
-			fmt.Fprintln(to, "  Give --basic-auth USER:PASSWORD, --token TOKEN or --cert FILE.")
+			fmt.Fprintln(to, "  Authenticate with --basic-auth USER:PASSWORD, --token TOKEN or --cert FILE.")
 		}
 	default:
 		fmt.Fprintf(p.Err, "cluster-ctl: %s\n", show.Sentences(out.Message))

@@ -90,13 +90,13 @@ func (f *fakeCluster) id(i int) api.ID {
 	}
 	id.Lag = &api.Lag{Entries: uint64(i), SilentSeconds: 1.25}
 	if f.leader == fakePeers[2].id { // which is dead
-		heard, free := 42.5, uint64(512<<20)
+		lastResponse, free := 42.5, uint64(512<<20)
 		id.State, id.Lag, id.Role = api.PeerUnknown, nil, "voter"
 		switch i {
 		case 0:
 			id.Reachable, id.FreeBytes, id.Alerts = []peer.ID{mustPeer(fakePeers[1].id)}, &free, []string{api.AlertDiskLow, api.AlertNoLeader}
 		default:
-			id.HeardSeconds = &heard
+			id.HeardSeconds = &lastResponse
 		}
 	}
 	switch i {

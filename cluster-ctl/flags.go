@@ -12,23 +12,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// selectFlags select entries of the pinset.
-func selectFlags() []cli.Flag {
+// filterFlags returns the flags that filter and page the pinset.
+func filterFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "only pins of this `NAME`"},
-		&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name begins with `TEXT`"},
-		&cli.StringSliceFlag{Name: "meta", Usage: "only pins with this metadata, `KEY=VALUE`; may be repeated, then all must match"},
-		&cli.StringFlag{Name: "peer", Usage: "only pins that the peer with this `ID` shall hold"},
-		&cli.StringFlag{Name: "created-after", Usage: "only pins later than `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z, or unix seconds"},
-		&cli.StringFlag{Name: "created-before", Usage: "only pins earlier than `TIME`"},
-		&cli.StringFlag{Name: "after", Usage: "only what follows `CID` in the list: the last of the page before"},
-		&cli.UintFlag{Name: "limit", Usage: "at most `NUMBER` results; 0: all"},
-		&cli.BoolFlag{Name: "count", Usage: "tell only how many there are in all, whatever --after and --limit"},
+		&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "only pins named `NAME`"},
+		&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name starts with `PREFIX`"},
+		&cli.StringSliceFlag{Name: "meta", Usage: "only pins with the metadata `KEY=VALUE`; if repeated, all must match"},
+		&cli.StringFlag{Name: "peer", Usage: "only pins allocated to the peer `PEER-ID`"},
+		&cli.StringFlag{Name: "created-after", Usage: "only pins created after `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z or Unix seconds"},
+		&cli.StringFlag{Name: "created-before", Usage: "only pins created before `TIME`"},
+		&cli.StringFlag{Name: "after", Usage: "start after `CID`, the last CID of the previous page"},
+		&cli.UintFlag{Name: "limit", Usage: "show at most `NUMBER` results (0: no limit)"},
+		&cli.BoolFlag{Name: "count", Usage: "print only the number of matching pins, ignoring --after and --limit"},
 	}
 }
 
-// selection reads the flags of selectFlags.
-func selection(c *cli.Context) (api.PinFilter, error) {
+// parseFilter parses the flags of filterFlags.
+func parseFilter(c *cli.Context) (api.PinFilter, error) {
 	f := api.PinFilter{Name: c.String("name"), NamePrefix: c.String("name-prefix"), Limit: int(c.Uint("limit"))}
 	pairs, err := keyValues(c.StringSlice("meta"))
 	if err != nil {
@@ -36,17 +36,17 @@ func selection(c *cli.Context) (api.PinFilter, error) {
 	}
 	f.Meta = pairs
 	if len(pairs) < len(c.StringSlice("meta")) {
-		return f, usagef("--meta is given twice for one key, which has one value only")
+		return f, usagef("--meta is set twice for the same key; a key has only one value")
 	}
 	if text := c.String("peer"); text != "" {
 		if f.Peer, err = api.DecodePeer(text); err != nil {
 			return f, usagef("%v", err)
 		}
 	}
-	if f.CreatedAfter, err = moment(c, "created-after"); err != nil {
+	if f.CreatedAfter, err = timeFlag(c, "created-after"); err != nil {
 		return f, err
 	}
-	if f.CreatedBefore, err = moment(c, "created-before"); err != nil {
+	if f.CreatedBefore, err = timeFlag(c, "created-before"); err != nil {
 		return f, err
 	}
 	if text := c.String("after"); text != "" {
@@ -55,8 +55,8 @@ func selection(c *cli.Context) (api.PinFilter, error) {
 	return f, err
 }
 
-// moment reads a flag that is a time.
-func moment(c *cli.Context, name string) (time.Time, error) {
+// timeFlag parses a flag as a time. It returns the zero time if the flag is not set.
+func timeFlag(c *cli.Context, name string) (time.Time, error) {
 	text := c.String(name)
 	if text == "" {
 		return time.Time{}, nil
@@ -68,7 +68,7 @@ func moment(c *cli.Context, name string) (time.Time, error) {
 	return at, nil
 }
 
-// keyValues reads KEY=VALUE pairs; nil if there are none.
+// keyValues parses KEY=VALUE pairs. It returns nil if there are none.
 func keyValues(pairs []string) (map[string]string, error) {
 	var out map[string]string
 	for _, pair := range pairs {
@@ -107,7 +107,7 @@ func parseCid(text string) (api.Cid, error) {
 	return c, nil
 }
 
-// cidArg reads the only argument of a command that takes a CID.
+// cidArg parses the command's only argument as a CID.
 func cidArg(c *cli.Context) (api.Cid, error) {
 	text, err := oneArg(c, "CID")
 	if err != nil {
@@ -116,10 +116,10 @@ func cidArg(c *cli.Context) (api.Cid, error) {
 	return parseCid(text)
 }
 
-// pathArg reads the one argument of a command that takes a CID or a path.
+// pathArg returns the command's only argument, which must be a CID or a path.
 func pathArg(c *cli.Context) (string, error) {
 	if c.NArg() > 1 {
-		return "", usagef("%s takes one CID or path, got %d arguments; --from FILE takes many, and --from - from standard input", c.Command.HelpName, c.NArg())
+		return "", usagef("%s takes one CID or path, got %d arguments; for many, use --from FILE, or --from - for standard input", c.Command.HelpName, c.NArg())
 	}
 	text, err := oneArg(c, "CID or path")
 	if err != nil {
@@ -128,7 +128,7 @@ func pathArg(c *cli.Context) (string, error) {
 	return parsePath(text)
 }
 
-// parsePath checks a CID or path, and returns it as it was given.
+// parsePath validates a CID or path and returns it unchanged.
 func parsePath(text string) (string, error) {
 	if _, _, err := api.ParsePath(text); err != nil {
 		return "", usagef("%v", err)
@@ -136,11 +136,10 @@ func parsePath(text string) (string, error) {
 	return text, nil
 }
 
-// seconds is a flag value that reads whole seconds, as the incumbent does, or
-// a duration.
+// seconds is a flag value that accepts whole seconds, as ipfs-cluster-ctl does, or a duration.
 type seconds time.Duration
 
-// Set reads the text of the flag.
+// Set implements flag.Value.
 func (s *seconds) Set(text string) error {
 	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
 		*s = seconds(time.Duration(n) * time.Second)
@@ -154,5 +153,5 @@ func (s *seconds) Set(text string) error {
 	return nil
 }
 
-// String returns the duration's text.
+// String implements flag.Value.
 func (s *seconds) String() string { return time.Duration(*s).String() }

@@ -18,45 +18,46 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 )
 
-// fromFlags are for commands that take many CIDs at once.
+// fromFlags returns the flags of commands that read many CIDs from a file.
 func fromFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "from", Usage: "read `FILE` (-: standard input): CIDs, paths or gateway URLs, CSV or TSV, JSON, an export, or the output of 'ipfs pin ls'; it may be gzipped"},
+		&cli.StringFlag{Name: "from", Usage: "read pins from `FILE` (-: standard input): CIDs, paths, gateway URLs, CSV, TSV, JSON, an export, " +
+			"or the output of 'ipfs pin ls'; may be gzipped"},
 		partFlag(),
-		&cli.IntFlag{Name: "resume-from", Usage: "begin with this `LINE` of --from: the others are done"},
-		&cli.StringFlag{Name: "key", Usage: "with --resume-from: the `KEY` that was shown when it stopped; what was done then is not done twice"},
+		&cli.IntFlag{Name: "resume-from", Usage: "resume an interrupted --from run at this `LINE`"},
+		&cli.StringFlag{Name: "key", Usage: "idempotency `KEY` printed by the interrupted run; use with --resume-from so that no line is applied twice"},
 	}
 }
 
 // bulkRun is one run of a command with --from.
 type bulkRun struct {
 	*program
-	unpin   bool
-	force   bool        // also what is protected
-	meant   *confirming // of unpins; nil: nobody is asked
-	options api.PinOptions
-	first   int
-	key     string
-	in      *listFile
+	unpin     bool
+	force     bool            // override pin protection
+	confirmer *unpinConfirmer // set for unpins only
+	options   api.PinOptions
+	first     int
+	key       string
+	in        *listFile
 
-	last    int         // the number of the last line that was read
-	readErr error       // why the input could not be read to its end
-	ended   atomic.Bool // the input was read as far as it can be
-	acked   int         // the last line with a result; before the first: the one before it
+	last    int         // number of the last line read
+	readErr error       // error that ended the input early
+	ended   atomic.Bool // no more input can be read
+	acked   int         // last line with a result; initially first-1
 	done    int
 	failed  int
 }
 
-// newBulkRun reads the flags of fromFlags; the caller closes what is returned.
+// newBulkRun parses the flags of fromFlags and opens the input. The caller must close the returned Closer.
 func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
 	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: c.String("key")}
 	switch {
 	case c.NArg() > 0:
-		return nil, nil, usagef("--from takes the place of the argument %q", c.Args().First())
+		return nil, nil, usagef("--from cannot be combined with the argument %q", c.Args().First())
 	case c.Int("resume-from") < 0:
-		return nil, nil, usagef("--resume-from %d is no line", c.Int("resume-from"))
+		return nil, nil, usagef("--resume-from %d is not a line number", c.Int("resume-from"))
 	case c.Bool("wait") || c.IsSet("wait-timeout"):
-		return nil, nil, usagef("--from and --wait do not go together; 'cluster-ctl status' shows how far the peers are")
+		return nil, nil, usagef("--from cannot be combined with --wait; use 'cluster-ctl status' to follow the progress")
 	}
 	if b.key == "" {
 		b.key = rand.Text()
@@ -69,23 +70,24 @@ func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
 	return b, b.in, nil
 }
 
-// run sends the input and shows what comes back.
+// run sends the input and prints the results.
 func (b *bulkRun) run(c *cli.Context) error {
 	bar := b.Bytes("read", b.in.size)
 	out := bufio.NewWriterSize(b.Out, 64<<10)
 	err := b.send(c, bar, out)
 	bar.Close()
 	if flushed := out.Flush(); err == nil && flushed != nil {
-		err = fmt.Errorf("write the results: %w", flushed)
+		err = fmt.Errorf("write results: %w", flushed)
 	}
 	if err == nil {
 		err = b.finishInput()
 	}
-	if err == nil && b.first > b.last+1 { // the one behind the last is what is left of a run that stopped there
+	if err == nil && b.first > b.last+1 { // last+1 is valid: the previous run may have stopped at the end
 		return usagef("--resume-from %d: the input has %d lines", b.first, b.last)
 	}
 	if err != nil {
-		fmt.Fprintf(b.Err, "stopped after line %d: %d done, %d failed; some of the lines behind it may be done, too: go on with --resume-from %d --key %s, which knows them\n", b.acked, b.done, b.failed, b.acked+1, show.Name(b.key))
+		fmt.Fprintf(b.Err, "stopped after line %d: %d done, %d failed; later lines may have been applied too. "+
+			"To continue without repeating them, add --resume-from %d --key %s\n", b.acked, b.done, b.failed, b.acked+1, show.Name(b.key))
 		return err
 	}
 	if !b.JSON {
@@ -97,10 +99,10 @@ func (b *bulkRun) run(c *cli.Context) error {
 	return nil
 }
 
-// preview shows what run would unpin.
+// preview prints what run would unpin.
 func (b *bulkRun) preview(c *cli.Context) error {
 	err := b.previewUnpins(c.Context, b.lines(), b.force)
-	if !b.ended.Load() { // it may still be read
+	if !b.ended.Load() { // the input may still be in use
 		return err
 	}
 	return errors.Join(err, b.finishInput())
@@ -108,15 +110,15 @@ func (b *bulkRun) preview(c *cli.Context) error {
 
 func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) error {
 	lines := b.lines()
-	if b.meant != nil {
-		lines = b.meant.lines(lines)
+	if b.confirmer != nil {
+		lines = b.confirmer.lines(lines)
 	}
-	for ; lines != nil; lines = b.meant.rest() {
+	for ; lines != nil; lines = b.confirmer.retryLines() {
 		for result, err := range b.cluster.Bulk(c.Context, lines, b.key) {
 			again := false
-			if err == nil && b.meant != nil {
+			if err == nil && b.confirmer != nil {
 				err = bar.Aside(func() (err error) {
-					again, err = b.meant.refused(result)
+					again, err = b.confirmer.handleResult(result)
 					return err
 				})
 			}
@@ -126,7 +128,7 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 			if err != nil {
 				return err
 			}
-			if b.meant == nil || len(b.meant.again) == 0 {
+			if b.confirmer == nil || len(b.confirmer.retry) == 0 {
 				b.acked = result.Line
 			}
 			bar.Set(b.in.read.Load())
@@ -135,8 +137,8 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 	return nil
 }
 
-// show writes one result: with --enc json all of them, as lines; else the lines
-// that failed, on the error stream.
+// show prints one result. With --enc json every result is a line on stdout; otherwise only failures
+// are printed, to stderr.
 func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.Writer) error {
 	if result.Err == nil {
 		b.done++
@@ -148,7 +150,7 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 		if result.Err != nil {
 			var err error
 			if data, err = json.Marshal(lineFailure{Line: result.Line, Error: failureJSON(result.Err)}); err != nil {
-				return fmt.Errorf("write the results: %w", err)
+				return fmt.Errorf("write results: %w", err)
 			}
 		}
 		_, err := out.Write(append(show.EscapeJSON(data), '\n'))
@@ -163,7 +165,7 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 	})
 }
 
-// lineFailure is a line that failed, as --enc json shows it.
+// lineFailure is the JSON form of a failed line.
 type lineFailure struct {
 	Error errorJSON `json:"error"`
 	Line  int       `json:"line"`
@@ -197,14 +199,14 @@ func (b *bulkRun) lines() iter.Seq[api.BulkLine] {
 	}
 }
 
-// finishInput prints the reader's warnings and returns why the input ended early, if it did.
-// Call it after all lines were taken.
+// finishInput prints the reader's warnings and returns the error that ended the input early, if
+// any. Call it after all lines were consumed.
 func (b *bulkRun) finishInput() error {
 	b.in.warn(b.Err)
 	return b.readErr
 }
 
-// line parses one record. What a record does not say is what the flags say.
+// line parses one record. Options that the record omits come from the flags.
 func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 	line, err := record.BulkLine()
 	if err != nil && !(b.unpin && line.Cid.Defined()) {
@@ -212,10 +214,10 @@ func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 	}
 	line.Force = line.Force || b.force
 	switch {
-	case b.unpin: // of a pin as the listings show it, only the CID counts
+	case b.unpin: // ignore the options, so that a pin listing is valid input
 		line.Unpin, line.Options = true, api.PinOptions{}
 	case line.Unpin:
-		line.Err = api.Errorf(api.CodeInvalid, `the line says "unpin"; give it to 'cluster-ctl pin rm --from'`)
+		line.Err = api.Errorf(api.CodeInvalid, `the line is an "unpin"; use 'cluster-ctl pin rm --from' for it`)
 	case record.Bare:
 		line.Options = b.options
 	default:

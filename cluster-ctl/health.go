@@ -15,17 +15,16 @@ import (
 func healthCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "health",
-		Usage: "ask a peer whether it is ready: whether it can take writes",
-		Description: "Prints \"ready\", or fails with the reasons: exit code 2 when the peer answers that it is\n" +
-			"not ready, 1 when nobody answers. \"alive\" asks only whether the peer's process answers, which\n" +
-			"it also does while it starts or has no leader.",
+		Usage: "Check a peer's health, alerts and metrics",
+		Description: "Without a subcommand, checks whether the peer can accept writes, like 'health ready'. Prints \"ready\", or the " +
+			"reasons why not. The exit code is 2 if the peer is not ready and 1 if it is unreachable.",
 		Subcommands: []*cli.Command{readyCommand(p), aliveCommand(p), alertsCommand(p),
 			metricsCommand(p), bandwidthCommand(p), graphCommand(p)},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return unknownCommand(c)
 			}
-			return p.askReady(c)
+			return p.checkReady(c)
 		},
 	}
 }
@@ -33,18 +32,18 @@ func healthCommand(p *program) *cli.Command {
 func readyCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "ready",
-		Usage:       "ask a peer whether it can take writes",
-		Description: "Exit code 0: it can. 2: it answers, and says why it cannot. 1: nobody answers.",
+		Usage:       "Check whether the peer can accept writes",
+		Description: "Exit codes: 0 ready; 1 unreachable; 2 not ready (the reasons are printed).",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
 			}
-			return p.askReady(c)
+			return p.checkReady(c)
 		},
 	}
 }
 
-func (p *program) askReady(c *cli.Context) error {
+func (p *program) checkReady(c *cli.Context) error {
 	if err := p.cluster.Ready(c.Context); err != nil {
 		return err
 	}
@@ -62,8 +61,8 @@ type aliveJSON struct {
 func aliveCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "alive",
-		Usage:       "ask whether a peer's process answers",
-		Description: "Exit code 0: it does, be it ready or not. 1: nobody answers.",
+		Usage:       "Check whether the peer's process responds",
+		Description: "Exit codes: 0 the peer responds, even if it is starting or has no leader; 1 unreachable.",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -78,10 +77,11 @@ func aliveCommand(p *program) *cli.Command {
 
 func alertsCommand(p *program) *cli.Command {
 	return &cli.Command{
-		Name:        "alerts",
-		Usage:       "list what is wrong now, with what to do",
-		Description: "Newest first. Prints nothing when all is well; the exit code is 0 in both cases. Each alert is\nexplained in docs/deployment.md.",
-		Flags:       []cli.Flag{&cli.BoolFlag{Name: "history", Usage: "also list what is over, and since when: the last thousand that the asked peer has seen"}},
+		Name:  "alerts",
+		Usage: "List active alerts and how to fix them",
+		Description: "Lists the newest alert first and prints nothing if there is none. The exit code is 0 either way. " +
+			"docs/operations/monitoring.md explains each alert.",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "history", Usage: "include resolved alerts: the last 1,000 that the contacted peer has seen"}},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -115,12 +115,12 @@ func alertsCommand(p *program) *cli.Command {
 func metricsCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "metrics",
-		Usage:       "show what the peers reported last: free space, length of the queue, number of pins, tags",
+		Usage:       "Show the latest metrics reported by peers: free space, queue length, pin count, tags",
 		ArgsUsage:   "[NAME]",
-		Description: "Without a name it lists the names.",
+		Description: "Without NAME, lists the metric names.",
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() > 1 {
-				return usagef("one name at most; 'cluster-ctl health metrics' lists the names")
+				return usagef("expected at most one metric name; 'cluster-ctl health metrics' lists the names")
 			}
 			if !c.Args().Present() {
 				names, err := p.cluster.Observe().MetricNames(c.Context)
@@ -145,8 +145,8 @@ func metricsCommand(p *program) *cli.Command {
 func bandwidthCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "bandwidth",
-		Usage:       "show what the peer that is asked has exchanged with other peers, by protocol",
-		Description: "Since it started, and the rate of now. The traffic of its IPFS node is not part of it.",
+		Usage:       "Show the peer's cluster traffic by protocol",
+		Description: "Shows the totals since the peer started and the current rates. Traffic of its IPFS node is not included.",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -162,13 +162,12 @@ func bandwidthCommand(p *program) *cli.Command {
 
 func graphCommand(p *program) *cli.Command {
 	return &cli.Command{
-		Name:  "graph",
-		Usage: "draw which peers and which of their IPFS nodes are connected",
-		Description: "Writes the language of Graphviz, whatever --enc says:\n\n" +
-			"   cluster-ctl health graph | dot -T svg > graph.svg",
+		Name:        "graph",
+		Usage:       "Print the connections between peers and IPFS nodes as a Graphviz graph",
+		Description: "The output is in the DOT language, regardless of --enc.\n\nExample:\n  cluster-ctl health graph | dot -T svg > graph.svg",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "write to `FILE`"},
-			&cli.BoolFlag{Name: "all-ipfs-peers", Usage: "also draw IPFS nodes that belong to no peer"},
+			&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "write the graph to `FILE`"},
+			&cli.BoolFlag{Name: "all-ipfs-peers", Usage: "include IPFS nodes outside the cluster"},
 		},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

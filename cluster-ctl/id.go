@@ -13,7 +13,7 @@ import (
 func idCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "id",
-		Usage: "show the peer that is asked: its addresses, its IPFS node, whom it sees",
+		Usage: "Show the contacted peer's ID, addresses and IPFS node",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -30,7 +30,7 @@ func idCommand(p *program) *cli.Command {
 func versionCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "version",
-		Usage: "show the version of the peer that is asked; 'cluster-ctl --version' shows that of the command line",
+		Usage: "Show the contacted peer's version (--version shows that of cluster-ctl)",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err

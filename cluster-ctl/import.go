@@ -22,19 +22,21 @@ import (
 func importPinsCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "import-pins",
-		Usage: "bring the pins of a Kubo or of a pinning service into the cluster",
-		Description: "With --from, the peers fetch the content from there; let the old side run until 'cluster-ctl status'\n" +
-			"says that all is pinned. With --from-node, the pins are those that the asked peer's IPFS node brought along\n" +
-			"('cluster-service init --ipfs-repo'): that peer has the content already, and holds them if it can.\n" +
-			"Names and metadata are kept; the flags say the rest. What the cluster keeps already stays as it is, so an\n" +
-			"import that was interrupted is finished by the same command.",
+		Usage: "Import pins from a Kubo node, a pinning service or a file",
+		Description: "With --from, the peers fetch the content from the source, so keep the source running until 'cluster-ctl status' " +
+			"shows everything as pinned.\n\n" +
+			"With --from-node, imports the pre-existing pins of the contacted peer's IPFS node (see 'cluster-service init " +
+			"--ipfs-repo'). That peer already has the content and becomes a holder if possible.\n\n" +
+			"Names and metadata are preserved; other options come from the flags. Pins that are already in the cluster are left " +
+			"unchanged, so you can resume an interrupted import by running it again.\n\n" +
+			"Example:\n  cluster-ctl import-pins --from http://127.0.0.1:5001 --dry-run",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "from", Usage: "`URL` of the RPC API of a Kubo, such as http://127.0.0.1:5001, or of a pinning service; or a file as for 'pin add --from'"},
+			&cli.StringFlag{Name: "from", Usage: "`URL` of a Kubo RPC API or a pinning service, or a file in any format that 'pin add --from' reads"},
 			partFlag(),
-			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for it"},
-			&cli.BoolFlag{Name: "include-failed", Usage: "also import the pins that a pinning service calls failed"},
-			&cli.BoolFlag{Name: "from-node", Usage: "the pins of the asked peer's own IPFS node"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would be pinned; with --enc json as lines for 'cluster-ctl pin add --from'"},
+			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for the --from URL"},
+			&cli.BoolFlag{Name: "include-failed", Usage: "also import pins that the pinning service reports as failed"},
+			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'"},
 		}, pinFlags("mode", "max-size")),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -45,12 +47,12 @@ func importPinsCommand(p *program) *cli.Command {
 				return err
 			}
 			options.Mode = "" // each pin has its own
-			run := &importRun{program: p, options: options, there: map[[16]byte]api.PinMode{}, sent: map[int]string{}, result: imported{Failed: []importFailed{}}}
+			run := &importRun{program: p, options: options, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{}, result: importResult{Failed: []importFailure{}}}
 			switch {
 			case c.Bool("from-node") == c.IsSet("from"):
-				return usagef("say where the pins are: --from URL, or --from-node")
+				return usagef("specify one source of pins: --from URL or --from-node")
 			case c.Bool("from-node") && strings.Contains(c.String("host"), ","):
-				return usagef("--from-node is about the node of one peer; name that one alone with --host")
+				return usagef("--from-node imports from one peer's IPFS node; pass only that peer to --host")
 			case c.Bool("from-node"):
 				err = run.fromNode(c)
 			case isListFile(c.String("from")):
@@ -66,36 +68,36 @@ func importPinsCommand(p *program) *cli.Command {
 	}
 }
 
-// importRun is one run of the command.
+// importRun is one run of import-pins.
 type importRun struct {
 	*program
-	pins    source.Source
-	options api.PinOptions
-	there   map[[16]byte]api.PinMode // what the cluster keeps, by a hash of the CID
+	pins     source.Source
+	options  api.PinOptions
+	existing map[[16]byte]api.PinMode // pins in the cluster, by a hash of the CID
 
 	mu        sync.Mutex
-	sent      map[int]string // CIDs of lines without a result
-	unread    error          // why the source could not be read to its end
+	sent      map[int]string // CIDs of lines that await a result
+	readErr   error          // error that ended the source early
 	unchanged int
 
-	result imported
+	result importResult
 }
 
-// imported is what became of the pins.
-type imported struct {
-	Stored    int            `json:"stored"`
-	Unchanged int            `json:"unchanged"` // the cluster kept them already
-	Failed    []importFailed `json:"failed"`
-	Handover  *api.Handover  `json:"handover,omitempty"` // with --from-node
+// importResult summarizes an import.
+type importResult struct {
+	Stored    int             `json:"stored"`
+	Unchanged int             `json:"unchanged"` // already in the cluster
+	Failed    []importFailure `json:"failed"`
+	Handover  *api.Handover   `json:"handover,omitempty"` // with --from-node
 }
 
-type importFailed struct {
-	Cid   string    `json:"cid"` // as the source has it
+type importFailure struct {
+	Cid   string    `json:"cid"` // as written in the source
 	Error errorJSON `json:"error"`
 }
 
-// fromURL makes a Kubo or a pinning service the source. With the asked peer's own node, which
-// may run elsewhere, each import would find pins there that the last one has led to.
+// fromURL opens a Kubo node or a pinning service as the source. It rejects the contacted peer's own
+// node, which may be external: each import would find the pins that the previous one created.
 func (r *importRun) fromURL(c *cli.Context) (err error) {
 	options := source.Options{Token: c.String("from-token"), IncludeFailed: c.Bool("include-failed"),
 		Notify: func(text string) { fmt.Fprintln(r.Err, "note:", show.Sentence(text)) }}
@@ -104,12 +106,13 @@ func (r *importRun) fromURL(c *cli.Context) (err error) {
 	}
 	id, err := r.cluster.ID(c.Context)
 	if err == nil && id.IPFS.ID.String() == r.pins.Node {
-		return usagef("%s is the IPFS node of the asked peer: --from-node brings its pins", c.String("from"))
+		return usagef("%s is the contacted peer's own IPFS node; use --from-node to import its pins", c.String("from"))
 	}
 	return err
 }
 
-// fromNode makes the asked peer's node the source, and that peer a holder of its pins.
+// fromNode uses the contacted peer's IPFS node as the source and, by default, allocates the pins to that
+// peer.
 func (r *importRun) fromNode(c *cli.Context) error {
 	id, err := r.cluster.ID(c.Context)
 	if err != nil {
@@ -135,17 +138,17 @@ func (r *importRun) run(c *cli.Context, dry bool) error {
 		if err != nil {
 			return err
 		}
-		r.there[hashOf(pin.Cid)] = pin.Mode
+		r.existing[hashOf(pin.Cid)] = pin.Mode
 	}
 	if dry {
-		return r.show()
+		return r.preview()
 	}
 	err := r.store(c)
 	if r.result.Handover != nil && err == nil {
 		err = r.handOver(c)
 	}
-	if told := show.One(&r.Screen, r.result, r.tell); told != nil || err != nil {
-		return errors.Join(err, told)
+	if printErr := show.One(&r.Screen, r.result, r.printSummary); printErr != nil || err != nil {
+		return errors.Join(err, printErr)
 	}
 	if n := len(r.result.Failed); n > 0 {
 		return api.Errorf(api.CodeInvalid, "%d of %d pins failed", n, n+r.result.Stored+r.result.Unchanged)
@@ -153,19 +156,19 @@ func (r *importRun) run(c *cli.Context, dry bool) error {
 	return nil
 }
 
-// handOver has the node leave its pins to the cluster, until all were looked at, or
-// those that come first are not kept by the cluster yet.
+// handOver transfers ownership of the node's pins to the cluster. It stops when all pins were
+// examined or a batch transfers none because the cluster does not hold them yet.
 func (r *importRun) handOver(c *cli.Context) error {
-	bar := r.Things("left to the cluster", -1)
+	bar := r.Things("handed over", -1)
 	defer bar.Close()
 	for total := r.result.Handover; ; {
 		part, err := r.cluster.HandOver(c.Context)
 		if err != nil {
-			return fmt.Errorf("%w; the pins are in the cluster, repeat the command to have the IPFS node leave them to it", err)
+			return fmt.Errorf("%w; the pins are in the cluster; run the command again to remove the IPFS node's own pins for them", err)
 		}
 		total.Taken, total.Left, total.More = total.Taken+part.Taken, part.Left, part.More
 		if listed := uint64(r.result.Stored + r.result.Unchanged + len(r.result.Failed)); !part.More && listed > part.Left {
-			total.Taken = max(total.Taken, listed-part.Left) // the peer hands pins over by itself, too
+			total.Taken = max(total.Taken, listed-part.Left) // the peer also hands pins over automatically
 		}
 		bar.Set(int64(total.Taken))
 		if !part.More || part.Taken == 0 {
@@ -179,26 +182,26 @@ func hashOf(c api.Cid) [16]byte {
 	return [16]byte(sum[:16])
 }
 
-// lines are the pins that the cluster does not keep yet, or not as much of.
+// lines yields the pins that the cluster lacks or has with a smaller depth.
 func (r *importRun) lines() iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
 		number := 0
 		for pin, err := range r.pins.Pins {
 			if err != nil {
 				r.mu.Lock()
-				r.unread = err
+				r.readErr = err
 				r.mu.Unlock()
 				return
 			}
 			if pin.Err == nil {
 				key := hashOf(pin.Cid)
-				if mode, known := r.there[key]; known && mode.Covers(pin.Options.Mode) {
+				if mode, known := r.existing[key]; known && mode.Covers(pin.Options.Mode) {
 					r.mu.Lock()
 					r.unchanged++
 					r.mu.Unlock()
 					continue
 				}
-				r.there[key] = pin.Options.Mode // it may come again
+				r.existing[key] = pin.Options.Mode // the source may list a CID twice
 			}
 			number++
 			line := api.BulkLine{Line: number, Cid: pin.Cid, Options: r.options.Under(pin.Options)}
@@ -215,13 +218,13 @@ func (r *importRun) lines() iter.Seq[api.BulkLine] {
 	}
 }
 
-// store pins them, and remembers what failed.
+// store writes the pins and records the failures.
 func (r *importRun) store(c *cli.Context) error {
 	bar := r.Things("imported", -1)
 	defer bar.Close()
 	for result, err := range r.cluster.Bulk(c.Context, r.lines(), "") {
 		if err != nil {
-			return fmt.Errorf("%w; repeat the command to go on", err)
+			return fmt.Errorf("%w; run the command again to continue", err)
 		}
 		r.mu.Lock()
 		text := r.sent[result.Line]
@@ -229,7 +232,7 @@ func (r *importRun) store(c *cli.Context) error {
 		r.result.Unchanged = r.unchanged
 		r.mu.Unlock()
 		if result.Err != nil {
-			r.result.Failed = append(r.result.Failed, importFailed{text, failureJSON(result.Err)})
+			r.result.Failed = append(r.result.Failed, importFailure{text, failureJSON(result.Err)})
 		} else {
 			r.result.Stored++
 		}
@@ -238,14 +241,14 @@ func (r *importRun) store(c *cli.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.Unchanged = r.unchanged
-	if r.unread != nil {
-		return fmt.Errorf("the import is not complete; what was read is stored, and a repeat skips it: %w", r.unread)
+	if r.readErr != nil {
+		return fmt.Errorf("the import is incomplete; the pins read so far are stored, and running the command again skips them: %w", r.readErr)
 	}
 	return nil
 }
 
-// show prints what would be stored.
-func (r *importRun) show() error {
+// preview prints what would be stored.
+func (r *importRun) preview() error {
 	count, failed := 0, 0
 	for line := range r.lines() {
 		count++
@@ -266,23 +269,23 @@ func (r *importRun) show() error {
 			return err
 		}
 	}
-	fmt.Fprintf(r.Err, "%d pins would be stored; the cluster keeps %d already\n", count-failed, r.unchanged)
+	fmt.Fprintf(r.Err, "%d pins would be stored; %d are already in the cluster\n", count-failed, r.unchanged)
 	if failed > 0 {
 		fmt.Fprintf(r.Err, "%d would fail\n", failed)
 	}
-	return r.unread
+	return r.readErr
 }
 
-// tell writes the result for people.
-func (r *importRun) tell(w io.Writer, result imported) {
+// printSummary prints the result as text.
+func (r *importRun) printSummary(w io.Writer, result importResult) {
 	for _, f := range result.Failed {
 		fmt.Fprintf(r.Err, "%s: %s\n", show.Name(f.Cid), show.Sentence(f.Error.Message))
 	}
-	fmt.Fprintf(w, "%d stored, %d kept by the cluster already, %d failed\n", result.Stored, result.Unchanged, len(result.Failed))
+	fmt.Fprintf(w, "%d stored, %d already in the cluster, %d failed\n", result.Stored, result.Unchanged, len(result.Failed))
 	if h := result.Handover; h != nil {
-		fmt.Fprintf(w, "%d are left to the cluster alone, %d stay pins of the IPFS node\n", h.Taken, h.Left)
+		fmt.Fprintf(w, "%d handed over to the cluster, %d remain pins of the IPFS node\n", h.Taken, h.Left)
 		if h.Left > 0 || h.More {
-			fmt.Fprintln(w, "These are not kept by the cluster, or by peers that have not fetched them yet: repeat the command later.")
+			fmt.Fprintln(w, "The remaining pins are not in the cluster, or their holders have not fetched them yet; run the command again later.")
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestImportPins(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster := newFakeCluster()
 			url := serve(t, "secret", pins)
-			if code, _, problems := ctl(t, cluster, "import-pins", "--from", url, "--from-token", "wrong"); code != exitHere || !strings.Contains(problems, "401") {
+			if code, _, problems := ctl(t, cluster, "import-pins", "--from", url, "--from-token", "wrong"); code != exitLocalError || !strings.Contains(problems, "401") {
 				t.Errorf("with a wrong token: exit code %d\n%s", code, problems)
 			}
 			with := []string{"import-pins", "--from", url, "--from-token", "secret", "--replication", "2"}
@@ -63,7 +63,7 @@ func TestImportPins(t *testing.T) {
 			}
 			for _, want := range []string{"3 stored, 0 kept by the cluster already, 1 failed", "0 stored, 3 kept by the cluster already, 1 failed"} {
 				code, out, problems := ctl(t, cluster, with...)
-				if code != exitAnswered || !strings.Contains(out, want) || !strings.Contains(problems, "nonsense: ") {
+				if code != exitPeerError || !strings.Contains(out, want) || !strings.Contains(problems, "nonsense: ") {
 					t.Errorf("exit code %d, want %q\n%s%s", code, want, out, problems)
 				}
 			}
@@ -84,7 +84,7 @@ func TestImportFromOwnNode(t *testing.T) {
 		_, _ = io.WriteString(w, `{"Version":"0.43.0","ID":"`+fakePeers[0].ipfs+`"}`) // the client has what it needs
 	}))
 	defer node.Close()
-	if code, _, problems := ctl(t, newFakeCluster(), "import-pins", "--from", node.URL); code != exitHere || !strings.Contains(problems, "--from-node") {
+	if code, _, problems := ctl(t, newFakeCluster(), "import-pins", "--from", node.URL); code != exitLocalError || !strings.Contains(problems, "--from-node") {
 		t.Errorf("exit code %d, %s", code, problems)
 	}
 }
@@ -101,11 +101,11 @@ func TestImportFromNode(t *testing.T) {
 	if code, _, problems := ctl(t, cluster, "ipfs", "unpin", b.String()); code != exitOK {
 		t.Errorf("unpin: %d %s", code, problems)
 	}
-	if code, _, _ := ctl(t, cluster, "ipfs", "unpin", b.String()); code != exitAnswered {
+	if code, _, _ := ctl(t, cluster, "ipfs", "unpin", b.String()); code != exitPeerError {
 		t.Errorf("unpinned twice: %d", code)
 	}
 	code, out, problems := ctl(t, cluster, "import-pins", "--from-node", "--enc", "json")
-	var result imported
+	var result importResult
 	if err := json.Unmarshal([]byte(out), &result); err != nil || code != exitOK || result.Stored != 1 || *result.Handover != (api.Handover{Taken: 1}) {
 		t.Errorf("exit code %d, %v\n%s%s", code, err, out, problems)
 	}
@@ -113,7 +113,7 @@ func TestImportFromNode(t *testing.T) {
 		t.Errorf("the node has %v, the cluster %+v", cluster.brought, cluster.pins)
 	}
 	for _, args := range [][]string{{"import-pins"}, {"import-pins", "--from", "http://x", "--from-node"}, {"import-pins", "--from", "x:y:z"}} {
-		if code, _, problems := ctl(t, cluster, args...); code != exitHere {
+		if code, _, problems := ctl(t, cluster, args...); code != exitLocalError {
 			t.Errorf("%v: exit code %d, %s", args, code, problems)
 		}
 	}

@@ -12,15 +12,14 @@ import (
 func ipfsGCCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name: "gc",
-		Description: "They do it one after the other, and the error stream tells how it goes. With ^C the peer at\n" +
-			"work stops, too, and those after it do not begin; what was removed is gone. The exit code is\n" +
-			"2 when any of the peers could not. That takes a leader, which confirms what is pinned. What the\n" +
-			"holders of a pin have yet to fetch from a peer stays there.\n\n" +
-			"A pin that is still being fetched may link to unpinned content, so each peer first waits up to\n" +
-			"20 seconds for such pins. If one is still pending then, the peer keeps that content, names the\n" +
-			"pin, and the exit code is 2. Run the command again when the pin is complete or has failed.",
-		Usage: "remove blocks that nothing keeps from the peers' IPFS repositories",
-		Flags: []cli.Flag{localFlag("only on the asked peer")},
+		Description: "Peers run GC one after another and report progress on stderr. Ctrl-C stops the current peer and skips the rest; " +
+			"blocks that were removed are not restored. GC needs a leader to confirm the pinset. Blocks that the holders of a pin " +
+			"still have to fetch are kept. The exit code is 2 if GC fails on any peer.\n\n" +
+			"A pin that is still being fetched may link to unpinned content, so each peer first waits up to 20 seconds for such " +
+			"pins. If one is still pending, the peer keeps that content and names the pin, and the exit code is 2. Run the " +
+			"command again when the pin is complete or has failed.",
+		Usage: "Run garbage collection (GC) to delete unpinned blocks on all peers",
+		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -38,7 +37,7 @@ func ipfsGCCommand(p *program) *cli.Command {
 	}
 }
 
-// gcFailure is the error of a collection that some peers could not make.
+// gcFailure returns an error if GC failed on any peer.
 func gcFailure(gc api.GlobalRepoGC) error {
 	failed := 0
 	for _, peer := range gc.PeerMap {
@@ -49,15 +48,14 @@ func gcFailure(gc api.GlobalRepoGC) error {
 	if failed == 0 {
 		return nil
 	}
-	return api.Errorf(api.CodeUnavailable, "%d of %d peers could not remove their garbage", failed, len(gc.PeerMap))
+	return api.Errorf(api.CodeUnavailable, "garbage collection failed on %d of %d peers", failed, len(gc.PeerMap))
 }
 
 func ipfsPinsCommand(p *program) *cli.Command {
 	return &cli.Command{
-		Name:  "pins",
-		Usage: "list the pins of the asked peer's IPFS node that the cluster did not make",
-		Description: "Those of a repository that was taken over from Kubo, for example. 'cluster-ctl import-pins --from-node'\n" +
-			"brings them into the cluster.",
+		Name:        "pins",
+		Usage:       "List the pins of the peer's IPFS node that the cluster does not manage",
+		Description: "An adopted Kubo repository has such pins, for example. Use 'cluster-ctl import-pins --from-node' to import them.",
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -70,9 +68,9 @@ func ipfsPinsCommand(p *program) *cli.Command {
 func ipfsUnpinCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "unpin",
-		Usage:       "remove such a pin from the asked peer's IPFS node",
+		Usage:       "Remove a pin that the cluster does not manage from the peer's IPFS node",
 		ArgsUsage:   "CID",
-		Description: "What the cluster keeps stays.",
+		Description: "Content that the cluster has pinned is not affected.",
 		Action: func(c *cli.Context) error {
 			id, err := cidArg(c)
 			if err != nil {

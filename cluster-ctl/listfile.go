@@ -21,7 +21,7 @@ import (
 )
 
 func partFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "part", Usage: "the file of --from is a part of an export: do not report it as truncated"}
+	return &cli.BoolFlag{Name: "part", Usage: "accept a --from file that is only part of an export, instead of reporting it as truncated"}
 }
 
 // listFile is the list of pins that --from names.
@@ -39,7 +39,7 @@ func (p *program) openList(c *cli.Context) (*listFile, error) {
 	if path := c.String("from"); path != "-" {
 		file, err := cliutil.Open(path)
 		if errors.Is(err, cliutil.ErrURL) {
-			return nil, usagef("--from takes a file, not a URL; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo")
+			return nil, usagef("--from takes a file, not a URL; use 'cluster-ctl import-pins --from URL' for a pinning service or a Kubo node")
 		}
 		if err != nil {
 			return nil, usagef("--from: %v", err)

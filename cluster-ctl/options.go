@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pinFlags are the wishes for a pin, but for names that the command has taken for
-// something else.
+// pinFlags returns the flags for pin options, except the names in taken, which the command uses otherwise.
 func pinFlags(taken ...string) []cli.Flag {
 	return optionFlags(func(*api.Option) bool { return true }, taken...)
 }
@@ -44,10 +43,10 @@ func optionFlags(which func(*api.Option) bool, taken ...string) []cli.Flag {
 	return out
 }
 
-// pinOptions reads the flags of pinFlags and checks them.
+// pinOptions parses and validates the flags of pinFlags.
 func pinOptions(c *cli.Context) (api.PinOptions, error) {
 	if c.IsSet("replication") && (c.IsSet("replication-min") || c.IsSet("replication-max")) {
-		return api.PinOptions{}, usagef("--replication sets minimum and maximum; leave out --replication-min and --replication-max")
+		return api.PinOptions{}, usagef("--replication sets both the minimum and the maximum; remove --replication-min and --replication-max")
 	}
 	q := url.Values{}
 	for _, option := range api.Options {
@@ -69,9 +68,9 @@ func pinOptions(c *cli.Context) (api.PinOptions, error) {
 		}
 	}
 	o, err := api.ReadPinOptions(q, time.Now())
-	var wrong *api.ParamError
-	if errors.As(err, &wrong) {
-		return o, usagef("--%s: %v", wrong.Param.Flag, wrong.Err)
+	var paramErr *api.ParamError
+	if errors.As(err, &paramErr) {
+		return o, usagef("--%s: %v", paramErr.Param.Flag, paramErr.Err)
 	}
 	if err != nil {
 		return o, usagef("%v", err)

@@ -14,17 +14,17 @@ func TestMisplacedPasswordIsNotPrinted(t *testing.T) {
 		line, want string
 		code       int
 	}{
-		{"--basic-auth ann s3cr3t id", "USER:PASSWORD", exitUnknown},
-		{"--basic-auth=ann: s3cr3t id", "USER:PASSWORD", exitUnknown},
-		{"--enc json pin --basic-auth ann s3cr3t ls", "USER:PASSWORD", exitUnknown},
-		{"id --basic-auth ann s3cr3t", "", exitHere},
-		{"status --basic-auth ann s3cr3t", "", exitHere},
-		{"ann:s3cr3t id", "unknown command", exitUnknown},
-		{"--basic-auth ann:s3cr3t staus", `"staus"`, exitUnknown},
-		{"pin add --from " + url, "import-pins", exitHere},
-		{"pin rm --from " + url, "import-pins", exitHere},
-		{"pin add --from ann:s3cr3t@127.0.0.1:1", "no such file", exitHere},
-		{"pin add --from pins-12:00.csv", "pins-12:00.csv", exitHere},
+		{"--basic-auth ann s3cr3t id", "USER:PASSWORD", exitUnknownCommand},
+		{"--basic-auth=ann: s3cr3t id", "USER:PASSWORD", exitUnknownCommand},
+		{"--enc json pin --basic-auth ann s3cr3t ls", "USER:PASSWORD", exitUnknownCommand},
+		{"id --basic-auth ann s3cr3t", "", exitLocalError},
+		{"status --basic-auth ann s3cr3t", "", exitLocalError},
+		{"ann:s3cr3t id", "unknown command", exitUnknownCommand},
+		{"--basic-auth ann:s3cr3t staus", `"staus"`, exitUnknownCommand},
+		{"pin add --from " + url, "import-pins", exitLocalError},
+		{"pin rm --from " + url, "import-pins", exitLocalError},
+		{"pin add --from ann:s3cr3t@127.0.0.1:1", "no such file", exitLocalError},
+		{"pin add --from pins-12:00.csv", "pins-12:00.csv", exitLocalError},
 	} {
 		var out bytes.Buffer
 		p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: &out, Err: &out}}

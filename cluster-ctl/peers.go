@@ -18,11 +18,11 @@ import (
 func peersLsCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "ls",
-		Usage: "list the peers of the cluster with their roles, states and space",
-		Description: "FREE is what new replicas may take, USED what the IPFS repository takes, QUEUE how many pins\n" +
-			"wait or are under way. With --wide also LATENCY: how long the asked peer waited for the answer,\n" +
-			"SKEW: by how much the clock is ahead of the leader's, BEHIND: entries of the log that are missing.\n" +
-			"'cluster-ctl id' and --enc json have the addresses.",
+		Usage: "List the peers with their role, state and free space",
+		Description: "FREE is the space available for new replicas, USED the size of the IPFS repository, and QUEUE the number of pins " +
+			"that are queued or being fetched.\n\n" +
+			"--wide adds LATENCY (response time seen by the contacted peer), SKEW (how far the clock is ahead of the leader's), " +
+			"BEHIND (missing log entries), VERSION and TAGS. For addresses, use --enc json or 'cluster-ctl id'.",
 		Flags: append([]cli.Flag{&cli.BoolFlag{Name: "wide", Usage: "show more columns"}}, watchFlags()...),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -48,13 +48,14 @@ func peersLsCommand(p *program) *cli.Command {
 func peersRmCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "rm",
-		Usage:     "remove a peer from the cluster",
+		Usage:     "Remove a peer from the cluster",
 		ArgsUsage: "PEER-ID",
-		Description: "Its pins are given to other peers. The removed peer keeps its data but is no longer admitted.\n" +
-			"Refused while it is up and has pins of which no other live peer has a whole copy yet: 'peers drain' gives them away.",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "remove it even if pins are lost with it, or too few of the other voters are alive to decide anything afterwards"}},
+		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
+			"The command fails if the peer is up and has the only complete live replica of a pin. " +
+			"Run 'cluster-ctl peers drain' first to move its pins.",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "remove the peer even if this loses the last replica of pins or leaves the cluster without a quorum"}},
 		Action: func(c *cli.Context) error {
-			id, err := onePeer(c)
+			id, err := peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -63,8 +64,8 @@ func peersRmCommand(p *program) *cli.Command {
 	}
 }
 
-// onePeer reads the one argument of a command, a peer ID.
-func onePeer(c *cli.Context) (peer.ID, error) {
+// peerArg parses the command's only argument as a peer ID.
+func peerArg(c *cli.Context) (peer.ID, error) {
 	text, err := oneArg(c, "peer ID")
 	if err != nil {
 		return "", err
@@ -77,25 +78,26 @@ func onePeer(c *cli.Context) (peer.ID, error) {
 }
 
 func peersPromoteCommand(p *program) *cli.Command {
-	return roleCommand(p, "promote", "give a peer a vote", api.RoleVoter,
-		"The peer keeps the vote as long as it is fit for it: the wish is stored. Another loses its own when there would be too many or an even number.")
+	return roleCommand(p, "promote", "Make a peer a voter", api.RoleVoter,
+		"The choice is stored: the peer stays a voter as long as it is healthy. Another voter is demoted if there would "+
+			"otherwise be too many voters or an even number.")
 }
 
 func peersDemoteCommand(p *program) *cli.Command {
-	return roleCommand(p, "demote", "take a peer's vote: it replicates and serves, and does not vote", api.RoleLearner,
-		"The peer is not given a vote again: the wish is stored. Refused when the other voters could decide nothing.")
+	return roleCommand(p, "demote", "Make a peer a learner, which stores and serves content but does not vote", api.RoleLearner,
+		"The choice is stored: the peer is not promoted automatically. Fails if the remaining voters would have no quorum.")
 }
 
 func peersAutoCommand(p *program) *cli.Command {
-	return roleCommand(p, "auto", "let the cluster decide whether a peer votes", api.RoleAuto,
-		"Takes back what 'promote' or 'demote' wished.")
+	return roleCommand(p, "auto", "Let the cluster decide whether a peer votes", api.RoleAuto,
+		"Clears the choice made with 'peers promote' or 'peers demote'.")
 }
 
 func roleCommand(p *program, name, usage string, role api.Role, description string) *cli.Command {
 	return &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: "PEER-ID", Description: description,
 		Action: func(c *cli.Context) error {
-			id, err := onePeer(c)
+			id, err := peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -107,11 +109,11 @@ func roleCommand(p *program, name, usage string, role api.Role, description stri
 func peersTransferCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "transfer-leadership",
-		Usage:       "make another voter the leader",
+		Usage:       "Make another voter the leader",
 		ArgsUsage:   "PEER-ID",
-		Description: "Useful before the machine of the leader goes down for a while. Writes wait for a moment.",
+		Description: "Use this before planned downtime of the leader's machine. Writes pause briefly.",
 		Action: func(c *cli.Context) error {
-			id, err := onePeer(c)
+			id, err := peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -122,30 +124,32 @@ func peersTransferCommand(p *program) *cli.Command {
 
 const (
 	drainInterval = time.Second
-	// drainPatience is for how long no answer is no reason to give up: an election
-	// takes some seconds, a restart of the peer that is asked more.
-	drainPatience = time.Minute
-	// drainStill is without how many pins moved who waits is told what holds them up.
-	drainStill = 5 * time.Second
+	// drainRetryTimeout is how long --wait tolerates an unavailable cluster. It covers an election or a
+	// restart of the contacted peer.
+	drainRetryTimeout = time.Minute
+	// drainStallDelay is how long a drain must make no progress before --wait prints what blocks it.
+	drainStallDelay = 5 * time.Second
 )
 
 func peersDrainCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "drain",
-		Usage:     "give all pins of a peer to others, so that it can be removed",
+		Usage:     "Move all pins off a peer so that it can be removed",
 		ArgsUsage: "PEER-ID",
-		Description: "The peer gets no new pins, and keeps each of its own until others have it whole. Then remove\n" +
-			"it with 'peers rm', or have --rm do so. Repeat the command to see how far it is; it goes on without it, also after\n" +
-			"restarts. Refused when pins would find no other place, or the other voters could decide nothing.\n" +
-			"It warns of what it does not move: pins of the peer's IPFS node that the cluster does not keep, and IPNS keys.",
+		Description: "The peer gets no new pins and keeps each replica until other peers have a complete copy. Afterwards remove it with " +
+			"'cluster-ctl peers rm', or use --rm. The drain runs in the background and survives restarts; run the command again " +
+			"to see its progress.\n\n" +
+			"Fails if the other peers cannot take the pins or the remaining voters would have no quorum. IPNS keys, and pins of " +
+			"the peer's IPFS node that the cluster does not manage, are not moved; the command warns about them.\n\n" +
+			"Example:\n  cluster-ctl peers drain --rm PEER-ID",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "cancel", Usage: "let the peer keep what it still has, and get new pins again"},
-			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "return when the peer can be removed"},
-			&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "how much `TIME` to wait (implies --wait; 0: for ever)"},
-			&cli.BoolFlag{Name: "rm", Usage: "remove the peer from the cluster when others have all that it holds (implies --wait)"},
+			&cli.BoolFlag{Name: "cancel", Usage: "cancel the drain: the peer keeps its remaining pins and accepts new ones"},
+			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peer can be removed"},
+			&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
+			&cli.BoolFlag{Name: "rm", Usage: "remove the peer from the cluster when the drain is complete (implies --wait)"},
 		},
 		Action: func(c *cli.Context) error {
-			id, err := onePeer(c)
+			id, err := peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -153,9 +157,9 @@ func peersDrainCommand(p *program) *cli.Command {
 			wait := c.Bool("wait") || c.IsSet("wait-timeout") || remove
 			switch {
 			case cancel && remove:
-				return usagef("--cancel does not go with --rm: the peer stays")
+				return usagef("--cancel cannot be combined with --rm")
 			case cancel && wait:
-				return usagef("--cancel does not go with --wait: it takes effect at once")
+				return usagef("--cancel cannot be combined with --wait: it takes effect immediately")
 			case timeout < 0:
 				return usagef("--wait-timeout %s is negative", timeout)
 			}
@@ -182,8 +186,8 @@ func peersDrainCommand(p *program) *cli.Command {
 	}
 }
 
-// awaitDrain returns when the peer can be removed. Errors: conflict, when the
-// drain was cancelled; the time is over.
+// awaitDrain polls until the peer can be removed. It returns a conflict error if the drain is
+// cancelled, and a waitTimeoutError after timeout.
 func (p *program) awaitDrain(ctx context.Context, drain api.Drain, timeout time.Duration) (api.Drain, error) {
 	if timeout > 0 {
 		limited, cancel := context.WithTimeout(ctx, timeout)
@@ -193,14 +197,14 @@ func (p *program) awaitDrain(ctx context.Context, drain api.Drain, timeout time.
 	total := drain.PinsLeft
 	bar := p.Things("moved", int64(total))
 	defer bar.Close()
-	heard, still := time.Now(), standstill{since: time.Now()}
+	lastResponse, stall := time.Now(), stallReporter{since: time.Now()}
 	for !drain.Done {
 		select {
 		case <-time.After(drainInterval):
 		case <-ctx.Done():
 			if timeout > 0 && ctx.Err() == context.DeadlineExceeded {
 				var text strings.Builder
-				fmt.Fprintf(&text, "%s is not drained yet: %s left; it goes on without you\n", drain.Peer, pinsAre(drain.PinsLeft))
+				fmt.Fprintf(&text, "%s is not drained yet: %s left; the drain continues in the background\n", drain.Peer, pinsAre(drain.PinsLeft))
 				show.DrainProblems(&text, drain.Problems)
 				return drain, &waitTimeoutError{strings.TrimSuffix(text.String(), "\n")}
 			}
@@ -208,44 +212,44 @@ func (p *program) awaitDrain(ctx context.Context, drain api.Drain, timeout time.
 		}
 		now, err := p.cluster.Drain(ctx, api.DrainRequest{Peer: drain.Peer})
 		switch code := api.CodeOf(err); {
-		case ctx.Err() != nil: // told above
-		case (code == api.CodeUnavailable || code == api.CodeNoLeader) && time.Since(heard) < drainPatience:
+		case ctx.Err() != nil: // handled by the select above
+		case (code == api.CodeUnavailable || code == api.CodeNoLeader) && time.Since(lastResponse) < drainRetryTimeout:
 		case err != nil:
 			return drain, err
 		case !now.Draining:
 			return now, api.Errorf(api.CodeConflict, "the drain of %s was cancelled", drain.Peer)
 		default:
-			if text := still.tell(drain.PinsLeft, now); text != "" {
-				_ = bar.Aside(func() error { _, err := io.WriteString(p.Err, text); return err }) // it is no result
+			if text := stall.report(drain.PinsLeft, now); text != "" {
+				_ = bar.Aside(func() error { _, err := io.WriteString(p.Err, text); return err }) // progress output is best effort
 			}
-			drain, heard = now, time.Now()
+			drain, lastResponse = now, time.Now()
 			bar.Set(int64(total - min(total, drain.PinsLeft)))
 		}
 	}
 	return drain, nil
 }
 
-// standstill tells who waits for a drain what holds it up: soon, and then once a minute
-// at most, for large pins take their time.
-type standstill struct {
-	since, told time.Time
-	text        string // that was told last
+// stallReporter reports what blocks a drain: after drainStallDelay, then at most once a minute,
+// because large pins are slow.
+type stallReporter struct {
+	since, reportedAt time.Time
+	text              string // last report
 }
 
-func (s *standstill) tell(before uint64, now api.Drain) string {
+func (s *stallReporter) report(before uint64, now api.Drain) string {
 	if now.PinsLeft != before {
 		s.since = time.Now()
 	}
-	if time.Since(s.since) < drainStill || time.Since(s.told) < time.Minute || len(now.Problems) == 0 {
+	if time.Since(s.since) < drainStallDelay || time.Since(s.reportedAt) < time.Minute || len(now.Problems) == 0 {
 		return ""
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s left, and waited for:\n", pinsAre(now.PinsLeft))
+	fmt.Fprintf(&text, "%s left; waiting for:\n", pinsAre(now.PinsLeft))
 	show.DrainProblems(&text, now.Problems)
 	if text.String() == s.text {
 		return ""
 	}
-	s.told, s.text = time.Now(), text.String()
+	s.reportedAt, s.text = time.Now(), text.String()
 	return s.text
 }
 

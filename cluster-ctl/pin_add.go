@@ -11,14 +11,14 @@ import (
 func pinAddCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "add",
-		Usage:     "keep a CID",
+		Usage:     "Pin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
-		Description: "Returns when a majority of the peers has written the pin down. The peers that hold it\n" +
-			"then fetch the content; --wait returns when they have it. Pinning a CID again changes\n" +
-			"its options. With --from, each line of a file is a pin; a CSV row, or an object such as\n" +
-			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2, \"metadata\": {…}} has options of\n" +
-			"its own, and the flags say the others.",
-		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "take the protection off a pin that has one, unless --protect is there, too, and let it end earlier or keep less"}}, pinFlags(), waitFlags(), fromFlags()),
+		Description: "Returns once a majority of the voters has stored the pin. The allocated peers then fetch the content in the " +
+			"background; use --wait to wait for them. Pinning a CID again updates its options.\n\n" +
+			"With --from, each line of the file is one pin. A CSV row or JSON object can set its own options, such as " +
+			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags.\n\n" +
+			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
+		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "remove protection (unless --protect is set) and allow an earlier expiry or a smaller depth"}}, pinFlags(), waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
 				return p.pinFrom(c)
@@ -31,12 +31,12 @@ func pinAddCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return p.change(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, c.Bool("force")) })
+			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, c.Bool("force")) })
 		},
 	}
 }
 
-// pinFrom keeps what the lines of a file say.
+// pinFrom pins every entry of the --from file.
 func (p *program) pinFrom(c *cli.Context) error {
 	options, err := pinOptions(c)
 	if err != nil {
@@ -49,7 +49,7 @@ func (p *program) pinFrom(c *cli.Context) error {
 	defer input.Close()
 	run.force = c.Bool("force")
 	if run.options = options; !c.IsSet("mode") && !c.IsSet("max-depth") {
-		run.options.Mode = "" // a line may say another
+		run.options.Mode = "" // let each line choose its mode
 	}
 	return run.run(c)
 }

@@ -19,13 +19,14 @@ import (
 
 func pinRmCommand(p *program) *cli.Command {
 	return &cli.Command{
-		Name:        "rm",
-		Usage:       "let go of a CID",
-		ArgsUsage:   "CID|PATH",
-		Description: "The peers drop their pins. The blocks stay until 'cluster-ctl ipfs gc' or until space is short.",
-		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "also if the pin is protected"},
-			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask whether it is meant when very many pins go"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "change nothing, and tell what would go, what is protected, and what no other pin keeps"}},
+		Name:      "rm",
+		Usage:     "Unpin a CID or IPFS path",
+		ArgsUsage: "CID|PATH",
+		Description: "Removes the pin from the cluster. Its blocks stay on disk until 'cluster-ctl ipfs gc' runs or a peer is low on " +
+			"space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --from cids.txt --dry-run",
+		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show what would be unpinned, what is protected, and what would lose its last copy"}},
 			waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
@@ -38,7 +39,7 @@ func pinRmCommand(p *program) *cli.Command {
 				if c.Bool("dry-run") {
 					return run.preview(c)
 				}
-				run.meant = &confirming{ask: p.asking(c)}
+				run.confirmer = &unpinConfirmer{prompt: p.confirmPrompt(c)}
 				return run.run(c)
 			}
 			path, err := pathArg(c)
@@ -52,11 +53,11 @@ func pinRmCommand(p *program) *cli.Command {
 				}
 				return p.previewUnpins(c.Context, slices.Values([]api.BulkLine{line}), c.Bool("force"))
 			}
-			return p.change(c, api.StatusUnpinned, func() (api.PinResult, error) {
+			return p.changePin(c, api.StatusUnpinned, func() (api.PinResult, error) {
 				options := client.UnpinOptions{Force: c.Bool("force")}
 				result, err := p.cluster.UnpinPath(c.Context, path, options)
 				if refusal := api.AsError(err); errors.Is(err, api.ErrUnconfirmed) {
-					if err := p.asking(c)(refusal); err != nil {
+					if err := p.confirmPrompt(c)(refusal); err != nil {
 						return api.PinResult{}, err
 					}
 					options.Confirm = refusal.Confirm
@@ -71,11 +72,11 @@ func pinRmCommand(p *program) *cli.Command {
 func pinConfirmCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "confirm",
-		Usage:     "say that very many unpins are meant",
+		Usage:     "Confirm a mass unpin that the cluster has blocked",
 		ArgsUsage: "TOKEN",
-		Description: "A user who unpins much of the pinset is refused more until somebody confirms that it is no mistake\n" +
-			"(settings unpins.percent and unpins.free). The error and the alert show the token. After this all\n" +
-			"unpins of that user go on, also those of clients that cannot confirm them themselves.",
+		Description: "When a user unpins a large part of the pinset, further unpins are rejected until they are confirmed (see the " +
+			"settings unpins.percent and unpins.free). TOKEN is shown in the error and in the alert. Confirming allows all " +
+			"unpins of that user, including those from clients that cannot send a confirmation.",
 		Action: func(c *cli.Context) error {
 			token, err := oneArg(c, "token")
 			if err != nil {
@@ -90,18 +91,18 @@ func pinConfirmCommand(p *program) *cli.Command {
 	}
 }
 
-// asking returns what asks whether unpins are meant that were refused; its error says
-// that they are not, or that nobody is there to be asked.
-func (p *program) asking(c *cli.Context) func(*api.Error) error {
+// confirmPrompt returns a function that asks the user to confirm a rejected mass unpin. The
+// function returns an error if the user declines or there is no terminal.
+func (p *program) confirmPrompt(c *cli.Context) func(*api.Error) error {
 	return func(refusal *api.Error) error {
 		if c.Bool("yes") {
 			return nil
 		}
-		if !p.asks || c.String("from") == "-" {
-			return &api.Error{Code: refusal.Code, Confirm: refusal.Confirm, Message: refusal.Message + "; 'pin rm --yes' confirms it without a question"}
+		if !p.interactive || c.String("from") == "-" {
+			return &api.Error{Code: refusal.Code, Confirm: refusal.Confirm, Message: refusal.Message + "; use 'pin rm --yes' to confirm without a prompt"}
 		}
-		fmt.Fprintf(p.Err, "%s\nIs it meant? [y/N] ", show.Sentence(refusal.Message))
-		answer, _ := bufio.NewReader(p.in).ReadString('\n') // none is a no
+		fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Sentence(refusal.Message))
+		answer, _ := bufio.NewReader(p.in).ReadString('\n') // no answer means no
 		if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
 			return nil
 		}
@@ -109,19 +110,19 @@ func (p *program) asking(c *cli.Context) func(*api.Error) error {
 	}
 }
 
-// confirming is what a run does about unpins that are refused for being so many. Those
-// that were on their way meanwhile are sent again at the end.
-type confirming struct {
-	ask func(*api.Error) error
+// unpinConfirmer handles the mass-unpin guard during a bulk run. Lines that were rejected before
+// the user confirmed are sent again at the end.
+type unpinConfirmer struct {
+	prompt func(*api.Error) error
 
-	mu    sync.Mutex     // held while somebody is asked: no more is sent then
-	token string         // that the lines have from now on
-	sent  []api.BulkLine // without a result yet, oldest first
-	again []api.BulkLine
+	mu    sync.Mutex     // held during the prompt, which pauses sending
+	token string         // confirmation token for all further lines
+	sent  []api.BulkLine // lines that await a result, oldest first
+	retry []api.BulkLine
 }
 
-// lines passes lines on, with the token if there is one.
-func (q *confirming) lines(of iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
+// lines records each line and adds the token to it, if there is one.
+func (q *unpinConfirmer) lines(of iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
 	mark := func(line *api.BulkLine) {
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -137,8 +138,8 @@ func (q *confirming) lines(of iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
 	}
 }
 
-// refused takes the next result, and says whether its line is to be sent again.
-func (q *confirming) refused(result client.BulkResult) (bool, error) {
+// handleResult consumes the next result and reports whether its line will be sent again.
+func (q *unpinConfirmer) handleResult(result client.BulkResult) (bool, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	line := q.sent[0]
@@ -148,32 +149,32 @@ func (q *confirming) refused(result client.BulkResult) (bool, error) {
 	}
 	if line.Confirm == q.token {
 		if line.Confirm == result.Err.Confirm {
-			return false, result.Err // it has what it wants
+			return false, result.Err // rejected despite the right token
 		}
-		if err := q.ask(result.Err); err != nil {
+		if err := q.prompt(result.Err); err != nil {
 			return false, err
 		}
 		q.token = result.Err.Confirm
 	}
-	q.again = append(q.again, line)
+	q.retry = append(q.retry, line)
 	return true, nil
 }
 
-// rest are the lines to send again; nil: none.
-func (q *confirming) rest() iter.Seq[api.BulkLine] {
-	if q == nil || len(q.again) == 0 {
+// retryLines returns the lines to send again, or nil if there are none. It accepts a nil receiver.
+func (q *unpinConfirmer) retryLines() iter.Seq[api.BulkLine] {
+	if q == nil || len(q.retry) == 0 {
 		return nil
 	}
-	lines := q.again
-	q.again, q.sent = nil, nil
+	lines := q.retry
+	q.retry, q.sent = nil, nil
 	return q.lines(slices.Values(lines))
 }
 
-// previewUnpins shows what would go, and how much that is. What cannot go as it was
-// asked is an error, as it would be without --dry-run.
+// previewUnpins prints what would be unpinned, and a summary. A line that would fail is an error,
+// as it is without --dry-run.
 func (p *program) previewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine], force bool) error {
 	var sum show.Unpins
-	var failed *api.Error // the last one
+	var failed *api.Error // last failure
 	for result, err := range p.cluster.PreviewUnpins(ctx, lines) {
 		if err != nil {
 			return err
@@ -215,11 +216,11 @@ func (p *program) previewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine
 func pinUpdateCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "update",
-		Usage:     "keep a CID with the options and holders of another pin",
+		Usage:     "Pin a new CID with the options and holders of an existing pin",
 		ArgsUsage: "EXISTING-CID NEW-CID|PATH",
-		Description: "For a new version of something that is pinned already: its holders have most of the\n" +
-			"blocks. What no flag says is as with the existing pin, which stays; drop it with\n" +
-			"'cluster-ctl pin rm'. If that was to expire after some time, the new one has as much from now on.",
+		Description: "Use this for a new version of pinned content, whose holders already have most of the blocks. Options not set by " +
+			"flags are copied from the existing pin. If that pin expires, the new pin gets the same lifetime, starting now.\n\n" +
+			"The existing pin is kept; remove it with 'cluster-ctl pin rm'.",
 		Flags: append(optionFlags(func(o *api.Option) bool { return o.Update == api.Asked }), waitFlags()...),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 2 {
@@ -238,7 +239,7 @@ func pinUpdateCommand(p *program) *cli.Command {
 				return err
 			}
 			options.PinUpdate = from
-			return p.change(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, false) })
+			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, false) })
 		},
 	}
 }

@@ -12,20 +12,19 @@ import (
 func pinLsCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "ls",
-		Usage:     "list the pinset, or one entry of it",
+		Usage:     "List pins, or show one pin",
 		ArgsUsage: "[CID]",
-		Description: "Shows what must be kept and by whom. How far the peers got is what\n" +
-			"'cluster-ctl status' shows.\n" +
-			"\n" +
-			"With --size a block that several pins need counts for each of them. Within a pin a raw\n" +
-			"leaf counts for each link to it, links in a row as one, and any other block once. So\n" +
-			"content that repeats itself takes less of a disk than its size.",
+		Description: "Shows the desired state: what is pinned and which peers it is allocated to. Use 'cluster-ctl status' to see " +
+			"whether the peers have the content.\n\n" +
+			"--size counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to " +
+			"it (consecutive links count as one) and any other block counts once. Repetitive content therefore uses less disk " +
+			"space than its size.\n\nExample:\n  cluster-ctl pin ls --name-prefix backups/ --size",
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "size", Usage: "show how large each pin is, and all together; the peers are asked for it, which takes longer"},
-			&cli.StringFlag{Name: "filter", Value: "all", Usage: "`TYPES` to list, joined by commas: pin, meta-pin, clusterdag-pin, shard-pin, all"},
-		}, selectFlags()...),
+			&cli.BoolFlag{Name: "size", Usage: "show the size of each pin and the total; slower, because the peers are queried"},
+			&cli.StringFlag{Name: "filter", Value: "all", Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
+		}, filterFlags()...),
 		Action: func(c *cli.Context) error {
-			filter, err := selection(c)
+			filter, err := parseFilter(c)
 			if err != nil {
 				return err
 			}
@@ -47,10 +46,10 @@ func pinLsCommand(p *program) *cli.Command {
 				return show.All(&p.Screen, p.cluster.Allocations(c.Context, filter), show.Pin)
 			}
 			if c.Bool("count") || !filter.SelectsAll() || filter.After.Defined() || filter.Limit > 0 {
-				return usagef("give a CID, or flags that select pins, not both")
+				return usagef("specify either a CID or filter flags, not both")
 			}
 			if c.Bool("size") {
-				return usagef("--size is for lists; 'cluster-ctl status CID' shows how large one pin is")
+				return usagef("--size applies only to lists; 'cluster-ctl status CID' shows the size of one pin")
 			}
 			cid, err := cidArg(c)
 			if err != nil {
@@ -68,10 +67,10 @@ func pinLsCommand(p *program) *cli.Command {
 func pinExplainCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		Usage:     "say where a pin should be and why, and what each peer does about it",
+		Usage:     "Explain why a pin is allocated to its peers and what each peer is doing",
 		ArgsUsage: "CID",
-		Description: "Its holders come first (*), then the others in the order in which they would get it. The score is\n" +
-			"what free space, fill and content come to; tags of peers count before it.",
+		Description: "Lists the holders first, marked with *, then the other peers in the order in which they would be chosen. The score " +
+			"is computed from free space, fill level and the CID; peer tags take precedence over it.",
 		Action: func(c *cli.Context) error {
 			id, err := cidArg(c)
 			if err != nil {

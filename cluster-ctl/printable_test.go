@@ -47,7 +47,7 @@ func printers(s string) map[string]func(io.Writer) {
 		"collection": func(w io.Writer) {
 			show.GC(w, api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{s: {PeerName: s, Error: s, Keys: []api.RepoGCKey{{Error: s}}}}})
 		},
-		"added": func(w io.Writer) { (&adding{}).text(w, api.AddedOutput{Name: s}) },
+		"added": func(w io.Writer) { (&addRun{}).text(w, api.AddedOutput{Name: s}) },
 		"peer's error": func(w io.Writer) {
 			(&program{Screen: show.Screen{Err: w}}).report(&api.Error{Code: api.CodeInvalid, Message: s})
 		},

@@ -15,26 +15,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
-// program is one run of the command line: its streams, and what the global
-// flags said.
+// program is the state of one invocation: its streams and global flags.
 type program struct {
 	show.Screen
-	args    []string // the command line
-	in      io.Reader
-	asks    bool           // in is a terminal: somebody can be asked
-	compat  bool           // answers what scripts for ipfs-cluster-ctl expect
-	cluster *client.Client // set before a command runs
+	args        []string // the command line
+	in          io.Reader
+	interactive bool           // in is a terminal, so prompts are possible
+	compat      bool           // print output as ipfs-cluster-ctl does
+	cluster     *client.Client // set before a command runs
 }
 
-// run runs one command line and returns the exit code of the process.
+// run executes a command line and returns the exit code.
 func (p *program) run(ctx context.Context, args []string) int {
 	p.args = args
 	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
 	app := p.app()
-	// While it completes, the parser must bear with half a flag, and cannot when
-	// it also splits short ones.
+	// The parser rejects the partial flags of shell completion if it also splits combined short flags.
 	app.UseShortOptionHandling = !cliutil.Completing(args)
-	err := app.RunContext(ctx, cliutil.Arrange(app, args))
+	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
 	p.report(err)
 	return exitCode(ctx, err)
 }
@@ -42,24 +40,25 @@ func (p *program) run(ctx context.Context, args []string) int {
 func (p *program) app() *cli.App {
 	app := &cli.App{
 		Name:    "cluster-ctl",
-		Usage:   "add files to a Holdfast cluster, keep and drop pins, see who holds what",
+		Usage:   "Manage the pins and peers of a Holdfast cluster",
 		Version: version.String(),
-		Description: "Talks to the REST API of one peer. Flags may stand before or after the arguments.\n" +
-			"Exit codes: 0 done; 1 wrong arguments, no connection or another error here; 2 the peer answered\n" +
-			"with an error; 3 unknown command; 62 the time to wait is over; 125 interrupted.",
+		Description: "Connects to the REST API of one peer, chosen with --host. Flags can come before or after arguments.\n\n" +
+			"Exit codes: 0 success; 1 invalid arguments, connection failure or another local error; 2 the peer returned an " +
+			"error; 3 unknown command; 62 --wait-timeout expired; 125 interrupted.\n\n" +
+			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl pin add --wait CID\n  cluster-ctl status CID\n  cluster-ctl peers ls",
 		Flags:                     globalFlags(),
 		Before:                    p.before,
 		Action:                    unknownCommand,
 		Writer:                    p.Out,
 		ErrWriter:                 p.Err,
 		Reader:                    p.in,
-		ExitErrHandler:            func(*cli.Context, error) {}, // run decides
+		ExitErrHandler:            func(*cli.Context, error) {}, // run chooses the exit code
 		DisableSliceFlagSeparator: true,
 		EnableBashCompletion:      true,
 	}
 	app.Commands = []*cli.Command{
 		idCommand(p),
-		group("peers", "list and remove peers, and say who votes", peersLsCommand(p), peersRmCommand(p),
+		group("peers", "List, drain and remove peers, and choose the voters", peersLsCommand(p), peersRmCommand(p),
 			peersPromoteCommand(p), peersDemoteCommand(p), peersAutoCommand(p), peersTransferCommand(p), peersDrainCommand(p)),
 		repairCommand(p),
 		maintenanceCommand(p),
@@ -69,13 +68,13 @@ func (p *program) app() *cli.App {
 		proofCommand(p),
 		policyCommand(p),
 		addCommand(p),
-		group("pin", "list and change the pinset", pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
+		group("pin", "Add, remove and list pins", pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
 		allocationsCommand(p),
 		statusCommand(p),
 		changesCommand(p),
 		recoverCommand(p),
 		importPinsCommand(p),
-		group("ipfs", "work on the IPFS nodes of the peers", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
+		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
 		benchCommand(p),
 		versionCommand(p),
 		healthCommand(p),
@@ -87,16 +86,15 @@ func (p *program) app() *cli.App {
 		finish(c)
 	}
 	cliutil.ExtendDurations(app)
-	cliutil.Explain(app, usagef)
+	cliutil.ShortenUsageErrors(app, usagef)
 	return app
 }
 
-// group makes a command that only holds others.
+// group returns a command that has only subcommands.
 func group(name, usage string, commands ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: unknownCommand}
 }
 
-// finish gives a command and those under it what all of them share.
 func finish(c *cli.Command) {
 	c.HideHelpCommand = len(c.Subcommands) == 0
 	for _, sub := range c.Subcommands {
@@ -104,7 +102,7 @@ func finish(c *cli.Command) {
 	}
 }
 
-// unknownCommand is what a group does when none of its commands was named.
+// unknownCommand is the action of a group: it prints the help, or rejects an unknown subcommand.
 func unknownCommand(c *cli.Context) error {
 	if !c.Args().Present() {
 		return cli.ShowSubcommandHelp(c)

@@ -65,7 +65,7 @@ func TestTextOfBenchmarks(t *testing.T) {
 		"add: 1 in 2.00 s with 1 client: 1/s, p50 2.00 ms, p99 2.00 ms, max 2.0 ms, 0.5 MB/s\n": {Name: "add", Clients: 1, Count: 1, Bytes: 1e6, Seconds: 2, PerSecond: 0.75, P50: 2, P99: 2, Max: 2},
 	} {
 		var out strings.Builder
-		if textBench(&out, result); out.String() != want {
+		if writeBench(&out, result); out.String() != want {
 			t.Errorf("%q, not %q", out.String(), want)
 		}
 	}
@@ -86,7 +86,7 @@ func TestBenchmarkLeavesNothing(t *testing.T) {
 				t.Fatalf("%d pins are left of %s", len(fake.pins), kind)
 			}
 			for _, pin := range fake.pins {
-				if left := time.Until(pin.ExpireAt); pin.ExpireAt.IsZero() != keep || !keep && (left <= 0 || left > benchFor) {
+				if left := time.Until(pin.ExpireAt); pin.ExpireAt.IsZero() != keep || !keep && (left <= 0 || left > benchTTL) {
 					t.Errorf("%s, keep %t: a pin expires at %s", kind, keep, pin.ExpireAt)
 				}
 			}
@@ -96,7 +96,7 @@ func TestBenchmarkLeavesNothing(t *testing.T) {
 
 // An add can take longer than what was added is to stay.
 func TestBenchmarkOfALongAdd(t *testing.T) {
-	for keep, want := range map[bool]time.Duration{true: 0, false: benchFor} {
+	for keep, want := range map[bool]time.Duration{true: 0, false: benchTTL} {
 		var asked api.AddParams
 		service := &fake.Service{OnAdd: func(_ *multipart.Reader, params api.AddParams, _ func(api.AddedOutput) error) error {
 			asked = params
@@ -152,14 +152,14 @@ func TestAsked(t *testing.T) {
 	defer server.Close()
 	run := func(answer string, args ...string) (int, string) {
 		var out, errOut bytes.Buffer
-		p := &program{in: strings.NewReader(answer), asks: true, Screen: show.Screen{Out: &out, Err: &errOut}}
+		p := &program{in: strings.NewReader(answer), interactive: true, Screen: show.Screen{Out: &out, Err: &errOut}}
 		return p.run(t.Context(), append([]string{"cluster-ctl", "--host", server.URL}, args...)), errOut.String()
 	}
 	const id = "bafkreigaknpexyvxt76zgkitavbwx6ejgfheup5oybpm77f3pxzrvwpfdi"
 	if code, text := run("", "pin", "add", "--name", "massive", id); code != exitOK {
 		t.Fatal(text)
 	}
-	if code, text := run("\n", "pin", "rm", id); code != exitAnswered || !strings.Contains(text, "Is it meant? [y/N] ") {
+	if code, text := run("\n", "pin", "rm", id); code != exitPeerError || !strings.Contains(text, "Is it meant? [y/N] ") {
 		t.Errorf("without an answer: %d, %s", code, text)
 	}
 	if code, text := run("y\n", "pin", "rm", "--ns", id); code != exitOK || len(fake.pins) != 0 {

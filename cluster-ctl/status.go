@@ -13,21 +13,22 @@ import (
 func statusCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "status",
-		Usage:     "show how far the peers got with their pins",
+		Usage:     "Show the status of pins on each peer",
 		ArgsUsage: "[CID...]",
-		Description: "Without a CID, every pin. A pin is PINNED on a peer when every block of it is in that\n" +
-			"peer's own store. A pin that failed says why, how often, and when it is tried next.\n" +
-			"--filter stuck lists the pins that have no reachable complete copy and make no progress.",
+		Description: "Without a CID, shows all pins. A pin is PINNED on a peer when the peer stores all its blocks. A failed pin shows " +
+			"the reason, the number of attempts and the time of the next retry.\n\n" +
+			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" +
+			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "filter", Usage: "only these `STATUSES`, joined by commas: " + api.StatusNames()},
-			localFlag("show only what the asked peer holds"),
-		}, selectFlags(), watchFlags()),
+			&cli.StringFlag{Name: "filter", Usage: "only pins with one of these comma-separated `STATUSES`: " + api.StatusNames()},
+			localFlag("show only the status on the contacted peer"),
+		}, filterFlags(), watchFlags()),
 		Action: func(c *cli.Context) error {
 			filter, err := api.ParseTrackerStatus(c.String("filter"))
 			if err != nil {
 				return usagef("%v", err)
 			}
-			pins, err := selection(c)
+			pins, err := parseFilter(c)
 			if err != nil {
 				return err
 			}
@@ -40,15 +41,15 @@ func statusCommand(p *program) *cli.Command {
 				query.Cids = append(query.Cids, cid)
 			}
 			if len(query.Cids) > 0 && (pins.After.Defined() || pins.Limit > 0) {
-				return usagef("--after and --limit page through the whole list; leave them out where CIDs are given")
+				return usagef("--after and --limit cannot be combined with CID arguments")
 			}
-			return p.watch(c, func(to *show.Screen) error { return p.statuses(c, to, query) })
+			return p.watch(c, func(to *show.Screen) error { return p.printStatuses(c, to, query) })
 		},
 	}
 }
 
-// statuses shows what a query selects.
-func (p *program) statuses(c *cli.Context, to *show.Screen, query api.StatusQuery) error {
+// printStatuses prints the statuses that match query, or their number.
+func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.StatusQuery) error {
 	if c.Bool("count") {
 		n, err := p.cluster.CountStatuses(c.Context, query)
 		return to.Count(n, err)
@@ -70,13 +71,12 @@ func localFlag(usage string) cli.Flag {
 func recoverCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
-		Usage:     "try failed pins again now, and look whether pinned ones are whole",
+		Usage:     "Retry failed pins now and verify that pinned content is complete",
 		ArgsUsage: "[CID]",
-		Description: "Failed pins are tried again by themselves, ever more slowly. This starts the next try at\n" +
-			"once: for one CID, or for all that failed. A CID that is pinned is looked at, block by block,\n" +
-			"and what is missing is fetched again; without a CID, all that is pinned is looked at in the\n" +
-			"background.",
-		Flags: []cli.Flag{localFlag("only on the asked peer")},
+		Description: "Failed pins are retried automatically, with backoff. This command retries them immediately: one CID, or all failed " +
+			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones. Without a CID, all " +
+			"pinned content is checked in the background.",
+		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {
 				return show.All(&p.Screen, p.cluster.RecoverAll(c.Context, c.Bool("local")), show.Status)
@@ -86,7 +86,7 @@ func recoverCommand(p *program) *cli.Command {
 	}
 }
 
-// recoverOne has the holders of the pin that is the argument look at it.
+// recoverOne makes the holders of the CID argument retry or verify it.
 func (p *program) recoverOne(c *cli.Context, local bool) error {
 	cid, err := cidArg(c)
 	if err != nil {
@@ -100,24 +100,23 @@ func (p *program) recoverOne(c *cli.Context, local bool) error {
 }
 
 func scrubCommand(p *program) *cli.Command {
-	of := &cli.StringFlag{Name: "peer", Usage: "on the peer `PEER-ID` alone; default: on all"}
-	return group("scrub", "read every block that pins need, and fetch again what a disk has lost",
+	of := &cli.StringFlag{Name: "peer", Usage: "apply to the peer `PEER-ID` only (default: all peers)"}
+	return group("scrub", "Verify stored blocks and repair corrupt or missing ones",
 		&cli.Command{
 			Name:      "start",
-			Usage:     "begin now, with all pins or with one",
+			Usage:     "Start a scrub of all pins or of one pin",
 			ArgsUsage: "[CID]",
-			Description: "Every peer does this by itself within scrub.interval (30 days), so slowly that nobody feels it.\n" +
-				"Started by hand it goes as fast as scrub.bytes_per_second allows, and begins with the first\n" +
-				"pin. One that is paused goes on instead. What is damaged or missing is fetched from other\n" +
-				"peers; what nobody has is an alert (unmended), and the pin says so. With a CID its holders look\n" +
-				"at that pin alone, as 'cluster-ctl recover CID' has them do.",
+			Description: "Every peer already scrubs slowly in the background, once per scrub.interval (30 days). A manual scrub starts from " +
+				"the first pin and runs as fast as scrub.bytes_per_second allows. A paused scrub is resumed instead.\n\n" +
+				"Corrupt or missing blocks are fetched from other peers. If no peer has a block, the alert \"unmended\" is raised and " +
+				"the pin's status shows the error. With a CID, only that pin is checked, as with 'cluster-ctl recover CID'.",
 			Flags: []cli.Flag{of},
 			Action: func(c *cli.Context) error {
 				if !c.Args().Present() {
 					return p.scrub(c, api.ScrubRequest{Start: true})
 				}
 				if c.IsSet("peer") {
-					return cidAndPeer()
+					return errCidAndPeer()
 				}
 				return p.recoverOne(c, false)
 			},
@@ -125,36 +124,36 @@ func scrubCommand(p *program) *cli.Command {
 		&cli.Command{
 			Name:      "status",
 			ArgsUsage: "[CID]",
-			Usage:     "show how far each peer is, how long it takes, and what it found",
-			Description: "The share is of what the peer's pins need. A block that several pins need is read for each\n" +
-				"of them. A scrub goes on after a restart from where it was. With a CID it shows the holders of\n" +
-				"that pin, each with its scrub of all pins; whether that pin is whole says 'cluster-ctl status CID'.",
+			Usage:     "Show the progress and results of the scrub on each peer",
+			Description: "Progress is relative to the total size of the peer's pins; a block that several pins share is read once per pin. " +
+				"A scrub resumes after a restart.\n\n" +
+				"With a CID, shows the overall scrub of each holder of that pin. Use 'cluster-ctl status CID' to see whether the pin " +
+				"itself is complete.",
 			Flags:  append([]cli.Flag{of}, watchFlags()...),
 			Action: func(c *cli.Context) error { return p.scrub(c, api.ScrubRequest{}) },
 		},
 		&cli.Command{
 			Name:      "pause",
 			ArgsUsage: "[CID]",
-			Usage:     "read nothing for some time",
-			Description: "It goes on by itself afterwards, or with 'scrub start'. Damage that is found by other ways is\n" +
-				"looked after all the same. With a CID the holders of that pin pause, for all of their pins;\n" +
-				"'scrub start CID' does not end that.",
-			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "go on after `TIME`, at most 720h", Value: api.DefaultScrubPause}},
+			Usage:     "Pause scrubbing",
+			Description: "Scrubbing resumes after --for, or with 'cluster-ctl scrub start'. Corruption found in other ways is still repaired.\n\n" +
+				"With a CID, the holders of that pin pause scrubbing of all their pins; 'scrub start CID' does not resume it.",
+			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "resume after `DURATION`, at most 720h", Value: api.DefaultScrubPause}},
 			Action: func(c *cli.Context) error {
 				if c.Duration("for") <= 0 {
-					return usagef("--for %s: give a time, such as 2h", c.Duration("for"))
+					return usagef("invalid --for %s; use a positive duration such as 2h", c.Duration("for"))
 				}
 				return p.scrub(c, api.ScrubRequest{Pause: true, For: c.Duration("for")})
 			},
 		})
 }
 
-func cidAndPeer() error {
-	return usagef("give a CID or --peer, not both: a CID stands for all holders of its pin")
+func errCidAndPeer() error {
+	return usagef("specify either a CID or --peer, not both: a CID selects all holders of that pin")
 }
 
-// scrub sends a request about the peer that the flags name, or the holders of the pin that the
-// argument names, and shows how the scrubs are.
+// scrub sends req to the peer named by --peer, or to the holders of the CID argument, and prints
+// the scrub states.
 func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
 	if req.Peer, err = peerFlag(c); err != nil {
 		return err
@@ -162,14 +161,14 @@ func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
 	var of api.Cid
 	if c.Args().Present() {
 		if c.IsSet("peer") {
-			return cidAndPeer()
+			return errCidAndPeer()
 		}
 		if of, err = cidArg(c); err != nil {
 			return err
 		}
 	}
 	return p.watch(c, func(to *show.Screen) error {
-		all, err := p.scrubs(c.Context, req, of)
+		all, err := p.sendScrub(c.Context, req, of)
 		if err != nil {
 			return err
 		}
@@ -177,16 +176,16 @@ func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
 	})
 }
 
-// scrubs sends a request to the holders of a pin, or as it is if there is no CID. A holder that
-// fails is shown so; it is an error if all do.
-func (p *program) scrubs(ctx context.Context, req api.ScrubRequest, of api.Cid) (all []api.Scrub, err error) {
+// sendScrub sends req to each holder of the pin, or unchanged if the CID is undefined. A holder
+// that fails gets an entry with the error; sendScrub itself fails only if all do.
+func (p *program) sendScrub(ctx context.Context, req api.ScrubRequest, of api.Cid) (all []api.Scrub, err error) {
 	var pin api.Pin
 	if of.Defined() {
 		if pin, err = p.cluster.Allocation(ctx, of); err != nil {
 			return nil, err
 		}
 	}
-	if len(pin.Allocations) == 0 { // of a pin: every peer holds it
+	if len(pin.Allocations) == 0 { // no CID, or a pin on every peer
 		return p.cluster.Scrub(ctx, req)
 	}
 	answered := false

@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
-// The status is asked for every waitInterval. Without --wait a command gives
-// the peers waitSettle to get done, because a status that is about to change
-// helps nobody.
+// The status is polled every waitInterval. Without --wait, a command still waits up to waitSettle,
+// so that it does not print a status that is about to change.
 const (
 	waitInterval = 200 * time.Millisecond
 	waitSettle   = time.Second
@@ -22,27 +21,27 @@ const (
 
 func waitFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "show the pin and no status"},
-		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "return when the peers have done it"},
-		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"}, Usage: "wait for this `NUMBER` of peers (implies --wait; 0: the pin's minimum, for rm all)"},
-		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "how much `TIME` to wait (implies --wait; 0: for ever)"},
+		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "print the pin instead of its status"},
+		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peers have applied the change"},
+		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"}, Usage: "wait for `NUMBER` peers (implies --wait; 0: the pin's minimum, or all peers for 'pin rm')"},
+		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
 	}
 }
 
-// waiting is what a user wants to see after a change.
-type waiting struct {
+// waitOptions says what to wait for and print after a change.
+type waitOptions struct {
 	target  api.TrackerStatus
 	wait    bool
-	status  bool // show the status at the end; false: the pin
+	status  bool // print the status at the end instead of the pin
 	limit   int  // peers that must reach the target; 0: the pin's minimum
 	timeout time.Duration
 }
 
-func parseWait(c *cli.Context, target api.TrackerStatus) (waiting, error) {
-	w := waiting{target: target, wait: c.Bool("wait") || c.IsSet("wait-limit") || c.IsSet("wait-timeout"),
+func parseWait(c *cli.Context, target api.TrackerStatus) (waitOptions, error) {
+	w := waitOptions{target: target, wait: c.Bool("wait") || c.IsSet("wait-limit") || c.IsSet("wait-timeout"),
 		status: !c.Bool("no-status"), limit: c.Int("wait-limit"), timeout: c.Duration("wait-timeout")}
 	if w.limit < 0 {
-		return w, usagef("--wait-limit %d is not a number of peers", w.limit)
+		return w, usagef("--wait-limit %d is negative", w.limit)
 	}
 	if w.timeout < 0 {
 		return w, usagef("--wait-timeout %s is negative", w.timeout)
@@ -50,9 +49,8 @@ func parseWait(c *cli.Context, target api.TrackerStatus) (waiting, error) {
 	return w, nil
 }
 
-// change makes a change of the pinset, waits as the user asked until the pin has
-// a status, and shows the outcome.
-func (p *program) change(c *cli.Context, until api.TrackerStatus, do func() (api.PinResult, error)) error {
+// changePin calls do, waits as the flags say for the pin to reach a status, and prints the outcome.
+func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (api.PinResult, error)) error {
 	wait, err := parseWait(c, until)
 	if err != nil {
 		return err
@@ -64,14 +62,14 @@ func (p *program) change(c *cli.Context, until api.TrackerStatus, do func() (api
 	return p.afterChange(c.Context, result.Pin, wait)
 }
 
-// afterChange waits as the user asked, and shows the outcome of a change.
-func (p *program) afterChange(ctx context.Context, pin api.Pin, w waiting) error {
+// afterChange waits as w says and prints the outcome of a change.
+func (p *program) afterChange(ctx context.Context, pin api.Pin, w waitOptions) error {
 	if !w.wait && !w.status {
 		return show.One(&p.Screen, pin, show.Pin)
 	}
 	info, err := p.waitFor(ctx, pin, w)
 	if w.status && info.Cid.Defined() {
-		// Also when the wait failed: the status says why.
+		// Print the status even if the wait failed: it shows why.
 		return errors.Join(show.One(&p.Screen, info, show.Status), err)
 	}
 	if err != nil {
@@ -80,13 +78,13 @@ func (p *program) afterChange(ctx context.Context, pin api.Pin, w waiting) error
 	return show.One(&p.Screen, pin, show.Pin)
 }
 
-// waitFor returns the last status that it saw: when the pin has reached the
-// target on enough peers, cannot reach it, or the time is over. Without w.wait
-// it returns soon in any case, and how far the peers got is no error.
-func (p *program) waitFor(ctx context.Context, pin api.Pin, w waiting) (api.GlobalPinInfo, error) {
+// waitFor waits until the pin reaches the target on enough peers, cannot reach it, or the timeout
+// expires, and returns the last status. Without w.wait it returns within waitSettle, and not
+// reaching the target is not an error.
+func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.GlobalPinInfo, error) {
 	limit := w.limit
 	if limit == 0 && w.target == api.StatusPinned {
-		limit = pin.ReplicationFactorMin // of a pin on every peer it is -1: all
+		limit = pin.ReplicationFactorMin // -1 means every peer
 	}
 	timeout := w.timeout
 	if !w.wait {
@@ -94,7 +92,7 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waiting) (api.Glob
 	}
 	waitCtx, cancel := ctx, context.CancelFunc(func() {})
 	if timeout > 0 {
-		waitCtx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%s are over", timeout))
+		waitCtx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
 	}
 	defer cancel()
 	info, err := p.cluster.WaitFor(waitCtx, pin.Cid, w.target, limit, waitInterval)
@@ -104,31 +102,30 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waiting) (api.Glob
 	case !w.wait && ctx.Err() == nil:
 		return p.cluster.Status(ctx, pin.Cid, false)
 	case waitCtx.Err() != nil && ctx.Err() == nil:
-		return info, &waitTimeoutError{fmt.Sprintf("%v; it goes on without you", err)}
+		return info, &waitTimeoutError{fmt.Sprintf("%v; the operation continues in the background", err)}
 	}
 	return info, err
 }
 
 func watchFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "watch", Usage: "show it again and again, until ^C"},
-		&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, Usage: "with --watch: `TIME` between two looks"},
+		&cli.BoolFlag{Name: "watch", Usage: "refresh the output until interrupted"},
+		&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, Usage: "`DURATION` between refreshes with --watch"},
 	}
 }
 
-// watch shows something once, or with --watch again and again. A peer that cannot be
-// asked for a while does not end it.
+// watch calls draw once, or repeatedly with --watch. Transient errors are printed and do not end the loop.
 func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 	if !c.Bool("watch") {
 		return draw(&p.Screen)
 	}
 	every := c.Duration("interval")
 	if every < 100*time.Millisecond {
-		return usagef("--interval %s: give at least 100ms", every)
+		return usagef("--interval %s is too short; use at least 100ms", every)
 	}
 	for {
 		if err := p.Redraw(draw); err != nil && c.Context.Err() == nil {
-			if !elsewhere(err) {
+			if !isTransient(err) {
 				return err
 			}
 			fmt.Fprintln(p.Err, show.Sentences(err.Error()))
@@ -141,8 +138,8 @@ func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 	}
 }
 
-// elsewhere says whether an error may be gone at the next look.
-func elsewhere(err error) bool {
+// isTransient reports whether a retry may succeed.
+func isTransient(err error) bool {
 	code := api.CodeOf(err)
 	return code == api.CodeUnavailable || code == api.CodeNoLeader
 }

@@ -13,18 +13,19 @@ import (
 
 const ipfsRepoFlag = "ipfs-repo"
 
-func ipfsRepo() cli.Flag {
-	return &cli.StringFlag{Name: ipfsRepoFlag, Usage: "use the IPFS repository of a Kubo in `FOLDER` (such as ~/.ipfs) in place, with its key, blocks, files, pins, network settings and denylists; Kubo must not run on it"}
+func ipfsRepoOption() cli.Flag {
+	return &cli.StringFlag{Name: ipfsRepoFlag, Usage: "adopt the Kubo repository in `DIR` (such as ~/.ipfs) in place, with its key, blocks, MFS, pins, " +
+		"network settings and denylists; stop Kubo first"}
 }
 
-// adopt looks at the repository that the new peer is to use, and returns the settings
-// for it; none: it has a new one.
+// adopt inspects the repository named by --ipfs-repo and returns the settings for using it, or nil
+// if the flag is not set.
 func (p program) adopt(c *cli.Context) (map[string]any, error) {
 	path, dir := c.String(ipfsRepoFlag), c.String("dir")
 	if path == "" {
 		return nil, nil
 	}
-	if err := unsettled(dir, "ipfs.repo"); err != nil {
+	if err := requireNoSettings(dir, "ipfs.repo"); err != nil {
 		return nil, err
 	}
 	adopted, err := daemon.Adopt(c.Context, path, p.lookup)
@@ -40,13 +41,13 @@ func (p program) adopt(c *cli.Context) (map[string]any, error) {
 		fmt.Fprintf(p.out, "  %s = %s\n", key, value)
 	}
 	if _, private := adopted.Settings["ipfs.public"]; !private && !c.Bool("private") {
-		fmt.Fprintln(p.out, "note: the peer is public, as Kubo was: it announces its pins and serves any IPFS node")
+		fmt.Fprintln(p.out, "note: like the Kubo node, the peer is public: it announces its pins and serves any IPFS node")
 	}
 	for _, note := range adopted.Notes {
 		fmt.Fprintln(p.out, "note:", note)
 	}
 	if adopted.Pins > 0 {
-		fmt.Fprintf(p.out, "Its pins (%d) stay. 'cluster-ctl import-pins --from-node' brings them into the cluster when the peer runs.\n", adopted.Pins)
+		fmt.Fprintf(p.out, "Its pins (%d) are kept. When the peer is running, import them with 'cluster-ctl import-pins --from-node'.\n", adopted.Pins)
 	}
 	return adopted.Settings, nil
 }

@@ -21,14 +21,14 @@ import (
 func configCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "config",
-		Usage: "look at the settings",
+		Usage: "Inspect the peer's settings",
 		Subcommands: []*cli.Command{{
 			Name:  "show",
-			Usage: "print every setting with its value and where that comes from",
-			Description: "Asks the peer that runs in the data directory for the settings it uses. If none runs, and with\n" +
-				"--local or --set, it prints what a peer started from this shell would use, and fails if that is invalid.",
-			Flags: []cli.Flag{dirFlag(), setFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "text or json"},
-				&cli.BoolFlag{Name: "local", Usage: "read service.json and this shell's variables instead of asking the running peer"}},
+			Usage: "Print every setting with its value and source",
+			Description: "Shows the settings of the peer that is running in the data directory. If no peer is running, or with --local or " +
+				"--set, shows the settings that a peer started from this shell would use, and fails if they are invalid.",
+			Flags: []cli.Flag{dirFlag(), setFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"},
+				&cli.BoolFlag{Name: "local", Usage: "read service.json and this shell's environment instead of querying the running peer"}},
 			Action: p.showSettings,
 		}},
 	}
@@ -39,7 +39,7 @@ func (p program) showSettings(c *cli.Context) error {
 		return err
 	}
 	if enc := c.String("enc"); enc != "text" && enc != "json" {
-		return fmt.Errorf("--enc %q: it is text or json", enc)
+		return fmt.Errorf("invalid --enc %q; use text or json", enc)
 	}
 	settings, err := p.settingsToShow(c)
 	if err != nil {
@@ -56,7 +56,7 @@ func (p program) showSettings(c *cli.Context) error {
 	table := tabwriter.NewWriter(p.out, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "SETTING\tVALUE\tSOURCE\tVARIABLE")
 	for _, line := range settings.Lines {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", line.Key, written(line.Value), line.Source, config.Variable(line.Key))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", line.Key, formatSetting(line.Value), line.Source, config.Variable(line.Key))
 	}
 	return table.Flush()
 }
@@ -68,27 +68,27 @@ func (p program) settingsToShow(c *cli.Context) (admin.Settings, error) {
 		defer cancel()
 		running, err := admin.AskSettings(ctx, dir)
 		if err == nil {
-			fmt.Fprintf(p.err, "note: these are the settings of the peer that runs in %s; --local shows those of this shell\n", dir)
+			fmt.Fprintf(p.err, "note: showing the settings of the peer running in %s; use --local for those of this shell\n", dir)
 			return running, nil
 		}
 		if c.String("enc") == "text" || !errors.Is(err, os.ErrNotExist) { // a script that reads a stopped peer gets only JSON
-			fmt.Fprintf(p.err, "note: these are the settings of service.json and this shell, not of a running peer: %v\n", err)
+			fmt.Fprintf(p.err, "note: showing the settings from service.json and this shell, not from a running peer: %v\n", err)
 		}
 	}
 	settings, err := p.settings(c)
 	if err != nil {
 		return admin.Settings{}, err
 	}
-	remarks, err := p.checkVariables()
+	warnings, err := p.checkVariables()
 	if err != nil {
-		remarks = append(remarks, strings.Split(err.Error(), "\n")...)
+		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
 	}
-	return admin.Settings{Lines: settings.Lines(), Warnings: append(remarks, settings.Warnings()...)}, nil
+	return admin.Settings{Lines: settings.Lines(), Warnings: append(warnings, settings.Warnings()...)}, nil
 }
 
-// written shows a value as a variable or --set takes it. Lists and maps of a running peer
-// arrive as decoded JSON.
-func written(value any) string {
+// formatSetting formats a value as an environment variable or --set accepts it. Lists and maps from
+// a running peer arrive as decoded JSON.
+func formatSetting(value any) string {
 	var parts []string
 	switch value := value.(type) {
 	case nil:
@@ -96,7 +96,7 @@ func written(value any) string {
 		parts = value
 	case []any:
 		for _, item := range value {
-			parts = append(parts, written(item))
+			parts = append(parts, formatSetting(item))
 		}
 	case map[string]string:
 		parts = pairs(value)
@@ -111,7 +111,7 @@ func written(value any) string {
 func pairs[V any](m map[string]V) []string {
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {
-		out = append(out, key+":"+written(m[key]))
+		out = append(out, key+":"+formatSetting(m[key]))
 	}
 	return out
 }

@@ -22,14 +22,15 @@ const daemonName = "daemon"
 func daemonCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  daemonName,
-		Usage: "run the peer in the foreground",
-		Description: "The HTTP APIs listen at once and answer 503 until the peer is ready. SIGTERM or ^C stops it\n" +
-			"cleanly; a second one at once, which is safe too. Under systemd use Type=notify, and WatchdogSec=\n" +
-			"to have a peer restarted that answers nothing.\n" +
-			"SIGHUP reloads the users, http.allowed_hosts, the files of the TLS certificate and the log's level.\n" +
-			"With --init an empty folder becomes a peer of the deployment whose secret is in CLUSTER_SECRET or the\n" +
-			"file CLUSTER_SECRET_FILE; a folder that holds a peer is left as it is.",
-		Flags: append([]cli.Flag{dirFlag(), setFlag()}, enterFlags()...),
+		Usage: "Run the peer in the foreground",
+		Description: "The HTTP APIs start immediately and return 503 until the peer is ready. SIGTERM or Ctrl-C shuts the peer down " +
+			"gracefully; a second signal exits immediately, which is also safe. SIGHUP reloads http.users, http.allowed_hosts, " +
+			"the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
+			"unresponsive peer.\n\n" +
+			"With --init, an empty data directory is first initialized as a peer of the deployment whose secret is in " +
+			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer is left unchanged.\n\n" +
+			"Example:\n  cluster-service daemon --set log.level=debug",
+		Flags: append([]cli.Flag{dirFlag(), setFlag()}, autoInitFlags()...),
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {
 				return err
@@ -38,7 +39,7 @@ func daemonCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			remarks, err := p.checkVariables()
+			warnings, err := p.checkVariables()
 			if err != nil {
 				return err
 			}
@@ -48,32 +49,32 @@ func daemonCommand(p program) *cli.Command {
 			level := &slog.LevelVar{}
 			level.Set(daemon.ParseLevel(settings.LogLevel))
 			logger := daemon.NewLeveledLogger(level, settings.LogFormat, p.err)
-			for _, text := range remarks {
+			for _, text := range warnings {
 				logger.Warn(text)
 			}
 			p.limitMemory(os.DirFS("/"), logger)
-			defer p.collectLate(1)()
-			own, secret, err := p.folder(c, settings.Config, logger)
+			defer p.tuneGC(1)()
+			dataDir, secret, err := p.openDataDir(c, settings.Config, logger)
 			if err != nil {
 				return err
 			}
-			// 'ipfs diag sys' tells of the disk that this names.
-			if err := os.Setenv("IPFS_PATH", settings.Repository(own.Dir)); err != nil {
+			// 'ipfs diag sys' reports on the disk of IPFS_PATH.
+			if err := os.Setenv("IPFS_PATH", settings.Repository(dataDir.Dir)); err != nil {
 				return err
 			}
 			settings.Config.PeerAddresses = append(slices.Clone(settings.Config.PeerAddresses), joinAddresses(c)...)
-			d, err := daemon.NewRunner(daemon.Options{Folder: own, Config: settings.Config, Deployment: secret, Version: apiVersion(), Logger: logger, LogLevel: level})
+			d, err := daemon.NewRunner(daemon.Options{Folder: dataDir, Config: settings.Config, Deployment: secret, Version: apiVersion(), Logger: logger, LogLevel: level})
 			if err != nil {
 				return err
 			}
-			alive := func(ctx context.Context) error { return admin.AskAlive(ctx, own.Dir) }
+			alive := func(ctx context.Context) error { return admin.AskAlive(ctx, dataDir.Dir) }
 			d.RecordSources(settings)
 			return runNotifying(c.Context, d, alive, hangup, func() { p.reload(c, d) })
 		},
 	}
 }
 
-// reload has a running peer read its settings again.
+// reload reads the settings again and applies them to the running peer.
 func (p program) reload(c *cli.Context, d *daemon.Runner) {
 	settings, err := p.settings(c)
 	d.Reload(func() (config.Config, error) { return settings.Config, err })
@@ -82,30 +83,29 @@ func (p program) reload(c *cli.Context, d *daemon.Runner) {
 	}
 }
 
-// runNotifying runs a peer, tells systemd, where there is one, how it goes, and
-// reloads the settings at each hangup.
+// runNotifying runs the peer, reports its state to systemd if present, and calls reload on each SIGHUP.
 func runNotifying(ctx context.Context, d *daemon.Runner, alive func(context.Context) error, hangup <-chan os.Signal, reload func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	told, reloaded := make(chan error, 1), make(chan struct{})
+	reported, reloaded := make(chan error, 1), make(chan struct{})
 	go func() {
 		watchdog, err := sd.SdWatchdogEnabled(false)
 		n := notifier{ready: d.Ready(), readiness: d.Readiness, alive: alive, watchdog: watchdog,
 			send: func(state string) error { _, err := sd.SdNotify(false, state); return err }}
-		told <- errors.Join(err, n.run(ctx))
+		reported <- errors.Join(err, n.run(ctx))
 	}()
 	go func() {
 		defer close(reloaded)
-		atHangup(ctx, d.Ready(), hangup, reload)
+		reloadOnHangup(ctx, d.Ready(), hangup, reload)
 	}()
 	err := d.Run(ctx)
 	cancel()
 	<-reloaded
-	return errors.Join(err, <-told)
+	return errors.Join(err, <-reported)
 }
 
-// atHangup calls reload at each signal, once the peer is ready.
-func atHangup(ctx context.Context, ready <-chan struct{}, hangup <-chan os.Signal, reload func()) {
+// reloadOnHangup waits until the peer is ready, then calls reload on each signal.
+func reloadOnHangup(ctx context.Context, ready <-chan struct{}, hangup <-chan os.Signal, reload func()) {
 	select {
 	case <-ready:
 	case <-ctx.Done():

@@ -13,7 +13,7 @@ const serviceDir = "/var/lib/holdfast"
 // For the user who owns serviceDir it is that directory, unless ~/.holdfast exists, so that
 // 'sudo -u holdfast cluster-service …' finds the service's peer.
 func defaultDir() string {
-	home, _ := os.UserHomeDir() // without one, the working directory
+	home, _ := os.UserHomeDir() // on error, use the working directory
 	personal := filepath.Join(home, ".holdfast")
 	if _, err := os.Stat(personal); err != nil && os.Geteuid() != 0 && ownedByCaller(serviceDir) {
 		return serviceDir

@@ -15,16 +15,16 @@ import (
 func devCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "dev",
-		Usage: "run several complete peers on this machine, to try things out",
-		Description: "Peer k listens on the loopback, on the default ports + 10·k: REST 9094, IPFS proxy 9095, cluster\n" +
-			"swarm 9096, Pinning Service API 9097, IPFS swarm 4001. Without --dir everything is gone at the end.\n" +
-			"Nothing outside this machine is contacted unless --public is given.",
+		Usage: "Run a local test cluster of several peers in one process",
+		Description: "Peers listen on loopback. The first uses the default ports (REST API 9094, IPFS proxy 9095, cluster swarm 9096, " +
+			"Pinning Service API 9097, IPFS swarm 4001), and each further peer adds 10. Without --dir, all data is deleted on " +
+			"exit. No other machine is contacted unless --public is set.\n\nExample:\n  cluster-service dev --peers 5",
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "peers", Value: 3, Usage: fmt.Sprintf("how many `N`, 1 to %d", dev.MaxPeers)},
-			&cli.StringFlag{Name: "dir", Usage: "keep the peers' data in `FOLDER` and go on from it next time"},
-			&cli.BoolFlag{Name: "json", Usage: "print the addresses as JSON on one line when ready"},
-			&cli.IntFlag{Name: "shift", Usage: "add `N` to every port, if other programs use some of them"},
-			&cli.BoolFlag{Name: "public", Usage: "let the IPFS nodes take part in the public network"},
+			&cli.IntFlag{Name: "peers", Value: 3, Usage: fmt.Sprintf("`NUMBER` of peers, 1 to %d", dev.MaxPeers)},
+			&cli.StringFlag{Name: "dir", Usage: "keep the peers' data in `DIR` and reuse it on the next run"},
+			&cli.BoolFlag{Name: "json", Usage: "when ready, print the addresses as one line of JSON"},
+			&cli.IntFlag{Name: "shift", Usage: "add `N` to every port, to avoid ports that are in use"},
+			&cli.BoolFlag{Name: "public", Usage: "connect the IPFS nodes to the public IPFS network"},
 			&cli.StringFlag{Name: "log", Value: "error", Usage: "log `LEVEL`: debug, info, warn or error"},
 		},
 		Action: p.dev,
@@ -38,7 +38,7 @@ func (p program) dev(c *cli.Context) (err error) {
 	dir := c.String("dir")
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "holdfast-dev-"); err != nil {
-			return fmt.Errorf("make a temporary folder: %w", err)
+			return fmt.Errorf("create temporary directory: %w", err)
 		}
 		defer os.RemoveAll(dir)
 	}
@@ -50,7 +50,7 @@ func (p program) dev(c *cli.Context) (err error) {
 	if !c.Bool("json") {
 		fmt.Fprintf(p.out, "Starting %d peers…\n", c.Int("peers"))
 	}
-	defer p.collectLate(c.Int("peers"))()
+	defer p.tuneGC(c.Int("peers"))()
 	return cluster.Run(c.Context, func(peers []dev.Peer) {
 		if c.Bool("json") {
 			line, err := json.Marshal(map[string]any{"peers": peers})
@@ -59,15 +59,16 @@ func (p program) dev(c *cli.Context) (err error) {
 			}
 			return
 		}
-		p.welcome(peers)
+		p.printDevPeers(peers)
 	})
 }
 
-// welcome says where the peers are and what to try.
-func (p program) welcome(peers []dev.Peer) {
+// printDevPeers prints the peers' addresses and some commands to try.
+func (p program) printDevPeers(peers []dev.Peer) {
 	fmt.Fprintf(p.out, "\nReady. %d peers, one cluster:\n", len(peers))
 	for _, peer := range peers {
-		fmt.Fprintf(p.out, "\n  %s  %s\n    REST API        %s\n    IPFS proxy      %s\n    Pinning Service %s\n    cluster swarm   %s\n    IPFS swarm      %s\n    folder          %s\n",
+		fmt.Fprintf(p.out, "\n  %s  %s\n    REST API        %s\n    IPFS proxy      %s\n    Pinning Service %s\n"+
+			"    cluster swarm   %s\n    IPFS swarm      %s\n    data directory  %s\n",
 			peer.Name, peer.ID, peer.REST, peer.Proxy, peer.Pinsvc, peer.Cluster, peer.Swarm, peer.Dir)
 	}
 	fmt.Fprint(p.out, "\nTry, in another terminal:\n\n")

@@ -1,2 +1,3 @@
-// Cluster-service runs a peer of a Holdfast cluster: an embedded IPFS node, the replicated pinset and the HTTP APIs.
+// Cluster-service runs and administers one peer of a Holdfast cluster: an IPFS node, a replica of
+// the pinset, and the HTTP APIs.
 package main

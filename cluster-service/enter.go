@@ -11,16 +11,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// enterFlags are those of `daemon --init`.
-func enterFlags() []cli.Flag {
+// autoInitFlags returns the flags of `daemon --init`.
+func autoInitFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "init", Usage: "if the folder is empty, first found or join the cluster that --founder and --join say", EnvVars: []string{"CLUSTER_INIT"}},
-		&cli.StringFlag{Name: "founder", Usage: "`NAME` of the peer that founds the cluster when there is none; the others wait for it", EnvVars: []string{"CLUSTER_FOUNDER"}},
-		&cli.StringSliceFlag{Name: "join", Usage: "`ADDRESSES` of the cluster's peers, such as /dns4/peer0/tcp/9096; may be repeated. A peer that has a cluster tries them, too, while it misses members", EnvVars: []string{"CLUSTER_JOIN"}},
+		&cli.BoolFlag{Name: "init", Usage: "if the data directory is empty, first bootstrap or join the cluster given by --founder and --join", EnvVars: []string{"CLUSTER_INIT"}},
+		&cli.StringFlag{Name: "founder", Usage: "`NAME` of the peer that bootstraps the cluster if none exists; the other peers wait for it", EnvVars: []string{"CLUSTER_FOUNDER"}},
+		&cli.StringSliceFlag{Name: "join", Usage: "`ADDRESSES` of cluster peers, such as /dns4/peer0/tcp/9096; repeatable. " +
+			"An existing peer also tries them while members are unreachable", EnvVars: []string{"CLUSTER_JOIN"}},
 	}
 }
 
-// joinAddresses are those of --join, each of which may be several with commas, as they are in
+// joinAddresses returns the addresses of --join. Each value may be a comma-separated list, as in
 // CLUSTER_JOIN.
 func joinAddresses(c *cli.Context) (all []string) {
 	for _, text := range c.StringSlice("join") {
@@ -33,9 +34,9 @@ func joinAddresses(c *cli.Context) (all []string) {
 	return all
 }
 
-// folder returns the files of the peer; with --init it makes them first. The
-// secret is nil without --init.
-func (p program) folder(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Folder, *join.Secret, error) {
+// openDataDir loads the data directory, which --init first initializes if it is empty. The secret
+// is nil without --init.
+func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Folder, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {
 		loaded, err := datadir.Load(dir)

@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// environment has the variables of the process, some of which are settings.
+// environment gives access to the environment variables of the process.
 type environment struct {
 	lookup func(name string) (string, bool)
-	all    func() []string // every NAME=value; nil: none
+	all    func() []string // returns every NAME=value; may be nil
 }
 
-// settings reads file, environment and --set.
+// settings loads service.json, the environment and --set.
 func (e environment) settings(c *cli.Context) (config.Effective, error) {
 	flags, err := config.ParseAssignments(c.StringSlice("set"))
 	if err != nil {
@@ -27,8 +27,8 @@ func (e environment) settings(c *cli.Context) (config.Effective, error) {
 	return datadir.LoadSettings(c.String("dir"), e.lookup, flags)
 }
 
-// checkVariables refuses variables that were meant to protect a peer and do
-// not, and returns remarks on others that change nothing.
+// checkVariables returns an error for unknown variables that look security-related, and warnings
+// for other unknown ones.
 func (e environment) checkVariables() ([]string, error) {
 	if e.all == nil {
 		return nil, nil
@@ -36,8 +36,8 @@ func (e environment) checkVariables() ([]string, error) {
 	return config.CheckEnvironment(e.all())
 }
 
-// deploymentSecret reads it from where the environment says. It is no flag:
-// every user of a machine can read the flags of its processes.
+// deploymentSecret reads the deployment's secret from the environment. It is not a flag, because
+// every user of a machine can read command lines.
 func (e environment) deploymentSecret() (join.Secret, error) {
 	if text, ok := e.lookup("CLUSTER_SECRET"); ok {
 		secret, err := join.ParseSecret(text)
@@ -48,7 +48,8 @@ func (e environment) deploymentSecret() (join.Secret, error) {
 	}
 	path, ok := e.lookup("CLUSTER_SECRET_FILE")
 	if !ok {
-		return join.Secret{}, errors.New("--init needs the secret that the peers of the deployment share: set CLUSTER_SECRET_FILE to its file, or CLUSTER_SECRET; 'cluster-service secret create' makes one")
+		return join.Secret{}, errors.New("--init needs the deployment's shared secret: set CLUSTER_SECRET_FILE or CLUSTER_SECRET; " +
+			"'cluster-service secret create' generates one")
 	}
 	text, err := textfile.ReadFile(path)
 	if err != nil {

@@ -20,18 +20,18 @@ func healthCommand(p program) *cli.Command {
 		defer cancel()
 		return ask(ctx, c.String("dir"))
 	}
-	flags := []cli.Flag{dirFlag(), &cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "how long to wait for an answer"}}
+	flags := []cli.Flag{dirFlag(), &cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "wait at most `DURATION` for a response"}}
 	ready := func(c *cli.Context) error { return ask(c, admin.AskReady) }
 	return &cli.Command{
 		Name:  "health",
-		Usage: "exit with 0 if the peer of the folder runs and can take writes",
-		Description: "Says why, if it cannot: the peer is starting, has no leader, was removed, its disk or its IPFS node does not work.\n" +
-			"\"alive\" is for whoever restarts a peer that hangs: a restart helps against none of these reasons.",
+		Usage: "Check whether the local peer is running and can accept writes",
+		Description: "Exits with 0 if the peer is ready. Otherwise prints the reason: the peer is starting, has no leader, was removed, " +
+			"or its disk or IPFS node has failed. A restart fixes none of these, so use 'health alive' for liveness probes.",
 		Flags:  flags,
 		Action: ready,
 		Subcommands: []*cli.Command{
-			{Name: "ready", Usage: "exit with 0 if the peer can take writes", Flags: flags, Action: ready},
-			{Name: "alive", Usage: "exit with 0 if the peer runs and answers, also while it starts or has no leader", Flags: flags,
+			{Name: "ready", Usage: "Exit with 0 if the peer can accept writes", Flags: flags, Action: ready},
+			{Name: "alive", Usage: "Exit with 0 if the peer responds, even if it is starting or has no leader", Flags: flags,
 				Action: func(c *cli.Context) error { return ask(c, admin.AskAlive) }},
 		},
 	}
@@ -40,7 +40,7 @@ func healthCommand(p program) *cli.Command {
 func versionCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "version",
-		Usage: "print version and commit",
+		Usage: "Print the version and commit",
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {
 				return err

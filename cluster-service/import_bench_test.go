@@ -69,7 +69,7 @@ func benchmarkImport(b *testing.B, varied bool) {
 	file := filepath.Join(dir, "pins.ndjson")
 	exportOf(b, file, varied)
 	none := environment{lookup: func(string) (string, bool) { return "", false }}
-	defer none.collectLate(3)()
+	defer none.tuneGC(3)()
 	cluster, err := dev.New(dev.Options{Peers: 3, Dir: dir, Environment: none.lookup})
 	if err != nil {
 		b.Fatal(err)

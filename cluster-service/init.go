@@ -17,20 +17,21 @@ import (
 func initCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "init",
-		Usage: "make a new peer that begins a cluster of its own",
-		Description: "Writes service.json (settings that differ from the defaults), identity.json (the peer's key)\n" +
-			"and cluster.json (the cluster's secret), readable by you only. An existing peer is never changed.",
+		Usage: "Create the first peer of a new cluster",
+		Description: "Writes service.json (settings that differ from the defaults), identity.json (the peer's key) and cluster.json " +
+			"(the cluster secret) to the data directory, readable only by you. An existing peer is never changed.\n\n" +
+			"Example:\n  cluster-service init --peername peer0 --private",
 		Flags: []cli.Flag{
 			dirFlag(),
-			&cli.StringFlag{Name: "peername", Usage: "`NAME` of the peer, for people; default: the host's name"},
-			&cli.BoolFlag{Name: "private", Usage: "keep the IPFS node out of the public network: it talks to the cluster's own nodes only"},
-			fromIPFSCluster(), ipfsRepo(), nodeElsewhere(),
+			&cli.StringFlag{Name: "peername", Usage: "display `NAME` of the peer (default: the host name)"},
+			&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
+			migrateOption(), ipfsRepoOption(), nodeOption(),
 		},
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {
 				return err
 			}
-			taken, err := p.takeOver(c)
+			migrated, err := p.migrate(c)
 			if err != nil {
 				return err
 			}
@@ -38,14 +39,14 @@ func initCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			if err := writeSettings(c, taken.Settings); err != nil {
+			if err := writeSettings(c, migrated.Settings); err != nil {
 				return err
 			}
-			if err := p.tellTaken(c, taken); err != nil {
+			if err := p.printMigration(c, migrated); err != nil {
 				return err
 			}
-			if settings, err := p.settings(c); err == nil { // else the daemon says why
-				p.tellCramped(c, settings.Config)
+			if settings, err := p.settings(c); err == nil { // otherwise the daemon reports the error
+				p.warnSmallDisks(c, settings.Config)
 			}
 			fmt.Fprintf(p.out, "peer %s\nin   %s\n\nStart it with: cluster-service daemon%s\n", founded.Identity.ID, founded.Dir, dirHint(c))
 			return nil
@@ -53,32 +54,31 @@ func initCommand(p program) *cli.Command {
 	}
 }
 
-// tellCramped warns of disks that are too small for the new peer, which would start and take nothing.
-func (p program) tellCramped(c *cli.Context, settings config.Config) {
+// warnSmallDisks warns about disks so small that the new peer would start but accept no pins.
+func (p program) warnSmallDisks(c *cli.Context, settings config.Config) {
 	for _, text := range daemon.Cramped(settings, c.String("dir")) {
 		fmt.Fprintln(p.err, "warning:", text)
 	}
 }
 
-// writeSettings writes service.json from what was taken over and the flags,
-// unless there is one.
-func writeSettings(c *cli.Context, taken map[string]any) error {
+// writeSettings creates service.json from the migrated settings and the flags, unless the file exists.
+func writeSettings(c *cli.Context, migrated map[string]any) error {
 	dir := c.String("dir")
 	if _, err := os.Stat(filepath.Join(dir, datadir.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	settings := map[string]any{}
-	maps.Copy(settings, taken)
+	maps.Copy(settings, migrated)
 	if name := c.String("peername"); name != "" {
 		settings["peername"] = name
 	}
 	if c.Bool("private") {
-		settings["ipfs.public"] = false // it listens all the same: the nodes of other machines' peers dial it
+		settings["ipfs.public"] = false // the swarm still listens, for the nodes of other peers
 	}
 	return datadir.WriteSettings(dir, settings)
 }
 
-// dirHint repeats --dir in a command that is suggested.
+// dirHint returns the --dir flag to append to a suggested command, if it was set.
 func dirHint(c *cli.Context) string {
 	if !c.IsSet("dir") {
 		return ""

@@ -15,26 +15,27 @@ import (
 func joinCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:      "join",
-		Usage:     "make this machine a peer of an existing cluster",
+		Usage:     "Create a peer and join it to an existing cluster",
 		ArgsUsage: "TOKEN",
-		Description: "The token comes from 'cluster-service token create' on a peer of the cluster; '-' reads it from\n" +
-			"standard input. Both machines must reach each other's cluster.listen address (port 9096), which is on\n" +
-			"the loopback until you set it: CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096. Start the peer afterwards.",
+		Description: "Get TOKEN by running 'cluster-service token create' on a peer of the cluster; - reads it from standard input. " +
+			"Afterwards start the peer with 'cluster-service daemon'.\n\n" +
+			"Both machines must be able to reach each other's cluster.listen address (port 9096), which is loopback by default.\n\n" +
+			"Example:\n  export CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096\n  cluster-service join TOKEN",
 		Flags: []cli.Flag{
 			dirFlag(), setFlag(),
-			&cli.StringFlag{Name: "peername", Usage: "`NAME` of the peer, for people; default: the host's name"},
-			&cli.BoolFlag{Name: "private", Usage: "keep the IPFS node out of the public network: it talks to the cluster's own nodes only"},
-			fromIPFSCluster(), ipfsRepo(), nodeElsewhere(),
+			&cli.StringFlag{Name: "peername", Usage: "display `NAME` of the peer (default: the host name)"},
+			&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
+			migrateOption(), ipfsRepoOption(), nodeOption(),
 		},
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
-				return errors.New("give one join token, from 'cluster-service token create' on a peer of the cluster")
+				return errors.New("expected one join token; run 'cluster-service token create' on a peer of the cluster to get one")
 			}
 			text := c.Args().First()
 			if text == "-" {
 				data, err := io.ReadAll(io.LimitReader(p.in, 1<<20))
 				if err != nil {
-					return fmt.Errorf("read the token: %w", err)
+					return fmt.Errorf("read token: %w", err)
 				}
 				text = string(data)
 			}
@@ -52,7 +53,7 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err := datadir.MayJoin(dir); err != nil {
 		return err
 	}
-	taken, err := p.takeOver(c)
+	migrated, err := p.migrate(c)
 	if err != nil {
 		return err
 	}
@@ -60,10 +61,10 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err != nil {
 		return err
 	}
-	if err := writeSettings(c, taken.Settings); err != nil {
+	if err := writeSettings(c, migrated.Settings); err != nil {
 		return err
 	}
-	if err := p.tellTaken(c, taken); err != nil {
+	if err := p.printMigration(c, migrated); err != nil {
 		return err
 	}
 	settings, err := p.settings(c)
@@ -73,7 +74,7 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err := join.ByToken(c.Context, dir, token, identity, settings.Config, apiVersion()); err != nil {
 		return err
 	}
-	p.tellCramped(c, settings.Config)
+	p.warnSmallDisks(c, settings.Config)
 	fmt.Fprintf(p.out, "peer %s admitted to cluster %s\n\nStart it with: cluster-service daemon%s\n", identity.ID, token.ClusterID, dirHint(c))
 	return nil
 }

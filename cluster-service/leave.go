@@ -18,18 +18,18 @@ import (
 func leaveCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "leave",
-		Usage: "have the running peer give its pins to others and leave the cluster",
-		Description: "Returns when others have all that the peer holds, and it is a member no more: stop it then. It goes on when\n" +
-			"it is asked again. Refused when pins would find no other place, or the other voters could decide nothing.\n" +
-			"'cluster-ctl peers drain --cancel' on any peer ends it.\n" +
-			"With --if-scaled-down it is what a pod of Kubernetes does before it stops: nothing, unless its StatefulSet was\n" +
-			"scaled down. Then it waits for as long as it takes, also where it is refused, for the pod is stopped afterwards\n" +
-			"in any case. It asks Kubernetes with the variables POD_NAME, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.",
+		Usage: "Drain the running peer and remove it from the cluster",
+		Description: "Returns when other peers have all of this peer's pins and it is no longer a member; then stop the peer. If the " +
+			"command is interrupted, run it again. Fails if the other peers cannot take the pins or the remaining voters would " +
+			"have no quorum. To cancel, run 'cluster-ctl peers drain --cancel' on any peer.\n\n" +
+			"--if-scaled-down is for a Kubernetes preStop hook: the command does nothing unless the pod's StatefulSet was scaled " +
+			"down. In that case it keeps waiting even if the drain is refused, because the pod stops as soon as the hook returns. " +
+			"It needs the variables POD_NAME, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.",
 		Flags: []cli.Flag{
 			dirFlag(),
-			&cli.DurationFlag{Name: "timeout", Usage: "how much `TIME` to wait (0: for ever); the peer goes on giving its pins away"},
-			&cli.BoolFlag{Name: "if-scaled-down", Usage: "stay unless this is a pod whose StatefulSet was scaled down"},
-			&cli.StringFlag{Name: "service-account", Usage: "`FOLDER` of the pod's token, namespace and ca.crt", Value: kube.Account},
+			&cli.DurationFlag{Name: "timeout", Usage: "stop waiting after `DURATION` (0: no limit); the drain continues"},
+			&cli.BoolFlag{Name: "if-scaled-down", Usage: "leave only if this is a Kubernetes pod whose StatefulSet was scaled down"},
+			&cli.StringFlag{Name: "service-account", Usage: "`DIR` with the pod's token, namespace and ca.crt", Value: kube.Account},
 		},
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {
@@ -44,7 +44,7 @@ func leaveCommand(p program) *cli.Command {
 	}
 }
 
-// pod is the one that this process runs in.
+// pod describes the Kubernetes pod that this process runs in.
 func (e environment) pod(account string) *kube.Pod {
 	name, _ := e.lookup("POD_NAME")
 	out := &kube.Pod{Name: name, Account: account}
@@ -62,7 +62,7 @@ func (p program) leave(c *cli.Context, in *kube.Pod) error {
 		defer cancel()
 		ctx = limited
 	}
-	show, last, told, at := p.progress("others do not have"), api.Drain{}, "", time.Time{}
+	show, last, reported, at := p.progress("left to move:"), api.Drain{}, "", time.Time{}
 	stays, err := admin.AskLeave(ctx, c.String("dir"), in, func(now api.Drain) {
 		for _, text := range now.Warnings {
 			fmt.Fprintln(p.err, "warning:", text)
@@ -71,25 +71,26 @@ func (p program) leave(c *cli.Context, in *kube.Pod) error {
 		show(now.PinsLeft, false)
 		var waits strings.Builder
 		for _, problem := range now.Problems {
-			fmt.Fprintln(&waits, "it waits:", problem)
+			fmt.Fprintln(&waits, "waiting for:", problem)
 		}
-		if text := waits.String(); text != "" && text != told && time.Since(at) >= time.Minute { // large pins take their time
-			told, at = text, time.Now()
+		if text := waits.String(); text != "" && text != reported && time.Since(at) >= time.Minute { // at most once a minute: large pins are slow
+			reported, at = text, time.Now()
 			fmt.Fprint(p.err, text)
 		}
 	})
 	show(last.PinsLeft, true)
-	switch over := errors.Is(err, context.DeadlineExceeded) && c.Context.Err() == nil; {
-	case over && last.Draining:
-		return fmt.Errorf("the peer has not left its cluster within %s: others do not have %d of its pins yet. It goes on giving them away; ask again", c.Duration("timeout"), last.PinsLeft)
-	case over:
-		return fmt.Errorf("the peer has not begun to leave its cluster within %s; ask again", c.Duration("timeout"))
+	switch timedOut := errors.Is(err, context.DeadlineExceeded) && c.Context.Err() == nil; {
+	case timedOut && last.Draining:
+		return fmt.Errorf("the peer has not left the cluster within %s: %d of its pins still have to move; "+
+			"the drain continues, so run the command again", c.Duration("timeout"), last.PinsLeft)
+	case timedOut:
+		return fmt.Errorf("the peer has not started to leave the cluster within %s; run the command again", c.Duration("timeout"))
 	case err != nil:
 		return err
 	case stays != "":
 		_, err = fmt.Fprintln(p.out, "this peer stays in its cluster:", stays)
 	default:
-		_, err = fmt.Fprintln(p.out, "this peer has left its cluster, and others have all that it held. Stop it now")
+		_, err = fmt.Fprintln(p.out, "this peer has left its cluster, and other peers have all its pins. Stop it now")
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A second signal ends the process at once: the first has asked nicely.
+	// Restore the default handlers, so that a second signal ends the process immediately.
 	context.AfterFunc(ctx, stop)
 	p := program{streams{os.Stdin, os.Stdout, os.Stderr}, environment{os.LookupEnv, os.Environ}}
 	if err := p.run(ctx, os.Args); err != nil {

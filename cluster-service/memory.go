@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/heaptuner"
 )
 
-// limitMemory makes Go's runtime keep within the memory limit of the container
-// or service, unless GOMEMLIMIT says something already. A tenth is left for
-// what the runtime does not count.
+// limitMemory sets Go's memory limit to 90% of the cgroup's, unless GOMEMLIMIT is set. The rest is
+// for memory that the runtime does not count.
 func (e environment) limitMemory(root fs.FS, logger *slog.Logger) {
 	if _, given := e.lookup("GOMEMLIMIT"); given {
 		return
@@ -23,21 +22,19 @@ func (e environment) limitMemory(root fs.FS, logger *slog.Logger) {
 		return
 	}
 	debug.SetMemoryLimit(limit / 10 * 9)
-	logger.Info("keeping within the memory limit", "bytes", limit)
+	logger.Info("limiting memory to the cgroup limit", "bytes", limit)
 }
 
-// collectLate paces the garbage collections of a process of so many peers, unless
-// GOGC says something already.
-func (e environment) collectLate(peers int) (stop func()) {
+// tuneGC paces Go's garbage collector for a process with the given number of peers, unless GOGC is set.
+func (e environment) tuneGC(peers int) (stop func()) {
 	if _, given := e.lookup("GOGC"); given {
 		return func() {}
 	}
 	return heaptuner.Room(uint64(peers) * heaptuner.Peer)
 }
 
-// cgroupMemory is the limit, in bytes, of the control group of this process:
-// its own, as systemd sets it, or that which it sees as the root, as container
-// engines do. It reports false for none.
+// cgroupMemory returns the memory limit of this process in bytes, and whether there is one. It
+// checks the process's own cgroup (systemd), then the root cgroup (containers).
 func cgroupMemory(root fs.FS) (int64, bool) {
 	for _, file := range []string{
 		path.Join("sys/fs/cgroup", ownCgroup(root), "memory.max"), // version 2
@@ -56,15 +53,15 @@ func cgroupMemory(root fs.FS) (int64, bool) {
 	return 0, false
 }
 
-// ownCgroup is the path of this process's control group of version 2.
+// ownCgroup returns the cgroup v2 path of this process.
 func ownCgroup(root fs.FS) string {
 	data, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err != nil {
 		return ""
 	}
 	for line := range strings.Lines(string(data)) {
-		if own, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok {
-			return own
+		if dataDir, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok {
+			return dataDir
 		}
 	}
 	return ""

@@ -13,20 +13,21 @@ import (
 func mountCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:      "mount",
-		Usage:     "have the running peer mount its content in the file system, by FUSE",
+		Usage:     "Mount the running peer's content as a file system (FUSE)",
 		ArgsUsage: "[FOLDER]",
-		Description: "Makes three folders in FOLDER, which must be empty or not there: 'ipfs' has all content by its CID, 'ipns' leads\n" +
-			"from names to content, and 'mfs' is the tree of files of 'ipfs files', to be read and written. Without FOLDER it is\n" +
-			"that of the setting ipfs.mount, or /, as with 'ipfs mount'. It lasts until 'unmount' or the peer's end; with\n" +
-			"ipfs.mount the peer does it at every start. The peer's user alone can use it, unless ipfs.mount_allow_other is set.",
-		Flags: []cli.Flag{dirFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "text or json"}},
+		Description: "Creates three directories in DIR, which must be empty or not exist: 'ipfs' (content by CID), 'ipns' (content by " +
+			"name) and 'mfs' (the writable file tree of 'ipfs files'). DIR defaults to the setting ipfs.mount, or to / as with " +
+			"'ipfs mount'.\n\n" +
+			"The mount lasts until 'cluster-service unmount' or until the peer stops; set ipfs.mount to mount at every start. " +
+			"Only the peer's user has access, unless ipfs.mount_allow_other is set.\n\nExample:\n  cluster-service mount /mnt/cluster",
+		Flags: []cli.Flag{dirFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"}},
 		Action: func(c *cli.Context) error {
 			enc, at := c.String("enc"), c.Args().First()
 			switch {
 			case c.Args().Len() > 1:
-				return fmt.Errorf("%s takes one folder, got %q as well", c.Command.Name, c.Args().Get(1))
+				return fmt.Errorf("%s takes one directory, got the extra argument %q", c.Command.Name, c.Args().Get(1))
 			case enc != "text" && enc != "json":
-				return fmt.Errorf("--enc %q: it is text or json", enc)
+				return fmt.Errorf("invalid --enc %q; use text or json", enc)
 			case at != "":
 				var err error
 				if at, err = filepath.Abs(at); err != nil {
@@ -49,8 +50,8 @@ func mountCommand(p program) *cli.Command {
 func unmountCommand(program) *cli.Command {
 	return &cli.Command{
 		Name:        "unmount",
-		Usage:       "have the running peer unmount its content",
-		Description: "Whoever still uses it gets errors from then on.",
+		Usage:       "Unmount the running peer's file system",
+		Description: "Programs that still use the mount get errors.",
 		Flags:       []cli.Flag{dirFlag()},
 		Action: func(c *cli.Context) error {
 			if err := noArguments(c); err != nil {

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// statusInterval is how often systemd is told how the peer is.
+// statusInterval is how often the status is sent to systemd.
 const statusInterval = 10 * time.Second
 
-// notifier tells systemd how a peer is. That it serves is "ready" to systemd:
-// whether it can take writes depends on other machines, too, and is its status.
+// notifier reports the peer's state to systemd. READY=1 means that the peer is serving. Whether it
+// can accept writes also depends on other machines, so that is reported as STATUS.
 type notifier struct {
-	ready     <-chan struct{} // closed when the peer serves
+	ready     <-chan struct{} // closed when the peer is serving
 	readiness func(context.Context) api.Readiness
-	alive     func(context.Context) error // asks the peer as a stranger would
-	watchdog  time.Duration               // a peer that is silent for so long is killed; 0: none is
+	alive     func(context.Context) error // probes the peer through its admin socket
+	watchdog  time.Duration               // systemd's watchdog timeout; 0: disabled
 	send      func(state string) error
 }
 
-// run tells until ctx ends.
+// run sends notifications until ctx is cancelled.
 func (n notifier) run(ctx context.Context) error {
 	if err := n.serve(ctx); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (n notifier) serve(ctx context.Context) error {
 	defer ticker.Stop()
 	ready := n.ready
 	for {
-		if err := n.tell(ctx, ready == nil); err != nil {
+		if err := n.report(ctx, ready == nil); err != nil {
 			return err
 		}
 		select {
@@ -55,8 +55,8 @@ func (n notifier) serve(ctx context.Context) error {
 	}
 }
 
-// tell sends the status, and feeds the watchdog if the peer answers.
-func (n notifier) tell(ctx context.Context, served bool) error {
+// report sends the status, and pings the watchdog if the peer responds.
+func (n notifier) report(ctx context.Context, served bool) error {
 	status := "ready"
 	if err := n.readiness(ctx).Err(); err != nil {
 		status = err.Error()
@@ -67,7 +67,7 @@ func (n notifier) tell(ctx context.Context, served bool) error {
 	bounded, cancel := context.WithTimeout(ctx, n.watchdog/4)
 	defer cancel()
 	if n.alive(bounded) != nil {
-		return nil // once more before the watchdog's time is over, and then it is right
+		return nil // skip this ping; the watchdog fires only if later probes fail too
 	}
 	return n.send(sd.SdNotifyWatchdog)
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// writeOutput writes what a user names, as backup.WriteFile does. What is there and is no
-// file, such as /dev/null or a pipe, is written to: to put a file in its place would harm
-// the whole machine. A link stays, and the file that it leads to is replaced.
+// writeOutput writes a file atomically, as backup.WriteFile does. An existing special file, such as
+// /dev/null or a pipe, is written to directly, because replacing it could break the machine. For a
+// symlink, the target is replaced.
 func writeOutput(path string, write func(io.Writer) error) error {
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().IsRegular() {

@@ -24,7 +24,7 @@ func TestFlagsMayFollowArguments(t *testing.T) {
 		"s state hsah --dir d":                       "s state -- hsah --dir d",
 		"s":                                          "s",
 	} {
-		if got := strings.Join(cliutil.Arrange(program{}.app(), strings.Fields(in)), " "); got != want {
+		if got := strings.Join(cliutil.ReorderArgs(program{}.app(), strings.Fields(in)), " "); got != want {
 			t.Errorf("%s: got %s, want %s", in, got, want)
 		}
 	}
@@ -51,7 +51,7 @@ func TestWrongCommandLines(t *testing.T) {
 
 // Where nobody can answer, as in a script, the question says how to do without.
 func TestQuestionWithoutAnswer(t *testing.T) {
-	for answer, want := range map[string]string{"": "nothing was changed, for nobody answered; give --yes if it is meant", "\n": "nothing was changed", "y\n": ""} {
+	for answer, want := range map[string]string{"": "nothing was changed: the prompt got no answer; use --yes to confirm", "\n": "nothing was changed", "y\n": ""} {
 		var asked strings.Builder
 		err := streams{in: strings.NewReader(answer), err: &asked}.confirm("Continue? ", false)
 		if got := fmt.Sprint(err); err == nil && want != "" || err != nil && got != want || !strings.HasPrefix(asked.String(), "Continue? ") {
@@ -100,7 +100,7 @@ func TestPrivateNodesCanBeReached(t *testing.T) {
 func TestJoinAddresses(t *testing.T) {
 	want := []string{"/dns4/a/tcp/1", "/dns4/b/tcp/1", "/dns4/c/tcp/1"}
 	app := program{}.app()
-	app.Commands = []*cli.Command{{Name: "daemon", Flags: enterFlags(), Action: func(c *cli.Context) error {
+	app.Commands = []*cli.Command{{Name: "daemon", Flags: autoInitFlags(), Action: func(c *cli.Context) error {
 		if got := joinAddresses(c); !slices.Equal(got, want) {
 			t.Errorf("got %q", got)
 		}

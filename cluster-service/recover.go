@@ -12,29 +12,30 @@ import (
 func recoverCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
-		Usage: "go on with this peer alone when the majority of the voters is lost for good",
-		Description: "Works on the files of a stopped peer. Every pin stays. All other members are removed: their pins get other\n" +
-			"holders, and they have to join again with a new folder. What only they knew is lost, so take the survivor\n" +
-			"that is furthest ('cluster-service state hash' tells the index). Never do it while the others could come\n" +
-			"back by themselves: then there would be two clusters.",
+		Usage: "Restart the cluster from this peer after permanently losing quorum",
+		Description: "Run this on a stopped peer. It becomes the only member and keeps its pinset. All other members are removed: their " +
+			"pins are reallocated, and they must join again with a new data directory.\n\n" +
+			"Writes that only the removed members had are lost, so choose the surviving peer with the highest log index " +
+			"('cluster-service state hash' prints it). Never run this if the other peers could come back: there would be two " +
+			"clusters.\n\nExample:\n  cluster-service recover --force-new-cluster",
 		Flags: []cli.Flag{
 			dirFlag(),
-			&cli.BoolFlag{Name: "force-new-cluster", Usage: "make this peer the only member"},
-			&cli.BoolFlag{Name: "yes", Usage: "do not ask"},
+			&cli.BoolFlag{Name: "force-new-cluster", Usage: "make this peer the only member (required)"},
+			&cli.BoolFlag{Name: "yes", Usage: "do not prompt for confirmation"},
 		},
 		Action: func(c *cli.Context) (err error) {
 			if err := noArguments(c); err != nil {
 				return err
 			}
 			if !c.Bool("force-new-cluster") {
-				return errors.New("say --force-new-cluster; it is the only way to recover so far, and 'cluster-service recover --help' tells what it costs")
+				return errors.New("--force-new-cluster is required; read 'cluster-service recover --help' for the consequences")
 			}
 			r, err := admin.OpenRecovery(c.String("dir"))
 			if err != nil {
 				return err
 			}
 			defer func() { err = errors.Join(err, r.Close()) }()
-			p.tell(r)
+			p.printRecoveryPlan(r)
 			if !c.Bool("yes") {
 				if err := p.confirm("Continue? [y/N] ", false); err != nil {
 					return err
@@ -50,11 +51,12 @@ func recoverCommand(p program) *cli.Command {
 	}
 }
 
-// tell says what will happen.
-func (p program) tell(r *admin.Recovery) {
-	fmt.Fprintf(p.err, "Peer %s shall go on alone, with at least %d pins.\n", r.Folder.Identity.ID, r.Pins)
+// printRecoveryPlan prints what the recovery will do.
+func (p program) printRecoveryPlan(r *admin.Recovery) {
+	fmt.Fprintf(p.err, "Peer %s will become the only member, with at least %d pins.\n", r.Folder.Identity.ID, r.Pins)
 	for _, m := range r.Lost {
 		fmt.Fprintf(p.err, "  removed: %s (%s)\n", m.ID, m.Name)
 	}
-	fmt.Fprintln(p.err, "The removed peers must never start again with their folders; they join as new ones.\nWrites that only they knew are lost.")
+	fmt.Fprintln(p.err, "Never start the removed peers again with their data directories; join them as new peers.\n"+
+		"Writes that only they had are lost.")
 }

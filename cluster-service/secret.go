@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Names of the files of a deployment's secrets.
+// File names of a deployment's secrets.
 const (
 	secretFile = "cluster_secret" // 64 hexadecimal digits
 	usersFile  = "http_users"     // admin:PASSWORD
@@ -23,15 +23,15 @@ const (
 const defaultSecrets = "/run/secrets"
 
 func secretCommand(p program) *cli.Command {
-	dir := &cli.StringFlag{Name: "secrets", Value: defaultSecrets, Usage: "`FOLDER` of the deployment's secrets"}
+	dir := &cli.StringFlag{Name: "secrets", Value: defaultSecrets, Usage: "`DIR` that holds the deployment's secrets"}
 	return &cli.Command{
 		Name:  "secret",
-		Usage: "make and show what the peers of one deployment share",
+		Usage: "Create and show the shared secrets of a deployment",
 		Subcommands: []*cli.Command{{
 			Name:  "create",
-			Usage: "make the secrets of a deployment that are missing",
-			Description: secretFile + " admits peers to the cluster (CLUSTER_SECRET_FILE of 'daemon --init'); " + usersFile + " is for\n" +
-				"the HTTP APIs (CLUSTER_HTTP_USERS_FILE). Files that exist are never changed.",
+			Usage: "Generate the deployment's missing secrets",
+			Description: secretFile + " admits peers to the cluster (CLUSTER_SECRET_FILE for 'daemon --init'). " + usersFile + " holds " +
+				"a user and password for the HTTP APIs (CLUSTER_HTTP_USERS_FILE). Existing files are never changed.",
 			Flags: []cli.Flag{dir},
 			Action: func(c *cli.Context) error {
 				if err := noArguments(c); err != nil {
@@ -41,13 +41,13 @@ func secretCommand(p program) *cli.Command {
 			},
 		}, {
 			Name:      "show",
-			Usage:     "print one of them",
+			Usage:     "Print one secret",
 			ArgsUsage: secretFile + "|" + usersFile,
 			Flags:     []cli.Flag{dir},
 			Action: func(c *cli.Context) error {
 				name := c.Args().First()
 				if c.NArg() != 1 || name != secretFile && name != usersFile {
-					return fmt.Errorf("give the name of one secret: %s or %s", secretFile, usersFile)
+					return fmt.Errorf("expected the name of one secret: %s or %s", secretFile, usersFile)
 				}
 				data, err := os.ReadFile(filepath.Join(c.String("secrets"), name))
 				if err != nil {
@@ -69,10 +69,10 @@ func (p program) createSecrets(dir string) error {
 	} {
 		made, err := atomicfile.CreatePrivate(filepath.Join(dir, secret.name), []byte(secret.text+"\n"))
 		if err != nil {
-			return fmt.Errorf("make the secret %s: %w", secret.name, err)
+			return fmt.Errorf("create secret %s: %w", secret.name, err)
 		}
 		if made {
-			fmt.Fprintf(p.out, "made %s\n", filepath.Join(dir, secret.name))
+			fmt.Fprintf(p.out, "created %s\n", filepath.Join(dir, secret.name))
 		}
 	}
 	return nil

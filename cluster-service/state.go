@@ -17,38 +17,40 @@ import (
 func stateCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:  "state",
-		Usage: "back up, restore and check the pinset",
-		Description: "Works with the peer of the folder while it runs, and on its files while it does not.\n" +
-			"The files hold one pin a line, as those of ipfs-cluster-service do: either program reads the other's.",
+		Usage: "Export, import and check the pinset",
+		Description: "These commands use the peer if it is running, and its data directory otherwise.\n\n" +
+			"An export has one pin per line and is compatible with ipfs-cluster-service in both directions.",
 		Subcommands: []*cli.Command{{
-			Name:        "export",
-			Usage:       "write every pin as a line of JSON",
-			Description: "All pins are of one moment. A file appears whole or not at all; one whose name ends in .gz is compressed.",
+			Name:  "export",
+			Usage: "Export the pinset as one JSON object per line",
+			Description: "The export is a consistent snapshot. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
+				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
-				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "`FILE` to write; - is standard output"}},
-			Action: p.onPinset(opened.export),
+				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"}},
+			Action: p.withPinset(pinsetRun.export),
 		}, stateImportCommand(p), {
-			Name:        "check",
-			Usage:       "compare indexes and counters with the pins, and read log and snapshots of a stopped peer",
-			Description: "The exit code is 1 when something is wrong.",
-			Flags:       []cli.Flag{dirFlag(), setFlag(), encFlag()},
-			Action:      p.onPinset(opened.check),
+			Name:  "check",
+			Usage: "Check the pinset database for corruption",
+			Description: "Compares the indexes and counters with the pins. On a stopped peer, also reads the Raft log and snapshots. " +
+				"The exit code is 1 if a problem is found.",
+			Flags:  []cli.Flag{dirFlag(), setFlag(), encFlag()},
+			Action: p.withPinset(pinsetRun.check),
 		}, {
 			Name:        "hash",
-			Usage:       "print a hash of the pinset and the log index that it is of",
+			Usage:       "Print the hash of the pinset and its log index",
 			Description: "Peers of one cluster at the same index have the same hash.",
 			Flags:       []cli.Flag{dirFlag(), setFlag(), encFlag()},
-			Action:      p.onPinset(opened.hash),
+			Action:      p.withPinset(pinsetRun.hash),
 		}},
 	}
 }
 
 func encFlag() *cli.StringFlag {
-	return &cli.StringFlag{Name: "enc", Value: "text", Usage: "text or json"}
+	return &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"}
 }
 
-// pinset opens the pinset of the folder.
-func (p program) pinset(c *cli.Context) (admin.Pinset, error) {
+// openPinset opens the pinset of the data directory, through the peer if it is running.
+func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 	settings, err := p.settings(c)
 	if err != nil {
 		return nil, err
@@ -60,28 +62,28 @@ func (p program) pinset(c *cli.Context) (admin.Pinset, error) {
 	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion})
 }
 
-// onPinset opens the pinset for a command that takes no arguments.
-func (p program) onPinset(do func(opened, *cli.Context) error) cli.ActionFunc {
+// withPinset returns an action that opens the pinset and calls do.
+func (p program) withPinset(do func(pinsetRun, *cli.Context) error) cli.ActionFunc {
 	return func(c *cli.Context) (err error) {
 		if err := noArguments(c); err != nil {
 			return err
 		}
-		pinset, err := p.pinset(c)
+		pinset, err := p.openPinset(c)
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, pinset.Close()) }()
-		return do(opened{p.streams, pinset}, c)
+		return do(pinsetRun{p.streams, pinset}, c)
 	}
 }
 
-// opened is a pinset that a command works on.
-type opened struct {
+// pinsetRun is one run of a command on an open pinset.
+type pinsetRun struct {
 	streams
 	pinset admin.Pinset
 }
 
-func (o opened) export(c *cli.Context) error {
+func (o pinsetRun) export(c *cli.Context) error {
 	var index, pins uint64
 	var notes []string
 	show := o.progress("exported")
@@ -93,7 +95,7 @@ func (o opened) export(c *cli.Context) error {
 		})
 		pins = w.Pins
 		if err != nil {
-			return err // the export must not look whole
+			return err // omit the end marker, so that the export does not look complete
 		}
 		return w.End()
 	}
@@ -115,31 +117,32 @@ func (o opened) export(c *cli.Context) error {
 	return nil
 }
 
-func (o opened) check(c *cli.Context) error {
+func (o pinsetRun) check(c *cli.Context) error {
 	answer, err := o.pinset.Check(c.Context)
 	if err != nil {
 		return err
 	}
 	text := fmt.Sprintf("%d pins checked at index %d\n", answer.Checked, answer.Index)
 	for _, problem := range answer.Problems {
-		text += "wrong: " + problem + "\n"
+		text += "problem: " + problem + "\n"
 	}
 	for _, note := range answer.Notes {
 		text += "note: " + note + "\n"
 	}
-	if err := o.answer(c, answer, text); err != nil {
+	if err := o.printResult(c, answer, text); err != nil {
 		return err
 	}
 	if n := uint64(len(answer.Problems)) + answer.More; n > 0 {
-		return fmt.Errorf("%d problems found; do not go on with this peer: remove it from its cluster with 'cluster-ctl peers rm' and join again with a new folder (docs/operations/backup.md)", n)
+		return fmt.Errorf("%d problems found; do not keep using this peer: remove it with 'cluster-ctl peers rm' "+
+			"and join again with a new data directory (docs/operations/recovery.md)", n)
 	}
 	return nil
 }
 
-func (o opened) hash(c *cli.Context) error {
+func (o pinsetRun) hash(c *cli.Context) error {
 	answer, err := o.pinset.Hash(c.Context)
 	if err != nil {
 		return err
 	}
-	return o.answer(c, answer, fmt.Sprintf("%s at index %d\n", answer.Hash, answer.Index))
+	return o.printResult(c, answer, fmt.Sprintf("%s at index %d\n", answer.Hash, answer.Index))
 }

@@ -24,34 +24,34 @@ import (
 )
 
 const (
-	importBatch   = 5000    // pins: some chunks of a bulk write
-	importBytes   = 8 << 20 // about, of a batch
-	importAtOnce  = 3       // batches: one is read by the peer while others are on their way to the leader
-	importRetries = 5       // of a batch in which pins failed that may succeed yet
+	importBatch       = 5000    // pins per batch: several chunks of a bulk write
+	importBytes       = 8 << 20 // approximate size limit of a batch
+	importConcurrency = 3       // batches in flight: the peer reads one while others go to the leader
+	importRetries     = 5       // attempts for a batch with transient failures
 )
 
 func stateImportCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:      "import",
-		Usage:     "store the pins of an export",
+		Usage:     "Import pins from an export or a list of CIDs",
 		ArgsUsage: "FILE",
-		Description: "FILE is an export of this program or of ipfs-cluster-service, or a list of CIDs in any form that\n" +
-			"'cluster-ctl pin add --from' reads, compressed or not; - is standard input.\n" +
-			"The whole input is read and checked before anything is changed. A pin that is there already keeps its\n" +
-			"holders and gets the options of its JSON object; other lists leave it unchanged. The same command finishes an\n" +
-			"interrupted import. Peers that the file names and the cluster does not have are replaced by others.\n" +
-			"A running peer imports into its whole cluster. A stopped one can import only while it is alone: a new one\n" +
-			"that 'init' made, or the only peer of its cluster.",
+		Description: "FILE is an export of cluster-service or ipfs-cluster-service, or a list in any format that 'cluster-ctl pin add " +
+			"--from' reads. It may be gzipped; - reads standard input. The entire input is validated before anything is changed. " +
+			"To resume an interrupted import, run the command again.\n\n" +
+			"An existing pin keeps its holders. A JSON object updates its options; other formats leave it unchanged. Holders " +
+			"named in the file that are not cluster members are replaced.\n\n" +
+			"A running peer imports into the whole cluster. A stopped peer can import only if it is the only member, for example " +
+			"right after 'init'.\n\nExample:\n  cluster-service state import pins.json.gz",
 		Flags: []cli.Flag{dirFlag(), setFlag(),
-			&cli.BoolFlag{Name: "merge", Usage: "add to the pins that are there; this is the default"},
-			&cli.BoolFlag{Name: "replace", Usage: "afterwards remove the pins that are not in the file"},
-			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not ask before pins are removed"},
-			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "replicas that the imported pins must have, instead of what the file says; -1: every peer"},
-			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "replicas that they should have; -1: every peer"},
-			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"}, Usage: "`PEERS` that shall hold them, instead of those of the file, by commas"},
-			&cli.BoolFlag{Name: "unshard", Usage: "keep content that ipfs-cluster had cut into shards whole, on each of its peers"},
-			&cli.StringFlag{Name: "skip-bad", Usage: "leave out what cannot be a pin and write it to `FILE`, as it came; without it, it fails the import"},
-			&cli.BoolFlag{Name: "part", Usage: "the file is a part of an export: lines of it were taken out or moved"},
+			&cli.BoolFlag{Name: "merge", Usage: "keep existing pins that are not in the file (the default)"},
+			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove pins that are not in the file"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not prompt before removing pins"},
+			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas of the imported pins (-1: every peer)"},
+			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "override the maximum `NUMBER` of replicas of the imported pins (-1: every peer)"},
+			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"}, Usage: "allocate the pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
+			&cli.BoolFlag{Name: "unshard", Usage: "convert IPFS Cluster's sharded pins to regular pins, stored in full by each holder"},
+			&cli.StringFlag{Name: "skip-bad", Usage: "skip invalid entries and write them unchanged to `FILE`, instead of failing the import"},
+			&cli.BoolFlag{Name: "part", Usage: "accept a partial export, in which lines were removed or reordered"},
 		},
 		Action: p.stateImport,
 	}
@@ -59,15 +59,15 @@ func stateImportCommand(p program) *cli.Command {
 
 func (p program) stateImport(c *cli.Context) (err error) {
 	if c.NArg() != 1 {
-		return errors.New("give one file, or - for standard input")
+		return errors.New("expected one file, or - for standard input")
 	}
 	if c.Bool("merge") && c.Bool("replace") {
-		return errors.New("give --merge or --replace, not both")
+		return errors.New("--merge cannot be combined with --replace")
 	}
 	if c.String("skip-bad") != "" && c.Bool("replace") {
-		return errors.New("give --skip-bad or --replace, not both: pins of the cluster that the file has in a form that cannot be would be removed")
+		return errors.New("--skip-bad cannot be combined with --replace: existing pins whose entries are skipped would be removed")
 	}
-	defer p.collectLate(1)()
+	defer p.tuneGC(1)()
 	rules, err := importRules(c)
 	if err != nil {
 		return err
@@ -77,11 +77,11 @@ func (p program) stateImport(c *cli.Context) (err error) {
 		return err
 	}
 	defer remove()
-	i := importer{streams: p.streams, in: in, rules: rules, replaces: c.Bool("replace"), aside: c.String("skip-bad"), named: map[[16]byte]int{}}
-	if err := i.checkAside(); err != nil {
+	i := importer{streams: p.streams, in: in, rules: rules, replaces: c.Bool("replace"), skipFile: c.String("skip-bad"), lineOf: map[[16]byte]int{}}
+	if err := i.checkAndSkip(); err != nil {
 		return fmt.Errorf("%s: %w", inputName(c.Args().First()), err)
 	}
-	if i.pinset, err = p.pinset(c); err != nil {
+	if i.pinset, err = p.openPinset(c); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, i.pinset.Close()) }()
@@ -101,7 +101,7 @@ func (p program) stateImport(c *cli.Context) (err error) {
 	return i.removeOthers(c.Context)
 }
 
-// importRules reads the flags that change pins.
+// importRules parses the flags that modify imported pins.
 func importRules(c *cli.Context) (backup.Rules, error) {
 	lo, hi := c.Int("replication-min"), c.Int("replication-max")
 	if err := api.ValidateFactors(lo, hi); err != nil {
@@ -139,7 +139,7 @@ func importRules(c *cli.Context) (backup.Rules, error) {
 	return rules, nil
 }
 
-// inputName is how errors refer to the input.
+// inputName returns the name of the input for error messages.
 func inputName(path string) string {
 	if path == "-" {
 		return "standard input"
@@ -147,13 +147,13 @@ func inputName(path string) string {
 	return path
 }
 
-// importFile opens the input so that it can be read twice. What comes from
-// standard input is kept in a temporary file until remove is called.
+// importFile opens the input so that it can be read twice. Standard input is copied to a temporary
+// file, which remove deletes.
 func (s streams) importFile(path string) (file *os.File, remove func(), err error) {
 	if path != "-" {
 		file, err := cliutil.Open(path)
 		if errors.Is(err, cliutil.ErrURL) {
-			return nil, nil, fmt.Errorf("%w; 'cluster-ctl import-pins --from URL' reads a pinning service or a Kubo", err)
+			return nil, nil, fmt.Errorf("%w; use 'cluster-ctl import-pins --from URL' for a pinning service or a Kubo node", err)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -162,28 +162,28 @@ func (s streams) importFile(path string) (file *os.File, remove func(), err erro
 	}
 	file, err = os.CreateTemp("", "holdfast-import-*")
 	if err != nil {
-		return nil, nil, fmt.Errorf("keep standard input, in a file of the folder that TMPDIR names: %w", err)
+		return nil, nil, fmt.Errorf("create a temporary file for standard input (TMPDIR selects the directory): %w", err)
 	}
 	remove = func() { _, _ = file.Close(), os.Remove(file.Name()) }
 	if _, err := io.Copy(file, s.in); err != nil {
 		remove()
-		return nil, nil, fmt.Errorf("keep standard input: %w", err)
+		return nil, nil, fmt.Errorf("copy standard input to a temporary file: %w", err)
 	}
 	return file, remove, nil
 }
 
-// importer is one import on its way.
+// importer is one run of 'state import'.
 type importer struct {
 	streams
 	in        *os.File
 	rules     backup.Rules
 	replaces  bool
-	aside     string // the file for what cannot be a pin; "": there must be none
+	skipFile  string // file for invalid entries; "": they fail the import
 	pinset    admin.Pinset
-	named     map[[16]byte]int  // the line of each pin by a hash of its CID, so that a long file fits into memory
-	listed    map[[16]byte]bool // the pins that are backup.Entry.Listed; true: the cluster has it
-	others    []api.Pin         // CIDs and revisions of what is to be removed
-	protected int               // of these
+	lineOf    map[[16]byte]int  // line of each pin, keyed by a hash of its CID to save memory
+	listed    map[[16]byte]bool // pins with backup.Entry.Listed set; true if already in the cluster
+	others    []api.Pin         // CIDs and revisions of the pins that --replace removes
+	protected int               // how many of others are protected
 	total     uint64            // pins in the input
 }
 
@@ -192,40 +192,39 @@ func cidKey(c api.Cid) [16]byte {
 	return [16]byte(sum[:16])
 }
 
-// checkAside is check, and writes what it skips into a file of its own, which
-// appears whole or not at all.
-func (i *importer) checkAside() error {
-	if i.aside == "" {
+// checkAndSkip runs check and, with --skip-bad, writes the skipped entries to that file atomically.
+func (i *importer) checkAndSkip() error {
+	if i.skipFile == "" {
 		return i.check()
 	}
 	have, err := i.in.Stat()
 	if err != nil {
 		return err
 	}
-	if info, err := os.Stat(i.aside); err == nil && os.SameFile(info, have) {
-		return errors.New("--skip-bad names the file that is imported; give another")
+	if info, err := os.Stat(i.skipFile); err == nil && os.SameFile(info, have) {
+		return errors.New("--skip-bad names the file being imported; choose another file")
 	}
-	err = writeOutput(i.aside, func(out io.Writer) error {
+	err = writeOutput(i.skipFile, func(out io.Writer) error {
 		i.rules.Skip = func(text []byte) error {
 			_, err := fmt.Fprintf(out, "%s\n", text)
 			return err
 		}
 		return i.check()
 	})
-	i.rules.Skip = func([]byte) error { return nil } // when it is read again
+	i.rules.Skip = func([]byte) error { return nil } // for the second pass
 	return err
 }
 
-// check reads everything before anything is changed.
+// check validates the entire input before anything is changed.
 func (i *importer) check() error {
-	var twice []string
+	var duplicates []string
 	i.listed = map[[16]byte]bool{}
 	summary, err := i.read(func(e backup.Entry) error {
 		key := cidKey(e.Pin.Cid)
-		if first, known := i.named[key]; known && len(twice) < 20 {
-			twice = append(twice, fmt.Sprintf("line %d: %s stands in line %d, too", e.Line, e.Pin.Cid, first))
+		if first, known := i.lineOf[key]; known && len(duplicates) < 20 {
+			duplicates = append(duplicates, fmt.Sprintf("line %d: %s is a duplicate of line %d", e.Line, e.Pin.Cid, first))
 		}
-		i.named[key] = e.Line
+		i.lineOf[key] = e.Line
 		if e.Listed {
 			i.listed[key] = false
 		}
@@ -234,26 +233,26 @@ func (i *importer) check() error {
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(i.err, "warning:", warning)
 	}
-	if err == nil && len(twice) > 0 {
-		err = api.Errorf(api.CodeInvalid, "%s", strings.Join(twice, "\n"))
+	if err == nil && len(duplicates) > 0 {
+		err = api.Errorf(api.CodeInvalid, "%s", strings.Join(duplicates, "\n"))
 	}
-	if err != nil && summary.Skipped > 0 && i.aside == "" && !i.replaces {
-		err = fmt.Errorf("%w\n%d of them are no possible pins; with --skip-bad FILE these are written there and left out", err, summary.Skipped)
+	if err != nil && summary.Skipped > 0 && i.skipFile == "" && !i.replaces {
+		err = fmt.Errorf("%w\n%d entries are not valid pins; use --skip-bad FILE to skip them and write them to FILE", err, summary.Skipped)
 	}
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if i.aside != "" {
-		fmt.Fprintf(i.err, "%d entries are left out: they cannot be pins; they stand in %s\n", summary.Skipped, i.aside)
+	if i.skipFile != "" {
+		fmt.Fprintf(i.err, "skipped %d invalid entries; they were written to %s\n", summary.Skipped, i.skipFile)
 	}
 	if summary.Expired > 0 {
-		fmt.Fprintf(i.err, "%d pins are left out: their time is over\n", summary.Expired)
+		fmt.Fprintf(i.err, "skipped %d expired pins\n", summary.Expired)
 	}
 	if summary.Shards > 0 {
-		fmt.Fprintf(i.err, "%d shards are left out: pins of their roots cover them\n", summary.Shards)
+		fmt.Fprintf(i.err, "skipped %d shards: the pins of their roots cover them\n", summary.Shards)
 	}
 	if i.total = summary.Pins; i.total == 0 && i.replaces {
-		return errors.New("nothing was changed: the file holds no pins, and with --replace the cluster would hold none either")
+		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
 	}
 	return nil
 }
@@ -261,7 +260,7 @@ func (i *importer) check() error {
 // read reads the input from its start.
 func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
-		return backup.Summary{}, fmt.Errorf("read the file: %w", err)
+		return backup.Summary{}, fmt.Errorf("rewind file: %w", err)
 	}
 	return backup.Read(i.in, i.rules, each)
 }
@@ -273,7 +272,7 @@ func (i *importer) compare(ctx context.Context) error {
 		if _, listed := i.listed[key]; listed {
 			i.listed[key] = true
 		}
-		if _, named := i.named[key]; !named && i.replaces {
+		if _, named := i.lineOf[key]; !named && i.replaces {
 			i.others = append(i.others, api.Pin{Cid: pin.Cid, Revision: pin.Revision})
 			if pin.Protect {
 				i.protected++
@@ -284,18 +283,18 @@ func (i *importer) compare(ctx context.Context) error {
 	return err
 }
 
-// store sends the pins of the file in batches, and reads on meanwhile.
+// store sends the pins in concurrent batches while it reads the file.
 func (i *importer) store(ctx context.Context) error {
 	var mu sync.Mutex
 	var sum admin.ImportAnswer
 	show := i.progress("imported")
 	sending, ctx := errgroup.WithContext(ctx)
-	sending.SetLimit(importAtOnce)
+	sending.SetLimit(importConcurrency)
 	batch := &admin.Lines{}
 	flush := func() {
 		full := batch
 		sending.Go(func() error {
-			answer, err := i.settle(ctx, full, i.pinset.Import)
+			answer, err := i.sendWithRetry(ctx, full, i.pinset.Import)
 			mu.Lock()
 			defer mu.Unlock()
 			sum.Changed += answer.Changed
@@ -303,7 +302,7 @@ func (i *importer) store(ctx context.Context) error {
 			show(sum.Changed+sum.Unchanged, false)
 			return err
 		})
-		batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // as many as the last time, most likely
+		batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // probably about the size of the previous batch
 	}
 	summary, err := i.read(func(e backup.Entry) error {
 		if e.Listed && i.listed[cidKey(e.Pin.Cid)] { // storing it would erase the options that the list lacks
@@ -320,7 +319,7 @@ func (i *importer) store(ctx context.Context) error {
 		if batch.Pins() >= importBatch || batch.Bytes() >= importBytes {
 			flush()
 		}
-		return context.Cause(ctx) // a batch failed
+		return context.Cause(ctx) // set if a batch failed
 	})
 	if err == nil && batch.Pins() > 0 {
 		flush()
@@ -329,12 +328,12 @@ func (i *importer) store(ctx context.Context) error {
 		err = failed
 	}
 	if err == nil && summary.Pins != i.total {
-		err = fmt.Errorf("the file changed while it was read: it held %d pins and now %d", i.total, summary.Pins)
+		err = fmt.Errorf("the file changed during the import: it had %d pins and now has %d", i.total, summary.Pins)
 	}
 	show(0, true)
-	fmt.Fprintf(i.err, "imported %d of %d pins: %d stored, %d were there already\n", sum.Changed+sum.Unchanged, i.total, sum.Changed, sum.Unchanged)
+	fmt.Fprintf(i.err, "imported %d of %d pins: %d stored, %d already present\n", sum.Changed+sum.Unchanged, i.total, sum.Changed, sum.Unchanged)
 	if err != nil {
-		return fmt.Errorf("the import is not complete, repeat it to go on: %w", err)
+		return fmt.Errorf("the import is incomplete; run it again to continue: %w", err)
 	}
 	return nil
 }
@@ -351,23 +350,23 @@ func (i *importer) removeOthers(ctx context.Context) error {
 				return err
 			}
 		}
-		answer, err := i.settle(ctx, batch, i.pinset.Remove)
+		answer, err := i.sendWithRetry(ctx, batch, i.pinset.Remove)
 		removed += answer.Changed
 		if err != nil {
-			return fmt.Errorf("%d of %d other pins were removed, repeat the import to go on: %w", removed, len(i.others), err)
+			return fmt.Errorf("removed %d of %d pins that are not in the file; run the import again to continue: %w", removed, len(i.others), err)
 		}
 	}
 	fmt.Fprintf(i.err, "removed %d pins that are not in the file\n", removed)
 	return nil
 }
 
-// settle does one thing with a batch, and again with those that failed for want
-// of a leader or the like: all that can be repeated.
-func (i *importer) settle(ctx context.Context, batch *admin.Lines, do func(context.Context, *admin.Lines) (admin.ImportAnswer, error)) (admin.ImportAnswer, error) {
+// sendWithRetry calls do with the batch and retries the pins that failed transiently, such as for
+// lack of a leader. do must be idempotent.
+func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines, do func(context.Context, *admin.Lines) (admin.ImportAnswer, error)) (admin.ImportAnswer, error) {
 	var sum admin.ImportAnswer
 	for try := 1; ; try++ {
 		answer, err := do(ctx, batch)
-		if err != nil && !passing(err) {
+		if err != nil && !isTransient(err) {
 			return sum, err
 		}
 		if err == nil {
@@ -378,12 +377,12 @@ func (i *importer) settle(ctx context.Context, batch *admin.Lines, do func(conte
 			}
 			first := answer.Failed[0]
 			err = fmt.Errorf("%d pins failed; the first is %s: %w", len(answer.Failed), first.Cid, first.Error)
-			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailed) bool { return passing(f.Error) }) {
+			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailed) bool { return isTransient(f.Error) }) {
 				return sum, err
 			}
-			var unread error
-			if batch, unread = batch.Only(failedOf(answer)); unread != nil {
-				return sum, unread
+			var filterErr error
+			if batch, filterErr = batch.Only(failedCids(answer)); filterErr != nil {
+				return sum, filterErr
 			}
 		}
 		if try == importRetries {
@@ -395,8 +394,8 @@ func (i *importer) settle(ctx context.Context, batch *admin.Lines, do func(conte
 	}
 }
 
-// passing says that the same request may succeed a little later.
-func passing(err error) bool {
+// isTransient reports whether a retry may succeed.
+func isTransient(err error) bool {
 	switch api.CodeOf(err) {
 	case api.CodeNoLeader, api.CodeUnavailable, api.CodeUnknownOutcome, api.CodeConflict:
 		return true
@@ -404,7 +403,7 @@ func passing(err error) bool {
 	return false
 }
 
-func failedOf(answer admin.ImportAnswer) map[api.Cid]bool {
+func failedCids(answer admin.ImportAnswer) map[api.Cid]bool {
 	names := map[api.Cid]bool{}
 	for _, f := range answer.Failed {
 		names[f.Cid] = true

@@ -63,7 +63,7 @@ func testStoresWhatItChecked(t *testing.T, line string) {
 			t.Fatal(err)
 		}
 		pinset := &storedPins{}
-		i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, named: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
+		i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, lineOf: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
 		if err := i.check(); err != nil {
 			t.Fatal(err)
 		}
@@ -100,7 +100,7 @@ func TestImportSendsAgainWhatFailed(t *testing.T) {
 			}
 			defer file.Close()
 			pinset := &storedPins{busy: busy}
-			i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, named: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
+			i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, lineOf: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
 			if err := i.check(); err != nil {
 				t.Fatal(err)
 			}

@@ -13,14 +13,14 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// streams are those on which a command talks with whoever started it.
+// streams are the standard streams of a command.
 type streams struct {
 	in       io.Reader
 	out, err io.Writer
 }
 
-// answer prints an answer as text or as JSON.
-func (s streams) answer(c *cli.Context, value any, text string) error {
+// printResult prints text, or value as JSON, depending on --enc.
+func (s streams) printResult(c *cli.Context, value any, text string) error {
 	switch c.String("enc") {
 	case "json":
 		encoder := json.NewEncoder(s.out)
@@ -30,10 +30,10 @@ func (s streams) answer(c *cli.Context, value any, text string) error {
 		_, err := io.WriteString(s.out, text)
 		return err
 	}
-	return fmt.Errorf("--enc %q: it is text or json", c.String("enc"))
+	return fmt.Errorf("invalid --enc %q; use text or json", c.String("enc"))
 }
 
-// progress returns what shows a count now and then, if a person watches.
+// progress returns a function that displays a running count if stderr is a terminal.
 func (s streams) progress(what string) func(n uint64, last bool) {
 	file, ok := s.err.(*os.File)
 	if !ok {
@@ -54,19 +54,19 @@ func (s streams) progress(what string) func(n uint64, last bool) {
 	}
 }
 
-// confirm asks a person; everything but yes is no.
+// confirm prompts the user and returns an error unless the answer is yes.
 func (s streams) confirm(question string, inputIsPins bool) error {
 	if inputIsPins {
-		return errors.New("standard input holds the pins, so nobody can be asked whether others may be removed; give --yes")
+		return errors.New("cannot prompt before removing pins, because the pins are read from standard input; use --yes")
 	}
 	fmt.Fprint(s.err, question)
 	text, err := bufio.NewReader(s.in).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read the answer: %w", err)
+		return fmt.Errorf("read answer: %w", err)
 	}
-	if text == "" { // as in a script
+	if text == "" { // no input, as in a script
 		fmt.Fprintln(s.err)
-		return errors.New("nothing was changed, for nobody answered; give --yes if it is meant")
+		return errors.New("nothing was changed: the prompt got no answer; use --yes to confirm")
 	}
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "y", "yes":

@@ -13,7 +13,7 @@ func ParseAssignments(texts []string) (map[string]string, error) {
 	for _, text := range texts {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, errors.New("give each setting as KEY=VALUE, without a space")
+			return nil, errors.New("write each setting as KEY=VALUE, without a space")
 		}
 		parts := strings.Split(value, ",")
 		flags[key] = parts[0]
@@ -33,9 +33,9 @@ func startsAssignment(name, current string) bool {
 	section, _, dotted := strings.Cut(name, ".")
 	switch current {
 	case "allocator.require", "allocator.avoid": // their items are TAG=VALUE
-		return dotted && known(name)
+		return dotted && isSetting(name)
 	case "tags", "http.users", "ipfs.node_auth":
-		return known(name)
+		return isSetting(name)
 	}
-	return known(name) || dotted && isSection(section) // Load reports a misspelled key
+	return isSetting(name) || dotted && isSection(section) // Load reports a misspelled key
 }

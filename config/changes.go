@@ -2,11 +2,11 @@ package config
 
 import "reflect"
 
-// Changes lists the settings in which two configs differ, by key.
+// Changes returns the keys of the settings that differ between a and b.
 func Changes(a, b Config) []string {
 	var keys []string
 	for _, s := range settings {
-		if !reflect.DeepEqual(s.at(&a), s.at(&b)) {
+		if !reflect.DeepEqual(s.field(&a), s.field(&b)) {
 			keys = append(keys, s.key)
 		}
 	}

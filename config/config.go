@@ -11,55 +11,55 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// Config is the settings of a peer. New has the defaults; service.json holds
-// only what differs from them.
+// Config holds the settings of a peer. New returns the defaults; service.json holds only the values
+// that differ from them. docs/reference/settings.md describes each setting.
 type Config struct {
 	PeerName string
 
 	ClusterListen   []string // multiaddrs of the cluster swarm
-	PeerAddresses   []string // of other peers' cluster swarms, tried while members are missing
-	ClusterAnnounce []string // what others shall dial instead, such as /dns4/peer0/tcp/9096
+	PeerAddresses   []string // other peers' cluster addresses, tried while members are unreachable
+	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
 	Voters          int
-	HoldVersion     bool // keep the cluster version from being raised
+	HoldVersion     bool // do not raise the cluster version
 
-	RESTListen    []string // multiaddrs; none: off
-	RESTLibp2p    []string // multiaddrs where it is served through libp2p
-	RESTSecret    secret   // that its clients need there; "": none
-	RESTOrigins   []string // web pages that may use the REST API
+	RESTListen    []string // multiaddrs; empty: disabled
+	RESTLibp2p    []string // multiaddrs for the REST API over libp2p
+	RESTSecret    secret   // required from libp2p clients; "": none
+	RESTOrigins   []string // allowed CORS origins of the REST API
 	ProxyListen   []string
-	ProxyOrigins  []string // web pages that may use the proxy
-	QuickPins     bool     // the proxy does not wait for the blocks of pins
+	ProxyOrigins  []string // allowed CORS origins of the proxy
+	QuickPins     bool     // the proxy does not wait for a pin's blocks
 	PinsvcListen  []string
 	PinsvcOrigins []string
 
 	Users        users  // user to password, for REST, proxy and Pinning Service API
-	TLSCert      string // PEM files; both or none
+	TLSCert      string // PEM files; set both or neither
 	TLSKey       string
-	TLSExcept    []string // APIs that are served without TLS nevertheless
-	ClientCA     string   // PEM file of the authorities whose clients need no password
-	Insecure     bool     // allow listeners off the loopback without credentials
-	AllowedHosts []string // further Host headers to accept
+	TLSExcept    []string // APIs that stay on plain HTTP
+	ClientCA     string   // PEM file of the CAs whose clients need no password
+	Insecure     bool     // allow non-loopback listeners without credentials
+	AllowedHosts []string // additional Host headers to accept
 	UploadPause  time.Duration
 
-	IPFSNode          string // of an IPFS node that runs elsewhere; see NodeURL. "": the peer has one of its own
-	IPFSNodeAuth      secret // user:password or a token for it
-	IPFSRepo          string // folder of the IPFS repository; see Repository
-	IPFSPublic        bool   // take part in the public network
+	IPFSNode          string // address of an external node (see NodeURL); "": embedded node
+	IPFSNodeAuth      secret // user:password or token for the external node
+	IPFSRepo          string // directory of the IPFS repository; see Repository
+	IPFSPublic        bool   // join the public IPFS network
 	IPFSSwarm         []string
 	IPFSAnnounce      []string
 	IPFSAdmit         []string // peer IDs
 	IPFSProvide       string   // which CIDs are announced
 	ProvideInterval   time.Duration
 	IPFSStorageMax    Bytes
-	IPFSKeepFiles     bool   // the cluster keeps the node's tree of files
-	IPFSMount         string // folder; "": nothing is mounted
-	MountAllowOther   bool   // all users of the machine may read there
+	IPFSKeepFiles     bool   // replicate the node's MFS as a pin
+	IPFSMount         string // FUSE mount point; "": not mounted
+	MountAllowOther   bool   // all local users may read the mount
 	IPFSGatewayListen []string
-	GatewayAuth       bool // the gateway asks for credentials, too
-	GatewayFetch      bool // it serves what the cluster does not have, too
+	GatewayAuth       bool // the gateway requires credentials
+	GatewayFetch      bool // the gateway also serves content from outside the cluster
 	GatewayDomains    []string
-	GatewayDenylists  []string // files and folders
-	GatewayPerClient  int      // requests at once; 0: no limit
+	GatewayDenylists  []string // files and directories
+	GatewayPerClient  int      // concurrent requests; 0: no limit
 
 	GatewayDefault GatewayDefault // not a setting: see SetGatewayDefault
 
@@ -77,14 +77,14 @@ type Config struct {
 	Avoid          []string
 	BelowMinGrace  time.Duration
 	BelowMaxGrace  time.Duration
-	RepairRate     int   // pins in a second
-	RepairBytes    Bytes // in a second
-	RebalanceAbove int   // percent of a peer's capacity; 0: never
+	RepairRate     int   // pins per second
+	RepairBytes    Bytes // per second
+	RebalanceAbove int   // percent of a peer's capacity; 0: no automatic rebalance
 	ConcurrentPins int
-	FetchBytes     Bytes         // in a second, for pins; 0: no limit
-	PinMost        Bytes         // of one pin; 0: no limit
-	ScrubInterval  time.Duration // 0: only when somebody starts one
-	ScrubBytes     Bytes         // in a second
+	FetchBytes     Bytes         // per second, for pins; 0: no limit
+	PinMost        Bytes         // maximum size of one pin; 0: no limit
+	ScrubInterval  time.Duration // 0: manual scrubs only
+	ScrubBytes     Bytes         // per second
 	UnpinPercent   int           // of the pinset
 	UnpinFree      int           // pins
 	UnpinWindow    time.Duration
@@ -92,13 +92,13 @@ type Config struct {
 	HeartbeatTimeout time.Duration
 	ElectionTimeout  time.Duration
 
-	LeaveOnShutdown bool // leave the cluster for good when the peer is told to stop
+	LeaveOnShutdown bool // leave the cluster permanently on a clean shutdown
 
-	BackupFolder   string // "": no backups. A relative one lies in the peer's folder
+	BackupFolder   string // relative to the data directory; "": no backups
 	BackupInterval time.Duration
 	BackupKeep     int
 
-	DiskReserve Bytes // of the disk below the peer's folder
+	DiskReserve Bytes // on the disk of the data directory
 
 	Tags      map[string]string
 	LogLevel  string
@@ -107,10 +107,10 @@ type Config struct {
 	ambiguities []string // warnings about values that Load could read in two ways
 }
 
-// secret is a text that is not shown.
+// secret is a string that Lines masks.
 type secret string
 
-// Key is the bytes of one that is 64 hexadecimal digits; nil: it is not.
+// Key decodes a secret of 64 hexadecimal digits. It returns nil for any other value.
 func (s secret) Key() []byte {
 	key, err := hex.DecodeString(string(s))
 	if err != nil || len(key) != 32 {
@@ -119,10 +119,10 @@ func (s secret) Key() []byte {
 	return key
 }
 
-// Bytes is a number of bytes, written as 10GB or 10GiB; 0 is no limit.
+// Bytes is a size in bytes, written as 10GB or 10GiB. As a limit, 0 means unlimited.
 type Bytes uint64
 
-// Repository is where the IPFS repository of the peer in a folder is.
+// Repository returns the path of the IPFS repository for the data directory dir.
 func (c Config) Repository(dir string) string {
 	switch {
 	case c.IPFSRepo == "":
@@ -133,8 +133,8 @@ func (c Config) Repository(dir string) string {
 	return filepath.Join(dir, c.IPFSRepo)
 }
 
-// NodeURL is where the IPFS node runs that is not the peer's own; "": there is none. The
-// setting may be a multiaddr, as Kubo writes it into its file api.
+// NodeURL returns the URL of the external IPFS node, or "" if the node is embedded. The setting may
+// be a multiaddr, as in Kubo's "api" file.
 func (c Config) NodeURL() (string, error) {
 	if !strings.HasPrefix(c.IPFSNode, "/") {
 		return c.IPFSNode, nil
@@ -155,8 +155,7 @@ func (c Config) NodeURL() (string, error) {
 	return "http://" + at, nil
 }
 
-// New returns the defaults: nothing but the IPFS swarm listens off the
-// loopback.
+// New returns the default settings. Only the IPFS swarm listens on non-loopback addresses.
 func New() Config {
 	return Config{
 		ClusterListen: []string{"/ip4/127.0.0.1/tcp/9096"},
@@ -192,89 +191,89 @@ func New() Config {
 	}
 }
 
-// setting is one line of the table of all settings.
+// setting describes one setting.
 type setting struct {
-	key  string // as in service.json; the dot makes an object
-	help string
-	at   func(*Config) any // pointer to the field
+	key   string // as in service.json, where a dot nests objects
+	help  string
+	field func(*Config) any // pointer to the field
 }
 
-// settings is the one table that file, environment, show and docs go by. The
-// variable of restapi.listen is CLUSTER_RESTAPI_LISTEN.
+// settings is the single table behind service.json, the environment, 'config show' and the docs.
+// Variable derives the name of the environment variable from the key.
 var settings = []setting{
-	{"peername", "name of this peer, for people; default: the host's name", func(c *Config) any { return &c.PeerName }},
-	{"cluster.listen", "multiaddrs of the cluster swarm; other machines need one that they can reach", func(c *Config) any { return &c.ClusterListen }},
-	{"cluster.announce", "multiaddrs that other peers shall dial, such as /dns4/peer0/tcp/9096; default: the listen addresses", func(c *Config) any { return &c.ClusterAnnounce }},
-	{"cluster.voters", "how many peers vote; further ones replicate only", func(c *Config) any { return &c.Voters }},
-	{"cluster.hold_version", "keep the cluster at its current version, so that upgraded peers can still be rolled back; one peer with it is enough", func(c *Config) any { return &c.HoldVersion }},
-	{"cluster.peer_addresses", "multiaddrs of other peers' cluster swarms, tried while members are not reached at the addresses that the cluster knows", func(c *Config) any { return &c.PeerAddresses }},
-	{"restapi.listen", "multiaddrs of the REST API; an empty list turns it off", func(c *Config) any { return &c.RESTListen }},
-	{"restapi.libp2p_listen", "multiaddrs where the REST API is served through libp2p as well, such as /ip4/0.0.0.0/tcp/9098: encrypted, and without a certificate, because clients name the peer by its ID (cluster-ctl --host /ip4/…/tcp/9098/p2p/ID); default: off", func(c *Config) any { return &c.RESTLibp2p }},
-	{"restapi.libp2p_secret", "64 hexadecimal digits that clients must give there to be heard (cluster-ctl --secret), such as openssl rand -hex 32 prints; it is not the cluster's own secret", func(c *Config) any { return &c.RESTSecret }},
-	{"restapi.origins", "web pages that may use the REST API besides those of its own address, such as https://console.example; they do what their user's credentials allow", func(c *Config) any { return &c.RESTOrigins }},
-	{"ipfsproxy.listen", "multiaddrs of the IPFS API proxy; an empty list turns it off", func(c *Config) any { return &c.ProxyListen }},
-	{"ipfsproxy.origins", "web pages that may use the IPFS API proxy besides those of its own port on this machine and IPFS Companion, such as https://webui.ipfs.io; * for all pages, which then do what programs may", func(c *Config) any { return &c.ProxyOrigins }},
-	{"ipfsproxy.quick_pins", "answer ipfs pin add, pin update, block put --pin and dag put --pin when the pin is written; false: when two peers have all its blocks, or replication.min if that is more", func(c *Config) any { return &c.QuickPins }},
-	{"pinsvc.listen", "multiaddrs of the Pinning Service API; an empty list turns it off", func(c *Config) any { return &c.PinsvcListen }},
-	{"pinsvc.origins", "web pages that may use the Pinning Service API besides those of its own address", func(c *Config) any { return &c.PinsvcOrigins }},
-	{"http.users", "who may use the HTTP APIs: user to password (a password also works as a bearer token). A file has one user:password a line, or a JSON object", func(c *Config) any { return &c.Users }},
-	{"http.tls_cert", "PEM file with the certificate chain of the HTTP APIs", func(c *Config) any { return &c.TLSCert }},
-	{"http.tls_key", "PEM file with the key of the HTTP APIs", func(c *Config) any { return &c.TLSKey }},
-	{"http.tls_except", "APIs that stay on plain HTTP although there is a certificate: restapi, ipfsproxy, pinsvc, ipfs.gateway", func(c *Config) any { return &c.TLSExcept }},
-	{"http.client_ca", "PEM file of authorities: a client that shows a certificate of theirs needs no password. Without http.users nobody else may use the HTTP APIs", func(c *Config) any { return &c.ClientCA }},
-	{"http.insecure", "allow HTTP listeners off the loopback without credentials", func(c *Config) any { return &c.Insecure }},
-	{"http.allowed_hosts", "further names that clients may call this peer by, such as peer0:9094", func(c *Config) any { return &c.AllowedHosts }},
-	{"http.upload_pause", "how long a client may send nothing in the middle of an upload before it is given up; longer for sources that pause", func(c *Config) any { return &c.UploadPause }},
-	{"ipfs.node", "the IPFS node of this peer, if it runs elsewhere: the RPC API of a Kubo, such as http://127.0.0.1:5001 or unix:///run/ipfs/api.sock, or the IPFS API proxy of a peer of another cluster; default: a node of the peer's own", func(c *Config) any { return &c.IPFSNode }},
-	{"ipfs.node_auth", "what that node asks for: user:password, a token, or one of Kubo's forms bearer:TOKEN, basic:user:password and basic:BASE64", func(c *Config) any { return &c.IPFSNodeAuth }},
-	{"ipfs.repo", "folder of the IPFS repository, such as that of a Kubo that this peer takes the place of, or one on a larger disk; default: ipfs in the peer's folder", func(c *Config) any { return &c.IPFSRepo }},
-	{"ipfs.public", "take part in the public IPFS network; false: the IPFS nodes of the cluster connect with one another only, whoever dials", func(c *Config) any { return &c.IPFSPublic }},
-	{"ipfs.admit", "peer IDs of IPFS nodes outside the cluster that may connect although ipfs.public is false; they can read whatever this peer holds", func(c *Config) any { return &c.IPFSAdmit }},
-	{"ipfs.swarm", "multiaddrs of the IPFS swarm", func(c *Config) any { return &c.IPFSSwarm }},
-	{"ipfs.announce", "multiaddrs that other IPFS nodes shall dial", func(c *Config) any { return &c.IPFSAnnounce }},
-	{"ipfs.bootstrap", "IPFS nodes through which a public peer joins the network, as multiaddrs that end in /p2p/ID; auto stands for the built-in list, and an empty list means none. A private peer dials only those that ipfs.admit lists", func(c *Config) any { return &c.IPFSBootstrap }},
-	{"ipfs.peering", "IPFS nodes outside the cluster to stay connected to, as multiaddrs that end in /p2p/ID. A private peer dials only those that ipfs.admit lists", func(c *Config) any { return &c.IPFSPeering }},
-	{"ipfs.delegated_routers", "URLs of delegated routers (Routing V1 HTTP API) that a public peer asks for providers, peers and IPNS records in addition to the DHT; they see which CIDs it looks for", func(c *Config) any { return &c.IPFSDelegatedRouters }},
-	{"ipfs.http_retrieval", "a public peer also fetches blocks over HTTPS from providers with an HTTP address, which it finds through ipfs.delegated_routers", func(c *Config) any { return &c.IPFSHTTPRetrieval }},
-	{"ipfs.dns_resolvers", "DNS over HTTPS resolvers of a public peer by domain, such as eth:https://dns.example/dns-query; the domain . stands for all; default: the system's resolver", func(c *Config) any { return &c.IPFSDNSResolvers }},
-	{"ipfs.provide", "which CIDs this peer's node announces to the public network: roots (of pins), pinned (every block of them) or all (every block it has). Whoever asks for a file finds it by its root; the others are for those who ask for parts, and cost a thousand times as much", func(c *Config) any { return &c.IPFSProvide }},
-	{"ipfs.provide_interval", "time between two announcements of the same CID; others forget it after 48 hours", func(c *Config) any { return &c.ProvideInterval }},
-	{"ipfs.keep_files", "have the cluster keep what is in the tree of files of the peer's node (ipfs files), as a pin with the default number of replicas; false: only the node keeps it, as far as it is there", func(c *Config) any { return &c.IPFSKeepFiles }},
-	{"ipfs.storage_max", "space for blocks, such as 500GB, of which garbage is collected from 90 % on; 0: what the disk has, less a reserve", func(c *Config) any { return &c.IPFSStorageMax }},
-	{"ipfs.mount", "folder in which this peer mounts its content by FUSE, in ipfs, ipns and mfs, such as / or /mnt/cluster; default: nowhere. 'cluster-service mount' does it for now", func(c *Config) any { return &c.IPFSMount }},
-	{"ipfs.mount_allow_other", "let all users of the machine read what is mounted; false: the user of the peer alone", func(c *Config) any { return &c.MountAllowOther }},
-	{"ipfs.gateway_listen", "multiaddrs of the gateway, which serves content to whoever asks, of the whole cluster; default: off", func(c *Config) any { return &c.IPFSGatewayListen }},
-	{"ipfs.gateway_auth", "the gateway asks for credentials, as the APIs do; false: it is public. While it is not set, a data directory from a version without this setting keeps asking", func(c *Config) any { return &c.GatewayAuth }},
-	{"ipfs.gateway_fetch", "the gateway also serves what no peer of the cluster has, if this peer's IPFS node finds it", func(c *Config) any { return &c.GatewayFetch }},
-	{"ipfs.gateway_domains", "names of the gateway, such as dweb.example, below which each CID and IPNS name has a subdomain of its own; localhost always does", func(c *Config) any { return &c.GatewayDomains }},
-	{"ipfs.gateway_denylists", "denylists of what this peer does not serve through the gateway, the IPFS API proxy, or bitswap to nodes outside the cluster: files in the format that Kubo reads, and directories of *.deny files; they are read again within a minute after a change", func(c *Config) any { return &c.GatewayDenylists }},
-	{"ipfs.gateway_per_client", "requests that one client of the gateway (an address, or a /64 of IPv6) may have running at once; 0: no limit", func(c *Config) any { return &c.GatewayPerClient }},
-	{"replication.min", "replicas that a pin must have, unless it says otherwise; -1 with max -1: every peer", func(c *Config) any { return &c.ReplicationMin }},
-	{"replication.max", "replicas that a pin should have, unless it says otherwise", func(c *Config) any { return &c.ReplicationMax }},
-	{"allocator.spread_by", "tags of peers over whose values the replicas of a pin are spread, the largest domain first; tags that no peer has do nothing", func(c *Config) any { return &c.SpreadBy }},
-	{"allocator.require", "tags that the holders of new pins must have, unless these say otherwise, such as region=eu,disk=ssd; of several values of one tag each will do", func(c *Config) any { return &c.Require }},
-	{"allocator.avoid", "tags that no holder of new pins shall have, unless these say otherwise, such as zone=attic", func(c *Config) any { return &c.Avoid }},
-	{"repair.below_min_grace", "how long a peer must be down before pins below their minimum are placed elsewhere", func(c *Config) any { return &c.BelowMinGrace }},
-	{"repair.below_max_grace", "the same for pins that still have their minimum; longer than a restart", func(c *Config) any { return &c.BelowMaxGrace }},
-	{"repair.pins_per_second", "how many pins are given other holders in a second, at most, because peers are lost or drained", func(c *Config) any { return &c.RepairRate }},
-	{"repair.bytes_per_second", "how much these have to fetch for that, such as 50MB, on average and as far as sizes are known; 0: no limit", func(c *Config) any { return &c.RepairBytes }},
-	{"repair.rebalance_above", "begin a rebalance by itself when a peer is fuller than all together by so many percent of its capacity; 0: only when somebody says so (cluster-ctl rebalance start)", func(c *Config) any { return &c.RebalanceAbove }},
-	{"pins.concurrent", "how many pins with more than one block are fetched at once. The first blocks are looked for of eight times as many, and most pins have no other; a node that runs elsewhere (ipfs.node) fetches whole pins only. 0: 32, and more while those that are fetched come slowly and others wait: as many as a quarter of the memory holds at 48 MiB each, at most 256. With a memory limit below 1 GiB there are fewer, at least 8", func(c *Config) any { return &c.ConcurrentPins }},
-	{"pins.bytes_per_second", "how much this peer fetches for pins in a second, at most, such as 20MB: for new ones and for repairs, which share it. Adds and reads are not slowed. 0: no limit", func(c *Config) any { return &c.FetchBytes }},
-	{"pins.max_size", "the largest pin that this peer fetches, such as 500GB. A larger one stops there with the reason too_large, and is given to peers that take it; what was added stays, and what was whole is mended, whatever its size. 0: no limit", func(c *Config) any { return &c.PinMost }},
-	{"scrub.interval", "within how long this peer reads every block that its pins need, and compares it with its hash, so that what a disk has lost is found while other peers have it; 0: only when somebody starts that (cluster-ctl scrub start)", func(c *Config) any { return &c.ScrubInterval }},
-	{"scrub.bytes_per_second", "how much of the disk it reads for that at most, such as 50MB; by itself it reads no more than the interval asks for, and less while others keep the disk busy", func(c *Config) any { return &c.ScrubBytes }},
-	{"unpins.percent", "how much of the pinset one user may unpin within unpins.window, less what the same user pins; more has to be confirmed, so that no script empties the cluster by mistake. 100: no limit. It counts on the peer that leads, so set it on all", func(c *Config) any { return &c.UnpinPercent }},
-	{"unpins.free", "so many pins may go without a question, however few there are", func(c *Config) any { return &c.UnpinFree }},
-	{"unpins.window", "how long an unpin counts, about", func(c *Config) any { return &c.UnpinWindow }},
-	{"raft.heartbeat_timeout", "silence of the leader after which a follower stands for election; 0: the default", func(c *Config) any { return &c.HeartbeatTimeout }},
-	{"raft.election_timeout", "how long a candidate waits for votes; 0: the default", func(c *Config) any { return &c.ElectionTimeout }},
-	{"cluster.leave_on_shutdown", "leave the cluster for good at a clean stop, if the others can do without this peer", func(c *Config) any { return &c.LeaveOnShutdown }},
-	{"backup.folder", "where this peer keeps copies of the pinset, best on another disk; a relative path lies in the peer's folder; empty: no backups", func(c *Config) any { return &c.BackupFolder }},
-	{"backup.interval", "time between two backups; none is made when nothing has changed", func(c *Config) any { return &c.BackupInterval }},
-	{"backup.keep", "how many backups stay; one more while it has more of the log than the newest", func(c *Config) any { return &c.BackupKeep }},
-	{"disk.reserve", "space on the disk of the peer's folder that is set aside for the log and the pinset, such as 256MB, so that the peer goes on when other programs have filled the disk; a tenth of a small disk at most, and nothing of a tmpfs unless another size is set. 0: none", func(c *Config) any { return &c.DiskReserve }},
-	{"tags", "labels of this peer, such as zone: eu-1", func(c *Config) any { return &c.Tags }},
-	{"log.level", "debug, info, warn or error", func(c *Config) any { return &c.LogLevel }},
-	{"log.format", "text or json", func(c *Config) any { return &c.LogFormat }},
+	{"peername", "Display name of this peer. Default: the host name.", func(c *Config) any { return &c.PeerName }},
+	{"cluster.listen", "Multiaddrs to listen on for other cluster peers. Peers on other machines need an address that they can reach.", func(c *Config) any { return &c.ClusterListen }},
+	{"cluster.announce", "Multiaddrs that other peers should dial to reach this peer, such as /dns4/peer0/tcp/9096. Default: the listen addresses.", func(c *Config) any { return &c.ClusterAnnounce }},
+	{"cluster.voters", "Number of peers that vote in Raft: an odd number from 1 to 9. Further peers are learners, which store content but do not vote.", func(c *Config) any { return &c.Voters }},
+	{"cluster.hold_version", "Keep the cluster at its current version, so that upgraded peers can still be rolled back. Setting it on one peer is enough.", func(c *Config) any { return &c.HoldVersion }},
+	{"cluster.peer_addresses", "Multiaddrs of other cluster peers, tried while members are unreachable at their known addresses.", func(c *Config) any { return &c.PeerAddresses }},
+	{"restapi.listen", "Multiaddrs of the REST API. An empty list disables it.", func(c *Config) any { return &c.RESTListen }},
+	{"restapi.libp2p_listen", "Multiaddrs on which to also serve the REST API over libp2p, such as /ip4/0.0.0.0/tcp/9098. This is encrypted and needs no certificate, because clients identify the peer by its ID (cluster-ctl --host /ip4/…/tcp/9098/p2p/ID). Default: disabled.", func(c *Config) any { return &c.RESTLibp2p }},
+	{"restapi.libp2p_secret", "Secret that clients of restapi.libp2p_listen must present (cluster-ctl --secret): 64 hexadecimal digits, such as the output of openssl rand -hex 32. This is not the cluster secret.", func(c *Config) any { return &c.RESTSecret }},
+	{"restapi.origins", "CORS origins allowed to call the REST API in addition to its own, such as https://console.example. Their pages can do whatever the user's credentials allow.", func(c *Config) any { return &c.RESTOrigins }},
+	{"ipfsproxy.listen", "Multiaddrs of the IPFS API proxy. An empty list disables it.", func(c *Config) any { return &c.ProxyListen }},
+	{"ipfsproxy.origins", "CORS origins allowed to call the IPFS API proxy, such as https://webui.ipfs.io, in addition to its own port on this machine and IPFS Companion. * gives every web page full access.", func(c *Config) any { return &c.ProxyOrigins }},
+	{"ipfsproxy.quick_pins", "If true, ipfs pin add, pin update, block put --pin and dag put --pin return as soon as the pin is recorded. If false, they wait until two peers have all its blocks, or replication.min peers if that is more.", func(c *Config) any { return &c.QuickPins }},
+	{"pinsvc.listen", "Multiaddrs of the Pinning Service API. An empty list disables it.", func(c *Config) any { return &c.PinsvcListen }},
+	{"pinsvc.origins", "CORS origins allowed to call the Pinning Service API in addition to its own.", func(c *Config) any { return &c.PinsvcOrigins }},
+	{"http.users", "Users of the HTTP APIs, as user:password pairs. A password also works as a bearer token. A file has one user:password per line, or a JSON object.", func(c *Config) any { return &c.Users }},
+	{"http.tls_cert", "PEM file with the TLS certificate chain of the HTTP APIs.", func(c *Config) any { return &c.TLSCert }},
+	{"http.tls_key", "PEM file with the TLS private key of the HTTP APIs.", func(c *Config) any { return &c.TLSKey }},
+	{"http.tls_except", "APIs that stay on plain HTTP even though a certificate is set: restapi, ipfsproxy, pinsvc, ipfs.gateway.", func(c *Config) any { return &c.TLSExcept }},
+	{"http.client_ca", "PEM file of certificate authorities for mutual TLS. A client with a certificate from one of them needs no password. If http.users is not set, only such clients can use the HTTP APIs.", func(c *Config) any { return &c.ClientCA }},
+	{"http.insecure", "Allow the HTTP APIs to listen on non-loopback addresses without credentials.", func(c *Config) any { return &c.Insecure }},
+	{"http.allowed_hosts", "Additional host names that clients may use for this peer (the Host header), such as peer0:9094.", func(c *Config) any { return &c.AllowedHosts }},
+	{"http.upload_pause", "Abort an upload if the client sends nothing for this long. Raise it for sources that pause.", func(c *Config) any { return &c.UploadPause }},
+	{"ipfs.node", "Address of an external IPFS node to use instead of the embedded one: Kubo's RPC API, such as http://127.0.0.1:5001 or unix:///run/ipfs/api.sock, or the IPFS API proxy of another cluster's peer.", func(c *Config) any { return &c.IPFSNode }},
+	{"ipfs.node_auth", "Credentials for ipfs.node: user:password, a token, or one of Kubo's forms bearer:TOKEN, basic:user:password and basic:BASE64.", func(c *Config) any { return &c.IPFSNodeAuth }},
+	{"ipfs.repo", "Directory of the IPFS repository, such as an adopted Kubo repository or a directory on a larger disk. Default: ipfs in the data directory.", func(c *Config) any { return &c.IPFSRepo }},
+	{"ipfs.public", "Join the public IPFS network. If false, the cluster's IPFS nodes connect only to each other and reject other connections.", func(c *Config) any { return &c.IPFSPublic }},
+	{"ipfs.admit", "Peer IDs of outside IPFS nodes that may connect even if ipfs.public is false. They can read all content on this peer.", func(c *Config) any { return &c.IPFSAdmit }},
+	{"ipfs.swarm", "Multiaddrs to listen on for other IPFS nodes.", func(c *Config) any { return &c.IPFSSwarm }},
+	{"ipfs.announce", "Multiaddrs that other IPFS nodes should dial to reach this peer's node.", func(c *Config) any { return &c.IPFSAnnounce }},
+	{"ipfs.bootstrap", "IPFS nodes through which a public peer joins the network, as multiaddrs that end in /p2p/ID. auto selects the built-in list, and an empty list means none. A private peer dials only nodes listed in ipfs.admit.", func(c *Config) any { return &c.IPFSBootstrap }},
+	{"ipfs.peering", "Outside IPFS nodes to stay connected to, as multiaddrs that end in /p2p/ID. A private peer dials only nodes listed in ipfs.admit.", func(c *Config) any { return &c.IPFSPeering }},
+	{"ipfs.delegated_routers", "URLs of delegated routers (Routing V1 HTTP API) that a public peer queries for providers, peers and IPNS records, in addition to the DHT. They see which CIDs the peer looks up.", func(c *Config) any { return &c.IPFSDelegatedRouters }},
+	{"ipfs.http_retrieval", "Let a public peer also fetch blocks over HTTPS, from HTTP providers found through ipfs.delegated_routers.", func(c *Config) any { return &c.IPFSHTTPRetrieval }},
+	{"ipfs.dns_resolvers", "DNS over HTTPS resolvers of a public peer, by domain, such as eth:https://dns.example/dns-query. The domain . matches all names. Default: the system resolver.", func(c *Config) any { return &c.IPFSDNSResolvers }},
+	{"ipfs.provide", "Which CIDs to announce to the public IPFS network: roots (the root of each pin), pinned (every block of each pin) or all (every stored block). With roots, others find content by its root CID only. The other values also make its parts findable, at about a thousand times the cost.", func(c *Config) any { return &c.IPFSProvide }},
+	{"ipfs.provide_interval", "Time between announcements of the same CID. The network forgets an announcement after 48 hours.", func(c *Config) any { return &c.ProvideInterval }},
+	{"ipfs.keep_files", "Replicate the contents of this peer's MFS (ipfs files) as a pin with the default number of replicas. If false, only this peer's node keeps them, and only the blocks it already has.", func(c *Config) any { return &c.IPFSKeepFiles }},
+	{"ipfs.storage_max", "Maximum space for blocks, such as 500GB. Garbage collection starts at 90% of it. 0: the size of the disk, minus a reserve.", func(c *Config) any { return &c.IPFSStorageMax }},
+	{"ipfs.mount", "Directory in which to mount ipfs, ipns and mfs with FUSE at every start, such as / or /mnt/cluster. Default: not mounted. To mount once, run cluster-service mount.", func(c *Config) any { return &c.IPFSMount }},
+	{"ipfs.mount_allow_other", "Let all local users read the FUSE mount. If false, only the peer's user can.", func(c *Config) any { return &c.MountAllowOther }},
+	{"ipfs.gateway_listen", "Multiaddrs of the HTTP gateway, which serves the content of the whole cluster. Default: disabled.", func(c *Config) any { return &c.IPFSGatewayListen }},
+	{"ipfs.gateway_auth", "Require the API credentials on the gateway. If false, the gateway is public. If unset, a data directory created before this setting existed keeps requiring them.", func(c *Config) any { return &c.GatewayAuth }},
+	{"ipfs.gateway_fetch", "Let the gateway also serve content that no cluster peer has, by fetching it through this peer's IPFS node.", func(c *Config) any { return &c.GatewayFetch }},
+	{"ipfs.gateway_domains", "Domains of the subdomain gateway, such as dweb.example, under which each CID and IPNS name gets its own subdomain. localhost is always included.", func(c *Config) any { return &c.GatewayDomains }},
+	{"ipfs.gateway_denylists", "Denylists of content that this peer does not serve through the gateway, the IPFS API proxy, or bitswap to outside nodes: files in Kubo's format, or directories of *.deny files. Changes take effect within a minute.", func(c *Config) any { return &c.GatewayDenylists }},
+	{"ipfs.gateway_per_client", "Maximum concurrent gateway requests per client (an IPv4 address or an IPv6 /64). 0: no limit.", func(c *Config) any { return &c.GatewayPerClient }},
+	{"replication.min", "Default minimum number of replicas of a pin. Set min and max to -1 for a replica on every peer.", func(c *Config) any { return &c.ReplicationMin }},
+	{"replication.max", "Default maximum number of replicas of a pin. The cluster aims for this number.", func(c *Config) any { return &c.ReplicationMax }},
+	{"allocator.spread_by", "Peer tags that define failure domains, largest first. A pin's replicas are spread across their values. Tags that no peer has are ignored.", func(c *Config) any { return &c.SpreadBy }},
+	{"allocator.require", "Default for new pins: tags that a holder must have, such as region=eu,disk=ssd. If a tag is listed with several values, any of them matches.", func(c *Config) any { return &c.Require }},
+	{"allocator.avoid", "Default for new pins: tags that a holder must not have, such as zone=attic.", func(c *Config) any { return &c.Avoid }},
+	{"repair.below_min_grace", "How long a peer must be down before its pins that are below their minimum number of replicas are reallocated.", func(c *Config) any { return &c.BelowMinGrace }},
+	{"repair.below_max_grace", "How long a peer must be down before its pins that still have their minimum number of replicas are reallocated. Keep it longer than a restart takes.", func(c *Config) any { return &c.BelowMaxGrace }},
+	{"repair.pins_per_second", "Maximum number of pins per second that repair, drain, rebalance and policy changes reallocate.", func(c *Config) any { return &c.RepairRate }},
+	{"repair.bytes_per_second", "Maximum average bytes per second that reallocated pins make peers fetch, such as 50MB. Only pins of known size count. 0: no limit.", func(c *Config) any { return &c.RepairBytes }},
+	{"repair.rebalance_above", "Start a rebalance automatically when a peer is this many percentage points fuller than the cluster as a whole. 0: only with cluster-ctl rebalance start.", func(c *Config) any { return &c.RebalanceAbove }},
+	{"pins.concurrent", "Number of multi-block pins fetched concurrently. Root blocks, which are all that most pins have, are fetched for eight times as many, except with an external node (ipfs.node). 0: automatic, starting at 32 and growing while fetches are slow and pins are waiting, up to 256 or a quarter of the memory at 48 MiB per pin. With a memory limit below 1 GiB it is lower, but at least 8.", func(c *Config) any { return &c.ConcurrentPins }},
+	{"pins.bytes_per_second", "Maximum bytes per second that this peer fetches for new pins and repairs together, such as 20MB. Adds and reads are not limited. 0: no limit.", func(c *Config) any { return &c.FetchBytes }},
+	{"pins.max_size", "Size of the largest pin that this peer fetches, such as 500GB. A larger pin fails here with the reason too_large and is reallocated to peers that accept it. Content that was added to this peer is kept, and a replica that was once complete is repaired, regardless of size. 0: no limit.", func(c *Config) any { return &c.PinMost }},
+	{"scrub.interval", "Period in which this peer reads every pinned block and verifies its hash, to find corruption while other peers still have a good copy. 0: only with cluster-ctl scrub start.", func(c *Config) any { return &c.ScrubInterval }},
+	{"scrub.bytes_per_second", "Maximum disk read rate of a scrub, such as 50MB. A scheduled scrub reads only as fast as scrub.interval requires, and slows down while the disk is busy.", func(c *Config) any { return &c.ScrubBytes }},
+	{"unpins.percent", "Guard against accidental mass unpins: the percentage of the pinset that one user may unpin within unpins.window, net of the pins that the user adds. Further unpins need confirmation. 100: no limit. The leader's value applies, so set it on all peers.", func(c *Config) any { return &c.UnpinPercent }},
+	{"unpins.free", "Number of pins that a user may always unpin without confirmation, however small the pinset is.", func(c *Config) any { return &c.UnpinFree }},
+	{"unpins.window", "Approximate time for which an unpin counts toward unpins.percent.", func(c *Config) any { return &c.UnpinWindow }},
+	{"raft.heartbeat_timeout", "How long a follower waits without hearing from the leader before it starts an election. 0: 300ms.", func(c *Config) any { return &c.HeartbeatTimeout }},
+	{"raft.election_timeout", "How long a candidate waits for votes before it starts a new election. 0: the same as raft.heartbeat_timeout.", func(c *Config) any { return &c.ElectionTimeout }},
+	{"cluster.leave_on_shutdown", "Leave the cluster permanently on a clean shutdown, if the other peers can continue without this one.", func(c *Config) any { return &c.LeaveOnShutdown }},
+	{"backup.folder", "Directory for periodic backups of the pinset, ideally on another disk. A relative path is inside the data directory. Default: no backups.", func(c *Config) any { return &c.BackupFolder }},
+	{"backup.interval", "Time between backups. No backup is made if the pinset has not changed.", func(c *Config) any { return &c.BackupInterval }},
+	{"backup.keep", "Number of backups to keep. One older backup is also kept as long as it has a higher log index than the newest.", func(c *Config) any { return &c.BackupKeep }},
+	{"disk.reserve", "Space reserved for the Raft log and the pinset on the data directory's disk, such as 256MB, so that the peer keeps working if other programs fill the disk. At most a tenth of a small disk is reserved, and nothing on tmpfs unless this is changed from the default. 0: no reserve.", func(c *Config) any { return &c.DiskReserve }},
+	{"tags", "Tags of this peer, used to place replicas, such as zone=eu-1,rack=2.", func(c *Config) any { return &c.Tags }},
+	{"log.level", "Minimum level of log messages: debug, info, warn or error.", func(c *Config) any { return &c.LogLevel }},
+	{"log.format", "Format of log messages: text or json.", func(c *Config) any { return &c.LogFormat }},
 }

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// otherVariables are those that our programs know besides the settings.
+// otherVariables are the CLUSTER_ variables that the programs read and that are not settings.
 var otherVariables = []string{"CLUSTER_DIR", "CLUSTER_INIT", "CLUSTER_FOUNDER", "CLUSTER_JOIN", "CLUSTER_SECRET", "CLUSTER_SECRET_FILE",
 	"CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE", "CLUSTER_TOKEN", "CLUSTER_FORCE_HTTP", "CLUSTER_CTL_HOST", "CLUSTER_CTL_SECRET"}
 
-// incumbent says which of our settings a variable of IPFS Cluster became. An
-// empty one means that there is nothing to set any more.
-var incumbent = map[string]string{
+// ipfsClusterKeys maps IPFS Cluster's variables to Holdfast's settings. An empty key means that
+// there is no equivalent.
+var ipfsClusterKeys = map[string]string{
 	"CLUSTER_LISTENMULTIADDRESS":                   "cluster.listen",
 	"CLUSTER_ANNOUNCEMULTIADDRESS":                 "cluster.announce",
 	"CLUSTER_PEERNAME":                             "peername",
@@ -48,24 +48,24 @@ var incumbent = map[string]string{
 }
 
 var (
-	// secretive are names that have to do with who may do what.
-	secretive = regexp.MustCompile(`AUTH|CREDENTIAL|PASSW|USERS?(_|$)|TLS|SSL|CERT|SECRET|TOKEN`)
-	// injected are what Kubernetes sets for a service that is called "cluster".
-	injected = regexp.MustCompile(`^CLUSTER_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)?)$`)
+	// securityRelated matches variable names that concern authentication or encryption.
+	securityRelated = regexp.MustCompile(`AUTH|CREDENTIAL|PASSW|USERS?(_|$)|TLS|SSL|CERT|SECRET|TOKEN`)
+	// injectedByKubernetes matches the variables that Kubernetes sets for a service named "cluster".
+	injectedByKubernetes = regexp.MustCompile(`^CLUSTER_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)?)$`)
 )
 
-// CheckEnvironment looks at the names of all variables ("NAME=value"). It
-// returns remarks on those that look like settings and are none, and an error
-// for those of them that were meant to protect the peer.
+// CheckEnvironment looks for CLUSTER_ variables ("NAME=value") that are not settings. It returns an
+// error for those that look security-related, because ignoring them could leave the peer
+// unprotected, and a warning for each of the others.
 func CheckEnvironment(environment []string) (remarks []string, err error) {
 	var problems []error
 	for _, entry := range environment {
 		name, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, "CLUSTER_") || isVariable(name) || injected.MatchString(name) {
+		if !strings.HasPrefix(name, "CLUSTER_") || isVariable(name) || injectedByKubernetes.MatchString(name) {
 			continue
 		}
-		text := name + " is no setting and changes nothing" + hint(name)
-		if secretive.MatchString(name) && value != "" {
+		text := name + " is not a setting and has no effect" + hint(name)
+		if securityRelated.MatchString(name) && value != "" {
 			problems = append(problems, errors.New(text))
 		} else {
 			remarks = append(remarks, text)
@@ -85,14 +85,14 @@ func isVariable(name string) bool {
 	})
 }
 
-// hint says what to set instead.
+// hint suggests what to set instead of an unknown variable.
 func hint(name string) string {
-	key, ours := incumbent[name]
+	key, ours := ipfsClusterKeys[name]
 	switch {
 	case ours && key != "":
-		return fmt.Sprintf(": it is one of IPFS Cluster's; here it is %s (%s)", Variable(key), key)
+		return fmt.Sprintf(": it is an IPFS Cluster variable; use %s (%s)", Variable(key), key)
 	case ours:
-		return ": it is one of IPFS Cluster's, and there is nothing to set here"
+		return ": it is an IPFS Cluster variable with no equivalent"
 	}
 	near, distance := "", len(name)/8+1
 	for _, s := range settings {
@@ -108,7 +108,7 @@ func hint(name string) string {
 	return "; 'cluster-service config show' lists the settings with their variables"
 }
 
-// editDistance is how many letters one has to add, drop or change.
+// editDistance returns the Levenshtein distance between a and b.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
-// settingsFile is service.json while it is read.
+// settingsFile is the parser state for service.json.
 type settingsFile struct {
 	path     string
 	text     string
@@ -27,7 +27,7 @@ type fileValue struct {
 	offset int
 }
 
-// readFile reads service.json; a file that does not exist changes nothing.
+// readFile applies service.json. A missing file is not an error.
 func (e *Effective) readFile(path string) []error {
 	text, err := textfile.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -46,7 +46,7 @@ func (e *Effective) readFile(path string) []error {
 		if !ok {
 			continue
 		}
-		if err := e.keepWarning(f.at(value)+": "+s.key, decode(value.raw, s.at(&e.Config))); err != nil {
+		if err := e.keepWarning(f.at(value)+": "+s.key, decode(value.raw, s.field(&e.Config))); err != nil {
 			f.problems = append(f.problems, err)
 			continue
 		}
@@ -76,14 +76,14 @@ func checkJSON(text string) error {
 		line, column := textfile.Position(text, offset)
 		return fmt.Errorf("line %d, column %d: %s; correct the file or restore it from a backup", line, column, cause)
 	}
-	if key, offset, twice := syntax.DuplicateKey([]byte(text)); twice {
+	if key, offset, duplicate := syntax.DuplicateKey([]byte(text)); duplicate {
 		line, column := textfile.Position(text, offset)
 		return fmt.Errorf("line %d, column %d: the key %q occurs twice in one object; merge the two", line, column, syntax.Redact(key))
 	}
 	return nil
 }
 
-// at names the file and the line of a value.
+// at returns the file name and line of a value, for messages.
 func (f *settingsFile) at(value fileValue) string {
 	line, _ := textfile.Position(f.text, value.offset)
 	return fmt.Sprintf("%s: line %d", f.path, line)
@@ -93,15 +93,15 @@ func (f *settingsFile) problem(value fileValue, format string, args ...any) {
 	f.problems = append(f.problems, fmt.Errorf("%s: %s", f.at(value), fmt.Sprintf(format, args...)))
 }
 
-// flatten collects the values of nested objects by dotted keys. A key that is
-// neither a setting nor the beginning of one is a problem.
+// flatten collects the values of nested objects by dotted key. It records a problem for each key
+// that is neither a setting nor a section.
 func (f *settingsFile) flatten(prefix string, object fileValue) {
 	decoder := json.NewDecoder(strings.NewReader(string(object.raw)))
 	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
 		if prefix == "" {
-			f.problem(object, "a JSON object is expected")
+			f.problem(object, "expected a JSON object")
 		} else if first != nil { // null is an empty section
-			f.problem(object, "%s: a JSON object is expected", strings.TrimSuffix(prefix, "."))
+			f.problem(object, "%s: expected a JSON object", strings.TrimSuffix(prefix, "."))
 		}
 		return
 	}
@@ -114,15 +114,15 @@ func (f *settingsFile) flatten(prefix string, object fileValue) {
 		}
 		value.offset = object.offset + int(decoder.InputOffset()) - len(value.raw)
 		key := prefix + fmt.Sprint(name)
-		switch _, twice := f.values[key]; {
-		case twice:
+		switch _, duplicate := f.values[key]; {
+		case duplicate:
 			f.problem(value, "the key %q occurs twice, nested and with dots; remove one", key)
-		case known(key):
+		case isSetting(key):
 			f.values[key] = value
 		case isSection(key):
 			f.flatten(key+".", value)
-		case gone[key] != "":
-			f.problem(value, "%q is no setting any more: %s; then remove it", key, gone[key])
+		case removedSettings[key] != "":
+			f.problem(value, "%q is no longer a setting: %s; then remove it", key, removedSettings[key])
 		default:
 			f.problem(value, "unknown key %q; 'cluster-service config show' lists the known ones", syntax.Redact(key))
 		}

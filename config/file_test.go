@@ -20,7 +20,7 @@ func TestFileErrorsNameTheLine(t *testing.T) {
 		"{\n\"peername\": \"Z\xfcrich\"}":        "line 2: the text is not UTF-8",
 		"{\n\"log\": {\n\"levl\": 1}}":           `line 3: unknown key "log.levl"`,
 		"{\n\"cluster\": {\n\"voters\": \"x\"}}": "line 3: cluster.voters",
-		"null":                                   "a JSON object is expected",
+		"null":                                   "expected a JSON object",
 		"":                                       "empty or truncated",
 	} {
 		path := writeConfig(t, text)

@@ -1,6 +1,6 @@
 package config
 
-// GatewayDefault says who may use the gateway of a peer that does not set ipfs.gateway_auth.
+// GatewayDefault is the access policy of the gateway when ipfs.gateway_auth is not set.
 type GatewayDefault int
 
 const (
@@ -22,7 +22,7 @@ func (e *Effective) SetGatewayDefault(value GatewayDefault, source string) {
 		return
 	}
 	e.GatewayDefault = value
-	if value == GatewayRestricted && e.credentials() {
+	if value == GatewayRestricted && e.hasCredentials() {
 		e.GatewayAuth = true
 		if e.sources != nil {
 			e.sources[gatewayAuthKey] = "file " + source
@@ -30,17 +30,19 @@ func (e *Effective) SetGatewayDefault(value GatewayDefault, source string) {
 	}
 }
 
-// gatewayWarnings asks for an explicit ipfs.gateway_auth where the default may surprise.
+// gatewayWarnings recommends setting ipfs.gateway_auth explicitly where the default may surprise.
 func (c Config) gatewayWarnings() []string {
 	const earlier = "ipfs.gateway_auth is not set and this data directory is from a version without that setting, so the gateway still "
 	switch {
 	case len(c.IPFSGatewayListen) == 0:
-	case c.GatewayDefault == GatewayRestricted && c.credentials():
-		return []string{earlier + "asks for credentials; set it to true to keep that, or to false for a public gateway"}
+	case c.GatewayDefault == GatewayRestricted && c.hasCredentials():
+		return []string{earlier + "requires credentials; set it to true to keep that, or to false for a public gateway"}
 	case c.GatewayDefault == GatewayRestricted:
-		return []string{earlier + "refuses other sites' pages and host names that http.allowed_hosts does not list; set it to false for a public gateway"}
-	case c.GatewayDefault == GatewayPublic && c.credentials():
-		return []string{"ipfs.gateway_auth is not set, so the gateway serves all content without the credentials that the APIs ask for; set it to true to ask for them, or to false to confirm that the gateway is public"}
+		return []string{earlier + "rejects cross-origin requests and host names not in http.allowed_hosts; " +
+			"set it to false for a public gateway"}
+	case c.GatewayDefault == GatewayPublic && c.hasCredentials():
+		return []string{"ipfs.gateway_auth is not set, so the gateway serves all content without the credentials that " +
+			"the APIs require; set it to true to require them, or to false to confirm that the gateway is public"}
 	}
 	return nil
 }

@@ -15,15 +15,14 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// TakenOver is what the settings of a peer of IPFS Cluster become here.
+// TakenOver is the result of translating the settings of an IPFS Cluster peer.
 type TakenOver struct {
-	Settings map[string]any // for service.json: keys with dots, what differs from our defaults
-	Notes    []string       // what could not be taken over, or is other than it was
+	Settings map[string]any // non-default values for service.json, by dotted key
+	Notes    []string       // settings that were dropped or behave differently
 }
 
-// FromIPFSCluster translates the folder of a peer of IPFS Cluster 1.1: its
-// service.json, and the variables of the environment that went before it. The
-// folder is only read.
+// FromIPFSCluster translates the settings of an IPFS Cluster 1.1 peer: the service.json in dir, and
+// the environment variables that override it. It does not modify dir.
 func FromIPFSCluster(dir string, environment func(string) (string, bool)) (TakenOver, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -32,30 +31,30 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 	path := filepath.Join(dir, "service.json")
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return TakenOver{}, fmt.Errorf("read the settings of IPFS Cluster: %w", err)
+		return TakenOver{}, fmt.Errorf("read IPFS Cluster settings: %w", err)
 	}
 	var file map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(withoutBOM(string(data))), &file); err != nil {
-		return TakenOver{}, fmt.Errorf("%s: a JSON object is expected: %w", path, err)
+		return TakenOver{}, fmt.Errorf("%s: expected a JSON object: %w", path, err)
 	}
 	if source, ok := file["source"]; ok {
-		return TakenOver{}, fmt.Errorf("%s: the settings are at %s; save them as service.json in a copy of the folder, and take that over", path, source)
+		return TakenOver{}, fmt.Errorf("%s: the settings are loaded from %s; save them as service.json in a copy of the directory, and use that copy", path, source)
 	}
 	if _, ok := file["cluster"]; !ok {
-		return TakenOver{}, fmt.Errorf(`%s: it has no section "cluster", so it is not from IPFS Cluster`, path)
+		return TakenOver{}, fmt.Errorf(`%s: no "cluster" section, so this is not an IPFS Cluster configuration`, path)
 	}
-	t := takeover{dir: dir, config: New(), values: map[string]json.RawMessage{}, keys: map[string]fileKey{}, set: map[string]bool{}}
+	t := migration{dir: dir, config: New(), values: map[string]json.RawMessage{}, keys: map[string]fileKey{}, set: map[string]bool{}}
 	t.collect("cluster", "CLUSTER", file["cluster"])
 	for _, group := range []string{"consensus", "api", "ipfs_connector", "pin_tracker", "monitor", "allocator", "informer", "observations", "datastore"} {
 		var sections map[string]json.RawMessage
 		if raw, ok := file[group]; ok {
 			if err := json.Unmarshal(raw, &sections); err != nil {
-				return TakenOver{}, fmt.Errorf("%s: %s: a JSON object is expected: %w", path, group, err)
+				return TakenOver{}, fmt.Errorf("%s: %s: expected a JSON object: %w", path, group, err)
 			}
 		}
 		for name, raw := range sections {
 			t.sections = append(t.sections, name)
-			t.collect(group+"."+name, "CLUSTER_"+squeeze(name), raw)
+			t.collect(group+"."+name, "CLUSTER_"+variablePart(name), raw)
 		}
 	}
 	if err := t.translate(environment); err != nil {
@@ -64,34 +63,34 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 	return t.result(), nil
 }
 
-// takeover is one translation under way.
-type takeover struct {
+// migration is the state of one FromIPFSCluster call.
+type migration struct {
 	dir      string
-	values   map[string]json.RawMessage // of service.json, by the variable that sets the same
-	keys     map[string]fileKey         // where they stand in the file, by the same
-	sections []string                   // that are there: a part without one did not run
+	values   map[string]json.RawMessage // service.json values, by variable name
+	keys     map[string]fileKey         // their location in the file, by variable name
+	sections []string                   // sections present; a component without one was disabled
 	config   Config
-	set      map[string]bool // our keys that were set
+	set      map[string]bool // Holdfast keys that were set
 	notes    []string
 }
 
-// squeeze makes of a key the part of a variable's name that stands for it.
-func squeeze(key string) string { return strings.ToUpper(strings.ReplaceAll(key, "_", "")) }
+// variablePart converts a key to its form in an IPFS Cluster variable name.
+func variablePart(key string) string { return strings.ToUpper(strings.ReplaceAll(key, "_", "")) }
 
-// collect remembers the values of a section by the names of their variables.
-func (t *takeover) collect(section, prefix string, raw json.RawMessage) {
+// collect records the values of a section under their variable names.
+func (t *migration) collect(section, prefix string, raw json.RawMessage) {
 	var object map[string]json.RawMessage
 	if json.Unmarshal(raw, &object) != nil {
 		return
 	}
 	for key, value := range object {
-		name := prefix + "_" + squeeze(key)
+		name := prefix + "_" + variablePart(key)
 		t.values[name], t.keys[name] = value, fileKey{section, key}
 	}
 }
 
-// defaults of IPFS Cluster which are as good as not set: ours do the same.
-var incumbentDefaults = map[string]string{
+// ipfsClusterDefaults are values that are treated as unset, so that Holdfast's defaults apply.
+var ipfsClusterDefaults = map[string]string{
 	"CLUSTER_RAFT_HEARTBEATTIMEOUT":    `"1s"`,
 	"CLUSTER_RAFT_ELECTIONTIMEOUT":     `"1s"`,
 	"CLUSTER_RAFT_BACKUPSROTATE":       "6",
@@ -102,9 +101,9 @@ var incumbentDefaults = map[string]string{
 	"CLUSTER_LEAVEONSHUTDOWN":          "false",
 }
 
-func (t *takeover) translate(environment func(string) (string, bool)) error {
-	for _, name := range slices.Concat(slices.Collect(maps.Keys(incumbent)), slices.Collect(maps.Keys(changesMeaning))) {
-		if text, ok := environment(name); ok { // went before the file
+func (t *migration) translate(environment func(string) (string, bool)) error {
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(ipfsClusterKeys)), slices.Collect(maps.Keys(droppedSettings))) {
+		if text, ok := environment(name); ok { // the environment overrides the file
 			value, err := json.Marshal(text)
 			if err != nil {
 				return err
@@ -113,35 +112,35 @@ func (t *takeover) translate(environment func(string) (string, bool)) error {
 		}
 	}
 	var problems []error
-	for _, name := range slices.Sorted(maps.Keys(incumbent)) { // of two APIs with one setting here, REST comes last
-		key := incumbent[name]
+	for _, name := range slices.Sorted(maps.Keys(ipfsClusterKeys)) { // sorted: if two APIs map to one setting, REST wins
+		key := ipfsClusterKeys[name]
 		value, given := t.values[name]
-		if name == pinningUsers || name == allocateBy { // below
+		if name == pinningUsers || name == allocateBy { // handled below
 			continue
 		}
-		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") || sameJSON(value, incumbentDefaults[name]) {
+		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") || sameJSON(value, ipfsClusterDefaults[name]) {
 			continue
 		}
-		if err := t.take(key, value); err != nil {
+		if err := t.apply(key, value); err != nil {
 			problems = append(problems, fmt.Errorf("%s (%s): %w", name, key, err))
 		}
 	}
-	if err := t.spread(); err != nil {
+	if err := t.translateAllocateBy(); err != nil {
 		problems = append(problems, err)
 	}
-	t.leaving()
-	t.listeners()
-	t.users()
-	t.files()
-	t.encryption()
+	t.translateLeave()
+	t.translateListeners()
+	t.translateUsers()
+	t.resolveTLSPaths()
+	t.translateTLS()
 	t.noteDropped()
 	return errors.Join(problems...)
 }
 
-// take reads one value into our setting.
-func (t *takeover) take(key string, value json.RawMessage) error {
+// apply decodes value into the setting key.
+func (t *migration) apply(key string, value json.RawMessage) error {
 	i := slices.IndexFunc(settings, func(s setting) bool { return s.key == key })
-	if err := decode(value, settings[i].at(&t.config)); err != nil {
+	if err := decode(value, settings[i].field(&t.config)); err != nil {
 		return err
 	}
 	t.set[key] = true
@@ -150,9 +149,9 @@ func (t *takeover) take(key string, value json.RawMessage) error {
 
 const allocateBy = "CLUSTER_BALANCED_ALLOCATEBY"
 
-// spread takes the tags with which allocate_by begins. Free space came after them,
-// as it does here. Who left both that and the tags as they were made had one group.
-func (t *takeover) spread() error {
+// translateAllocateBy turns the leading tags of allocate_by into allocator.spread_by; free space
+// ranks after tags in both systems. The default, one "group" tag with its default value, is dropped.
+func (t *migration) translateAllocateBy() error {
 	value, given := t.values[allocateBy]
 	if !given {
 		return nil
@@ -165,7 +164,8 @@ func (t *takeover) spread() error {
 		tags, metrics = append(tags, strings.TrimPrefix(metrics[0], "tag:")), metrics[1:]
 	}
 	if len(metrics) > 0 && metrics[0] != "freespace" {
-		t.notes = append(t.notes, fmt.Sprintf("allocate_by: %s has no part in the choice; peers of one domain are chosen by free space and by how full they are", metrics[0]))
+		t.notes = append(t.notes, fmt.Sprintf("allocate_by: %s is not used; "+
+			"within a failure domain, peers are chosen by free space and fill level", metrics[0]))
 	}
 	if len(tags) == 0 || slices.Equal(tags, []string{"group"}) && t.config.Tags["group"] == "" {
 		return nil
@@ -174,25 +174,27 @@ func (t *takeover) spread() error {
 	return nil
 }
 
-// leaving undoes leave_on_shutdown of a CRDT peer, where it removed nothing.
-func (t *takeover) leaving() {
+// translateLeave clears leave_on_shutdown for a CRDT peer, where it removed nothing, and otherwise
+// adds a warning.
+func (t *migration) translateLeave() {
 	switch {
 	case !t.config.LeaveOnShutdown:
 	case slices.Contains(t.sections, "raft"):
 		t.notes = append(t.notes, "leave_on_shutdown: after every clean stop the peer has to join again, with a new token and data directory")
 	default:
 		t.config.LeaveOnShutdown = false
-		t.notes = append(t.notes, "leave_on_shutdown: not carried over; with CRDT the peer came back after a stop, and here it would be removed for good")
+		t.notes = append(t.notes, "leave_on_shutdown: not carried over; "+
+			"a CRDT peer came back after a stop, but here it would be removed permanently")
 	}
 }
 
-// encryption keeps TLS to the APIs that had it. The proxy never did.
-func (t *takeover) encryption() {
+// translateTLS limits TLS to the APIs that had it. IPFS Cluster's proxy never did.
+func (t *migration) translateTLS() {
 	if t.config.TLSCert == "" {
 		return
 	}
 	var rest, pinning string
-	_ = json.Unmarshal(t.values["CLUSTER_RESTAPI_SSLCERTFILE"], &rest) // absent: none
+	_ = json.Unmarshal(t.values["CLUSTER_RESTAPI_SSLCERTFILE"], &rest) // stays empty if absent
 	_ = json.Unmarshal(t.values["CLUSTER_PINSVCAPI_SSLCERTFILE"], &pinning)
 	for _, api := range []struct{ section, name, cert string }{{"restapi", "restapi", rest}, {"ipfsproxy", "ipfsproxy", ""}, {"pinsvcapi", "pinsvc", pinning}} {
 		if api.cert == "" && slices.Contains(t.sections, api.section) {
@@ -200,63 +202,65 @@ func (t *takeover) encryption() {
 		}
 	}
 	if rest != "" && pinning != "" && rest != pinning {
-		t.notes = append(t.notes, "ssl_cert_file of pinsvcapi: a peer has one certificate, so the Pinning Service API uses that of the REST API")
+		t.notes = append(t.notes, "ssl_cert_file of pinsvcapi: a peer has one certificate, so the Pinning Service API uses the REST API's")
 	}
 }
 
 const pinningUsers = "CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS"
 
-// users says what credentials mean here: one set for all APIs, and who has them may
-// do everything. So those of the Pinning Service API alone are not taken over.
-func (t *takeover) users() {
+// translateUsers adds notes about credentials. Holdfast has one set of users with full access to
+// all APIs, so users of only the Pinning Service API are not carried over.
+func (t *migration) translateUsers() {
 	var pinning users
 	if value, given := t.values[pinningUsers]; given {
-		_ = decode(value, &pinning) // what cannot be read is left out, too
+		_ = decode(value, &pinning) // unreadable users are dropped too
 	}
 	open := len(pinning) == 0
 	maps.DeleteFunc(pinning, func(name, password string) bool { return t.config.Users[name] == password })
 	if len(pinning) > 0 {
-		t.notes = append(t.notes, fmt.Sprintf("basic_auth_credentials: %d users of the Pinning Service API alone are left out, because here http.users may use every API, and remove peers; add those whom you trust with that", len(pinning)))
+		t.notes = append(t.notes, fmt.Sprintf("basic_auth_credentials: %d users of only the Pinning Service API were dropped, "+
+			"because every user in http.users can use all APIs and remove peers; add those you trust with that", len(pinning)))
 	}
 	if len(pinning) > 0 && len(t.config.Users) == 0 {
 		t.config.PinsvcListen, t.set["pinsvc.listen"] = []string{}, true
-		t.notes = append(t.notes, "pinsvcapi: turned off, because it would ask for no password; set http.users and pinsvc.listen")
+		t.notes = append(t.notes, "pinsvcapi: disabled, because it would require no password; set http.users and pinsvc.listen")
 	}
 	if open && len(t.config.Users) > 0 && slices.Contains(t.sections, "pinsvcapi") {
-		t.notes = append(t.notes, "basic_auth_credentials: the Pinning Service API asks for those of the REST API; there it was open")
+		t.notes = append(t.notes, "basic_auth_credentials: the Pinning Service API was open and now requires the REST API's credentials")
 	}
 	if len(t.config.Users) > 0 && slices.Contains(t.sections, "ipfsproxy") {
-		t.notes = append(t.notes, "basic_auth_credentials: the IPFS API proxy asks for them, too; there it was open to all who reached it")
+		t.notes = append(t.notes, "basic_auth_credentials: the IPFS API proxy was open and now requires these credentials too")
 	}
 }
 
-// listeners leaves out what did not run there, and addresses of transports that
-// the cluster swarm does not have.
-func (t *takeover) listeners() {
+// translateListeners disables the APIs that were disabled, and drops cluster addresses of
+// unsupported transports.
+func (t *migration) translateListeners() {
 	for section, key := range map[string]string{"restapi": "restapi.listen", "pinsvcapi": "pinsvc.listen", "ipfsproxy": "ipfsproxy.listen"} {
 		if !slices.Contains(t.sections, section) {
-			_ = t.take(key, json.RawMessage("[]")) // a list is read as one
+			_ = t.apply(key, json.RawMessage("[]")) // cannot fail for a list
 		}
 	}
 	t.config.ClusterListen = slices.DeleteFunc(t.config.ClusterListen, func(text string) bool {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
-			return false // said below
+			return false // Validate reports it
 		}
 		_, noTCP := addr.ValueForProtocol(multiaddr.P_TCP)
 		_, noWebSocket := addr.ValueForProtocol(multiaddr.P_WS)
 		if noTCP == nil && noWebSocket != nil {
 			return false
 		}
-		t.notes = append(t.notes, notCarried+"listen_multiaddress: "+text)
+		t.notes = append(t.notes, ignoredPrefix+"listen_multiaddress: "+text)
 		return true
 	})
 }
 
-// files makes the names of certificates whole: they were relative to the folder.
-func (t *takeover) files() {
+// resolveTLSPaths makes the certificate paths absolute. They were relative to the old peer's directory.
+func (t *migration) resolveTLSPaths() {
 	if t.config.TLSCert != "" {
-		t.notes = append(t.notes, "ssl_cert_file, ssl_key_file: the peer reads them where they are; keep them, or move them and set http.tls_cert and http.tls_key")
+		t.notes = append(t.notes, "ssl_cert_file, ssl_key_file: the files are used in place; "+
+			"keep them, or move them and set http.tls_cert and http.tls_key")
 	}
 	for _, path := range []*string{&t.config.TLSCert, &t.config.TLSKey} {
 		if *path != "" && !filepath.IsAbs(*path) {
@@ -265,31 +269,31 @@ func (t *takeover) files() {
 	}
 }
 
-func (t *takeover) result() TakenOver {
+func (t *migration) result() TakenOver {
 	out := TakenOver{Settings: map[string]any{}, Notes: t.notes}
 	plain := New()
 	for _, s := range settings {
-		value := reflect.ValueOf(s.at(&t.config)).Elem().Interface()
-		if t.set[s.key] && !reflect.DeepEqual(value, reflect.ValueOf(s.at(&plain)).Elem().Interface()) {
-			out.Settings[s.key] = written(value)
+		value := reflect.ValueOf(s.field(&t.config)).Elem().Interface()
+		if t.set[s.key] && !reflect.DeepEqual(value, reflect.ValueOf(s.field(&plain)).Elem().Interface()) {
+			out.Settings[s.key] = fileForm(value)
 		}
 	}
 	for _, problem := range t.config.Validate() {
-		out.Notes = append(out.Notes, "to be mended before the first start: "+problem.Error())
+		out.Notes = append(out.Notes, "fix before the first start: "+problem.Error())
 	}
 	slices.Sort(out.Notes)
 	return out
 }
 
-// written is a value as service.json has it.
-func written(value any) any {
+// fileForm returns a value in the form that service.json stores.
+func fileForm(value any) any {
 	if d, ok := value.(time.Duration); ok {
 		return d.String()
 	}
 	return value
 }
 
-// sameJSON says whether two texts are the same value; a text that is empty is none.
+// sameJSON reports whether a and b encode the same value. An empty text equals nothing.
 func sameJSON(a json.RawMessage, b string) bool {
 	var x, y any
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)

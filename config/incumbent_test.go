@@ -149,7 +149,7 @@ func TestTakeOverNamesEverySetting(t *testing.T) {
 func TestTakeOverRefuses(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                               "no such file",
-		"{":                              "a JSON object is expected",
+		"{":                              "expected a JSON object",
 		`{"peername":"one of ours"}`:     "not from IPFS Cluster",
 		`{"source":"http://127.0.0.1/"}`: "save them as service.json",
 		`{"cluster":{"replication_factor_min":"many"}}`: "CLUSTER_REPLICATIONFACTORMIN (replication.min)",

@@ -23,14 +23,14 @@ type Effective struct {
 	sources map[string]string // key to "file", "environment" or "flag"
 }
 
-// Load reads the file (which need not exist), then the environment, then
-// flags (key to text), and checks the result. The error names every problem.
+// Load applies the file (which need not exist), then the environment, then flags (key to text), and
+// validates the result. The error lists every problem.
 func Load(path string, environment func(string) (string, bool), flags map[string]string) (Effective, error) {
 	e := Effective{Config: New(), sources: map[string]string{}}
 	problems := e.readFile(path)
 	for _, s := range settings {
 		value, source, err := lookup(s, environment, flags)
-		if field := s.at(&e.Config); err == nil && source != "" {
+		if field := s.field(&e.Config); err == nil && source != "" {
 			if list, ok := field.(*users); ok && strings.HasSuffix(source, fileSuffix) {
 				*list, err = parseUsersFile(value)
 			} else {
@@ -44,7 +44,7 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 		}
 	}
 	for key := range flags {
-		if !known(key) {
+		if !isSetting(key) {
 			problems = append(problems, fmt.Errorf("unknown setting %q", syntax.Redact(key)))
 		}
 	}
@@ -68,7 +68,7 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 // value is used, so that a peer with such a setting still starts, and the user is warned.
 type ambiguity string
 
-// Error says how the value was read and how to write it clearly.
+// Error implements error.
 func (a ambiguity) Error() string { return string(a) }
 
 // keepWarning adds the source of a value to its error. An ambiguity becomes a warning.
@@ -81,8 +81,8 @@ func (e *Effective) keepWarning(source string, err error) error {
 	return nil
 }
 
-// lookup finds a setting in the flags or the environment. A variable may also
-// be given as a file, NAME_FILE, for secrets.
+// lookup finds a setting in the flags or the environment. For secrets, the variable NAME_FILE can
+// name a file that holds the value.
 func lookup(s setting, environment func(string) (string, bool), flags map[string]string) (value, source string, err error) {
 	if value, ok := flags[s.key]; ok {
 		return value, "flag " + s.key, nil
@@ -92,42 +92,42 @@ func lookup(s setting, environment func(string) (string, bool), flags map[string
 	path, inFile := environment(name + fileSuffix)
 	switch {
 	case given && inFile:
-		return "", "environment " + name, fmt.Errorf("%s%s is set as well; give one of them", name, fileSuffix)
+		return "", "environment " + name, fmt.Errorf("%s%s is also set; use only one of them", name, fileSuffix)
 	case given:
 		return value, "environment " + name, nil
 	case inFile:
 		source = "environment " + name + fileSuffix
 		text, err := textfile.ReadFile(path)
 		if errors.Is(err, os.ErrNotExist) {
-			err = fmt.Errorf("%w; the variable takes the path of a file, and %s the value itself", err, name)
+			err = fmt.Errorf("%w; this variable takes a file path, and %s takes the value itself", err, name)
 		}
-		if _, ok := s.at(&Config{}).(*users); ok {
-			return text, source, err // every byte may be meant
+		if _, ok := s.field(&Config{}).(*users); ok {
+			return text, source, err // not trimmed: white space may be part of a password
 		}
 		return strings.TrimSpace(text), source, err
 	}
 	return "", "", nil
 }
 
-// fileSuffix makes of a variable's name that of one that names a file.
+// fileSuffix marks a variable that names a file containing the value.
 const fileSuffix = "_FILE"
 
-// Variable is the environment variable of a setting.
+// Variable returns the name of the environment variable for a setting.
 func Variable(key string) string {
 	return "CLUSTER_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
 }
 
-func known(key string) bool {
+func isSetting(key string) bool {
 	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
 }
 
-// gone are the settings of earlier versions, with what to do in their place. They stop
-// a peer, because who set one relies on it.
-var gone = map[string]string{
-	"ipfs.gateway_public": "the gateway asks for credentials only where ipfs.gateway_auth is true, so set that if it was false",
+// removedSettings maps settings of earlier versions to advice. Setting one is an error rather than
+// a warning, because the user relies on its effect.
+var removedSettings = map[string]string{
+	"ipfs.gateway_public": "the gateway requires credentials only if ipfs.gateway_auth is true, so set that if this was false",
 }
 
-// decode reads a JSON value; what has a text form may be a string.
+// decode parses a JSON value into a setting. A JSON string is parsed as the setting's text form.
 func decode(raw json.RawMessage, into any) error {
 	var text string
 	if err := json.Unmarshal(raw, &text); err == nil {
@@ -143,7 +143,7 @@ func decode(raw json.RawMessage, into any) error {
 		return err
 	case *map[string]string:
 		if decoder.Decode((*syntax.JSONStrings)(field)) != nil {
-			return fmt.Errorf("%s is expected", shape(into))
+			return fmt.Errorf("expected %s", describeType(into))
 		}
 		for name, value := range *field {
 			(*field)[name] = strings.TrimSpace(value)
@@ -151,30 +151,29 @@ func decode(raw json.RawMessage, into any) error {
 		return nil
 	}
 	if decoder.Decode(into) != nil {
-		return fmt.Errorf("%s is expected", shape(into))
+		return fmt.Errorf("expected %s", describeType(into))
 	}
 	return nil
 }
 
-// shape is what a setting of that type is in service.json, in words.
-func shape(into any) string {
+// describeType describes the JSON form of a setting, for errors.
+func describeType(into any) string {
 	switch into.(type) {
 	case *bool:
 		return "true or false"
 	case *int:
-		return "a whole number"
+		return "an integer"
 	case *Bytes:
 		return `a size such as "500GB"`
 	case *[]string:
-		return `a list of texts, such as ["a", "b"],`
+		return `a list of strings, such as ["a", "b"]`
 	case *map[string]string:
-		return `an object of texts, such as {"zone": "eu-1"},`
+		return `an object of strings, such as {"zone": "eu-1"}`
 	}
-	return `a text, such as "a",`
+	return `a string, such as "a"`
 }
 
-// parse reads the text form of a value: lists are separated by commas, maps
-// are tags.
+// parse parses the text form of a setting. Lists are comma-separated, and maps are written like tags.
 func parse(text string, into any) error {
 	var err error
 	switch field := into.(type) {
@@ -183,13 +182,13 @@ func parse(text string, into any) error {
 	case *secret:
 		*field = secret(strings.TrimSpace(text))
 	case *bool:
-		return read(text, field, strconv.ParseBool, "true or false")
+		return parseScalar(text, field, strconv.ParseBool, "true or false")
 	case *int:
-		return read(text, field, strconv.Atoi, "a whole number")
+		return parseScalar(text, field, strconv.Atoi, "an integer")
 	case *time.Duration:
-		return read(text, field, syntax.Duration, "a time such as 90s, 10m or 30d")
+		return parseScalar(text, field, syntax.Duration, "a duration such as 90s, 10m or 30d")
 	case *Bytes:
-		return readSize(text, field)
+		return parseSize(text, field)
 	case *[]string:
 		*field = syntax.List(text)
 	case *users:
@@ -197,14 +196,14 @@ func parse(text string, into any) error {
 	case *map[string]string:
 		*field, err = syntax.Tags(text)
 	default:
-		err = fmt.Errorf("a setting of type %T cannot be read", into)
+		err = fmt.Errorf("unsupported setting type %T", into)
 	}
 	return err
 }
 
-// read leaves a setting as it is when the text is none of its values: otherwise the check
-// of the whole would blame others.
-func read[T any](text string, into *T, parse func(string) (T, error), values string) error {
+// parseScalar leaves the setting unchanged if text is invalid, so that Validate does not report
+// follow-up errors.
+func parseScalar[T any](text string, into *T, parse func(string) (T, error), values string) error {
 	value, err := parse(strings.TrimSpace(text))
 	if err != nil {
 		return fmt.Errorf("%q is not %s", text, values)
@@ -213,7 +212,7 @@ func read[T any](text string, into *T, parse func(string) (T, error), values str
 	return nil
 }
 
-func readSize(text string, into *Bytes) error {
+func parseSize(text string, into *Bytes) error {
 	size, err := syntax.Size(text)
 	if ambiguous, ok := errors.AsType[*syntax.AmbiguousSizeError](err); ok {
 		*into = Bytes(ambiguous.Grouped)
@@ -229,12 +228,11 @@ func readSize(text string, into *Bytes) error {
 type Line struct {
 	Key    string `json:"key"`
 	Value  any    `json:"value"`
-	Source string `json:"source"` // default, or file, environment or flag with its name
+	Source string `json:"source"` // "default", or "file", "environment" or "flag" followed by a name
 	Help   string `json:"help"`
 }
 
-// Lines lists every setting with its value, source and meaning. Passwords are
-// masked.
+// Lines lists every setting with its value, source and description. Secrets are masked.
 func (e Effective) Lines() []Line {
 	var lines []Line
 	for _, s := range settings {
@@ -243,7 +241,7 @@ func (e Effective) Lines() []Line {
 			source = "default"
 		}
 		var value any
-		switch field := s.at(&e.Config).(type) {
+		switch field := s.field(&e.Config).(type) {
 		case *time.Duration:
 			value = field.String()
 		case *Bytes:

@@ -12,14 +12,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// BootstrapAuto in ipfs.bootstrap stands for the built-in bootstrap peers of the public network.
+// BootstrapAuto in ipfs.bootstrap selects the built-in bootstrap peers of the public network.
 const BootstrapAuto = "auto"
 
 // domainName matches a domain with or without its final dot, and the root domain.
 var domainName = regexp.MustCompile(`^(\.|([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}\.?)$`)
 
-// networkProblems validates the settings that name IPFS nodes and services outside the cluster.
-func (c Config) networkProblems() []error {
+// validateNetwork validates the settings that name IPFS nodes and services outside the cluster.
+func (c Config) validateNetwork() []error {
 	var problems []error
 	check := func(key, text string, err error) {
 		if err != nil {
@@ -39,13 +39,14 @@ func (c Config) networkProblems() []error {
 	}
 	for _, domain := range slices.Sorted(maps.Keys(c.IPFSDNSResolvers)) {
 		address := c.IPFSDNSResolvers[domain]
-		_, twice := c.IPFSDNSResolvers[domain+"."]
+		_, duplicate := c.IPFSDNSResolvers[domain+"."]
 		switch {
 		case strings.HasPrefix(address, "//"): // the text form was split at the colon of the URL
-			problems = append(problems, errors.New("ipfs.dns_resolvers: give DOMAIN:URL, such as eth:https://dns.example/dns-query; the domain . stands for all"))
+			problems = append(problems, errors.New("ipfs.dns_resolvers: use DOMAIN:URL, "+
+				"such as eth:https://dns.example/dns-query; the domain . matches all names"))
 		case !domainName.MatchString(domain):
-			check("ipfs.dns_resolvers", domain, errors.New("not a domain; give one in lower case, such as eth, or . for all"))
-		case twice:
+			check("ipfs.dns_resolvers", domain, errors.New("not a domain; use a lower-case name such as eth, or . for all names"))
+		case duplicate:
 			check("ipfs.dns_resolvers", domain, errors.New("the domain is listed twice, with and without the final dot; remove one"))
 		default:
 			check("ipfs.dns_resolvers", address, checkResolver(address))
@@ -61,7 +62,7 @@ func checkNodeAddress(text string, needsAddress bool) error {
 	case err != nil:
 		return fmt.Errorf("not the address and peer ID of an IPFS node, %s: %w", example, err)
 	case needsAddress && len(info.Addrs) == 0:
-		return errors.New("the address before the peer ID is missing; give both, " + example)
+		return errors.New("the address before the peer ID is missing; use both, " + example)
 	}
 	return nil
 }
@@ -87,7 +88,7 @@ func checkRouter(text string) error {
 	}
 	paths := []string{"", "/routing/v1/providers", "/routing/v1/peers", "/routing/v1/ipns"}
 	if !slices.Contains(paths, strings.TrimSuffix(at.Path, "/")) || strings.ContainsAny(text, "?#") {
-		return errors.New("give the URL without a path, or with one of " + strings.Join(paths[1:], ", "))
+		return errors.New("use the URL without a path, or with one of " + strings.Join(paths[1:], ", "))
 	}
 	return nil
 }

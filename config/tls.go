@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// ServesTLS says whether an API is served over TLS. Its name is one of those that http.tls_except takes.
+// ServesTLS reports whether an API is served over TLS. api is a name that http.tls_except accepts.
 func (c Config) ServesTLS(api string) bool {
 	return c.TLSCert != "" && !slices.Contains(c.TLSExcept, api)
 }
 
-// tlsExceptions reports names in http.tls_except that are no API.
-func (c Config) tlsExceptions() (problems []error) {
+// validateTLSExcept reports unknown API names in http.tls_except.
+func (c Config) validateTLSExcept() (problems []error) {
 	for _, name := range c.TLSExcept {
 		if !slices.Contains([]string{"restapi", "ipfsproxy", "pinsvc", "ipfs.gateway"}, name) {
-			problems = append(problems, fmt.Errorf("http.tls_except: %q; the APIs are restapi, ipfsproxy, pinsvc and ipfs.gateway", name))
+			problems = append(problems, fmt.Errorf("http.tls_except: unknown API %q; use restapi, ipfsproxy, pinsvc or ipfs.gateway", name))
 		}
 	}
 	return problems

@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// users are names with their passwords. No error names a password, nor a name,
-// which may be a part of one that was cut at the wrong place.
+// users maps user names to passwords. Errors never quote a password, or a name, which could be part
+// of a password that was split at the wrong place.
 type users map[string]string
 
 const jsonUsers = `{"user":"password"}`
 
-// parseUsersFile reads a file of users: a JSON object, one user:password a line, in which
-// everything after the first colon is the password, or users separated by commas. Lines that
-// are empty or begin with # are skipped. An ambiguity comes with the users.
+// parseUsersFile parses a JSON object, one user:password per line (everything after the first colon
+// is the password), or comma-separated users. It skips blank lines and lines that start with #.
+// With an ambiguity error, the users are valid.
 func parseUsersFile(text string) (users, error) {
 	if isObject(text) {
 		return parseUsersObject(text)
@@ -30,8 +30,8 @@ func parseUsersFile(text string) (users, error) {
 	for i, entry := range entries {
 		sharesLine := i > 0 && entries[i-1].Line == entry.Line || i+1 < len(entries) && entries[i+1].Line == entry.Line
 		if _, rest, _ := strings.Cut(entry.Text, ","); strings.Contains(rest, ":") || sharesLine && strings.Count(entry.Text, ":") > 1 {
-			return nil, fmt.Errorf("line %d: a comma with a colon behind it could be the end of a user or a part of the password; "+
-				"give each user a line, or, if the password has both, write %s", entry.Line, jsonUsers)
+			return nil, fmt.Errorf("line %d: a comma followed by a colon could separate two users or be part of a password; "+
+				"put each user on its own line, or write %s if the password has both", entry.Line, jsonUsers)
 		}
 		if err := found.addLine(entry.Text); err != nil {
 			return nil, fmt.Errorf("line %d: %w", entry.Line, err)
@@ -41,16 +41,16 @@ func parseUsersFile(text string) (users, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, errors.New("it names no user; write one user:password a line")
+		return nil, errors.New("no users found; write one user:password per line")
 	}
 	if commas {
-		warning = ambiguity(fmt.Sprintf("commas are read as separators between %d users; give each user a line without the comma, or write %s if a comma belongs to a password", len(found), jsonUsers))
+		warning = ambiguity(fmt.Sprintf("commas are read as separators between %d users; "+
+			"put each user on its own line without the comma, or write %s if a comma belongs to a password", len(found), jsonUsers))
 	}
 	return found, warning
 }
 
-// parseUsersText reads users from a variable or a flag: as a file, or on one
-// line, separated by commas.
+// parseUsersText parses users from a variable or flag: in the file format, or comma-separated on one line.
 func parseUsersText(text string) (users, error) {
 	text = strings.ReplaceAll(withoutBOM(text), "\r\n", "\n")
 	trimmed := strings.TrimSpace(text)
@@ -64,7 +64,8 @@ func parseUsersText(text string) (users, error) {
 	found := users{}
 	for i, part := range parts {
 		if n := strings.Count(part, ":"); len(parts) > 1 && n != 1 || n == 0 {
-			return nil, fmt.Errorf("user %d of %d: it is not clear where the users end; passwords with a comma or a colon are given as %s, or one user a line in a file (%s_FILE)",
+			return nil, fmt.Errorf("user %d of %d: expected user:password; "+
+				"if a password has a comma or colon, write %s, or use a file with one user per line (%s_FILE)",
 				i+1, len(parts), jsonUsers, Variable("http.users"))
 		}
 		if err := found.addLine(part); err != nil {
@@ -76,14 +77,14 @@ func parseUsersText(text string) (users, error) {
 
 func (u users) addLine(line string) error {
 	if strings.TrimSpace(line) != line {
-		return fmt.Errorf("a space at the beginning or the end; if it belongs to the password, write %s", jsonUsers)
+		return fmt.Errorf("leading or trailing space; if it belongs to the password, write %s", jsonUsers)
 	}
 	name, password, ok := strings.Cut(line, ":")
 	if !ok {
-		return errors.New("no colon: write user:password")
+		return errors.New("missing colon; write user:password")
 	}
 	if strings.TrimSpace(name) != name || strings.TrimSpace(password) != password {
-		return fmt.Errorf("a space beside the colon; if it belongs to the password, write %s", jsonUsers)
+		return fmt.Errorf("space next to the colon; if it belongs to the password, write %s", jsonUsers)
 	}
 	if strings.ContainsAny(name[:min(1, len(name))], `["'`) {
 		return fmt.Errorf("this looks like JSON or another format; write user:password, or the object %s", jsonUsers)
@@ -91,64 +92,63 @@ func (u users) addLine(line string) error {
 	return u.add(name, password)
 }
 
-// hashed are the beginnings of what htpasswd and crypt write.
-var hashed = regexp.MustCompile(`^(\$2[abxy]?\$\d\d\$|\$apr1\$|\$1\$|\$5\$|\$6\$|\$y\$|\{SHA\}|\{SSHA\})`)
+// passwordHash matches the prefixes of htpasswd and crypt hashes.
+var passwordHash = regexp.MustCompile(`^(\$2[abxy]?\$\d\d\$|\$apr1\$|\$1\$|\$5\$|\$6\$|\$y\$|\{SHA\}|\{SSHA\})`)
 
 func (u users) add(name, password string) error {
-	_, twice := u[name]
+	_, duplicate := u[name]
 	switch {
 	case name == "" || password == "":
 		return errors.New("user names and passwords must not be empty")
 	case strings.Contains(name, ":"):
-		return errors.New("a user's name must not hold a colon: Basic authentication ends it there")
+		return errors.New("a user name must not contain a colon, which Basic authentication uses as the separator")
 	case strings.ContainsFunc(name+password, unicode.IsControl):
-		return errors.New("a control character")
-	case hashed.MatchString(password):
-		return errors.New("the password is a hash, as htpasswd writes it; only passwords themselves are read")
-	case twice:
-		return errors.New("the same user again")
+		return errors.New("the user name or password contains a control character")
+	case passwordHash.MatchString(password):
+		return errors.New("the password looks like an htpasswd hash; only plain-text passwords are supported")
+	case duplicate:
+		return errors.New("duplicate user")
 	}
 	u[name] = password
 	return nil
 }
 
-// parseUsersObject reads a JSON object; a user that stands twice is an error,
-// which encoding/json would not tell.
+// parseUsersObject parses a JSON object of users. Unlike encoding/json, it rejects duplicate keys.
 func parseUsersObject(text string) (users, error) {
 	decoder := json.NewDecoder(strings.NewReader(text))
-	wrong := func(what string) error {
+	syntaxError := func(what string) error {
 		line := 1 + strings.Count(text[:min(int(decoder.InputOffset()), len(text))], "\n")
-		return fmt.Errorf("line %d: %s; the form is %s", line, what, jsonUsers)
+		return fmt.Errorf("line %d: %s; the format is %s", line, what, jsonUsers)
 	}
 	if _, err := decoder.Token(); err != nil {
-		return nil, wrong("no JSON object")
+		return nil, syntaxError("not a JSON object")
 	}
 	found := users{}
 	for decoder.More() {
 		key, err := decoder.Token()
 		name, ok := key.(string)
 		if err != nil || !ok {
-			return nil, wrong("no user's name in quotes")
+			return nil, syntaxError("expected a quoted user name")
 		}
 		value, err := decoder.Token()
 		password, ok := value.(string)
 		if err != nil || !ok {
-			return nil, wrong("a password that is no text in quotes")
+			return nil, syntaxError("expected a quoted password")
 		}
 		if err := found.add(name, password); err != nil {
-			return nil, wrong(err.Error())
+			return nil, syntaxError(err.Error())
 		}
 	}
 	if _, err := decoder.Token(); err != nil {
-		return nil, wrong("the object does not end")
+		return nil, syntaxError("the JSON object is not closed")
 	}
 	if strings.TrimSpace(text[decoder.InputOffset():]) != "" {
-		return nil, wrong("something stands behind the object")
+		return nil, syntaxError("unexpected data after the JSON object")
 	}
 	return found, nil
 }
 
 func isObject(text string) bool { return strings.HasPrefix(strings.TrimSpace(text), "{") }
 
-// withoutBOM drops the mark that some editors put before a text.
+// withoutBOM removes a leading byte order mark.
 func withoutBOM(text string) string { return strings.TrimPrefix(text, "\ufeff") }

@@ -107,8 +107,8 @@ func TestCheckEnvironment(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for key, ours := range incumbent {
-		if ours != "" && !known(ours) {
+	for key, ours := range ipfsClusterKeys {
+		if ours != "" && !isSetting(ours) {
 			t.Errorf("%s became %q, which is no setting", key, ours)
 		}
 	}

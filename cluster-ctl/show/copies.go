@@ -12,39 +12,38 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// reasons are the sources of repair in words.
-var reasons = map[api.RepairReason]string{
+// repairReasons are the labels of the repair reasons.
+var repairReasons = map[api.RepairReason]string{
 	api.RepairLost:    "lost peers",
 	api.RepairShort:   "too few copies",
 	api.RepairDoubt:   "unproven copies",
-	api.RepairDrain:   "drained peers",
-	api.RepairWishes:  "tags that pins want",
+	api.RepairDrain:   "draining peers",
+	api.RepairWishes:  "tag constraints",
 	api.RepairPolicy:  "new defaults",
-	api.RepairBalance: "too full peers",
+	api.RepairBalance: "overfull peers",
 	api.RepairSpare:   "too many copies",
 }
 
-// Repair writes a line for each reason for which pins move, and below it what holds
-// them up.
+// Repair writes one line per repair reason, followed by what blocks it.
 func Repair(w io.Writer, r api.Repair) {
-	limit := "no limit of bytes"
+	limit := "no byte limit"
 	if r.BytesPerSecond > 0 {
 		limit = humanize.IBytes(r.BytesPerSecond) + "/s"
 	}
-	fmt.Fprintf(w, "%s leads | at most %d pins/s, %s | %s to fetch at the peers\n", Name(who(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
+	fmt.Fprintf(w, "leader %s | at most %d pins/s, %s | %s queued on the peers\n", Name(nameOrID(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
 	for _, s := range r.Sources {
-		reason, known := reasons[s.Reason]
-		if !known { // a newer version has more
+		reason, known := repairReasons[s.Reason]
+		if !known { // from a newer version
 			reason = string(s.Reason)
 		}
-		fmt.Fprintf(w, "%-20s | %s\n", Name(reason), strings.Join(source(s), " | "))
+		fmt.Fprintf(w, "%-20s | %s\n", Name(reason), strings.Join(repairColumns(s), " | "))
 		for _, why := range s.Blocked {
 			fmt.Fprintf(w, "    > %s\n", Sentence(why))
 		}
 	}
 }
 
-func source(s api.RepairSource) []string {
+func repairColumns(s api.RepairSource) []string {
 	var out []string
 	switch {
 	case s.PinsLeft != nil && *s.PinsLeft > 0:
@@ -54,10 +53,10 @@ func source(s api.RepairSource) []string {
 		}
 		out = append(out, text)
 	case s.UnderWay == 0:
-		out = append(out, "nothing waits")
+		out = append(out, "nothing pending")
 	}
 	if s.UnderWay > 0 {
-		out = append(out, fmt.Sprintf("%d under way", s.UnderWay))
+		out = append(out, fmt.Sprintf("%d in progress", s.UnderWay))
 	}
 	if s.PinsMoved > 0 {
 		text := fmt.Sprintf("%d moved", s.PinsMoved)
@@ -70,7 +69,7 @@ func source(s api.RepairSource) []string {
 		out = append(out, fmt.Sprintf("%.1f pins/s, %s/s", s.PinsPerSecond, humanize.IBytes(uint64(s.BytesPerSecond))))
 	}
 	if s.SecondsLeft != nil {
-		out = append(out, "about "+time.Duration(*s.SecondsLeft*float64(time.Second)).Round(time.Second).String()+" more")
+		out = append(out, "about "+time.Duration(*s.SecondsLeft*float64(time.Second)).Round(time.Second).String()+" remaining")
 	}
 	if s.Failed > 0 {
 		out = append(out, english.Plural(int(s.Failed), "attempt", "")+" failed")
@@ -80,14 +79,14 @@ func source(s api.RepairSource) []string {
 
 func pins(n uint64) string { return english.Plural(int(n), "pin", "") }
 
-func who(name, id string) string {
+func nameOrID(name, id string) string {
 	if name == "" {
 		return id
 	}
 	return name
 }
 
-// Maintenance writes a line for each peer, or for all of them.
+// Maintenance writes one line per maintenance window, of a peer or of the whole cluster.
 func Maintenance(w io.Writer, all []api.Maintenance) {
 	if len(all) == 0 {
 		fmt.Fprintln(w, "no maintenance")
@@ -99,7 +98,7 @@ func Maintenance(w io.Writer, all []api.Maintenance) {
 		}
 		state := "in maintenance until"
 		if !m.On {
-			state = "maintenance ended by itself at"
+			state = "maintenance expired at"
 		}
 		fmt.Fprintf(w, "%s | %s %s | since %s\n", name, state, m.Until.UTC().Format(time.RFC3339), m.Since.UTC().Format(time.RFC3339))
 		if m.Note != "" {
@@ -108,7 +107,7 @@ func Maintenance(w io.Writer, all []api.Maintenance) {
 	}
 }
 
-// Rebalance writes how far a rebalance is, or what it would do, and a line for each peer.
+// Rebalance writes the progress or the plan of a rebalance, and one line per peer.
 func Rebalance(w io.Writer, r api.Rebalance) {
 	planned := len(r.Peers) > 0 && r.Peers[0].PlannedBytes != nil
 	toMove := ""
@@ -136,7 +135,7 @@ func Rebalance(w io.Writer, r api.Rebalance) {
 		full := func(bytes uint64) string {
 			return fmt.Sprintf("%3.0f %%", 100*float64(bytes)/float64(max(p.CapacityBytes, 1)))
 		}
-		fmt.Fprintf(w, "%-20s | %s full, %s of %s", Name(who(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
+		fmt.Fprintf(w, "%-20s | %s full, %s of %s", Name(nameOrID(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
 		if p.PlannedBytes != nil {
 			fmt.Fprintf(w, " | then %s", full(*p.PlannedBytes))
 		}

@@ -1,2 +1,2 @@
-// Package show prints what cluster-ctl found out, for people or as JSON.
+// Package show formats the results of cluster-ctl commands as text or JSON.
 package show

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// parted says why peers gave a pin up.
-var parted = map[api.RepairReason]string{
-	"":                "another took its place, or it was one too many",
+// releaseReasons explain why a former holder no longer has a pin.
+var releaseReasons = map[api.RepairReason]string{
+	"":                "it was replaced, or the pin was over-replicated",
 	api.RepairLost:    "it was removed from the cluster",
 	api.RepairDrain:   "it was being drained",
-	api.RepairBalance: "the peers were being made equally full",
+	api.RepairBalance: "a rebalance moved the pin",
 }
 
-// Explanation writes where a pin should be, two or three lines for each peer.
+// Explanation writes why a pin is allocated as it is, with three lines per peer.
 func Explanation(w io.Writer, e api.Explanation) {
 	Pin(w, e.Pin)
-	wish(w, "requires", e.Pin.Require)
-	wish(w, "avoids", e.Pin.Avoid)
-	wish(w, "is spread by", e.Pin.SpreadBy)
+	writeConstraint(w, "requires", e.Pin.Require)
+	writeConstraint(w, "avoids", e.Pin.Avoid)
+	writeConstraint(w, "is spread by", e.Pin.SpreadBy)
 	fmt.Fprintf(w, "%s\n", Sentence(e.Summary))
 	for _, p := range e.Peers {
 		mark := " "
@@ -37,15 +37,15 @@ func Explanation(w io.Writer, e api.Explanation) {
 		fmt.Fprintf(w, "    > %s\n    > %s\n", Sentence(p.Why), Sentence(p.Does))
 	}
 	for _, f := range e.Former {
-		why, known := parted[f.Reason]
-		if !known { // a newer version has more
+		why, known := releaseReasons[f.Reason]
+		if !known { // from a newer version
 			why = string(f.Reason)
 		}
-		fmt.Fprintf(w, "%s held it until %s: %s\n", Name(who(f.PeerName, f.Peer.String())), f.Until.UTC().Format(time.RFC3339), Sentence(why))
+		fmt.Fprintf(w, "%s held it until %s: %s\n", Name(nameOrID(f.PeerName, f.Peer.String())), f.Until.UTC().Format(time.RFC3339), Sentence(why))
 	}
 }
 
-func wish(w io.Writer, what string, tags []string) {
+func writeConstraint(w io.Writer, what string, tags []string) {
 	if len(tags) > 0 {
 		fmt.Fprintf(w, "it %s %s\n", what, Name(strings.Join(tags, ",")))
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// GC writes what garbage collection removed, peer by peer.
+// GC writes the CIDs that garbage collection removed on each peer.
 func GC(w io.Writer, gc api.GlobalRepoGC) {
 	for _, id := range slices.Sorted(maps.Keys(gc.PeerMap)) {
 		p := gc.PeerMap[id]
@@ -40,8 +40,8 @@ func GC(w io.Writer, gc api.GlobalRepoGC) {
 	}
 }
 
-// Following passes on the steps of a collection of garbage, and tells people on the error
-// stream which peer is at work, what it has freed, and who comes next.
+// Following passes GC steps through. In text mode it also reports on stderr which peer is running
+// GC, how much it has freed, and which peer is next.
 func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api.RepoGCStep, error] {
 	if s.JSON {
 		return steps
@@ -50,16 +50,16 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 		var waiting []string
 		at := ""
 		for step, err := range steps {
-			who := whoCollects(step)
+			who := gcPeerName(step)
 			switch {
 			case err != nil:
 			case step.State == api.GCWaiting:
 				waiting = append(waiting, who)
 			case step.State == api.GCCollecting && at != who:
 				at, waiting = who, slices.DeleteFunc(waiting, func(name string) bool { return name == who })
-				fmt.Fprintf(s.Err, "%s collects its garbage%s\n", who, following(waiting))
+				fmt.Fprintf(s.Err, "running GC on %s%s\n", who, nextPeers(waiting))
 			case step.State == api.GCCollecting && s.Terminal && step.Blocks == 0:
-				fmt.Fprintf(s.Err, "\r%s: looks for what must be kept\x1b[K", who)
+				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", who)
 			case step.State == api.GCCollecting && s.Terminal:
 				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", who, freed(step))
 			case step.State != api.GCCollecting:
@@ -75,15 +75,15 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 	}
 }
 
-func whoCollects(step api.RepoGCStep) string {
+func gcPeerName(step api.RepoGCStep) string {
 	if step.PeerName == "" {
 		return step.Peer.String()
 	}
 	return Name(step.PeerName)
 }
 
-// following names the next one of those that wait, and how many there are.
-func following(waiting []string) string {
+// nextPeers names the next waiting peer and counts the rest.
+func nextPeers(waiting []string) string {
 	switch len(waiting) {
 	case 0:
 		return ""
@@ -95,7 +95,7 @@ func following(waiting []string) string {
 
 func freed(step api.RepoGCStep) string {
 	text := english.Plural(int(step.Blocks), "block", "") + " removed"
-	if step.Bytes > 0 || step.Blocks == 0 { // a peer of an earlier version does not tell
+	if step.Bytes > 0 || step.Blocks == 0 { // peers of earlier versions do not report bytes
 		text += ", " + humanize.IBytes(step.Bytes) + " freed"
 	}
 	return text

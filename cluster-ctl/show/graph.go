@@ -12,22 +12,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// drawing is a graph in the language of Graphviz. Nodes are called as the
-// incumbent calls them: T for peers that are trusted, C for others, I for IPFS
-// nodes, each with a number.
-type drawing struct {
+// dotGraph builds a Graphviz graph. As in ipfs-cluster-ctl, node names are a number prefixed by T
+// (trusted peer), C (other peer) or I (IPFS node).
+type dotGraph struct {
 	graph api.ConnectGraph
-	names map[string]string // of nodes, by ID
+	names map[string]string // node names by ID
 	edges []string
 }
 
-// Graph draws the peers and their IPFS nodes; strangers are the nodes that
-// belong to no peer.
-func Graph(w io.Writer, graph api.ConnectGraph, strangers bool) {
-	d := drawing{graph: graph, names: map[string]string{}}
+// Graph writes the peers and their IPFS nodes in the DOT language. If outside is set, it includes
+// IPFS nodes that belong to no peer.
+func Graph(w io.Writer, graph api.ConnectGraph, outside bool) {
+	d := dotGraph{graph: graph, names: map[string]string{}}
 	fmt.Fprintln(w, "digraph cluster {")
 	d.peers(w)
-	d.nodes(w, strangers)
+	d.nodes(w, outside)
 	for id, others := range graph.PeerLinks {
 		d.link(id, others...)
 	}
@@ -41,7 +40,7 @@ func Graph(w io.Writer, graph api.ConnectGraph, strangers bool) {
 	fmt.Fprintf(w, "%s}\n", strings.Join(d.edges, ""))
 }
 
-func (d *drawing) peers(w io.Writer) {
+func (d *dotGraph) peers(w io.Writer) {
 	for i, id := range slices.Sorted(maps.Keys(d.graph.PeerNames)) {
 		letter := "C"
 		if d.graph.Trusted[id] {
@@ -52,13 +51,13 @@ func (d *drawing) peers(w io.Writer) {
 	}
 }
 
-func (d *drawing) nodes(w io.Writer, strangers bool) {
+func (d *dotGraph) nodes(w io.Writer, outside bool) {
 	owners := map[string]string{}
 	for id, node := range d.graph.NodesOfPeers {
 		owners[node.String()] = " of " + d.graph.PeerNames[id]
 	}
 	drawn := slices.Collect(maps.Keys(owners))
-	if strangers {
+	if outside {
 		for _, links := range d.graph.NodeLinks {
 			for _, other := range links {
 				drawn = append(drawn, other.String())
@@ -72,8 +71,8 @@ func (d *drawing) nodes(w io.Writer, strangers bool) {
 	}
 }
 
-// link draws the connections of one node with others, as far as these are drawn.
-func (d *drawing) link(from string, to ...peer.ID) {
+// link adds edges from one node to others, skipping nodes that are not in the graph.
+func (d *dotGraph) link(from string, to ...peer.ID) {
 	for _, other := range to {
 		if start, end := d.names[from], d.names[other.String()]; start != "" && end != "" {
 			d.edges = append(d.edges, "  "+start+" -> "+end+"\n")
@@ -81,7 +80,7 @@ func (d *drawing) link(from string, to ...peer.ID) {
 	}
 }
 
-// label is a name above the short form of an ID.
+// label returns a quoted label: the title above the abbreviated ID.
 func label(title, id string) string {
 	short := id
 	if len(id) > 8 {

@@ -15,20 +15,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Scrubs writes a line for each peer, and below it what it found.
+// Scrubs writes one line per peer, followed by the problems found.
 func Scrubs(w io.Writer, all []api.Scrub) {
 	for _, s := range all {
-		fmt.Fprintf(w, "%-20s | %s\n", Name(who(s.PeerName, s.Peer.String())), strings.Join(scrub(s), " | "))
+		fmt.Fprintf(w, "%-20s | %s\n", Name(nameOrID(s.PeerName, s.Peer.String())), strings.Join(scrubColumns(s), " | "))
 		if s.PinsLost > 0 {
-			fmt.Fprintf(w, "    > %s not whole: what was missing is fetched again from other peers\n", were(s.PinsLost))
+			fmt.Fprintf(w, "    > %s incomplete: the missing blocks are being fetched from other peers\n", pinsWere(s.PinsLost))
 		}
 		if s.PinsUnmended > 0 {
-			fmt.Fprintf(w, "    > %s lost blocks that no other peer has given so far; 'cluster-ctl health alerts' says what to do\n", have(s.PinsUnmended))
+			fmt.Fprintf(w, "    > %s lost blocks that no other peer has supplied yet; see 'cluster-ctl health alerts'\n", pinsHave(s.PinsUnmended))
 		}
 	}
 }
 
-func scrub(s api.Scrub) []string {
+func scrubColumns(s api.Scrub) []string {
 	if s.Error != "" {
 		return []string{"ERROR: " + Sentence(s.Error)}
 	}
@@ -40,23 +40,23 @@ func scrub(s api.Scrub) []string {
 		out = append(out, fmt.Sprintf("%s of %s, %s of %s", humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), humanize.Comma(int64(s.Read.Pins)), pins(s.Held.Pins)))
 	}
 	if s.SecondsLeft != nil {
-		out = append(out, "about "+uptime(*s.SecondsLeft)+" more")
+		out = append(out, "about "+shortDuration(*s.SecondsLeft)+" remaining")
 	}
 	if last := s.Last; last != nil {
-		found := "all whole"
+		found := "all complete"
 		if last.PinsLost > 0 {
-			found = humanize.Comma(int64(last.PinsLost)) + " not whole"
+			found = humanize.Comma(int64(last.PinsLost)) + " incomplete"
 		}
 		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s", last.Ended.UTC().Format(time.RFC3339), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
 	}
 	return out
 }
 
-func were(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "was", "were") }
+func pinsWere(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "was", "were") }
 
-func have(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "has", "have") }
+func pinsHave(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "has", "have") }
 
-// Sizes writes a line for each pin as it comes, and the sum behind them.
+// Sizes streams one line per pin, followed by the total.
 func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
 	var sum api.Amount
 	unknown := uint64(0)
@@ -81,52 +81,52 @@ func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
 	if unknown > 0 {
 		why := ""
 		if sum.Pins == 0 {
-			why = ", or the peer that was asked is of an older version, which does not tell sizes"
+			why = ", or the contacted peer runs an older version that does not report sizes"
 		}
-		fmt.Fprintf(s.Out, "    > %s not pinned yet by any holder that answers%s\n", are(unknown), why)
+		fmt.Fprintf(s.Out, "    > %s not pinned yet by any reachable holder%s\n", pinsAre(unknown), why)
 	}
 	return nil
 }
 
-// Usage writes a table of the peers with their sums, and what the numbers mean.
+// Usage writes a table of the usage per peer, the totals, and what was not counted.
 func Usage(w io.Writer, u api.Usage) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, a api.Amount, disk *uint64) {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, humanize.Comma(int64(a.Pins)), humanize.Comma(int64(a.Blocks)), humanize.IBytes(a.Bytes), cmp.Or(known(disk, humanize.IBytes), "-"))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, humanize.Comma(int64(a.Pins)), humanize.Comma(int64(a.Blocks)), humanize.IBytes(a.Bytes), cmp.Or(formatOptional(disk, humanize.IBytes), "-"))
 	}
 	fmt.Fprintln(table, "PEER\tPINS\tBLOCKS\tSIZE\tON DISK")
 	for _, p := range u.Peers {
-		row(Name(who(p.PeerName, p.Peer.String())), p.Copies, p.RepoBytes)
+		row(Name(nameOrID(p.PeerName, p.Peer.String())), p.Copies, p.RepoBytes)
 	}
 	row("all copies", u.Copies, nil)
 	row("each pin once", u.Content, nil)
-	_ = table.Flush() // a writer that fails is told where it is closed
+	_ = table.Flush() // write errors are ignored, as for all text output
 	for _, p := range u.Peers {
 		if p.Error != "" {
-			fmt.Fprintf(w, "    > %s is not counted: %s\n", Name(who(p.PeerName, p.Peer.String())), Sentence(p.Error))
+			fmt.Fprintf(w, "    > %s is not counted: %s\n", Name(nameOrID(p.PeerName, p.Peer.String())), Sentence(p.Error))
 		}
 	}
 	if u.PinsLeftOut > 0 {
-		fmt.Fprintf(w, "    > %s not counted: no holder that answers has reported a complete copy\n", are(u.PinsLeftOut))
+		fmt.Fprintf(w, "    > %s not counted: no reachable holder has reported a complete copy\n", pinsAre(u.PinsLeftOut))
 	}
 	if u.Note != "" {
 		fmt.Fprintf(w, "    > %s\n", Sentence(u.Note))
 	}
 }
 
-func are(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "is", "are") }
+func pinsAre(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "is", "are") }
 
-// Proven writes a line for each peer that should have a pin.
+// Proven writes the result of a storage proof, one line per holder.
 func Proven(w io.Writer, all []api.Proven) {
 	for _, p := range all {
 		text := "ERROR: " + Sentence(p.Error)
 		if p.Error == "" && p.At != nil {
-			text = fmt.Sprintf("had %s at %s, by the nonce %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce))
+			text = fmt.Sprintf("had %s at %s, nonce %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce))
 			if p.Partly != "" {
-				text = fmt.Sprintf("had a part of %s at %s, by the nonce %s: %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce), Sentence(p.Partly))
+				text = fmt.Sprintf("had part of %s at %s, nonce %s: %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce), Sentence(p.Partly))
 			}
-			if p.Blocks > 0 { // nobody has checked that
-				text += fmt.Sprintf("; it speaks of %s in %s", humanize.IBytes(p.Bytes), english.Plural(int(p.Blocks), "block", ""))
+			if p.Blocks > 0 { // the peer's claim; not verified
+				text += fmt.Sprintf("; it claims %s in %s", humanize.IBytes(p.Bytes), english.Plural(int(p.Blocks), "block", ""))
 			}
 		}
 		fmt.Fprintf(w, "%s | %s | %s\n", p.Peer, Name(p.PeerName), text)

@@ -15,33 +15,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A column of the table of peers.
+// column is a column of the peer table.
 type column struct {
 	name string
-	wide bool // only where there is room
+	wide bool // shown only with --wide
 	of   func(api.ID) string
 }
 
-// The ID comes first, for scripts; what is wrong comes last, for it may be long.
+// The ID comes first, for scripts. Notes come last, because they can be long.
 var peerColumns = []column{
 	{name: "ID", of: func(id api.ID) string { return id.ID.String() }},
 	{name: "NAME", of: func(id api.ID) string { return Name(id.PeerName) }},
 	{name: "ROLE", of: func(id api.ID) string { return Name(id.Role) }},
 	{name: "STATE", of: func(id api.ID) string { return Name(string(id.State)) }},
-	{name: "FREE", of: func(id api.ID) string { return known(id.FreeBytes, humanize.IBytes) }},
-	{name: "USED", of: func(id api.ID) string { return known(id.RepoBytes, humanize.IBytes) }},
+	{name: "FREE", of: func(id api.ID) string { return formatOptional(id.FreeBytes, humanize.IBytes) }},
+	{name: "USED", of: func(id api.ID) string { return formatOptional(id.RepoBytes, humanize.IBytes) }},
 	{name: "QUEUE", of: func(id api.ID) string {
-		return known(id.PinQueue, func(n uint64) string { return humanize.Comma(int64(n)) })
+		return formatOptional(id.PinQueue, func(n uint64) string { return humanize.Comma(int64(n)) })
 	}},
-	{name: "UPTIME", of: func(id api.ID) string { return known(id.UptimeSeconds, uptime) }},
-	{name: "LATENCY", wide: true, of: func(id api.ID) string { return known(id.LatencySeconds, milliseconds) }},
-	{name: "SKEW", wide: true, of: func(id api.ID) string { return known(id.ClockSkewSeconds, milliseconds) }},
+	{name: "UPTIME", of: func(id api.ID) string { return formatOptional(id.UptimeSeconds, shortDuration) }},
+	{name: "LATENCY", wide: true, of: func(id api.ID) string { return formatOptional(id.LatencySeconds, milliseconds) }},
+	{name: "SKEW", wide: true, of: func(id api.ID) string { return formatOptional(id.ClockSkewSeconds, milliseconds) }},
 	{name: "BEHIND", wide: true, of: func(id api.ID) string {
-		return known(id.Lag, func(lag api.Lag) string { return humanize.Comma(int64(lag.Entries)) })
+		return formatOptional(id.Lag, func(lag api.Lag) string { return humanize.Comma(int64(lag.Entries)) })
 	}},
 	{name: "VERSION", wide: true, of: func(id api.ID) string { return Version(api.Version{Version: id.Version, Commit: id.Commit}) }},
 	{name: "TAGS", wide: true, of: func(id api.ID) string { return Tags(id.Tags) }},
-	{name: "NOTES", of: notes},
+	{name: "NOTES", of: peerNotes},
 }
 
 // Version formats a release with its commit, where that is known.
@@ -52,7 +52,7 @@ func Version(v api.Version) string {
 	return Name(v.Version) + " (" + Name(v.Commit) + ")"
 }
 
-// Peers writes a line about each peer.
+// Peers writes a table of the peers.
 func Peers(w io.Writer, ids []api.ID, wide bool) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(cell func(column) string) {
@@ -62,7 +62,7 @@ func Peers(w io.Writer, ids []api.ID, wide bool) error {
 				cells = append(cells, cell(c))
 			}
 		}
-		fmt.Fprintln(table, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // errors come with Flush
+		fmt.Fprintln(table, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // Flush returns write errors
 	}
 	row(func(c column) string { return c.name })
 	for _, id := range ids {
@@ -76,8 +76,8 @@ func Peers(w io.Writer, ids []api.ID, wide bool) error {
 	return table.Flush()
 }
 
-// known is what a value says, if there is one.
-func known[T any](value *T, text func(T) string) string {
+// formatOptional formats *value, or returns "" if value is nil.
+func formatOptional[T any](value *T, text func(T) string) string {
 	if value == nil {
 		return ""
 	}
@@ -85,11 +85,11 @@ func known[T any](value *T, text func(T) string) string {
 }
 
 func milliseconds(seconds float64) string {
-	return fmt.Sprintf("%.1fms", math.Round(10_000*seconds)/10+0) // no negative zero
+	return fmt.Sprintf("%.1fms", math.Round(10_000*seconds)/10+0) // +0 avoids negative zero
 }
 
-// uptime is a time in its largest units: 3d4h, 4h5m, 5m6s.
-func uptime(seconds float64) string {
+// shortDuration formats a duration in its two largest units: 3d4h, 4h5m, 5m6s.
+func shortDuration(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch day := 24 * time.Hour; {
 	case d >= day:
@@ -102,8 +102,8 @@ func uptime(seconds float64) string {
 	return d.Truncate(time.Second).String()
 }
 
-// notes are what is out of the ordinary about a peer.
-func notes(id api.ID) string {
+// peerNotes describes anything unusual about a peer.
+func peerNotes(id api.ID) string {
 	var out []string
 	add := func(holds bool, format string, args ...any) {
 		if holds {
@@ -114,22 +114,22 @@ func notes(id api.ID) string {
 	add(id.Error != "", "ERROR: %s", Sentence(id.Error))
 	add(id.IPFS.Error != "", "IPFS ERROR: %s", Sentence(id.IPFS.Error))
 	if id.HeardSeconds != nil {
-		add(true, "last heard of %.1fs ago", *id.HeardSeconds)
+		add(true, "last seen %.1fs ago", *id.HeardSeconds)
 	}
 	if id.DrainPinsLeft != nil {
 		add(true, "draining, %s left", pins(*id.DrainPinsLeft))
 	}
-	add(id.Wish != "", "wished to be a %s", Name(string(id.Wish)))
-	if unseen := unseen(id); id.Error == "" {
-		add(unseen > 0, "does not see %d other peers", unseen)
+	add(id.Wish != "", "requested role: %s", Name(string(id.Wish)))
+	if unseen := countUnreachable(id); id.Error == "" {
+		add(unseen > 0, "cannot reach %d other peers", unseen)
 	}
 	add(len(id.Alerts) > 0, "ALERTS: %s", strings.Join(id.Alerts, ", "))
 	return strings.Join(out, "; ")
 }
 
-// unseen is how many other members a peer is not in touch with.
-func unseen(id api.ID) int {
-	if id.Reachable == nil { // it does not tell
+// countUnreachable returns the number of other members that a peer cannot reach.
+func countUnreachable(id api.ID) int {
+	if id.Reachable == nil { // not reported
 		return 0
 	}
 	n := 0

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// PolicyDiff writes what would change if the pins that there are followed the defaults,
-// and a line for each peer that would get or lose copies.
+// PolicyDiff writes what applying the defaults to existing pins would change, and one line per peer
+// that would gain or lose replicas.
 func PolicyDiff(w io.Writer, c api.PolicyChange) {
-	defaults(w, c.Policy)
+	writeDefaults(w, c.Policy)
 	about := ""
 	if c.Estimated {
 		about = "about "
@@ -26,34 +26,34 @@ func PolicyDiff(w io.Writer, c api.PolicyChange) {
 		if asked.Pins == 1 {
 			stay, them = "stays", "it"
 		}
-		fmt.Fprintf(w, "    > %s%s with %s %s so; --from %s takes %s along\n", about, pins(asked.Pins), replicas(asked.ReplicationFactorMin, asked.ReplicationFactorMax),
+		fmt.Fprintf(w, "    > %s%s with %s %s unchanged; --from %s includes %s\n", about, pins(asked.Pins), replicas(asked.ReplicationFactorMin, asked.ReplicationFactorMax),
 			stay, factors(asked.ReplicationFactorMin, asked.ReplicationFactorMax), them)
 	}
 	for _, p := range c.Peers {
-		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(who(p.PeerName, p.Peer.String())),
+		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(nameOrID(p.PeerName, p.Peer.String())),
 			humanize.Comma(int64(p.Gets)), humanize.IBytes(p.GetBytes), humanize.Comma(int64(p.Loses)))
 	}
 }
 
-// PolicyStatus writes the defaults, and how far the pins that there are follow them.
+// PolicyStatus writes the defaults and the progress of applying them to existing pins.
 func PolicyStatus(w io.Writer, c api.PolicyChange) {
-	defaults(w, c.Policy)
+	writeDefaults(w, c.Policy)
 	switch {
 	case c.Running:
-		fmt.Fprintf(w, "being applied since %s | %s of %s looked at in this round | %s changed\n", c.Since.UTC().Format(time.RFC3339),
+		fmt.Fprintf(w, "being applied since %s | %s of %s checked in this round | %s changed\n", c.Since.UTC().Format(time.RFC3339),
 			humanize.Comma(int64(c.Checked)), pins(c.Pins), humanize.Comma(int64(c.Changed)))
 	case c.Ended != nil:
-		fmt.Fprintf(w, "not being applied | that ended last at %s\n", c.Ended.UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "not being applied | the last run ended at %s\n", c.Ended.UTC().Format(time.RFC3339))
 	default:
-		fmt.Fprintln(w, "not being applied to the pins that there are")
+		fmt.Fprintln(w, "not being applied to existing pins")
 	}
 	if c.Note != "" {
 		fmt.Fprintf(w, "    > %s\n", Sentence(c.Note))
 	}
 }
 
-// defaults writes what new pins get.
-func defaults(w io.Writer, p api.Policy) {
+// writeDefaults writes the placement options that new pins get.
+func writeDefaults(w io.Writer, p api.Policy) {
 	out := []string{"new pins get " + replicas(p.ReplicationFactorMin, p.ReplicationFactorMax)}
 	for _, tags := range []struct {
 		text string
@@ -78,7 +78,7 @@ func replicas(lo, hi int) string {
 	return fmt.Sprintf("%d to %d replicas", lo, hi)
 }
 
-// factors writes replication factors as --from takes them.
+// factors formats replication factors as --from accepts them.
 func factors(lo, hi int) string {
 	if lo == hi {
 		return strconv.Itoa(lo)

@@ -11,12 +11,11 @@ import (
 	"unicode/utf8"
 )
 
-// What others chose, names above all, must not act on a terminal nor look like
-// lines of ours: escape sequences, carriage returns, and the controls that turn
-// the direction of writing are shown as escapes.
+// Untrusted text, such as names, must not control the terminal or imitate the program's own output.
+// Escape sequences, carriage returns and bidirectional controls are therefore escaped.
 
-// Name shows a name, a file's, a pin's or a peer's: as it is if it can be read
-// so, else quoted as Go does.
+// Name returns the name of a file, pin or peer unchanged if it is printable and does not start with
+// a quote, and otherwise quoted as a Go string.
 func Name(s string) string {
 	if strings.HasPrefix(s, `"`) || !printable(s) {
 		return strconv.Quote(s)
@@ -24,7 +23,7 @@ func Name(s string) string {
 	return s
 }
 
-// Sentence shows a message, on one line.
+// Sentence escapes the unprintable characters of a message, including newlines.
 func Sentence(s string) string {
 	if printable(s) {
 		return s
@@ -33,7 +32,8 @@ func Sentence(s string) string {
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
-// Sentences shows a message of this program, which may have lines of its own.
+// Sentences is like Sentence for a local message, whose newlines it keeps. It indents the
+// continuation lines.
 func Sentences(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {
@@ -49,28 +49,28 @@ func printable(s string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
 }
 
-// JSON writes a value for people and programs.
+// JSON writes value as indented JSON, with unprintable characters escaped.
 func JSON(w io.Writer, value any) error {
 	var text strings.Builder
 	enc := json.NewEncoder(&text)
 	enc.SetIndent("", "    ")
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(value); err != nil {
-		return fmt.Errorf("write the result: %w", err)
+		return fmt.Errorf("write result: %w", err)
 	}
 	if _, err := w.Write(EscapeJSON([]byte(text.String()))); err != nil {
-		return fmt.Errorf("write the result: %w", err)
+		return fmt.Errorf("write result: %w", err)
 	}
 	return nil
 }
 
-// EscapeJSON writes the runes of JSON that cannot be shown as escapes, which
-// mean the same. encoding/json does so for those below the space alone.
+// EscapeJSON replaces unprintable runes in JSON by equivalent \u escapes. encoding/json escapes
+// only a few of them.
 func EscapeJSON(data []byte) []byte {
 	shown := true
 	for rest := data; len(rest) > 0 && shown; {
 		r, size := utf8.DecodeRune(rest)
-		shown = escapeless(r, size)
+		shown = needsNoEscape(r, size)
 		rest = rest[size:]
 	}
 	if shown {
@@ -79,7 +79,7 @@ func EscapeJSON(data []byte) []byte {
 	out := make([]byte, 0, len(data)+64)
 	for rest := data; len(rest) > 0; {
 		r, size := utf8.DecodeRune(rest)
-		if escapeless(r, size) {
+		if needsNoEscape(r, size) {
 			out = append(out, rest[:size]...)
 		} else if high, low := utf16.EncodeRune(r); high != utf8.RuneError {
 			out = fmt.Appendf(out, `\u%04x\u%04x`, high, low)
@@ -91,8 +91,8 @@ func EscapeJSON(data []byte) []byte {
 	return out
 }
 
-// escapeless says whether a rune of JSON may stand as it is. Those below 0x7f do:
-// they are part of the text, or of its layout.
-func escapeless(r rune, size int) bool {
+// needsNoEscape reports whether a rune can stay as it is. Runes below 0x7f can: encoding/json has
+// already escaped the control characters inside strings.
+func needsNoEscape(r rune, size int) bool {
 	return r < 0x7f || unicode.IsPrint(r) && (r != utf8.RuneError || size > 1)
 }

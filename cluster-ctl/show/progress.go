@@ -7,21 +7,21 @@ import (
 	"github.com/schollz/progressbar/v3"
 )
 
-// Progress draws how far something is, where there is a terminal to draw on.
+// Progress is a progress bar. The zero value draws nothing. It is safe for concurrent use.
 type Progress struct {
 	mu  sync.Mutex
 	bar *progressbar.ProgressBar // nil: draws nothing
 }
 
-// Draws says whether anybody would see progress.
+// Draws reports whether progress bars are shown.
 func (s *Screen) Draws() bool { return s.Terminal && !s.JSON }
 
-// Bytes draws how many bytes of so many (-1: unknown) are done.
+// Bytes returns a progress bar labelled done that counts up to the given number of bytes (-1: unknown).
 func (s *Screen) Bytes(done string, of int64) *Progress {
 	return s.progress(done, of, progressbar.OptionShowBytes(true), progressbar.OptionShowTotalBytes(true), progressbar.OptionUseIECUnits(true))
 }
 
-// Things draws how many of so many are done.
+// Things returns a progress bar labelled done that counts up to the given number of items (-1: unknown).
 func (s *Screen) Things(done string, of int64) *Progress {
 	return s.progress(done, of, progressbar.OptionShowCount())
 }
@@ -39,7 +39,7 @@ func (s *Screen) progress(done string, of int64, options ...progressbar.Option) 
 	)...)}
 }
 
-// Set tells how much is done. A terminal that cannot be drawn on is no reason to fail.
+// Set updates the amount done. Drawing errors are ignored.
 func (p *Progress) Set(bytes int64) {
 	if p.bar == nil {
 		return
@@ -49,7 +49,7 @@ func (p *Progress) Set(bytes int64) {
 	_ = p.bar.Set64(bytes)
 }
 
-// Aside takes the bar away while something else is printed.
+// Aside clears the bar and calls print.
 func (p *Progress) Aside(print func() error) error {
 	if p.bar == nil {
 		return print()
@@ -60,7 +60,7 @@ func (p *Progress) Aside(print func() error) error {
 	return print()
 }
 
-// Close takes the bar away.
+// Close removes the bar.
 func (p *Progress) Close() {
 	if p.bar == nil {
 		return

@@ -8,19 +8,17 @@ import (
 	"strings"
 )
 
-// Screen is where a command prints to.
+// Screen is the output of a command.
 type Screen struct {
 	Out, Err io.Writer
-	Terminal bool // Err is a terminal: progress may be drawn there
-	JSON     bool // results are for programs
-	// Lines is how many lines Out has, a terminal on which what is shown again takes
-	// the place of what was; nil or 0: it is none.
+	Terminal bool // Err is a terminal, so progress can be drawn
+	JSON     bool // print results as JSON
+	// Lines returns the height of the terminal on Out. If it is nil or returns 0, Out is not a terminal.
 	Lines func() int
 }
 
-// Redraw shows something in the place of what was there. It is drawn at once, so that
-// nothing flickers, and as far as it fits. Where there is no terminal, or for programs,
-// one follows the other.
+// Redraw replaces the terminal's contents with the output of draw, truncated to fit and written in
+// one call to avoid flicker. Without a terminal, or with JSON, it appends the output.
 func (s *Screen) Redraw(draw func(*Screen) error) error {
 	height := 0
 	if s.Lines != nil && !s.JSON {
@@ -39,13 +37,13 @@ func (s *Screen) Redraw(draw func(*Screen) error) error {
 	if len(lines) > height {
 		lines = append(lines[:height-2], fmt.Sprintf("… and %d more lines\n", len(lines)-height+1))
 	}
-	// Home, and long lines are cut; each clears what was behind it, the end what was below.
+	// Move the cursor home and disable line wrap; clear the rest of each line and of the screen.
 	text := "\x1b[H\x1b[?7l" + strings.ReplaceAll(strings.Join(lines, ""), "\n", "\x1b[K\n") + "\x1b[J\x1b[?7h"
 	_, err := io.WriteString(s.Out, text)
 	return err
 }
 
-// One writes one result: as JSON when that was asked, else by text.
+// One writes one result, as JSON or with the text function.
 func One[T any](s *Screen, value T, text func(io.Writer, T)) error {
 	if !s.JSON {
 		text(s.Out, value)
@@ -54,7 +52,7 @@ func One[T any](s *Screen, value T, text func(io.Writer, T)) error {
 	return JSON(s.Out, value)
 }
 
-// All writes the results of a listing as they come.
+// All streams the results of a listing. It stops at the first error.
 func All[T any](s *Screen, items iter.Seq2[T, error], text func(io.Writer, T)) error {
 	for item, err := range items {
 		if err != nil {
@@ -67,14 +65,14 @@ func All[T any](s *Screen, items iter.Seq2[T, error], text func(io.Writer, T)) e
 	return nil
 }
 
-// Count writes a number of results, or returns the error that it came with.
+// Count writes n, or returns err if it is not nil.
 func (s *Screen) Count(n uint64, err error) error {
 	if err != nil {
 		return err
 	}
-	return One(s, counted{n}, func(w io.Writer, c counted) { fmt.Fprintln(w, c.Count) })
+	return One(s, countJSON{n}, func(w io.Writer, c countJSON) { fmt.Fprintln(w, c.Count) })
 }
 
-type counted struct {
+type countJSON struct {
 	Count uint64 `json:"count"`
 }

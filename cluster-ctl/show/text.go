@@ -16,12 +16,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// The texts are those of the incumbent's command line, which people parse in
-// scripts; what it does not show is only ever appended.
+// The text formats in this file match those of ipfs-cluster-ctl, which scripts parse. Additional
+// information is only ever appended.
 
 const textTime = "2006-01-02 15:04:05"
 
-// ID writes who a peer is and where it listens.
+// ID writes a peer's identity and addresses.
 func ID(w io.Writer, id api.ID) {
 	if id.Error != "" {
 		fmt.Fprintf(w, "%s | ERROR: %s", id.ID, Sentence(id.Error))
@@ -39,13 +39,13 @@ func ID(w io.Writer, id api.ID) {
 	fmt.Fprintf(w, "%s | %s | Sees %d other peers", id.ID, Name(id.PeerName), others)
 	fmt.Fprintln(w, roleAndState(id))
 	fmt.Fprintln(w, "  > Addresses:")
-	textAddresses(w, id.Addresses)
+	writeAddresses(w, id.Addresses)
 	if id.IPFS.Error != "" {
 		fmt.Fprintf(w, "  > IPFS ERROR: %s\n", Sentence(id.IPFS.Error))
 		return
 	}
 	fmt.Fprintf(w, "  > IPFS: %s\n", id.IPFS.ID)
-	textAddresses(w, id.IPFS.Addresses)
+	writeAddresses(w, id.IPFS.Addresses)
 }
 
 func roleAndState(id api.ID) string {
@@ -60,13 +60,13 @@ func roleAndState(id api.ID) string {
 		text += " | " + Name(string(id.State))
 	}
 	if id.Lag != nil && (id.Role == "learner" || id.Role == "voter") {
-		text += fmt.Sprintf(" | %d entries behind, heard %.1fs ago", id.Lag.Entries, id.Lag.SilentSeconds)
+		text += fmt.Sprintf(" | %d entries behind, last contact %.1fs ago", id.Lag.Entries, id.Lag.SilentSeconds)
 	}
 	if id.HeardSeconds != nil {
-		text += fmt.Sprintf(", last heard of %.1fs ago", *id.HeardSeconds)
+		text += fmt.Sprintf(", last seen %.1fs ago", *id.HeardSeconds)
 	}
 	if id.Wish != "" {
-		text += " | wished to be a " + Name(string(id.Wish))
+		text += " | requested role: " + Name(string(id.Wish))
 	}
 	if id.DrainPinsLeft != nil {
 		text += fmt.Sprintf(" | draining, %d %s left", *id.DrainPinsLeft, english.PluralWord(int(*id.DrainPinsLeft), "pin", ""))
@@ -86,7 +86,7 @@ func roleAndState(id api.ID) string {
 	return text
 }
 
-// Tags shows those of a peer, in the order of their names.
+// Tags formats a peer's tags, sorted by name.
 func Tags(tags map[string]string) string {
 	var out []string
 	for _, tag := range slices.Sorted(maps.Keys(tags)) {
@@ -95,25 +95,25 @@ func Tags(tags map[string]string) string {
 	return strings.Join(out, " ")
 }
 
-// Drain writes how far the drain of a peer is.
+// Drain writes the progress of a drain.
 func Drain(w io.Writer, d api.Drain) {
 	switch {
 	case !d.Draining:
 		fmt.Fprintf(w, "%s | not drained\n", d.Peer)
 	case d.Done:
-		fmt.Fprintf(w, "%s | drained: others have all it holds. Remove it with 'cluster-ctl peers rm %s'\n", d.Peer, d.Peer)
+		fmt.Fprintf(w, "%s | drained: other peers have all its pins. Remove it with 'cluster-ctl peers rm %s'\n", d.Peer, d.Peer)
 	default:
 		fmt.Fprintf(w, "%s | draining, %d %s left\n", d.Peer, d.PinsLeft, english.PluralWord(int(d.PinsLeft), "pin", ""))
 	}
 	DrainProblems(w, d.Problems)
 }
 
-// Removed writes that a peer was drained and is no member any more.
+// Removed writes that a peer was drained and removed.
 func Removed(w io.Writer, d api.Drain) {
 	fmt.Fprintf(w, "%s | drained, and removed from the cluster. Its process can be stopped\n", d.Peer)
 }
 
-// DrainProblems writes why a drain does not get on.
+// DrainProblems writes what blocks a drain.
 func DrainProblems(w io.Writer, problems []api.DrainProblem) {
 	for _, p := range problems {
 		if !p.Cid.Defined() {
@@ -128,7 +128,7 @@ func DrainProblems(w io.Writer, problems []api.DrainProblem) {
 	}
 }
 
-func textAddresses(w io.Writer, addrs []multiaddr.Multiaddr) {
+func writeAddresses(w io.Writer, addrs []multiaddr.Multiaddr) {
 	texts := make([]string, 0, len(addrs))
 	for _, a := range addrs {
 		texts = append(texts, Name(a.String()))
@@ -139,7 +139,7 @@ func textAddresses(w io.Writer, addrs []multiaddr.Multiaddr) {
 	}
 }
 
-// Pin writes one line about an entry of the pinset.
+// Pin writes one line for a pin.
 func Pin(w io.Writer, pin api.Pin) {
 	kind := strings.ToUpper(Name(string(pin.Type)))
 	depth := "Recursive"
@@ -167,7 +167,7 @@ func Pin(w io.Writer, pin api.Pin) {
 	fmt.Fprintf(w, "%s | %s | %s | Repl. Factor: %s | Allocations: %s | %s | Metadata: %s | Exp: %s | Added: %s",
 		pin.Cid, Name(pin.Name), kind, factor, holders, depth, metadata,
 		timeOr(pin.ExpireAt, "∞"), timeOr(pin.Timestamp, "unknown"))
-	for _, option := range api.Options { // those that the incumbent does not have stand at the end, and only if they are set
+	for _, option := range api.Options { // options that IPFS Cluster lacks are appended, if set
 		if option.Since > 0 && option.Given(&pin.PinOptions) {
 			fmt.Fprintf(w, " | %s: %v", option.Key, option.Value(&pin.PinOptions))
 		}
@@ -175,7 +175,7 @@ func Pin(w io.Writer, pin api.Pin) {
 	fmt.Fprintln(w)
 }
 
-// Change writes one line about a change of the pinset. It does not say whether a peer has the content.
+// Change writes one line for a change of the pinset. It does not say whether a peer has the content.
 func Change(w io.Writer, c api.PinChange) {
 	if c.Pin == nil {
 		fmt.Fprintf(w, "%d | %s | REMOVED\n", c.Index, c.Cid)
@@ -184,7 +184,7 @@ func Change(w io.Writer, c api.PinChange) {
 	fmt.Fprintf(w, "%d | %s | ADDED | %s\n", c.Index, c.Cid, Name(c.Pin.Name))
 }
 
-// AlertHistory writes a line about each alert that there was.
+// AlertHistory writes one line per past or active alert.
 func AlertHistory(w io.Writer, records []api.AlertRecord) {
 	for _, r := range records {
 		ended := "now"
@@ -196,7 +196,7 @@ func AlertHistory(w io.Writer, records []api.AlertRecord) {
 	}
 }
 
-// Alert writes one line about what is wrong.
+// Alert writes one line for an alert.
 func Alert(w io.Writer, a api.Alert) {
 	who := a.PeerName
 	if who == "" {
@@ -213,7 +213,7 @@ func Alert(w io.Writer, a api.Alert) {
 	fmt.Fprintln(w)
 }
 
-// Expired writes an alert as a metric that has expired, which it is to the incumbent.
+// Expired writes an alert in the format of ipfs-cluster-ctl, where alerts are expired metrics.
 func Expired(w io.Writer, a api.Alert) {
 	fmt.Fprintf(w, "%s: %s. Expired at: %s. Triggered at: %s\n", a.Peer, Name(a.Name), humanize.Time(time.Unix(0, a.Expire)), humanize.Time(a.TriggeredAt))
 }
@@ -262,17 +262,17 @@ func statusLine(p api.PinInfoShort) string {
 		line += " | Reason: " + Name(string(p.Reason))
 	}
 	if p.UnprovenSince != nil {
-		line += " | It has not shown that it has it since " + p.UnprovenSince.UTC().Format(time.RFC3339) + ", and another copy is made"
+		line += " | Storage proof failing since " + p.UnprovenSince.UTC().Format(time.RFC3339) + "; another replica is being made"
 	}
 	return line
 }
 
-// NodePin writes a pin that an IPFS node has by itself.
+// NodePin writes one line for a pin of an IPFS node that the cluster does not manage.
 func NodePin(w io.Writer, pin api.NodePin) {
 	fmt.Fprintf(w, "%s | %s | %s\n", pin.Cid, pin.Mode, Name(pin.Name))
 }
 
-// Metrics writes a line about each metric.
+// Metrics writes one line per metric.
 func Metrics(w io.Writer, metrics []api.Metric) {
 	for _, m := range metrics {
 		value := m.Value
@@ -283,7 +283,7 @@ func Metrics(w io.Writer, metrics []api.Metric) {
 	}
 }
 
-// Bandwidth writes a line about each protocol.
+// Bandwidth writes one line per protocol.
 func Bandwidth(w io.Writer, all map[string]api.Bandwidth) {
 	for _, protocol := range slices.Sorted(maps.Keys(all)) {
 		b := all[protocol]

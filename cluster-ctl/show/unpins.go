@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Unpin writes one line about what an unpin would do.
+// Unpin writes one line for the effect that an unpin would have.
 func Unpin(w io.Writer, p api.UnpinPreview) {
 	fmt.Fprintf(w, "%s | %s", p.Pin.Cid, Name(p.Pin.Name))
 	if p.Protected {
@@ -19,28 +19,28 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 	}
 	switch {
 	case p.KeptBy != nil:
-		fmt.Fprintf(w, " | its content stays below %s", p.KeptBy)
+		fmt.Fprintf(w, " | still pinned as part of %s", p.KeptBy)
 	case p.LastCopy != nil && *p.LastCopy:
 		fmt.Fprint(w, " | loses its last copy")
 	}
 	fmt.Fprintln(w)
 }
 
-// Unpins is the sum of what would be unpinned.
+// Unpins summarizes a dry run of unpins.
 type Unpins struct {
-	Asked, Failed int // lines
-	going         int // pins
-	protected     int // that stay, for nobody insists
-	last, unsure  int // of those that go: nothing else keeps them, or may not
+	Asked, Failed int // input lines
+	removed       int // pins that would be removed
+	protected     int // pins that stay because they are protected
+	last, unsure  int // removed pins that lose, or may lose, their last copy
 }
 
-// Add counts a pin.
+// Add counts one pin. force overrides protection.
 func (u *Unpins) Add(p api.UnpinPreview, force bool) {
 	if p.Protected && !force {
 		u.protected++
 		return
 	}
-	u.going++
+	u.removed++
 	switch {
 	case p.LastCopy == nil:
 		u.unsure++
@@ -49,26 +49,26 @@ func (u *Unpins) Add(p api.UnpinPreview, force bool) {
 	}
 }
 
-// Text writes the sum.
+// Text writes the summary.
 func (u *Unpins) Text(w io.Writer) {
-	parts := []string{english.Plural(u.going, "pin", "") + " would go"}
+	parts := []string{english.Plural(u.removed, "pin", "") + " would be unpinned"}
 	if u.last > 0 {
-		parts = append(parts, fmt.Sprintf("%d of them with the last copy, once garbage is collected", u.last))
+		parts = append(parts, fmt.Sprintf("%d of them would lose the last copy at the next GC", u.last))
 	}
 	if u.unsure > 0 {
-		parts = append(parts, fmt.Sprintf("%d of them perhaps with the last copy: to look for it in all pins takes too long", u.unsure))
+		parts = append(parts, fmt.Sprintf("%d of them may lose the last copy (checking all other pins would take too long)", u.unsure))
 	}
 	if u.protected > 0 {
-		parts = append(parts, fmt.Sprintf("%d would stay, protected: --force unpins them, too", u.protected))
+		parts = append(parts, fmt.Sprintf("%d would stay because of protection (use --force to unpin)", u.protected))
 	}
 	fmt.Fprintf(w, "%s. Nothing was changed.\n", strings.Join(parts, "; "))
 }
 
-// Confirmed writes whose unpins go on.
+// Confirmed writes whose unpins were confirmed, and until when.
 func Confirmed(w io.Writer, c api.UnpinsConfirmed) {
 	who := "clients without credentials"
 	if c.User != "" {
 		who = "user " + Name(c.User)
 	}
-	fmt.Fprintf(w, "unpins of %s go on, without a question until %s\n", who, c.Until.UTC().Format(time.RFC3339))
+	fmt.Fprintf(w, "unpins by %s are allowed without confirmation until %s\n", who, c.Until.UTC().Format(time.RFC3339))
 }

@@ -1,2 +1,3 @@
-// Package source reads the pins of others: of a Kubo, through its RPC API, and of a pinning service.
+// Package source lists the pins of a Kubo node, through its RPC API, or of a pinning service, for
+// 'cluster-ctl import-pins'.
 package source

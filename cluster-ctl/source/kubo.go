@@ -23,14 +23,14 @@ func openKubo(ctx context.Context, s server) (Source, error) {
 		return Source{}, err
 	}
 	if version.Version == "" {
-		return Source{}, errors.New("it has no version")
+		return Source{}, errors.New("the response has no version")
 	}
 	id, err := get[struct {
 		ID        string
 		Addresses []string
 	}](ctx, s, http.MethodPost, "/api/v0/id", nil)
 	if err != nil {
-		return Source{}, fmt.Errorf("ask it for its addresses: %w", err)
+		return Source{}, fmt.Errorf("get node addresses: %w", err)
 	}
 	k := kubo{s, reachable(id.Addresses, s.local())}
 	return Source{Name: fmt.Sprintf("Kubo %s, node %s", version.Version, id.ID), Node: id.ID, Pins: k.pins(ctx)}, nil
@@ -42,10 +42,10 @@ type kubo struct {
 	origins []multiaddr.Multiaddr
 }
 
-// kuboPin is a line of a list of pins, and the whole of a list of an old Kubo.
+// kuboPin is one streamed entry of 'pin ls', or the complete listing in Keys.
 type kuboPin struct {
 	Cid, Type, Name string
-	Message         string // of an error
+	Message         string // set if Type is "error"
 	Keys            map[string]struct{ Type, Name string }
 }
 
@@ -54,12 +54,12 @@ func (k kubo) pins(ctx context.Context) iter.Seq2[Pin, error] {
 	return func(yield func(Pin, error) bool) {
 		for _, mode := range []api.PinMode{api.ModeRecursive, api.ModeDirect} {
 			more, err := k.list(ctx, mode, func(text, name string) bool {
-				pin := read(text, name)
+				pin := newPin(text, name)
 				pin.Options.Mode, pin.Options.Origins = mode, k.origins
 				return yield(pin, nil)
 			})
 			if err != nil {
-				yield(Pin{}, fmt.Errorf("list the %s pins: %w", mode, err))
+				yield(Pin{}, fmt.Errorf("list %s pins: %w", mode, err))
 			}
 			if err != nil || !more {
 				return
@@ -74,7 +74,7 @@ func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name s
 	var response *http.Response
 	// Kubo answers 500 to every command that fails, which a retry does not change.
 	err = k.retry(ctx, func(err error) bool { return transient(err) && statusOf(err) != http.StatusInternalServerError }, func() (err error) {
-		response, err = k.ask(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}})
+		response, err = k.do(ctx, http.MethodPost, "/api/v0/pin/ls", url.Values{"type": {string(mode)}, "names": {"true"}})
 		return err
 	})
 	if err != nil {
@@ -87,10 +87,10 @@ func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name s
 		if err := decoder.Decode(&line); errors.Is(err, io.EOF) && !first {
 			break
 		} else if err != nil {
-			return false, fmt.Errorf("the list breaks off: %w", err)
+			return false, fmt.Errorf("pin listing interrupted: %w", err)
 		}
 		if line.Type == "error" {
-			return false, fmt.Errorf("the list breaks off: %s", line.Message)
+			return false, fmt.Errorf("pin listing interrupted: %s", line.Message)
 		}
 		if line.Cid != "" && !each(line.Cid, line.Name) {
 			return false, nil

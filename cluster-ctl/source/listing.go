@@ -16,13 +16,13 @@ const (
 	// default. A service is assumed to return at least the default if it has that many.
 	pageSize        = 1000
 	defaultPageSize = 10
-	// largePageSize is tried with a service whose order is of no use. IPFS Cluster has no maximum.
+	// largePageSize is tried if a service does not sort its results. IPFS Cluster has no maximum.
 	largePageSize = 20_000
 )
 
 var (
-	errStopped    = errors.New("the caller wants no more pins")
-	errNoFilter   = errors.New("it does not filter by the time of creation")
+	errStopped    = errors.New("stopped by the caller")
+	errNoFilter   = errors.New("the service does not filter by creation time")
 	errOneInstant = errors.New("the API cannot page within one instant")
 )
 
@@ -39,7 +39,7 @@ type listing struct {
 
 	limit   int
 	seen    map[string]bool
-	longest int // page so far; a shorter one was not cut off
+	longest int // longest page so far; a shorter one was not truncated
 	total   int // the largest count that exceeded its page; 0: the count may be just the page's length
 }
 
@@ -66,15 +66,15 @@ func (l *listing) run(ctx context.Context) error {
 	err = l.bisect(ctx)
 	switch {
 	case errors.Is(err, errNoFilter) && (orderly || l.longest < defaultPageSize):
-		err = nil // nothing speaks against the walk
+		err = nil // the result of the walk is plausible
 	case err != nil && !errors.Is(err, errNoFilter) && !errors.Is(err, errOneInstant):
 		return err
 	}
 	if len(l.seen) < l.total {
-		return errors.Join(fmt.Errorf("the service says that it has %d, and shows %d", l.total, len(l.seen)), err)
+		return errors.Join(fmt.Errorf("the service reports %d pins but lists only %d", l.total, len(l.seen)), err)
 	}
 	if err != nil && (l.total == 0 || len(l.seen) == l.longest && l.total%pageSize == 0) {
-		return fmt.Errorf("the service shows %d, and may have more: %w", len(l.seen), err)
+		return fmt.Errorf("the service lists %d pins and may have more: %w", len(l.seen), err)
 	}
 	return nil
 }
@@ -154,8 +154,8 @@ func (l *listing) raiseLimit(ctx context.Context) error {
 	return err
 }
 
-// bisect reads every window, and splits those whose page may have been cut off. It goes on
-// after a window that cannot be split, and returns that as its error.
+// bisect reads every window and splits those whose page may be truncated. It continues past a
+// window that cannot be split, and returns an error for it.
 func (l *listing) bisect(ctx context.Context) (incomplete error) {
 	for todo := []window{{}}; len(todo) > 0; {
 		w := todo[len(todo)-1]
@@ -179,7 +179,7 @@ func (l *listing) bisect(ctx context.Context) (incomplete error) {
 	return incomplete
 }
 
-// excludes says that a pin is outside the window by more than rounding explains.
+// excludes reports whether a pin is outside the window by more than rounding explains.
 func (w window) excludes(r request) bool {
 	return w.from != nil && r.Created.Before(w.from.Add(-2*time.Second)) || w.to != nil && r.Created.After(w.to.Add(2*time.Second))
 }

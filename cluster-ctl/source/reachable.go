@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// local says whether the server is on this machine.
+// local reports whether the server is on this machine.
 func (s server) local() bool {
 	host := s.base.Hostname()
 	ip := net.ParseIP(host)

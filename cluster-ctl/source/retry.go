@@ -39,19 +39,19 @@ func statusOf(err error) int {
 	return status.code
 }
 
-// overloaded says whether the server answered that it cannot serve the request now.
+// overloaded reports whether the server responded that it cannot serve the request now.
 func overloaded(err error) bool {
 	code := statusOf(err)
 	return code == http.StatusTooManyRequests || code == http.StatusRequestTimeout || code >= 500 && code != http.StatusNotImplemented
 }
 
-// transient says whether the same request may succeed later.
+// transient reports whether a retry may succeed.
 func transient(err error) bool {
 	_, broken := errors.AsType[connectionError](err)
 	return broken || overloaded(err)
 }
 
-// rejected says whether the server refused the parameters of a request.
+// rejected reports whether the server refused the parameters of a request.
 func rejected(err error) bool {
 	code := statusOf(err)
 	return code == http.StatusBadRequest || code == http.StatusUnprocessableEntity || code == http.StatusRequestEntityTooLarge
@@ -85,12 +85,12 @@ func (s server) retry(ctx context.Context, retryable func(error) bool, attempt f
 		status, _ := errors.AsType[statusError](err)
 		switch {
 		case status.retryAfter > maxRetryAfter:
-			return fmt.Errorf("%w; it takes no request for %s", err, status.retryAfter)
+			return fmt.Errorf("%w; the server asks to retry only after %s", err, status.retryAfter)
 		case n == maxAttempts:
 			return fmt.Errorf("%w (tried %d times)", err, n)
 		}
 		wait := max(delay, status.retryAfter)
-		s.notify(fmt.Sprintf("%v; trying again in %s", err, wait))
+		s.notify(fmt.Sprintf("%v; retrying in %s", err, wait))
 		if !backoff.Sleep(ctx, wait) {
 			return ctx.Err()
 		}
@@ -102,11 +102,11 @@ func (s server) retry(ctx context.Context, retryable func(error) bool, attempt f
 type idleBody struct{ io.ReadCloser }
 
 func (b idleBody) Read(p []byte) (int, error) {
-	timer := time.AfterFunc(silence, func() { _ = b.Close() }) // ends the read
+	timer := time.AfterFunc(idleTimeout, func() { _ = b.Close() }) // ends the read
 	n, err := b.ReadCloser.Read(p)
 	switch {
 	case !timer.Stop():
-		return n, connectionError{fmt.Errorf("it sent nothing for %s", silence)}
+		return n, connectionError{fmt.Errorf("the server sent nothing for %s", idleTimeout)}
 	case err != nil && err != io.EOF:
 		return n, connectionError{err}
 	}

@@ -17,13 +17,13 @@ import (
 
 const statusFailed = "failed"
 
-// page is an answer of GET /pins.
+// page is a response of GET /pins.
 type page struct {
 	Count   json.Number
 	Results []request
 }
 
-// count is 0 if the service gives none.
+// count returns 0 if the service reports none.
 func (p page) count() int {
 	n, _ := strconv.Atoi(p.Count.String())
 	return n
@@ -41,14 +41,14 @@ type request struct {
 	}
 	Delegates []string
 
-	err error // why it could not be read
+	err error // decoding error
 }
 
 // UnmarshalJSON keeps the error of one malformed pin, so that the rest of its page is read.
 func (r *request) UnmarshalJSON(data []byte) error {
 	type plain request
 	if err := json.Unmarshal(data, (*plain)(r)); err != nil {
-		r.err = api.Errorf(api.CodeInvalid, "the service's record of this pin cannot be read: %w", err)
+		r.err = api.Errorf(api.CodeInvalid, "invalid pin record from the service: %w", err)
 	}
 	return nil
 }
@@ -84,10 +84,10 @@ func (r request) key() string {
 	return string(r.RequestID + " " + r.Pin.Cid)
 }
 
-// read makes a pin of a request. The service's own nodes surely have the content; where
-// it had that from is asked where it names none.
-func (r request) read(local bool) Pin {
-	pin := read(string(r.Pin.Cid), string(r.Pin.Name))
+// toPin converts a request to a pin. Its origins are the service's delegates, which have the
+// content, or else the pin's own origins.
+func (r request) toPin(local bool) Pin {
+	pin := newPin(string(r.Pin.Cid), string(r.Pin.Name))
 	pin.Options.Mode = api.ModeRecursive
 	if r.err != nil {
 		pin.Err = r.err
@@ -143,7 +143,7 @@ func openService(ctx context.Context, s service) (Source, error) {
 func (s service) page(ctx context.Context, query url.Values) (page, error) {
 	p, err := get[page](ctx, s.server, http.MethodGet, "/pins", query)
 	if err == nil && p.Count == "" && p.Results == nil {
-		err = errors.New("its answer to GET /pins has no count and no results")
+		err = errors.New("the response to GET /pins has no count and no results")
 	}
 	return p, err
 }
@@ -154,7 +154,7 @@ func (s service) pins(ctx context.Context, filters []string) iter.Seq2[Pin, erro
 		var problems []error
 		for _, filter := range filters {
 			l := listing{service: s, status: filter, limit: pageSize, seen: map[string]bool{}, yield: func(r request) bool {
-				return r.Status == statusFailed && !s.includeFailed || yield(r.read(s.local()), nil)
+				return r.Status == statusFailed && !s.includeFailed || yield(r.toPin(s.local()), nil)
 			}}
 			err := l.run(ctx)
 			if errors.Is(err, errStopped) {
@@ -170,8 +170,8 @@ func (s service) pins(ctx context.Context, filters []string) iter.Seq2[Pin, erro
 	}
 }
 
-// reportFailed says that pins were left out. IPFS Cluster calls a pin failed as soon as one of
-// its peers has an error with it.
+// reportFailed notifies the user if failed pins were skipped. IPFS Cluster calls a pin failed as
+// soon as one of its peers has an error with it.
 func (s service) reportFailed(ctx context.Context) {
 	var p page
 	err := s.retry(ctx, transient, func() (err error) {
@@ -179,6 +179,6 @@ func (s service) reportFailed(ctx context.Context) {
 		return err
 	})
 	if err == nil && len(p.Results) > 0 && p.Results[0].Status == statusFailed {
-		s.notify("pins with the status failed are left out; --include-failed imports them, too")
+		s.notify("pins with the status failed were skipped; use --include-failed to import them")
 	}
 }

@@ -18,35 +18,35 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// silence is how long a server may take to begin or continue an answer. A Kubo that is busy lists
-// its pins late.
-const silence = 5 * time.Minute
+// idleTimeout is how long a server may take to start or continue a response. A busy Kubo is slow to
+// list its pins.
+const idleTimeout = 5 * time.Minute
 
 // maxResponse is the size of the largest JSON response that is read.
 const maxResponse = 256 << 20
 
-// Pin is one that a source has. Err says why it can be no pin of a cluster.
+// Pin is a pin of a source. Err is set if it cannot be imported.
 type Pin struct {
 	Cid     api.Cid
-	Text    string // of a CID that cannot be read
+	Text    string // the CID as the source wrote it
 	Options api.PinOptions
 	Err     error
 }
 
-// Source is where pins come from.
+// Source is a Kubo node or a pinning service with pins to import.
 type Source struct {
-	// Name says what it is, for people.
+	// Name describes the source in messages.
 	Name string
-	// Node is the ID of the IPFS node that has the pins; empty: there may be several.
+	// Node is the ID of the IPFS node that has the pins, or empty if there may be several.
 	Node string
-	// Pins yields all of them; one CID may come more than once. An error ends it: what
-	// came before is not all.
+	// Pins yields all pins; a CID may occur more than once. An error ends the sequence and means that
+	// it was incomplete.
 	Pins iter.Seq2[Pin, error]
 }
 
-// Options say how a source is read.
+// Options configure how a source is read.
 type Options struct {
-	// Token is that of a pinning service, or of Kubo's API.Authorizations.
+	// Token is the access token of a pinning service, or one from Kubo's API.Authorizations.
 	Token string
 	// IncludeFailed also lists the pins that a pinning service calls failed.
 	IncludeFailed bool
@@ -54,28 +54,28 @@ type Options struct {
 	Notify func(text string)
 }
 
-// Open finds out what answers at an address, a URL or a multiaddr such as Kubo's
-// /ip4/127.0.0.1/tcp/5001. The token is that of a pinning service, or of Kubo's
-// API.Authorizations; a URL may have user and password instead.
+// Open detects whether address is a Kubo RPC API or a pinning service. The address is a URL, which
+// may contain a user and password, or a multiaddr such as /ip4/127.0.0.1/tcp/5001. For token, see
+// Options.Token.
 func Open(ctx context.Context, address, token string) (Source, error) {
 	return OpenWith(ctx, address, Options{Token: token})
 }
 
-// OpenWith is Open with options. Requests that are rate-limited or fail for a while are retried.
+// OpenWith is Open with options. Requests that are rate-limited or fail transiently are retried.
 func OpenWith(ctx context.Context, address string, options Options) (Source, error) {
-	base, err := parse(address)
+	base, err := parseAddress(address)
 	if err != nil {
 		return Source{}, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.ResponseHeaderTimeout = silence
+	transport.ResponseHeaderTimeout = idleTimeout
 	s := server{base: base, token: options.Token, http: &http.Client{Transport: transport}, notify: options.Notify}
 	if s.notify == nil {
 		s.notify = func(string) {}
 	}
 	var found Source
 	var notKubo, notService error
-	// A wrong address fails at once: only a server that says it is overloaded is asked again.
+	// Retry only if the server says it is overloaded, so that a wrong address fails immediately.
 	err = s.retry(ctx, overloaded, func() error {
 		if found, notKubo = openKubo(ctx, s); notKubo == nil {
 			return nil
@@ -92,11 +92,11 @@ func OpenWith(ctx context.Context, address string, options Options) (Source, err
 	case overloaded(err), ctx.Err() != nil:
 		return Source{}, fmt.Errorf("%s: %w", base.Redacted(), err)
 	}
-	return Source{}, fmt.Errorf("%s is neither the RPC API of a Kubo (%w) nor a pinning service (%w)", base.Redacted(), notKubo, notService)
+	return Source{}, fmt.Errorf("%s is neither a Kubo RPC API (%w) nor a pinning service (%w)", base.Redacted(), notKubo, notService)
 }
 
-// withoutNotes leaves out what a peer has noted there for itself. With a pin that says whose a
-// node is, another cluster would say that of its own nodes.
+// withoutNotes skips the marker pins that a peer keeps in its IPFS node. An imported ownership
+// marker would make the same claim about this cluster's nodes.
 func (s Source) withoutNotes() Source {
 	all := s.Pins
 	s.Pins = func(yield func(Pin, error) bool) {
@@ -112,8 +112,8 @@ func (s Source) withoutNotes() Source {
 	return s
 }
 
-// parse makes a URL of an address, without what is below it in either API.
-func parse(address string) (*url.URL, error) {
+// parseAddress converts an address to a base URL, without the path suffix of either API.
+func parseAddress(address string) (*url.URL, error) {
 	if strings.HasPrefix(address, "/") {
 		addr, err := multiaddr.NewMultiaddr(address)
 		if err != nil {
@@ -121,7 +121,7 @@ func parse(address string) (*url.URL, error) {
 		}
 		network, host, err := manet.DialArgs(addr)
 		if err != nil || !strings.HasPrefix(network, "tcp") {
-			return nil, fmt.Errorf("%s: give an address with tcp, such as /ip4/127.0.0.1/tcp/5001", address)
+			return nil, fmt.Errorf("%s: expected a TCP address such as /ip4/127.0.0.1/tcp/5001", address)
 		}
 		address = "http://" + host
 	}
@@ -132,7 +132,8 @@ func parse(address string) (*url.URL, error) {
 	// The address is not quoted: it may contain a password, in which a slash ends what is taken for the host.
 	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" ||
 		strings.Contains(base.Host, ":") && strings.Contains(base.Path+base.RawQuery+base.Fragment, "@") {
-		return nil, errors.New("--from is no address; it is a URL such as http://127.0.0.1:5001 or https://api.pinning.example/psa, with special characters of a password percent-encoded")
+		return nil, errors.New("invalid --from address; use a URL such as http://127.0.0.1:5001 or https://api.pinning.example/psa, " +
+			"and percent-encode special characters in a password")
 	}
 	base.Path = strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(base.Path, "/"), "/api/v0"), "/pins")
 	base.RawQuery, base.Fragment = "", ""
@@ -147,8 +148,8 @@ type server struct {
 	notify func(text string)
 }
 
-// ask sends a request. The caller closes the body of the answer, which is a success.
-func (s server) ask(ctx context.Context, method, path string, query url.Values) (*http.Response, error) {
+// do sends a request and returns the response if its status is 200. The caller must close the body.
+func (s server) do(ctx context.Context, method, path string, query url.Values) (*http.Response, error) {
 	target := *s.base
 	target.Path, target.RawQuery, target.User = target.Path+path, query.Encode(), nil
 	request, err := http.NewRequestWithContext(ctx, method, target.String(), nil)
@@ -175,43 +176,44 @@ func (s server) ask(ctx context.Context, method, path string, query url.Values) 
 		return response, nil
 	}
 	defer response.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // the status is the error
-	return nil, statusError{refusal(response.Status, text), response.StatusCode, parseRetryAfter(response.Header)}
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // best effort: the status is the error
+	return nil, statusError{responseError(response.Status, text), response.StatusCode, parseRetryAfter(response.Header)}
 }
 
-// refusal is the error of an answer: Kubo and pinning services say why in their own ways.
-func refusal(status string, text []byte) error {
+// responseError builds the error for a failed response, with the message from Kubo's or a pinning
+// service's error body.
+func responseError(status string, text []byte) error {
 	var body struct {
 		Message string
 		Error   struct{ Reason, Details string }
 	}
 	if json.Unmarshal(text, &body) == nil {
 		if why := strings.TrimSpace(body.Message + " " + body.Error.Reason + " " + body.Error.Details); why != "" {
-			return fmt.Errorf("it answered %s: %s", status, why)
+			return fmt.Errorf("the server returned %s: %s", status, why)
 		}
 	}
-	return fmt.Errorf("it answered %s", status)
+	return fmt.Errorf("the server returned %s", status)
 }
 
-// get reads one JSON value.
+// get sends a request and decodes the JSON response.
 func get[T any](ctx context.Context, s server, method, path string, query url.Values) (T, error) {
 	var out T
-	response, err := s.ask(ctx, method, path, query)
+	response, err := s.do(ctx, method, path, query)
 	if err != nil {
 		return out, err
 	}
 	defer response.Body.Close()
 	body := &io.LimitedReader{R: response.Body, N: maxResponse}
 	if err := json.NewDecoder(body).Decode(&out); body.N == 0 {
-		return out, fmt.Errorf("its answer is larger than %d MiB", maxResponse>>20)
+		return out, fmt.Errorf("the response is larger than %d MiB", maxResponse>>20)
 	} else if err != nil { // such as a proxy's error page, or a body that was cut off
-		return out, connectionError{fmt.Errorf("its answer is no JSON: %w", err)}
+		return out, connectionError{fmt.Errorf("the response is not JSON: %w", err)}
 	}
 	return out, nil
 }
 
-// read makes a pin of what a source says, as far as it can be one.
-func read(text, name string) Pin {
+// newPin builds a pin from a source's CID and name. An invalid CID sets Err.
+func newPin(text, name string) Pin {
 	c, err := api.ParseCid(text)
 	pin := Pin{Cid: c, Text: text, Err: err}
 	pin.Options.Name = name

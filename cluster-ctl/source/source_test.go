@@ -63,7 +63,7 @@ func TestAddresses(t *testing.T) {
 		"/unix/run/ipfs.sock":                  "",
 		"ftp://x":                              "",
 	} {
-		got, err := parse(in)
+		got, err := parseAddress(in)
 		if (err == nil) != (want != "") || err == nil && got.String() != want {
 			t.Errorf("%s: %v (%v), want %q", in, got, err, want)
 		}

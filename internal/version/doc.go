@@ -1,2 +1,2 @@
-// Package version says which release and which commit a binary was built from.
+// Package version reports the release and commit that a binary was built from.
 package version

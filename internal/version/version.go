@@ -5,11 +5,10 @@ import (
 	"runtime/debug"
 )
 
-// Version is the release that this tree becomes.
+// Version is the release number of this source tree.
 const Version = "0.1.0"
 
-// Unknown is the commit of a binary that nobody stamped, such as one made by
-// "go run".
+// Unknown is the commit of a binary without version information, such as one made by "go run".
 const Unknown = "unknown"
 
 // stamp is set by the linker: -ldflags "-X github.com/holdfast-ipfs/holdfast/internal/version.stamp=<commit>".

@@ -1,2 +1,2 @@
-// Package fake has servers with pins, for tests of who reads them.
+// Package fake provides fake Kubo and pinning service servers for tests of pin imports.
 package fake

@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// Node is the IPFS node that has the content, and Address where it is.
+// Node is the ID of the IPFS node that has the content, and Address its multiaddr.
 const (
 	Node    = "12D3KooWRzCqQ1YDQCmK2nnxoeDcXiHQEqz74jeuY2UyqHswXNgU"
 	Address = "/ip4/127.0.0.1/tcp/4001/p2p/" + Node
 )
 
-// Pin is one that a server has.
+// Pin is a pin on a fake server.
 type Pin struct {
 	Cid, Name string
 	Direct    bool
@@ -26,8 +26,8 @@ type Pin struct {
 	Created   time.Time
 }
 
-// guarded serves to those who have a token, until the test ends.
-func guarded(t *testing.T, token string, mux *http.ServeMux) string {
+// serveWithToken serves mux to clients with the token until the test ends, and returns the URL.
+func serveWithToken(t *testing.T, token string, mux *http.ServeMux) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer "+token {
@@ -44,7 +44,7 @@ func write(w http.ResponseWriter, value any) {
 	_ = json.NewEncoder(w).Encode(value) // the client went away
 }
 
-// Kubo is the address of an RPC API with these pins.
+// Kubo starts a fake Kubo RPC API with the pins and returns its URL.
 func Kubo(t *testing.T, token string, pins []Pin) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /api/v0/version", func(w http.ResponseWriter, _ *http.Request) { write(w, map[string]string{"Version": "0.43.0"}) })
@@ -60,10 +60,10 @@ func Kubo(t *testing.T, token string, pins []Pin) string {
 		}
 		write(w, map[string]any{"Keys": keys})
 	})
-	return guarded(t, token, mux)
+	return serveWithToken(t, token, mux)
 }
 
-// Service is the address of a pinning service with these pins, the latest first.
+// Service starts a fake pinning service that lists the pins newest first, and returns its URL.
 func Service(t *testing.T, token string, pins []Pin) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /pins", func(w http.ResponseWriter, r *http.Request) {
@@ -84,5 +84,5 @@ func Service(t *testing.T, token string, pins []Pin) string {
 		}
 		write(w, map[string]any{"count": len(all), "results": all[:min(limit, 1000, len(all))]})
 	})
-	return guarded(t, token, mux)
+	return serveWithToken(t, token, mux)
 }

@@ -1,2 +1,3 @@
-// Package pinlist reads lists of pins as a stream: CIDs, paths and gateway URLs, CSV and TSV, JSON in any layout, our exports, and the output of 'ipfs pin ls'.
+// Package pinlist reads lists of pins as a stream: CIDs, paths and gateway URLs, CSV and TSV, JSON
+// in any layout, pinset exports, and the output of 'ipfs pin ls'.
 package pinlist

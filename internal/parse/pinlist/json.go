@@ -17,7 +17,7 @@ const (
 
 // ErrIncomplete is wrapped by the error of a record that reports missing lines of an export.
 // Such a record is not an entry of the list.
-var ErrIncomplete = errors.New("it was cut off, or lines were taken out; if that is meant, give --part")
+var ErrIncomplete = errors.New("the file is truncated or lines were removed; use --part if that is intended")
 
 // readValue returns the next JSON value as UTF-8, or nil if it queued an error for it.
 func (r *Reader) readValue() ([]byte, error) {
@@ -69,7 +69,7 @@ func (r *Reader) takeOtherObject(line int, text []byte) bool {
 			return false
 		}
 		if mark.Error != nil {
-			r.fail(line, fmt.Errorf("the peer could not give the whole list: %s", mark.Error.Message))
+			r.fail(line, fmt.Errorf("the listing is incomplete, because the peer failed: %s", mark.Error.Message))
 		}
 		return true
 	case bytes.HasPrefix(first, []byte(`"Cid"`)), bytes.HasPrefix(first, []byte(`"Name"`)), bytes.HasPrefix(first, []byte(`"Type"`)):
@@ -118,7 +118,7 @@ func (r *Reader) countExported(line int, text []byte) {
 	if stated, ok := marks[KeyExportEnds]; ok && r.exported > 0 {
 		var pins int
 		if json.Unmarshal(stated, &pins) != nil || pins != r.exported {
-			r.incomplete(line, fmt.Sprintf("the export had %s pins when it was written, and here are %d", stated, r.exported))
+			r.incomplete(line, fmt.Sprintf("the export had %s pins when it was written, but has %d now", stated, r.exported))
 		}
 		r.exported = 0
 	}
@@ -127,7 +127,7 @@ func (r *Reader) countExported(line int, text []byte) {
 // endExport reports an export that is still open.
 func (r *Reader) endExport(line int) {
 	if r.exported > 0 {
-		r.incomplete(line, "the export does not end as it says that it will")
+		r.incomplete(line, "the export has no end marker")
 	}
 }
 

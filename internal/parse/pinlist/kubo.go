@@ -55,7 +55,7 @@ func (r *Reader) readKuboKey(first byte) error {
 		return r.discard(n)
 	}
 	malformed := func() error {
-		return api.Errorf(api.CodeInvalid, "line %d: the output of 'ipfs pin ls --enc=json' is malformed or cut off", r.line)
+		return api.Errorf(api.CodeInvalid, "line %d: the output of 'ipfs pin ls --enc=json' is malformed or truncated", r.line)
 	}
 	if first != '"' {
 		return malformed()

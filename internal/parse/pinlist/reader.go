@@ -31,7 +31,7 @@ type Record struct {
 	// JSON is the entry if it is an object. It is not parsed, so that callers can do that
 	// in parallel, and it stays valid.
 	JSON []byte
-	// Bare says that the entry is known to have no options.
+	// Bare is true if the entry is known to have no options.
 	Bare bool
 	Err  error
 
@@ -64,9 +64,9 @@ type Reader struct {
 	scanner
 	options Options
 
-	ready    []Record // to return, from next on
+	ready    []Record // queued records, starting at index next
 	next     int
-	err      error    // to return after them
+	err      error    // returned after the queued records
 	titles   []Record // errors of the first lines, dropped if a header follows
 	started  bool     // a record was queued
 	warnings []string
@@ -140,14 +140,14 @@ func (r *Reader) finish(err error) {
 	switch {
 	case errors.Is(err, io.EOF):
 		if r.inArray || r.inKeys {
-			r.fail(r.line, errors.New("the JSON list does not end; the file was cut off"))
+			r.fail(r.line, errors.New("the JSON list is not closed; the file is truncated"))
 		}
 		if r.endExport(r.line); !r.started && len(r.ready) == 0 {
 			r.warn("the list has no pins")
 		}
 		r.err = io.EOF
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
-		r.err = api.Errorf(api.CodeInvalid, "the compressed file is damaged or cut off at line %d: %w", r.line, err)
+		r.err = api.Errorf(api.CodeInvalid, "the compressed file is corrupt or truncated at line %d: %w", r.line, err)
 	case errors.Is(err, textfile.ErrNotText):
 		r.err = api.Errorf(api.CodeInvalid, "%w", err)
 	case errors.Is(err, api.ErrInvalid):

@@ -18,7 +18,9 @@ const (
 )
 
 // tooLong is the error of an entry above maxEntry.
-func tooLong() error { return api.Errorf(api.CodeTooLarge, "it has more than %d bytes", maxEntry) }
+func tooLong() error {
+	return api.Errorf(api.CodeTooLarge, "the entry has more than %d bytes", maxEntry)
+}
 
 // scanner splits text into lines and JSON objects. It consumes all of an entry that is
 // too long and returns nil for it.
@@ -27,8 +29,8 @@ type scanner struct {
 	line        int // of the next byte, from 1
 	atLineStart bool
 	tabs        int    // skipped in this line: they are empty cells
-	arena       []byte // for the next objects
-	buffer      []byte // of restOfLine
+	arena       []byte // backing store for the next objects
+	buffer      []byte // reused by restOfLine
 }
 
 func newScanner(in *bufio.Reader) scanner { return scanner{in: in, line: 1, atLineStart: true} }

@@ -34,7 +34,7 @@ type table struct {
 type optionColumn struct {
 	index int
 	param *api.Param
-	key   string // of metadata
+	key   string // metadata key
 }
 
 // columnKey ignores case, spaces and punctuation.

@@ -174,5 +174,5 @@ func gatewayPath(text string) (string, error) {
 			return at.Path, nil
 		}
 	}
-	return "", errors.New("the URL is not a gateway's; it has the form https://HOST/ipfs/CID or https://CID.ipfs.HOST")
+	return "", errors.New("not a gateway URL; expected https://HOST/ipfs/CID or https://CID.ipfs.HOST")
 }

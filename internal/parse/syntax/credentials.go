@@ -28,7 +28,7 @@ type Credential struct {
 // reports that case.
 func Credentials(text string) (users []Credential, commas bool) {
 	var lines, items []Credential
-	separated := true // a comma stands at every line break so far
+	separated := true // every line break so far has a comma
 	for i, line := range strings.Split(text, "\n") {
 		trimmed := strings.TrimSpace(line)
 		if trimmed == "" || strings.HasPrefix(line, "#") {

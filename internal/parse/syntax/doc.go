@@ -1,2 +1,3 @@
-// Package syntax parses the values that users type: sizes, durations, times and tags. Settings, flags, REST parameters and files all use it.
+// Package syntax parses the values that users type: sizes, durations, times and tags. Settings,
+// flags, REST parameters and files all use it.
 package syntax

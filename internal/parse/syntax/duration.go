@@ -18,7 +18,7 @@ func Duration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	invalid := fmt.Errorf("%q is not a time such as 90s, 10m, 48h or 30d", text)
+	invalid := fmt.Errorf("%q is not a duration such as 90s, 10m, 48h or 30d", text)
 	var total time.Duration
 	for rest := singleSpaced(text); ; {
 		match := durationTerm.FindStringSubmatch(rest)

@@ -46,7 +46,7 @@ func Time(text string) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time such as 2030-01-31T12:00:00Z or 2030-01-31, nor unix seconds", text)
+	return time.Time{}, fmt.Errorf("%q is not a time such as 2030-01-31T12:00:00Z, 2030-01-31 or Unix seconds", text)
 }
 
 func firstLayout(text string, layouts ...string) (time.Time, bool) {

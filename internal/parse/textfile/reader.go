@@ -37,7 +37,7 @@ func NewReader(in io.Reader) io.Reader { return &reader{in: in} }
 type reader struct {
 	in      io.Reader
 	opened  bool
-	err     error // of opening
+	err     error // error from opening
 	afterCR bool
 }
 

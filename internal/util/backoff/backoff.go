@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Sleep waits, and says whether the time passed before ctx ended.
+// Sleep waits for d. It returns false if ctx is cancelled first.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -17,7 +17,7 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Every does something at once and then again after each interval, until ctx ends.
+// Every calls do immediately and then interval after each return, until ctx is cancelled.
 func Every(ctx context.Context, interval time.Duration, do func()) {
 	for {
 		do()
@@ -27,27 +27,26 @@ func Every(ctx context.Context, interval time.Duration, do func()) {
 	}
 }
 
-// Exponential is a pause that is twice as long each time. Whoever tries again with it
-// decides by the last error whether to, and returns that error when it ends, so it
-// is a wait and no loop.
+// Exponential is a capped exponential backoff. The caller owns the retry loop. It is not safe for
+// concurrent use.
 type Exponential struct {
 	initial, limit, next time.Duration
 }
 
-// New returns a pause that is first at the beginning and most in the end.
+// New returns a backoff that starts at initial and doubles up to limit.
 func New(initial, limit time.Duration) *Exponential {
 	return &Exponential{initial: initial, limit: limit, next: initial}
 }
 
-// Next is how long the next wait takes.
+// Next returns the duration of the next Wait.
 func (p *Exponential) Next() time.Duration { return p.next }
 
-// Wait waits, and says whether the time passed before ctx ended.
+// Wait sleeps and doubles the delay. It returns false if ctx is cancelled first.
 func (p *Exponential) Wait(ctx context.Context) bool {
 	d := p.next
 	p.next = min(2*d, p.limit)
 	return Sleep(ctx, d)
 }
 
-// Reset begins anew, after something went well.
+// Reset restores the initial delay.
 func (p *Exponential) Reset() { p.next = p.initial }

@@ -1,2 +1,2 @@
-// Package backoff waits between two tries, and never longer than its context lives.
+// Package backoff provides cancellable sleeps and exponential backoff for retry loops.
 package backoff

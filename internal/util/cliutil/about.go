@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// PROGRAM and FUNCTION stand for the program and a name for the shell.
+// Completion scripts. PROGRAM and FUNCTION are replaced by the program's name and a shell function name.
 const (
 	bash = `FUNCTION() {
     local cur="${COMP_WORDS[COMP_CWORD]}" words=("${COMP_WORDS[@]:0:COMP_CWORD}")
@@ -29,22 +29,20 @@ compdef FUNCTION PROGRAM
 `
 )
 
-// Completion is the command that prints what makes a shell complete commands and
-// flags.
-func Completion(program string, misuse Misuse) *cli.Command {
+// Completion returns the command that prints a shell completion script.
+func Completion(program string, usagef UsageErrorf) *cli.Command {
 	names := strings.NewReplacer("PROGRAM", program, "FUNCTION", "_"+strings.ReplaceAll(program, "-", "_"))
 	return &cli.Command{
 		Name:      "completion",
-		Usage:     "print a script that lets the shell complete commands and flags",
+		Usage:     "Print a shell completion script",
 		ArgsUsage: "bash|zsh|fish",
-		Description: names.Replace("bash: source <(PROGRAM completion bash)\n" +
-			"zsh:  source <(PROGRAM completion zsh)\n" +
-			"fish: PROGRAM completion fish | source"),
+		Description: names.Replace("To enable completion in bash, zsh or fish, run one of:\n" +
+			"  source <(PROGRAM completion bash)\n  source <(PROGRAM completion zsh)\n  PROGRAM completion fish | source"),
 		Action: func(c *cli.Context) error {
 			script := ""
 			switch shell := c.Args().First(); {
 			case c.NArg() != 1:
-				return misuse("give one shell: bash, zsh or fish")
+				return usagef("specify one shell: bash, zsh or fish")
 			case shell == "bash":
 				script = bash
 			case shell == "zsh":
@@ -52,10 +50,10 @@ func Completion(program string, misuse Misuse) *cli.Command {
 			case shell == "fish":
 				var err error
 				if script, err = c.App.ToFishCompletion(); err != nil {
-					return fmt.Errorf("make the completion for fish: %w", err)
+					return fmt.Errorf("generate fish completion: %w", err)
 				}
 			default:
-				return misuse("unknown shell %q; the shells are bash, zsh and fish", shell)
+				return usagef("unknown shell %q; use bash, zsh or fish", shell)
 			}
 			_, err := names.WriteString(c.App.Writer, script)
 			return err
@@ -63,17 +61,16 @@ func Completion(program string, misuse Misuse) *cli.Command {
 	}
 }
 
-// Manual is the command that prints the manual page, which `make install` puts in
-// its place.
+// Manual returns the hidden command that prints the man page, which `make install` uses.
 func Manual(section int) *cli.Command {
 	return &cli.Command{
 		Name:   "man",
-		Usage:  "print the manual page",
+		Usage:  "Print the man page",
 		Hidden: true,
 		Action: func(c *cli.Context) error {
 			page, err := c.App.ToManWithSection(section)
 			if err != nil {
-				return fmt.Errorf("make the manual page: %w", err)
+				return fmt.Errorf("generate man page: %w", err)
 			}
 			_, err = fmt.Fprint(c.App.Writer, page)
 			return err

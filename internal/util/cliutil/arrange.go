@@ -6,13 +6,13 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Arrange puts flags where the parser wants them, so that people may write
-// them anywhere: "status CID --enc json" becomes "--enc json status CID". A
-// flag belongs to the command when the command has one of that name, else to
-// the program. What nobody knows is left with the command, whose parser
-// refuses it by name; behind the name of a command that there is not, it stays,
-// for that name is what is wrong. "--" ends the flags, and "-" alone is an argument.
-func Arrange(app *cli.App, args []string) []string {
+// ReorderArgs moves flags to where the parser expects them, so that users can write them anywhere:
+// "status CID --enc json" becomes "--enc json status CID".
+//
+// A flag belongs to the command if the command defines it, and otherwise to the program. An unknown
+// flag is passed to the command, whose parser rejects it by name. After an unknown command it stays
+// in place, so that the command is reported instead. "--" ends the flags, and "-" is an argument.
+func ReorderArgs(app *cli.App, args []string) []string {
 	if len(args) < 2 || Completing(args) {
 		return args
 	}
@@ -62,12 +62,12 @@ func Arrange(app *cli.App, args []string) []string {
 	return append(out, rest...)
 }
 
-// Completing says whether a shell asks what could come next.
+// Completing reports whether args is a shell completion request.
 func Completing(args []string) bool {
 	return args[len(args)-1] == "--generate-bash-completion"
 }
 
-// flagTable tells for each name of the flags whether a value follows it.
+// flagTable maps each flag name to whether the flag takes a value.
 func flagTable(flags []cli.Flag) map[string]bool {
 	table := map[string]bool{"help": false, "h": false}
 	for _, f := range flags {

@@ -1,2 +1,3 @@
-// Package cliutil is what the command lines of both programs have in common: flags stand anywhere, and the program tells of itself.
+// Package cliutil has the command-line code that cluster-ctl and cluster-service share: flags in
+// any position, wrapped help, usage errors, shell completion and man pages.
 package cliutil

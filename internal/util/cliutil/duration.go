@@ -13,7 +13,7 @@ import (
 // ExtendDurations makes every cli.DurationFlag of the commands accept what syntax.Duration
 // does, such as 30d. Call it after all commands are added.
 func ExtendDurations(app *cli.App) {
-	each(app.Commands, func(c *cli.Command) {
+	walkCommands(app.Commands, func(c *cli.Command) {
 		for i, f := range c.Flags {
 			if duration, ok := f.(*cli.DurationFlag); ok {
 				c.Flags[i] = durationFlag{duration}
@@ -42,7 +42,7 @@ type durationValue time.Duration
 func (d *durationValue) Set(text string) error {
 	value, err := syntax.Duration(text)
 	if err != nil {
-		return errors.New("it is a time such as 90s or 48h")
+		return errors.New("expected a duration such as 90s or 48h")
 	}
 	*d = durationValue(value)
 	return nil

@@ -7,34 +7,34 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Misuse makes the error of a command line that cannot be carried out.
-type Misuse func(format string, args ...any) error
+// UsageErrorf creates the error for an invalid command line.
+type UsageErrorf func(format string, args ...any) error
 
-// Explain has a program say in one line what is wrong with its flags, and where they are
-// listed, instead of the whole help. It comes after all commands are there.
-func Explain(app *cli.App, misuse Misuse) {
+// ShortenUsageErrors makes app report an invalid flag in one line that points to --help, instead of
+// printing the full help. Call it after all commands are added.
+func ShortenUsageErrors(app *cli.App, usagef UsageErrorf) {
 	explain := func(c *cli.Context, err error, _ bool) error {
 		name, flags := app.Name, app.Flags
 		if c.Command != nil && c.Command.HelpName != "" {
 			name, flags = c.Command.HelpName, slices.Concat(c.Command.Flags, app.Flags)
 		}
-		return misuse("%s; '%s --help' lists the flags", readable(err, flags), name)
+		return usagef("%s; '%s --help' lists the flags", describeFlagError(err, flags), name)
 	}
 	app.OnUsageError = explain
-	each(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
+	walkCommands(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
 }
 
-func each(commands []*cli.Command, do func(*cli.Command)) {
+func walkCommands(commands []*cli.Command, do func(*cli.Command)) {
 	for _, c := range commands {
 		do(c)
-		each(c.Subcommands, do)
+		walkCommands(c.Subcommands, do)
 	}
 }
 
-// readable says what a flag takes where the parser says only that it could not read it.
-func readable(err error, flags []cli.Flag) string {
-	text, unread := strings.CutSuffix(err.Error(), ": parse error")
-	if !unread {
+// describeFlagError replaces the flag package's "parse error" with the expected type.
+func describeFlagError(err error, flags []cli.Flag) string {
+	text, isParseError := strings.CutSuffix(err.Error(), ": parse error")
+	if !isParseError {
 		return err.Error()
 	}
 	for _, f := range flags {
@@ -43,9 +43,9 @@ func readable(err error, flags []cli.Flag) string {
 		}
 		switch f.(type) {
 		case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag, *cli.Uint64Flag:
-			return text + ": it is a whole number"
+			return text + ": expected an integer"
 		case *cli.BoolFlag:
-			return text + ": it is true or false"
+			return text + ": expected true or false"
 		}
 	}
 	return err.Error()

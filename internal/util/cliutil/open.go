@@ -10,7 +10,7 @@ import (
 )
 
 // ErrURL is the error of Open for a URL.
-var ErrURL = errors.New("a file is expected, not a URL")
+var ErrURL = errors.New("expected a file, not a URL")
 
 // Open opens the file that an argument names. Its errors do not quote a URL or
 // user:password@host, which can contain credentials.

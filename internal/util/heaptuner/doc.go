@@ -1,2 +1,2 @@
-// Package heaptuner paces the garbage collector by bytes.
+// Package heaptuner paces Go's garbage collector by bytes allocated instead of by a percentage of the heap.
 package heaptuner

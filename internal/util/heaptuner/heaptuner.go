@@ -7,77 +7,75 @@ import (
 	"sync"
 )
 
-// Peer is the room for a process of one peer, which uses some 40 MB, and 130 MB
-// with ten million pins, much of which are filters without pointers.
+// PeerHeadroom is the headroom for one peer. A peer's live heap is about 40 MB, or 130 MB with ten
+// million pins, much of it in pointer-free filters.
 const Peer = 64 << 20
 
 const (
-	// percentDefault is how much may be allocated between two collections, in
-	// percent of what is in use, where nobody says otherwise.
-	percentDefault = 100
-	percentLeast   = 50 // however much is in use
-	percentMost    = 2000
-	percentStep    = 10 // setting it stops the world for a moment
+	// defaultPercent is Go's default GOGC.
+	defaultPercent = 100
+	minPercent     = 50 // lower bound, however large the heap is
+	maxPercent     = 2000
+	percentStep    = 10 // avoids small changes: each one briefly stops the world
 )
 
-// Room lets so many bytes be allocated between two garbage collections, or half of
-// what is in use if that is more, from the next collection on. Go's own rule is as
-// many bytes as are in use: for a small heap that is a collection several times a
-// second when a peer is busy, and for a large one twice the memory. A memory limit
-// (runtime/debug.SetMemoryLimit) holds as before.
+// Start adjusts GOGC after each collection, so that the given number of bytes, or half the live
+// heap if that is more, can be allocated before the next one. With Go's default, a busy peer with a
+// small heap collects several times a second, and a large heap needs twice its size in memory. A
+// limit set with debug.SetMemoryLimit still applies.
 //
-// It is for a main function to call, once; stop ends it.
+// Call it once, from main. stop restores the default.
 func Room(bytes uint64) (stop func()) {
-	r := &room{bytes: bytes}
+	r := &tuner{bytes: bytes}
 	r.watch()
 	return r.stop
 }
 
-type room struct {
+type tuner struct {
 	bytes uint64
 
 	mu      sync.Mutex
 	stopped bool
-	percent int // that is set; 0: none yet
+	percent int // current GOGC; 0: not set yet
 }
 
-// collected becomes garbage at once; that it is gone says that a collection has
-// ended. It has a pointer, so that it shares its memory with nothing else.
-type collected struct{ _ *room }
+// sentinel is garbage immediately, so its cleanup signals the end of a collection. The pointer
+// keeps the allocator from batching it with other small objects.
+type sentinel struct{ _ *tuner }
 
-func (r *room) watch() {
-	runtime.AddCleanup(&collected{}, func(r *room) { r.adjust() }, r)
+func (r *tuner) watch() {
+	runtime.AddCleanup(&sentinel{}, func(r *tuner) { r.adjust() }, r)
 }
 
-// adjust sets what is allocated until the next collection.
-func (r *room) adjust() {
+// adjust sets GOGC for the next collection.
+func (r *tuner) adjust() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stopped {
 		return
 	}
-	if percent := percentFor(inUse(), r.bytes); percent != r.percent {
+	if percent := percentFor(liveHeap(), r.bytes); percent != r.percent {
 		r.percent = percent
 		debug.SetGCPercent(percent)
 	}
 	r.watch()
 }
 
-func (r *room) stop() {
+func (r *tuner) stop() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stopped = true
-	debug.SetGCPercent(percentDefault)
+	debug.SetGCPercent(defaultPercent)
 }
 
-// percentFor is the percentage of what is in use that makes the room.
-func percentFor(live, room uint64) int {
-	percent := 100 * room / max(live, 1)
-	return int(min(max(percent, percentLeast), percentMost) / percentStep * percentStep)
+// percentFor returns the GOGC value that gives the headroom.
+func percentFor(live, headroom uint64) int {
+	percent := 100 * headroom / max(live, 1)
+	return int(min(max(percent, minPercent), maxPercent) / percentStep * percentStep)
 }
 
-// inUse is what was found to be in use by the last collection.
-func inUse() uint64 {
+// liveHeap returns the bytes that the last collection found live.
+func liveHeap() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(sample)
 	if sample[0].Value.Kind() != metrics.KindUint64 {

@@ -21,18 +21,18 @@ func TestPercentFor(t *testing.T) {
 }
 
 func TestRoom(t *testing.T) {
-	r := &room{bytes: 128 << 20}
+	r := &tuner{bytes: 128 << 20}
 	r.watch()
 	// It hears of a collection a moment later.
 	for set := false; !set; {
 		runtime.GC()
 		r.mu.Lock()
 		if set = r.percent != 0; set {
-			if got := debug.SetGCPercent(r.percent); got != r.percent || got <= percentDefault {
+			if got := debug.SetGCPercent(r.percent); got != r.percent || got <= defaultPercent {
 				t.Errorf("%d percent are set, want %d, for the little that a test uses", got, r.percent)
 			}
-			if want := percentFor(inUse(), r.bytes); r.percent != want {
-				t.Errorf("%d percent for %d bytes in use, want %d", r.percent, inUse(), want)
+			if want := percentFor(liveHeap(), r.bytes); r.percent != want {
+				t.Errorf("%d percent for %d bytes in use, want %d", r.percent, liveHeap(), want)
 			}
 		}
 		r.mu.Unlock()
@@ -41,7 +41,7 @@ func TestRoom(t *testing.T) {
 	for range 3 {
 		runtime.GC()
 	}
-	if got := debug.SetGCPercent(percentDefault); got != percentDefault {
+	if got := debug.SetGCPercent(defaultPercent); got != defaultPercent {
 		t.Errorf("%d percent after the end", got)
 	}
 }

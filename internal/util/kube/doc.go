@@ -1,2 +1,3 @@
-// Package kube finds out whether Kubernetes takes the pod that a peer runs in away for good.
+// Package kube queries the Kubernetes API to find out whether the peer's pod is being removed
+// permanently by a StatefulSet scale-down.
 package kube

@@ -19,24 +19,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Account is the folder in which a pod finds what it shows to Kubernetes.
+// Account is the default directory of a pod's service account credentials.
 const Account = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 const (
-	// patience is how long Kubernetes may not be there: every restart of a pod waits
-	// for the answer.
-	patience  = 10 * time.Second
-	maxAnswer = 4 << 20
+	// queryTimeout bounds all retries. It is short because every pod restart waits for the result.
+	queryTimeout = 10 * time.Second
+	maxResponse  = 4 << 20
 )
 
-// Pod is one of a StatefulSet, as it asks Kubernetes.
+// Pod identifies a pod of a StatefulSet and how it reaches the Kubernetes API.
 type Pod struct {
 	Name    string `json:"name"`    // such as holdfast-4
-	API     string `json:"api"`     // host:port of Kubernetes
-	Account string `json:"account"` // folder with the files token, namespace and ca.crt
+	API     string `json:"api"`     // host:port of the Kubernetes API
+	Account string `json:"account"` // directory with the files token, namespace and ca.crt
 }
 
-// statefulSet is what has to be known of one.
+// statefulSet has the fields of a StatefulSet that this package needs.
 type statefulSet struct {
 	Metadata struct {
 		DeletionTimestamp string `json:"deletionTimestamp"`
@@ -49,53 +48,51 @@ type statefulSet struct {
 	} `json:"spec"`
 }
 
-// dropped says whether a StatefulSet has no place for a pod while it has some for
-// others. Without any the deployment is stopped or deleted, and nobody would be left to
-// take what the pod has.
-func (s statefulSet) dropped(ordinal int) (bool, error) {
+// excludes reports whether the ordinal is outside the StatefulSet's range while other pods remain.
+// With no replicas the deployment is being stopped or deleted, and no peer could take over the pins.
+func (s statefulSet) excludes(ordinal int) (bool, error) {
 	if s.Spec.Replicas == nil {
-		return false, errors.New("the answer names no replicas")
+		return false, errors.New("the StatefulSet has no spec.replicas")
 	}
 	first, n := s.Spec.Ordinals.Start, *s.Spec.Replicas
 	return s.Metadata.DeletionTimestamp == "" && n > 0 && (ordinal < first || ordinal >= first+n), nil
 }
 
-// ScaledDown asks Kubernetes whether the pod's StatefulSet was scaled down so that this
-// pod does not come back. An error: that cannot be known.
+// ScaledDown reports whether the pod's StatefulSet was scaled down so that the pod will not come back.
 func (p Pod) ScaledDown(ctx context.Context) (bool, error) {
 	at := strings.LastIndexByte(p.Name, '-')
 	ordinal, err := strconv.Atoi(p.Name[at+1:])
 	if at < 1 || err != nil || ordinal < 0 {
-		return false, fmt.Errorf("%q is not the name of a pod of a StatefulSet; the variable POD_NAME has to have it", p.Name)
+		return false, fmt.Errorf("%q is not the name of a StatefulSet pod; set the variable POD_NAME to the pod's name", p.Name)
 	}
-	set, err := p.ask(ctx, p.Name[:at])
+	set, err := p.getWithRetry(ctx, p.Name[:at])
 	if err != nil {
-		return false, fmt.Errorf("ask Kubernetes for the StatefulSet %s: %w", p.Name[:at], err)
+		return false, fmt.Errorf("get StatefulSet %s from Kubernetes: %w", p.Name[:at], err)
 	}
-	return set.dropped(ordinal)
+	return set.excludes(ordinal)
 }
 
-// ask gets a StatefulSet, and tries for a while where that may help.
-func (p Pod) ask(ctx context.Context, name string) (statefulSet, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// getWithRetry gets a StatefulSet, retrying transient errors until queryTimeout.
+func (p Pod) getWithRetry(ctx context.Context, name string) (statefulSet, error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	client, err := p.client()
 	if err != nil {
 		return statefulSet{}, err
 	}
 	defer client.CloseIdleConnections()
-	for again := backoff.New(time.Second/4, 2*time.Second); ; {
+	for retry := backoff.New(time.Second/4, 2*time.Second); ; {
 		set, final, err := p.get(ctx, client, name)
-		if err == nil || final || !again.Wait(ctx) {
+		if err == nil || final || !retry.Wait(ctx) {
 			return set, err
 		}
 	}
 }
 
-// client trusts Kubernetes alone.
+// client returns an HTTP client that trusts only the Kubernetes CA.
 func (p Pod) client() (*http.Client, error) {
 	if p.API == "" {
-		return nil, errors.New("KUBERNETES_SERVICE_HOST is not set: this is no pod")
+		return nil, errors.New("KUBERNETES_SERVICE_HOST is not set: not running in a pod")
 	}
 	authority, err := os.ReadFile(filepath.Join(p.Account, "ca.crt"))
 	if err != nil {
@@ -103,18 +100,18 @@ func (p Pod) client() (*http.Client, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(authority) {
-		return nil, fmt.Errorf("%s holds no certificate", filepath.Join(p.Account, "ca.crt"))
+		return nil, fmt.Errorf("%s contains no certificate", filepath.Join(p.Account, "ca.crt"))
 	}
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}, Timeout: patience / 2}, nil
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}, Timeout: queryTimeout / 2}, nil
 }
 
-// get asks once. final: another time would end in the same way.
+// get sends one request. final reports that a retry would not help.
 func (p Pod) get(ctx context.Context, client *http.Client, name string) (set statefulSet, final bool, err error) {
 	namespace, err := os.ReadFile(filepath.Join(p.Account, "namespace"))
 	if err != nil {
 		return set, true, err
 	}
-	token, err := os.ReadFile(filepath.Join(p.Account, "token")) // it is replaced now and then
+	token, err := os.ReadFile(filepath.Join(p.Account, "token")) // read each time: Kubernetes rotates it
 	if err != nil {
 		return set, true, err
 	}
@@ -128,13 +125,13 @@ func (p Pod) get(ctx context.Context, client *http.Client, name string) (set sta
 	request.Header.Set("Accept", "application/json")
 	response, err := client.Do(request)
 	if err != nil {
-		var stranger *tls.CertificateVerificationError
-		return set, errors.As(err, &stranger), err
+		var untrusted *tls.CertificateVerificationError
+		return set, errors.As(err, &untrusted), err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		passes := response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusTooManyRequests
-		return set, !passes, fmt.Errorf("it answered %s", response.Status)
+		transient := response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusTooManyRequests
+		return set, !transient, fmt.Errorf("the API server returned %s", response.Status)
 	}
-	return set, false, json.NewDecoder(io.LimitReader(response.Body, maxAnswer)).Decode(&set)
+	return set, false, json.NewDecoder(io.LimitReader(response.Body, maxResponse)).Decode(&set)
 }
