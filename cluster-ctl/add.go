@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
 		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them"},
 		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
-		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
+		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
 		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot"},
 	}
@@ -208,11 +209,7 @@ func (a *addRun) text(w io.Writer, out api.AddedOutput) {
 		fmt.Fprintln(w, out.Cid)
 		return
 	}
-	file := out.Name
-	if file == "" {
-		file = out.Cid.String()
-	}
-	fmt.Fprintf(w, "added %s %s\n", out.Cid, show.Name(file))
+	fmt.Fprintf(w, "added %s %s\n", out.Cid, show.Name(cmp.Or(out.Name, out.Cid.String())))
 }
 
 // waitForRoot waits until the root, which is the last CID, has its minimum number of replicas.

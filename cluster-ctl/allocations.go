@@ -45,9 +45,6 @@ func allocationsCommand(p *program) *cli.Command {
 }
 
 func (p *program) simulate(c *cli.Context) error {
-	if err := noArgs(c); err != nil {
-		return err
-	}
 	cfg := forecast.Config{Replicas: c.Int("replication"), SpreadBy: syntax.List(c.String("spread-by"))}
 	if err := api.ValidateSpreadBy(cfg.SpreadBy); err != nil {
 		return usagef("--spread-by: %v", err)

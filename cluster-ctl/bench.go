@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -93,9 +94,6 @@ func benchCommand(p *program) *cli.Command {
 }
 
 func (p *program) benchPins(c *cli.Context) error {
-	if err := noArgs(c); err != nil {
-		return err
-	}
 	count, clients := c.Int("count"), c.Int("clients")
 	if count < 1 || clients < 1 {
 		return usagef("--count and --clients must be at least 1")
@@ -113,7 +111,7 @@ func (p *program) benchPins(c *cli.Context) error {
 		err = show.One(&p.Screen, result, writeBench)
 	}
 	if !c.Bool("keep") {
-		err = firstError(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids))
+		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids))
 	}
 	return err
 }
@@ -121,9 +119,6 @@ func (p *program) benchPins(c *cli.Context) error {
 // benchBulk measures one bulk write. Lines are committed in chunks, so only the longest gap between
 // results is meaningful, not the percentiles.
 func (p *program) benchBulk(c *cli.Context) error {
-	if err := noArgs(c); err != nil {
-		return err
-	}
 	count, seed := c.Int("count"), c.Uint64("seed")
 	if count < 1 {
 		return usagef("--count must be at least 1")
@@ -162,7 +157,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 	}
 	if !c.Bool("keep") {
 		for _, failed := range p.cluster.Bulk(context.WithoutCancel(c.Context), lines(true), "") {
-			err = firstError(err, failed) // unpinning an absent pin is not a failure
+			err = cmp.Or(err, failed) // unpinning an absent pin is not a failure
 		}
 	}
 	return err
@@ -214,15 +209,6 @@ func unpinAll(ctx context.Context, cluster *client.Client, ids []api.Cid) error 
 	return err
 }
 
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // syntheticCid returns a deterministic CID whose content no node stores.
 func syntheticCid(seed, i uint64) api.Cid {
 	var content [16]byte
@@ -237,9 +223,6 @@ func syntheticCid(seed, i uint64) api.Cid {
 }
 
 func (p *program) benchAdd(c *cli.Context) error {
-	if err := noArgs(c); err != nil {
-		return err
-	}
 	size, err := syntax.Size(c.String("size"))
 	if err != nil {
 		return usagef("--size: %v", err)
@@ -273,7 +256,7 @@ func (p *program) benchAdd(c *cli.Context) error {
 		err = show.One(&p.Screen, result, writeBench)
 	}
 	if !c.Bool("keep") && root.Defined() {
-		err = firstError(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}))
+		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}))
 	}
 	return err
 }

@@ -13,9 +13,6 @@ func commandsCommand() *cli.Command {
 		Usage:  "List all commands",
 		Hidden: true,
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			var list func(prefix string, commands []*cli.Command)
 			list = func(prefix string, commands []*cli.Command) {
 				for _, command := range commands {

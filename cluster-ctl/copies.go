@@ -26,9 +26,6 @@ func repairCommand(p *program) *cli.Command {
 			"Any peer forwards this request to the leader. The counters cover what that peer has moved since it started. " +
 			"Time estimates are based on the last minute and the mean pin size.",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			repair, err := p.cluster.Repair(c.Context)
 			if err != nil {
 				return err
@@ -71,9 +68,6 @@ func maintenanceCommand(p *program) *cli.Command {
 
 // maintain sends req for the peer named by --peer and prints the resulting maintenance list.
 func (p *program) maintain(c *cli.Context, req api.MaintenanceRequest) error {
-	if err := noArgs(c); err != nil {
-		return err
-	}
 	var err error
 	if req.Peer, err = peerFlag(c); err != nil {
 		return err
@@ -91,9 +85,6 @@ func (p *program) maintain(c *cli.Context, req api.MaintenanceRequest) error {
 func rebalanceCommand(p *program) *cli.Command {
 	one := func(name, usage, description string, req api.RebalanceRequest) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, Description: description, Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			rebalance, err := p.cluster.Rebalance(c.Context, req)
 			if err != nil {
 				return err
@@ -137,9 +128,6 @@ func usageCommand(p *program) *cli.Command {
 			"longer.\n\nExample:\n  cluster-ctl usage --name-prefix backups/",
 		Flags: slices.DeleteFunc(filterFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			filter, err := parseFilter(c)
 			if err != nil {
 				return err
@@ -279,9 +267,6 @@ func policyCommand(p *program) *cli.Command {
 	from := []cli.Flag{&cli.StringFlag{Name: "from", Usage: "also update pins that have exactly these replication factors, even if set explicitly: `MIN:MAX`, or one number for both"}}
 	one := func(name, usage, description string, flags []cli.Flag, req api.PolicyRequest, text func(io.Writer, api.PolicyChange)) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, Description: description, Flags: flags, Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			req := req
 			if c.IsSet("from") {
 				var err error

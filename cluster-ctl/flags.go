@@ -92,13 +92,6 @@ func oneArg(c *cli.Context, what string) (string, error) {
 	return c.Args().First(), nil
 }
 
-func noArgs(c *cli.Context) error {
-	if c.NArg() != 0 {
-		return usagef("%s takes no argument, got %q", c.Command.HelpName, c.Args().First())
-	}
-	return nil
-}
-
 func parseCid(text string) (api.Cid, error) {
 	c, err := api.ParseCid(text)
 	if err != nil {

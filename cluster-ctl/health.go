@@ -34,12 +34,7 @@ func readyCommand(p *program) *cli.Command {
 		Name:        "ready",
 		Usage:       "Check whether the peer can accept writes",
 		Description: "Exit codes: 0 ready; 1 unreachable; 2 not ready (the reasons are printed).",
-		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
-			return p.checkReady(c)
-		},
+		Action:      p.checkReady,
 	}
 }
 
@@ -64,9 +59,6 @@ func aliveCommand(p *program) *cli.Command {
 		Usage:       "Check whether the peer's process responds",
 		Description: "Exit codes: 0 the peer responds, even if it is starting or has no leader; 1 unreachable.",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			if err := p.cluster.Health(c.Context); err != nil {
 				return err
 			}
@@ -83,9 +75,6 @@ func alertsCommand(p *program) *cli.Command {
 			"docs/operations/monitoring.md explains each alert.",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "history", Usage: "include resolved alerts: the last 1,000 that the contacted peer has seen"}},
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			if c.Bool("history") {
 				records, err := p.cluster.AlertHistory(c.Context)
 				if err != nil {
@@ -148,9 +137,6 @@ func bandwidthCommand(p *program) *cli.Command {
 		Usage:       "Show the peer's cluster traffic by protocol",
 		Description: "Shows the totals since the peer started and the current rates. Traffic of its IPFS node is not included.",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			bandwidth, err := p.cluster.Observe().Bandwidth(c.Context)
 			if err != nil {
 				return err
@@ -170,9 +156,6 @@ func graphCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "all-ipfs-peers", Usage: "include IPFS nodes outside the cluster"},
 		},
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			graph, err := p.cluster.Observe().ConnectGraph(c.Context)
 			if err != nil {
 				return err

@@ -15,9 +15,6 @@ func idCommand(p *program) *cli.Command {
 		Name:  "id",
 		Usage: "Show the contacted peer's ID, addresses and IPFS node",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			id, err := p.cluster.ID(c.Context)
 			if err != nil {
 				return err
@@ -32,9 +29,6 @@ func versionCommand(p *program) *cli.Command {
 		Name:  "version",
 		Usage: "Show the contacted peer's version (--version shows that of cluster-ctl)",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			v, err := p.cluster.Version(c.Context)
 			if err != nil {
 				return err

@@ -39,9 +39,6 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'"},
 		}, pinFlags("mode", "max-size")),
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			options, err := pinOptions(c)
 			if err != nil {
 				return err

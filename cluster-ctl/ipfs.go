@@ -21,9 +21,6 @@ func ipfsGCCommand(p *program) *cli.Command {
 		Usage: "Run garbage collection (GC) to delete unpinned blocks on all peers",
 		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			steps := p.cluster.FollowRepoGC(c.Context, c.Bool("local"))
 			if !p.compat {
 				steps = p.Following(steps)
@@ -57,9 +54,6 @@ func ipfsPinsCommand(p *program) *cli.Command {
 		Usage:       "List the pins of the peer's IPFS node that the cluster does not manage",
 		Description: "An adopted Kubo repository has such pins, for example. Use 'cluster-ctl import-pins --from-node' to import them.",
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			return show.All(&p.Screen, p.cluster.NodePins(c.Context), show.NodePin)
 		},
 	}

@@ -6,14 +6,18 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func main() {
+	cli.HelpPrinter = cliutil.PrintHelp
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	p := &program{in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd())), Screen: show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines}}
+	screen := show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines}
+	p := &program{Screen: screen, in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
 	code := p.run(ctx, os.Args)
 	stop()
 	os.Exit(code)

@@ -25,9 +25,6 @@ func peersLsCommand(p *program) *cli.Command {
 			"BEHIND (missing log entries), VERSION and TAGS. For addresses, use --enc json or 'cluster-ctl id'.",
 		Flags: append([]cli.Flag{&cli.BoolFlag{Name: "wide", Usage: "show more columns"}}, watchFlags()...),
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
-				return err
-			}
 			return p.watch(c, func(to *show.Screen) error {
 				if to.JSON || p.compat {
 					return show.All(to, p.cluster.Peers(c.Context), show.ID)
@@ -145,7 +142,7 @@ func peersDrainCommand(p *program) *cli.Command {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "cancel", Usage: "cancel the drain: the peer keeps its remaining pins and accepts new ones"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peer can be removed"},
-			&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
+			waitTimeoutFlag(),
 			&cli.BoolFlag{Name: "rm", Usage: "remove the peer from the cluster when the drain is complete (implies --wait)"},
 		},
 		Action: func(c *cli.Context) error {

@@ -82,9 +82,7 @@ func (p *program) app() *cli.App {
 		commandsCommand(),
 		cliutil.Manual(1),
 	}
-	for _, c := range app.Commands {
-		finish(c)
-	}
+	cliutil.Walk(app.Commands, finishCommand)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, usagef)
 	return app
@@ -95,10 +93,16 @@ func group(name, usage string, commands ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: unknownCommand}
 }
 
-func finish(c *cli.Command) {
-	c.HideHelpCommand = len(c.Subcommands) == 0
-	for _, sub := range c.Subcommands {
-		finish(sub)
+// finishCommand makes a leaf command reject arguments unless it declares ArgsUsage.
+func finishCommand(command *cli.Command) {
+	command.HideHelpCommand = len(command.Subcommands) == 0
+	if action := command.Action; len(command.Subcommands) == 0 && command.ArgsUsage == "" {
+		command.Action = func(c *cli.Context) error {
+			if c.Args().Present() {
+				return usagef("%s takes no argument, got %q", c.Command.HelpName, c.Args().First())
+			}
+			return action(c)
+		}
 	}
 }
 

@@ -24,8 +24,13 @@ func waitFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "print the pin instead of its status"},
 		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peers have applied the change"},
 		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"}, Usage: "wait for `NUMBER` peers (implies --wait; 0: the pin's minimum, or all peers for 'pin rm')"},
-		&cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"}, Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"},
+		waitTimeoutFlag(),
 	}
+}
+
+func waitTimeoutFlag() cli.Flag {
+	return &cli.DurationFlag{Name: "wait-timeout", Aliases: []string{"wt"},
+		Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"}
 }
 
 // waitOptions says what to wait for and print after a change.

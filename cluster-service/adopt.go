@@ -1,10 +1,7 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,11 +9,6 @@ import (
 )
 
 const ipfsRepoFlag = "ipfs-repo"
-
-func ipfsRepoOption() cli.Flag {
-	return &cli.StringFlag{Name: ipfsRepoFlag, Usage: "adopt the Kubo repository in `DIR` (such as ~/.ipfs) in place, with its key, blocks, MFS, pins, " +
-		"network settings and denylists; stop Kubo first"}
-}
 
 // adopt inspects the repository named by --ipfs-repo and returns the settings for using it, or nil
 // if the flag is not set.
@@ -33,12 +25,8 @@ func (p program) adopt(c *cli.Context) (map[string]any, error) {
 		return nil, fmt.Errorf("--%s: %w", ipfsRepoFlag, err)
 	}
 	fmt.Fprintf(p.out, "IPFS node %s keeps its repository %s\n", adopted.ID, adopted.Settings["ipfs.repo"])
-	for _, key := range slices.Sorted(maps.Keys(adopted.Settings)) {
-		value, err := json.Marshal(adopted.Settings[key])
-		if err != nil {
-			return nil, err
-		}
-		fmt.Fprintf(p.out, "  %s = %s\n", key, value)
+	if err := p.printSettings(adopted.Settings); err != nil {
+		return nil, err
 	}
 	if _, private := adopted.Settings["ipfs.public"]; !private && !c.Bool("private") {
 		fmt.Fprintln(p.out, "note: like the Kubo node, the peer is public: it announces its pins and serves any IPFS node")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,7 +26,7 @@ func configCommand(p program) *cli.Command {
 			Usage: "Print every setting with its value and source",
 			Description: "Shows the settings of the peer that is running in the data directory. If no peer is running, or with --local or " +
 				"--set, shows the settings that a peer started from this shell would use, and fails if they are invalid.",
-			Flags: []cli.Flag{dirFlag(), setFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"},
+			Flags: []cli.Flag{dirFlag(), setFlag(), encFlag(),
 				&cli.BoolFlag{Name: "local", Usage: "read service.json and this shell's environment instead of querying the running peer"}},
 			Action: p.showSettings,
 		}},
@@ -35,9 +34,6 @@ func configCommand(p program) *cli.Command {
 }
 
 func (p program) showSettings(c *cli.Context) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
 	if enc := c.String("enc"); enc != "text" && enc != "json" {
 		return fmt.Errorf("invalid --enc %q; use text or json", enc)
 	}
@@ -49,9 +45,7 @@ func (p program) showSettings(c *cli.Context) error {
 		fmt.Fprintln(p.err, "warning:", text)
 	}
 	if c.String("enc") == "json" {
-		encoder := json.NewEncoder(p.out)
-		encoder.SetIndent("", "    ")
-		return encoder.Encode(settings.Lines)
+		return p.printResult(c, settings.Lines, "")
 	}
 	table := tabwriter.NewWriter(p.out, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "SETTING\tVALUE\tSOURCE\tVARIABLE")

@@ -32,9 +32,6 @@ func daemonCommand(p program) *cli.Command {
 			"Example:\n  cluster-service daemon --set log.level=debug",
 		Flags: append([]cli.Flag{dirFlag(), setFlag()}, autoInitFlags()...),
 		Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			settings, err := p.settings(c)
 			if err != nil {
 				return err

@@ -32,9 +32,6 @@ func devCommand(p program) *cli.Command {
 }
 
 func (p program) dev(c *cli.Context) (err error) {
-	if err := noArguments(c); err != nil {
-		return err
-	}
 	dir := c.String("dir")
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "holdfast-dev-"); err != nil {

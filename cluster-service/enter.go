@@ -2,12 +2,12 @@ package main
 
 import (
 	"log/slog"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -25,11 +25,7 @@ func autoInitFlags() []cli.Flag {
 // CLUSTER_JOIN.
 func joinAddresses(c *cli.Context) (all []string) {
 	for _, text := range c.StringSlice("join") {
-		for addr := range strings.SplitSeq(text, ",") {
-			if addr = strings.TrimSpace(addr); addr != "" {
-				all = append(all, addr)
-			}
-		}
+		all = append(all, syntax.List(text)...)
 	}
 	return all
 }

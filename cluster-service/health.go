@@ -13,9 +13,6 @@ import (
 
 func healthCommand(p program) *cli.Command {
 	ask := func(c *cli.Context, ask func(context.Context, string) error) error {
-		if err := noArguments(c); err != nil {
-			return err
-		}
 		ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 		defer cancel()
 		return ask(ctx, c.String("dir"))
@@ -42,9 +39,6 @@ func versionCommand(p program) *cli.Command {
 		Name:  "version",
 		Usage: "Print the version and commit",
 		Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			_, err := fmt.Fprintln(p.out, "cluster-service version", version.String())
 			return err
 		},

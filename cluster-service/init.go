@@ -21,16 +21,8 @@ func initCommand(p program) *cli.Command {
 		Description: "Writes service.json (settings that differ from the defaults), identity.json (the peer's key) and cluster.json " +
 			"(the cluster secret) to the data directory, readable only by you. An existing peer is never changed.\n\n" +
 			"Example:\n  cluster-service init --peername peer0 --private",
-		Flags: []cli.Flag{
-			dirFlag(),
-			&cli.StringFlag{Name: "peername", Usage: "display `NAME` of the peer (default: the host name)"},
-			&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
-			migrateOption(), ipfsRepoOption(), nodeOption(),
-		},
+		Flags: newPeerFlags(dirFlag()),
 		Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			migrated, err := p.migrate(c)
 			if err != nil {
 				return err
@@ -52,6 +44,21 @@ func initCommand(p program) *cli.Command {
 			return nil
 		},
 	}
+}
+
+// newPeerFlags appends the flags that init and join share.
+func newPeerFlags(flags ...cli.Flag) []cli.Flag {
+	return append(flags,
+		&cli.StringFlag{Name: "peername", Usage: "display `NAME` of the peer (default: the host name)"},
+		&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
+		&cli.StringFlag{Name: migrateFlag, Usage: "copy the key, name, addresses, users and other settings from the IPFS Cluster peer in `DIR` " +
+			"(such as ~/.ipfs-cluster), which is not modified"},
+		&cli.StringFlag{Name: ipfsRepoFlag, Usage: "adopt the Kubo repository in `DIR` (such as ~/.ipfs) in place, with its key, blocks, MFS, pins, " +
+			"network settings and denylists; stop Kubo first"},
+		&cli.StringFlag{Name: nodeFlag, Usage: "use the external IPFS node at `URL` instead of an embedded one: Kubo (such as http://127.0.0.1:5001 or " +
+			"unix:///run/ipfs/api.sock) or another cluster's IPFS API proxy. Credentials are read from " +
+			"$CLUSTER_IPFS_NODE_AUTH or the file $CLUSTER_IPFS_NODE_AUTH_FILE"},
+	)
 }
 
 // warnSmallDisks warns about disks so small that the new peer would start but accept no pins.

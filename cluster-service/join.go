@@ -21,12 +21,7 @@ func joinCommand(p program) *cli.Command {
 			"Afterwards start the peer with 'cluster-service daemon'.\n\n" +
 			"Both machines must be able to reach each other's cluster.listen address (port 9096), which is loopback by default.\n\n" +
 			"Example:\n  export CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096\n  cluster-service join TOKEN",
-		Flags: []cli.Flag{
-			dirFlag(), setFlag(),
-			&cli.StringFlag{Name: "peername", Usage: "display `NAME` of the peer (default: the host name)"},
-			&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
-			migrateOption(), ipfsRepoOption(), nodeOption(),
-		},
+		Flags: newPeerFlags(dirFlag(), setFlag()),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
 				return errors.New("expected one join token; run 'cluster-service token create' on a peer of the cluster to get one")

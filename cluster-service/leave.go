@@ -32,9 +32,6 @@ func leaveCommand(p program) *cli.Command {
 			&cli.StringFlag{Name: "service-account", Usage: "`DIR` with the pod's token, namespace and ca.crt", Value: kube.Account},
 		},
 		Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			var in *kube.Pod
 			if c.Bool("if-scaled-down") {
 				in = p.pod(c.String("service-account"))

@@ -6,9 +6,14 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 func main() {
+	cli.HelpPrinter = cliutil.PrintHelp
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// Restore the default handlers, so that a second signal ends the process immediately.
 	context.AfterFunc(ctx, stop)

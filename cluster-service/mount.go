@@ -14,13 +14,13 @@ func mountCommand(p program) *cli.Command {
 	return &cli.Command{
 		Name:      "mount",
 		Usage:     "Mount the running peer's content as a file system (FUSE)",
-		ArgsUsage: "[FOLDER]",
+		ArgsUsage: "[DIR]",
 		Description: "Creates three directories in DIR, which must be empty or not exist: 'ipfs' (content by CID), 'ipns' (content by " +
 			"name) and 'mfs' (the writable file tree of 'ipfs files'). DIR defaults to the setting ipfs.mount, or to / as with " +
 			"'ipfs mount'.\n\n" +
 			"The mount lasts until 'cluster-service unmount' or until the peer stops; set ipfs.mount to mount at every start. " +
 			"Only the peer's user has access, unless ipfs.mount_allow_other is set.\n\nExample:\n  cluster-service mount /mnt/cluster",
-		Flags: []cli.Flag{dirFlag(), &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"}},
+		Flags: []cli.Flag{dirFlag(), encFlag()},
 		Action: func(c *cli.Context) error {
 			enc, at := c.String("enc"), c.Args().First()
 			switch {
@@ -47,16 +47,13 @@ func mountCommand(p program) *cli.Command {
 	}
 }
 
-func unmountCommand(program) *cli.Command {
+func unmountCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "unmount",
 		Usage:       "Unmount the running peer's file system",
 		Description: "Programs that still use the mount get errors.",
 		Flags:       []cli.Flag{dirFlag()},
 		Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			return admin.AskUnmount(c.Context, c.String("dir"))
 		},
 	}

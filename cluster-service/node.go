@@ -16,11 +16,6 @@ import (
 
 const nodeFlag = "node"
 
-func nodeOption() cli.Flag {
-	return &cli.StringFlag{Name: nodeFlag, Usage: "use the external IPFS node at `URL` instead of an embedded one: Kubo (such as http://127.0.0.1:5001 or " +
-		"unix:///run/ipfs/api.sock) or another cluster's IPFS API proxy. Credentials are read from $" + config.Variable("ipfs.node_auth") + " or from the file $" + config.Variable("ipfs.node_auth") + "_FILE"}
-}
-
 // probeNode checks the external node named by --node and returns the settings for using it.
 func (p program) probeNode(c *cli.Context) (map[string]any, error) {
 	at, dir := c.String(nodeFlag), c.String("dir")

@@ -50,17 +50,32 @@ func (p program) app() *cli.App {
 		Before:                    p.cancelOnHangup,
 		Action:                    p.rootAction,
 		ExitErrHandler:            func(*cli.Context, error) {}, // main prints the error
-		Commands: []*cli.Command{initCommand(p), daemonCommand(p), joinCommand(p), leaveCommand(p), tokenCommand(p), secretCommand(p), stateCommand(p), recoverCommand(p), devCommand(p), configCommand(p), healthCommand(p), mountCommand(p), unmountCommand(p), versionCommand(p),
-			cliutil.Completion("cluster-service", fmt.Errorf), cliutil.Manual(8)},
+		Commands: []*cli.Command{
+			initCommand(p), daemonCommand(p), joinCommand(p), leaveCommand(p), tokenCommand(p), secretCommand(p), stateCommand(p),
+			recoverCommand(p), devCommand(p), configCommand(p), healthCommand(p), mountCommand(p), unmountCommand(), versionCommand(p),
+			cliutil.Completion("cluster-service", fmt.Errorf), cliutil.Manual(8),
+		},
 	}
-	for _, c := range app.Commands {
-		if len(c.Subcommands) > 0 && c.Action == nil {
-			c.Action = groupAction
-		}
-	}
+	cliutil.Walk(app.Commands, finishCommand)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, fmt.Errorf)
 	return app
+}
+
+// finishCommand gives a group its action, and makes any other command reject arguments unless it
+// declares ArgsUsage.
+func finishCommand(command *cli.Command) {
+	switch action := command.Action; {
+	case action == nil:
+		command.Action = groupAction
+	case command.ArgsUsage == "":
+		command.Action = func(c *cli.Context) error {
+			if err := noArguments(c); err != nil {
+				return err
+			}
+			return action(c)
+		}
+	}
 }
 
 // groupAction is the action of a command that has only subcommands.

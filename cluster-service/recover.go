@@ -24,9 +24,6 @@ func recoverCommand(p program) *cli.Command {
 			&cli.BoolFlag{Name: "yes", Usage: "do not prompt for confirmation"},
 		},
 		Action: func(c *cli.Context) (err error) {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			if !c.Bool("force-new-cluster") {
 				return errors.New("--force-new-cluster is required; read 'cluster-service recover --help' for the consequences")
 			}

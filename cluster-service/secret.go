@@ -34,9 +34,6 @@ func secretCommand(p program) *cli.Command {
 				"a user and password for the HTTP APIs (CLUSTER_HTTP_USERS_FILE). Existing files are never changed.",
 			Flags: []cli.Flag{dir},
 			Action: func(c *cli.Context) error {
-				if err := noArguments(c); err != nil {
-					return err
-				}
 				return p.createSecrets(c.String("secrets"))
 			},
 		}, {

@@ -65,9 +65,6 @@ func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 // withPinset returns an action that opens the pinset and calls do.
 func (p program) withPinset(do func(pinsetRun, *cli.Context) error) cli.ActionFunc {
 	return func(c *cli.Context) (err error) {
-		if err := noArguments(c); err != nil {
-			return err
-		}
 		pinset, err := p.openPinset(c)
 		if err != nil {
 			return err

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
@@ -111,10 +112,7 @@ func importRules(c *cli.Context) (backup.Rules, error) {
 		lo, hi = api.Everywhere, api.Everywhere
 	}
 	var peers []peer.ID
-	for _, text := range strings.Split(c.String("allocations"), ",") {
-		if text = strings.TrimSpace(text); text == "" {
-			continue
-		}
+	for _, text := range syntax.List(c.String("allocations")) {
 		id, err := api.DecodePeer(text)
 		if err != nil {
 			return backup.Rules{}, fmt.Errorf("--allocations: %w", err)

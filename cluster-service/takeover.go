@@ -21,11 +21,6 @@ import (
 
 const migrateFlag = "from-ipfs-cluster"
 
-func migrateOption() cli.Flag {
-	return &cli.StringFlag{Name: migrateFlag, Usage: "copy the key, name, addresses, users and other settings from the IPFS Cluster peer in `DIR` " +
-		"(such as ~/.ipfs-cluster), which is not modified"}
-}
-
 // migrate collects the new peer's settings from an IPFS Cluster peer and from a Kubo repository or
 // external node. It writes nothing unless all of them can be read.
 func (p program) migrate(c *cli.Context) (config.TakenOver, error) {
@@ -133,8 +128,21 @@ func (p program) printMigration(c *cli.Context, migrated config.TakenOver) error
 		return nil
 	}
 	fmt.Fprintf(p.out, "migrated from %s:\n", from)
-	for _, key := range slices.Sorted(maps.Keys(migrated.Settings)) {
-		value, err := json.Marshal(migrated.Settings[key])
+	if err := p.printSettings(migrated.Settings); err != nil {
+		return err
+	}
+	for _, note := range migrated.Notes {
+		fmt.Fprintln(p.out, "note:", note)
+	}
+	fmt.Fprint(p.out, "To migrate the pins, run 'ipfs-cluster-service state export' on the old peer and "+
+		"'cluster-service state import' on this one; see docs/guides/migrate.md.\n\n")
+	return nil
+}
+
+// printSettings lists settings for service.json, without passwords.
+func (p program) printSettings(settings map[string]any) error {
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		value, err := json.Marshal(settings[key])
 		if err != nil {
 			return err
 		}
@@ -143,10 +151,5 @@ func (p program) printMigration(c *cli.Context, migrated config.TakenOver) error
 		}
 		fmt.Fprintf(p.out, "  %s = %s\n", key, value)
 	}
-	for _, note := range migrated.Notes {
-		fmt.Fprintln(p.out, "note:", note)
-	}
-	fmt.Fprint(p.out, "To migrate the pins, run 'ipfs-cluster-service state export' on the old peer and "+
-		"'cluster-service state import' on this one; see docs/guides/migrate.md.\n\n")
 	return nil
 }

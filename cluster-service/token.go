@@ -23,12 +23,9 @@ func tokenCommand(p program) *cli.Command {
 			Flags: []cli.Flag{
 				dirFlag(),
 				&cli.DurationFlag{Name: "ttl", Value: time.Hour, Usage: "the token expires after `DURATION`, at most 720h"},
-				&cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"},
+				encFlag(),
 			},
 			Action: func(c *cli.Context) error {
-				if err := noArguments(c); err != nil {
-					return err
-				}
 				if enc := c.String("enc"); enc != "text" && enc != "json" {
 					return fmt.Errorf("invalid --enc %q; use text or json", enc)
 				}

@@ -3,6 +3,7 @@ package config
 import (
 	"encoding/hex"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -198,6 +199,9 @@ type setting struct {
 	field func(*Config) any // pointer to the field
 }
 
+// value returns the setting's value in c.
+func (s setting) value(c *Config) any { return reflect.ValueOf(s.field(c)).Elem().Interface() }
+
 // settings is the single table behind service.json, the environment, 'config show' and the docs.
 // Variable derives the name of the environment variable from the key.
 var settings = []setting{
@@ -276,4 +280,9 @@ var settings = []setting{
 	{"tags", "Tags of this peer, used to place replicas, such as zone=eu-1,rack=2.", func(c *Config) any { return &c.Tags }},
 	{"log.level", "Minimum level of log messages: debug, info, warn or error.", func(c *Config) any { return &c.LogLevel }},
 	{"log.format", "Format of log messages: text or json.", func(c *Config) any { return &c.LogFormat }},
+}
+
+// ServesTLS reports whether an API is served over TLS. api is a name that http.tls_except accepts.
+func (c Config) ServesTLS(api string) bool {
+	return c.TLSCert != "" && !slices.Contains(c.TLSExcept, api)
 }

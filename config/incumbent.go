@@ -45,7 +45,8 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 	}
 	t := migration{dir: dir, config: New(), values: map[string]json.RawMessage{}, keys: map[string]fileKey{}, set: map[string]bool{}}
 	t.collect("cluster", "CLUSTER", file["cluster"])
-	for _, group := range []string{"consensus", "api", "ipfs_connector", "pin_tracker", "monitor", "allocator", "informer", "observations", "datastore"} {
+	groups := []string{"consensus", "api", "ipfs_connector", "pin_tracker", "monitor", "allocator", "informer", "observations", "datastore"}
+	for _, group := range groups {
 		var sections map[string]json.RawMessage
 		if raw, ok := file[group]; ok {
 			if err := json.Unmarshal(raw, &sections); err != nil {
@@ -118,7 +119,8 @@ func (t *migration) translate(environment func(string) (string, bool)) error {
 		if name == pinningUsers || name == allocateBy { // handled below
 			continue
 		}
-		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") || sameJSON(value, ipfsClusterDefaults[name]) {
+		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") ||
+			sameJSON(value, ipfsClusterDefaults[name]) {
 			continue
 		}
 		if err := t.apply(key, value); err != nil {
@@ -196,7 +198,9 @@ func (t *migration) translateTLS() {
 	var rest, pinning string
 	_ = json.Unmarshal(t.values["CLUSTER_RESTAPI_SSLCERTFILE"], &rest) // stays empty if absent
 	_ = json.Unmarshal(t.values["CLUSTER_PINSVCAPI_SSLCERTFILE"], &pinning)
-	for _, api := range []struct{ section, name, cert string }{{"restapi", "restapi", rest}, {"ipfsproxy", "ipfsproxy", ""}, {"pinsvcapi", "pinsvc", pinning}} {
+	for _, api := range []struct{ section, name, cert string }{
+		{"restapi", "restapi", rest}, {"ipfsproxy", "ipfsproxy", ""}, {"pinsvcapi", "pinsvc", pinning},
+	} {
 		if api.cert == "" && slices.Contains(t.sections, api.section) {
 			t.config.TLSExcept, t.set["http.tls_except"] = append(t.config.TLSExcept, api.name), true
 		}
@@ -271,10 +275,10 @@ func (t *migration) resolveTLSPaths() {
 
 func (t *migration) result() TakenOver {
 	out := TakenOver{Settings: map[string]any{}, Notes: t.notes}
-	plain := New()
+	defaults := New()
 	for _, s := range settings {
-		value := reflect.ValueOf(s.field(&t.config)).Elem().Interface()
-		if t.set[s.key] && !reflect.DeepEqual(value, reflect.ValueOf(s.field(&plain)).Elem().Interface()) {
+		value := s.value(&t.config)
+		if t.set[s.key] && !reflect.DeepEqual(value, s.value(&defaults)) {
 			out.Settings[s.key] = fileForm(value)
 		}
 	}

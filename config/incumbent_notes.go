@@ -9,7 +9,7 @@ import (
 
 // droppedSettings are IPFS Cluster settings that have no equivalent and that a user may rely on.
 // The note is shown unless the setting has its default value.
-var droppedSettings = map[string]struct{ plain, note string }{
+var droppedSettings = map[string]struct{ defaultValue, note string }{
 	"CLUSTER_DISABLEREPINNING":             {"true", "disable_repinning: replicas are always repaired; repair.below_min_grace and repair.below_max_grace control when"},
 	"CLUSTER_FOLLOWERMODE":                 {"false", "follower_mode: not supported; every peer is a full member"},
 	"CLUSTER_MDNSINTERVAL":                 {`"10s"`, "mdns_interval: mDNS discovery is not used; members know each other's addresses"},
@@ -36,7 +36,7 @@ type fileKey struct{ section, key string }
 // it changes what the peer does, and otherwise in one list per section.
 func (t *migration) noteDropped() {
 	for name, was := range droppedSettings {
-		if value, given := t.values[name]; given && string(value) != "null" && !sameJSON(value, was.plain) && !sameJSON(value, `"`+was.plain+`"`) {
+		if value, given := t.values[name]; given && string(value) != "null" && !sameJSON(value, was.defaultValue) && !sameJSON(value, `"`+was.defaultValue+`"`) {
 			t.notes = append(t.notes, was.note)
 			delete(t.keys, name)
 		}

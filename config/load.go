@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -236,10 +237,6 @@ type Line struct {
 func (e Effective) Lines() []Line {
 	var lines []Line
 	for _, s := range settings {
-		source := e.sources[s.key]
-		if source == "" {
-			source = "default"
-		}
 		var value any
 		switch field := s.field(&e.Config).(type) {
 		case *time.Duration:
@@ -252,23 +249,15 @@ func (e Effective) Lines() []Line {
 				shown[name] = "(hidden)"
 			}
 			value = shown
-		case *map[string]string:
-			value = *field
-		case *[]string:
-			value = *field
-		case *string:
-			value = *field
 		case *secret:
 			value = ""
 			if *field != "" {
 				value = "(hidden)"
 			}
-		case *int:
-			value = *field
-		case *bool:
-			value = *field
+		default:
+			value = s.value(&e.Config)
 		}
-		lines = append(lines, Line{Key: s.key, Value: value, Source: source, Help: s.help})
+		lines = append(lines, Line{Key: s.key, Value: value, Source: cmp.Or(e.sources[s.key], "default"), Help: s.help})
 	}
 	return lines
 }

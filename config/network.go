@@ -19,12 +19,9 @@ const BootstrapAuto = "auto"
 var domainName = regexp.MustCompile(`^(\.|([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}\.?)$`)
 
 // validateNetwork validates the settings that name IPFS nodes and services outside the cluster.
-func (c Config) validateNetwork() []error {
-	var problems []error
+func (c Config) validateNetwork() (p problems) {
 	check := func(key, text string, err error) {
-		if err != nil {
-			problems = append(problems, fmt.Errorf("%s: %q: %w", key, withoutPassword(text), err))
-		}
+		p.addIf(err != nil, "%s: %q: %w", key, withoutPassword(text), err)
 	}
 	for _, text := range c.IPFSBootstrap {
 		if text != BootstrapAuto {
@@ -42,8 +39,8 @@ func (c Config) validateNetwork() []error {
 		_, duplicate := c.IPFSDNSResolvers[domain+"."]
 		switch {
 		case strings.HasPrefix(address, "//"): // the text form was split at the colon of the URL
-			problems = append(problems, errors.New("ipfs.dns_resolvers: use DOMAIN:URL, "+
-				"such as eth:https://dns.example/dns-query; the domain . matches all names"))
+			p.check("ipfs.dns_resolvers", errors.New("use DOMAIN:URL, such as eth:https://dns.example/dns-query; "+
+				"the domain . matches all names"))
 		case !domainName.MatchString(domain):
 			check("ipfs.dns_resolvers", domain, errors.New("not a domain; use a lower-case name such as eth, or . for all names"))
 		case duplicate:
@@ -52,7 +49,7 @@ func (c Config) validateNetwork() []error {
 			check("ipfs.dns_resolvers", address, checkResolver(address))
 		}
 	}
-	return problems
+	return p
 }
 
 func checkNodeAddress(text string, needsAddress bool) error {

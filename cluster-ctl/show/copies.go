@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -30,7 +31,7 @@ func Repair(w io.Writer, r api.Repair) {
 	if r.BytesPerSecond > 0 {
 		limit = humanize.IBytes(r.BytesPerSecond) + "/s"
 	}
-	fmt.Fprintf(w, "leader %s | at most %d pins/s, %s | %s queued on the peers\n", Name(nameOrID(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
+	fmt.Fprintf(w, "leader %s | at most %d pins/s, %s | %s queued on the peers\n", Name(cmp.Or(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
 	for _, s := range r.Sources {
 		reason, known := repairReasons[s.Reason]
 		if !known { // from a newer version
@@ -79,13 +80,6 @@ func repairColumns(s api.RepairSource) []string {
 
 func pins(n uint64) string { return english.Plural(int(n), "pin", "") }
 
-func nameOrID(name, id string) string {
-	if name == "" {
-		return id
-	}
-	return name
-}
-
 // Maintenance writes one line per maintenance window, of a peer or of the whole cluster.
 func Maintenance(w io.Writer, all []api.Maintenance) {
 	if len(all) == 0 {
@@ -100,7 +94,7 @@ func Maintenance(w io.Writer, all []api.Maintenance) {
 		if !m.On {
 			state = "maintenance expired at"
 		}
-		fmt.Fprintf(w, "%s | %s %s | since %s\n", name, state, m.Until.UTC().Format(time.RFC3339), m.Since.UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "%s | %s %s | since %s\n", name, state, utc(m.Until), utc(m.Since))
 		if m.Note != "" {
 			fmt.Fprintf(w, "    > %s\n", Sentence(m.Note))
 		}
@@ -120,11 +114,11 @@ func Rebalance(w io.Writer, r api.Rebalance) {
 	case planned:
 		fmt.Fprintf(w, "%s would move\n", toMove)
 	case r.Running && toMove != "":
-		fmt.Fprintf(w, "running since %s | %s left\n", r.Since.UTC().Format(time.RFC3339), toMove)
+		fmt.Fprintf(w, "running since %s | %s left\n", utc(*r.Since), toMove)
 	case r.Running:
-		fmt.Fprintf(w, "running since %s\n", r.Since.UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "running since %s\n", utc(*r.Since))
 	case r.Ended != nil:
-		fmt.Fprintf(w, "not running | the last one ended at %s\n", r.Ended.UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "not running | the last one ended at %s\n", utc(*r.Ended))
 	default:
 		fmt.Fprintln(w, "not running")
 	}
@@ -135,7 +129,7 @@ func Rebalance(w io.Writer, r api.Rebalance) {
 		full := func(bytes uint64) string {
 			return fmt.Sprintf("%3.0f %%", 100*float64(bytes)/float64(max(p.CapacityBytes, 1)))
 		}
-		fmt.Fprintf(w, "%-20s | %s full, %s of %s", Name(nameOrID(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
+		fmt.Fprintf(w, "%-20s | %s full, %s of %s", Name(cmp.Or(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
 		if p.PlannedBytes != nil {
 			fmt.Fprintf(w, " | then %s", full(*p.PlannedBytes))
 		}

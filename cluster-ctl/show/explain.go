@@ -1,10 +1,10 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -29,10 +29,7 @@ func Explanation(w io.Writer, e api.Explanation) {
 		if p.Allocated {
 			mark = "*"
 		}
-		name := p.PeerName
-		if name == "" {
-			name = p.Peer.String()
-		}
+		name := cmp.Or(p.PeerName, p.Peer.String())
 		fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%s %-20s score %3d  %s", mark, Name(name), p.Score, Tags(p.Tags)), " "))
 		fmt.Fprintf(w, "    > %s\n    > %s\n", Sentence(p.Why), Sentence(p.Does))
 	}
@@ -41,7 +38,7 @@ func Explanation(w io.Writer, e api.Explanation) {
 		if !known { // from a newer version
 			why = string(f.Reason)
 		}
-		fmt.Fprintf(w, "%s held it until %s: %s\n", Name(nameOrID(f.PeerName, f.Peer.String())), f.Until.UTC().Format(time.RFC3339), Sentence(why))
+		fmt.Fprintf(w, "%s held it until %s: %s\n", Name(cmp.Or(f.PeerName, f.Peer.String())), utc(f.Until), Sentence(why))
 	}
 }
 

@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"iter"
@@ -17,14 +18,11 @@ import (
 func GC(w io.Writer, gc api.GlobalRepoGC) {
 	for _, id := range slices.Sorted(maps.Keys(gc.PeerMap)) {
 		p := gc.PeerMap[id]
-		who := p.PeerName
-		if who == "" {
-			who = id
-		}
+		peerName := cmp.Or(p.PeerName, id)
 		if p.Error != "" {
-			fmt.Fprintf(w, "%-15s | ERROR: %s\n", Name(who), Sentence(p.Error))
+			fmt.Fprintf(w, "%-15s | ERROR: %s\n", Name(peerName), Sentence(p.Error))
 		} else {
-			fmt.Fprintf(w, "%-15s\n", Name(who))
+			fmt.Fprintf(w, "%-15s\n", Name(peerName))
 		}
 		if len(p.Keys) == 0 {
 			continue
@@ -50,23 +48,23 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 		var waiting []string
 		at := ""
 		for step, err := range steps {
-			who := gcPeerName(step)
+			peerName := gcPeerName(step)
 			switch {
 			case err != nil:
 			case step.State == api.GCWaiting:
-				waiting = append(waiting, who)
-			case step.State == api.GCCollecting && at != who:
-				at, waiting = who, slices.DeleteFunc(waiting, func(name string) bool { return name == who })
-				fmt.Fprintf(s.Err, "running GC on %s%s\n", who, nextPeers(waiting))
+				waiting = append(waiting, peerName)
+			case step.State == api.GCCollecting && at != peerName:
+				at, waiting = peerName, slices.DeleteFunc(waiting, func(name string) bool { return name == peerName })
+				fmt.Fprintf(s.Err, "running GC on %s%s\n", peerName, nextPeers(waiting))
 			case step.State == api.GCCollecting && s.Terminal && step.Blocks == 0:
-				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", who)
+				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", peerName)
 			case step.State == api.GCCollecting && s.Terminal:
-				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", who, freed(step))
+				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", peerName, freed(step))
 			case step.State != api.GCCollecting:
 				if s.Terminal {
 					fmt.Fprint(s.Err, "\r\x1b[K")
 				}
-				fmt.Fprintf(s.Err, "%s: %s\n", who, freed(step))
+				fmt.Fprintf(s.Err, "%s: %s\n", peerName, freed(step))
 			}
 			if !yield(step, err) {
 				return
@@ -76,10 +74,7 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 }
 
 func gcPeerName(step api.RepoGCStep) string {
-	if step.PeerName == "" {
-		return step.Peer.String()
-	}
-	return Name(step.PeerName)
+	return Name(cmp.Or(step.PeerName, step.Peer.String()))
 }
 
 // nextPeers names the next waiting peer and counts the rest.

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -18,7 +17,7 @@ import (
 // Scrubs writes one line per peer, followed by the problems found.
 func Scrubs(w io.Writer, all []api.Scrub) {
 	for _, s := range all {
-		fmt.Fprintf(w, "%-20s | %s\n", Name(nameOrID(s.PeerName, s.Peer.String())), strings.Join(scrubColumns(s), " | "))
+		fmt.Fprintf(w, "%-20s | %s\n", Name(cmp.Or(s.PeerName, s.Peer.String())), strings.Join(scrubColumns(s), " | "))
 		if s.PinsLost > 0 {
 			fmt.Fprintf(w, "    > %s incomplete: the missing blocks are being fetched from other peers\n", pinsWere(s.PinsLost))
 		}
@@ -34,7 +33,7 @@ func scrubColumns(s api.Scrub) []string {
 	}
 	out := []string{Name(string(s.State))}
 	if s.Next != nil {
-		out[0] += " until " + s.Next.UTC().Format(time.RFC3339)
+		out[0] += " until " + utc(*s.Next)
 	}
 	if s.State != api.ScrubWaiting && s.Began != nil {
 		out = append(out, fmt.Sprintf("%s of %s, %s of %s", humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), humanize.Comma(int64(s.Read.Pins)), pins(s.Held.Pins)))
@@ -47,7 +46,7 @@ func scrubColumns(s api.Scrub) []string {
 		if last.PinsLost > 0 {
 			found = humanize.Comma(int64(last.PinsLost)) + " incomplete"
 		}
-		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s", last.Ended.UTC().Format(time.RFC3339), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
+		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s", utc(last.Ended), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
 	}
 	return out
 }
@@ -96,14 +95,14 @@ func Usage(w io.Writer, u api.Usage) {
 	}
 	fmt.Fprintln(table, "PEER\tPINS\tBLOCKS\tSIZE\tON DISK")
 	for _, p := range u.Peers {
-		row(Name(nameOrID(p.PeerName, p.Peer.String())), p.Copies, p.RepoBytes)
+		row(Name(cmp.Or(p.PeerName, p.Peer.String())), p.Copies, p.RepoBytes)
 	}
 	row("all copies", u.Copies, nil)
 	row("each pin once", u.Content, nil)
 	_ = table.Flush() // write errors are ignored, as for all text output
 	for _, p := range u.Peers {
 		if p.Error != "" {
-			fmt.Fprintf(w, "    > %s is not counted: %s\n", Name(nameOrID(p.PeerName, p.Peer.String())), Sentence(p.Error))
+			fmt.Fprintf(w, "    > %s is not counted: %s\n", Name(cmp.Or(p.PeerName, p.Peer.String())), Sentence(p.Error))
 		}
 	}
 	if u.PinsLeftOut > 0 {
@@ -121,9 +120,9 @@ func Proven(w io.Writer, all []api.Proven) {
 	for _, p := range all {
 		text := "ERROR: " + Sentence(p.Error)
 		if p.Error == "" && p.At != nil {
-			text = fmt.Sprintf("had %s at %s, nonce %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce))
+			text = fmt.Sprintf("had %s at %s, nonce %s", p.Cid, utc(*p.At), Name(p.Nonce))
 			if p.Partly != "" {
-				text = fmt.Sprintf("had part of %s at %s, nonce %s: %s", p.Cid, p.At.UTC().Format(time.RFC3339), Name(p.Nonce), Sentence(p.Partly))
+				text = fmt.Sprintf("had part of %s at %s, nonce %s: %s", p.Cid, utc(*p.At), Name(p.Nonce), Sentence(p.Partly))
 			}
 			if p.Blocks > 0 { // the peer's claim; not verified
 				text += fmt.Sprintf("; it claims %s in %s", humanize.IBytes(p.Bytes), english.Plural(int(p.Blocks), "block", ""))

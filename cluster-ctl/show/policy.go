@@ -1,11 +1,11 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -30,7 +30,7 @@ func PolicyDiff(w io.Writer, c api.PolicyChange) {
 			stay, factors(asked.ReplicationFactorMin, asked.ReplicationFactorMax), them)
 	}
 	for _, p := range c.Peers {
-		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(nameOrID(p.PeerName, p.Peer.String())),
+		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(cmp.Or(p.PeerName, p.Peer.String())),
 			humanize.Comma(int64(p.Gets)), humanize.IBytes(p.GetBytes), humanize.Comma(int64(p.Loses)))
 	}
 }
@@ -40,10 +40,10 @@ func PolicyStatus(w io.Writer, c api.PolicyChange) {
 	writeDefaults(w, c.Policy)
 	switch {
 	case c.Running:
-		fmt.Fprintf(w, "being applied since %s | %s of %s checked in this round | %s changed\n", c.Since.UTC().Format(time.RFC3339),
+		fmt.Fprintf(w, "being applied since %s | %s of %s checked in this round | %s changed\n", utc(*c.Since),
 			humanize.Comma(int64(c.Checked)), pins(c.Pins), humanize.Comma(int64(c.Changed)))
 	case c.Ended != nil:
-		fmt.Fprintf(w, "not being applied | the last run ended at %s\n", c.Ended.UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "not being applied | the last run ended at %s\n", utc(*c.Ended))
 	default:
 		fmt.Fprintln(w, "not being applied to existing pins")
 	}

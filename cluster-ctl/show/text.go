@@ -72,7 +72,7 @@ func roleAndState(id api.ID) string {
 		text += fmt.Sprintf(" | draining, %d %s left", *id.DrainPinsLeft, english.PluralWord(int(*id.DrainPinsLeft), "pin", ""))
 	}
 	if id.MaintenanceUntil != nil {
-		text += " | in maintenance until " + id.MaintenanceUntil.UTC().Format(time.RFC3339)
+		text += " | in maintenance until " + utc(*id.MaintenanceUntil)
 	}
 	if id.FreeBytes != nil {
 		text += " | " + humanize.IBytes(*id.FreeBytes) + " free"
@@ -189,24 +189,21 @@ func AlertHistory(w io.Writer, records []api.AlertRecord) {
 	for _, r := range records {
 		ended := "now"
 		if r.EndedAt != nil {
-			ended = r.EndedAt.UTC().Format(time.RFC3339)
+			ended = utc(*r.EndedAt)
 		}
-		fmt.Fprintf(w, "%s to %-20s | ", r.TriggeredAt.UTC().Format(time.RFC3339), ended)
+		fmt.Fprintf(w, "%s to %-20s | ", utc(r.TriggeredAt), ended)
 		Alert(w, r.Alert)
 	}
 }
 
 // Alert writes one line for an alert.
 func Alert(w io.Writer, a api.Alert) {
-	who := a.PeerName
-	if who == "" {
-		who = a.Peer.String()
-	}
-	fmt.Fprintf(w, "%s: %s. Triggered at: %s | %s", Name(who), Name(string(a.Name)), a.TriggeredAt.UTC().Format(time.RFC3339), Sentence(a.Message))
+	peerName := cmp.Or(a.PeerName, a.Peer.String())
+	fmt.Fprintf(w, "%s: %s. Triggered at: %s | %s", Name(peerName), Name(string(a.Name)), utc(a.TriggeredAt), Sentence(a.Message))
 	if a.Name == api.AlertBackup {
 		last := "never"
 		if a.LastGood != nil {
-			last = a.LastGood.UTC().Format(time.RFC3339)
+			last = utc(*a.LastGood)
 		}
 		fmt.Fprintf(w, " | Last good: %s", last)
 	}
@@ -217,6 +214,8 @@ func Alert(w io.Writer, a api.Alert) {
 func Expired(w io.Writer, a api.Alert) {
 	fmt.Fprintf(w, "%s: %s. Expired at: %s. Triggered at: %s\n", a.Peer, Name(a.Name), humanize.Time(time.Unix(0, a.Expire)), humanize.Time(a.TriggeredAt))
 }
+
+func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 func timeOr(t time.Time, none string) string {
 	if t.IsZero() {
@@ -234,10 +233,7 @@ func Status(w io.Writer, info api.GlobalPinInfo) {
 	fmt.Fprintf(w, "%s%s:\n", info.Cid, label)
 	for _, id := range slices.Sorted(maps.Keys(info.PeerMap)) {
 		p := info.PeerMap[id]
-		peerName := p.PeerName
-		if peerName == "" {
-			peerName = id
-		}
+		peerName := cmp.Or(p.PeerName, id)
 		fmt.Fprintf(w, "    > %-20s : %s\n", Name(peerName), statusLine(p))
 	}
 }
@@ -247,7 +243,7 @@ func statusLine(p api.PinInfoShort) string {
 	if p.Error != "" {
 		line += ": " + Sentence(p.Error)
 	}
-	line += fmt.Sprintf(" | %s | Attempts: %d | Priority: %t", p.Timestamp.UTC().Format(time.RFC3339), p.AttemptCount, p.PriorityPin)
+	line += fmt.Sprintf(" | %s | Attempts: %d | Priority: %t", utc(p.Timestamp), p.AttemptCount, p.PriorityPin)
 	if p.Blocks > 0 {
 		what := "So far"
 		if p.Status == api.StatusPinned {
@@ -256,13 +252,13 @@ func statusLine(p api.PinInfoShort) string {
 		line += fmt.Sprintf(" | %s: %s, %s", what, english.Plural(int(p.Blocks), "block", ""), humanize.IBytes(p.Bytes))
 	}
 	if p.NextAttempt != nil {
-		line += " | Next try: " + p.NextAttempt.UTC().Format(time.RFC3339)
+		line += " | Next try: " + utc(*p.NextAttempt)
 	}
 	if p.Reason != "" {
 		line += " | Reason: " + Name(string(p.Reason))
 	}
 	if p.UnprovenSince != nil {
-		line += " | Storage proof failing since " + p.UnprovenSince.UTC().Format(time.RFC3339) + "; another replica is being made"
+		line += " | Storage proof failing since " + utc(*p.UnprovenSince) + "; another replica is being made"
 	}
 	return line
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -66,9 +65,9 @@ func (u *Unpins) Text(w io.Writer) {
 
 // Confirmed writes whose unpins were confirmed, and until when.
 func Confirmed(w io.Writer, c api.UnpinsConfirmed) {
-	who := "clients without credentials"
+	caller := "clients without credentials"
 	if c.User != "" {
-		who = "user " + Name(c.User)
+		caller = "user " + Name(c.User)
 	}
-	fmt.Fprintf(w, "unpins by %s are allowed without confirmation until %s\n", who, c.Until.UTC().Format(time.RFC3339))
+	fmt.Fprintf(w, "unpins by %s are allowed without confirmation until %s\n", caller, utc(c.Until))
 }

@@ -13,7 +13,7 @@ import (
 // ExtendDurations makes every cli.DurationFlag of the commands accept what syntax.Duration
 // does, such as 30d. Call it after all commands are added.
 func ExtendDurations(app *cli.App) {
-	walkCommands(app.Commands, func(c *cli.Command) {
+	Walk(app.Commands, func(c *cli.Command) {
 		for i, f := range c.Flags {
 			if duration, ok := f.(*cli.DurationFlag); ok {
 				c.Flags[i] = durationFlag{duration}

@@ -21,13 +21,14 @@ func ShortenUsageErrors(app *cli.App, usagef UsageErrorf) {
 		return usagef("%s; '%s --help' lists the flags", describeFlagError(err, flags), name)
 	}
 	app.OnUsageError = explain
-	walkCommands(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
+	Walk(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
 }
 
-func walkCommands(commands []*cli.Command, do func(*cli.Command)) {
+// Walk calls do for each command and, recursively, for its subcommands.
+func Walk(commands []*cli.Command, do func(*cli.Command)) {
 	for _, c := range commands {
 		do(c)
-		walkCommands(c.Subcommands, do)
+		Walk(c.Subcommands, do)
 	}
 }
 
