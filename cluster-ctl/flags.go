@@ -1,11 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -148,3 +152,98 @@ func (s *seconds) Set(text string) error {
 
 // String implements flag.Value.
 func (s *seconds) String() string { return time.Duration(*s).String() }
+
+// peerFlag parses --peer. It returns "" if the flag is not set.
+func peerFlag(c *cli.Context) (peer.ID, error) {
+	text := c.String("peer")
+	if text == "" {
+		return "", nil
+	}
+	id, err := api.DecodePeer(text)
+	if err != nil {
+		return "", usagef("--peer: %v", err)
+	}
+	return id, nil
+}
+
+// peerArg parses the command's only argument as a peer ID.
+func peerArg(c *cli.Context) (peer.ID, error) {
+	text, err := oneArg(c, "peer ID")
+	if err != nil {
+		return "", err
+	}
+	id, err := api.DecodePeer(text)
+	if err != nil {
+		return "", usagef("%v", err)
+	}
+	return id, nil
+}
+
+func localFlag(usage string) cli.Flag {
+	return &cli.BoolFlag{Name: "local", Usage: usage}
+}
+
+// pinFlags returns the flags for pin options, except the names in taken, which the command uses otherwise.
+func pinFlags(taken ...string) []cli.Flag {
+	return optionFlags(func(*api.Option) bool { return true }, taken...)
+}
+
+func optionFlags(which func(*api.Option) bool, taken ...string) []cli.Flag {
+	var out []cli.Flag
+	for _, option := range api.Options {
+		for _, p := range option.Params {
+			if p.Flag == "" || !which(option) || slices.Contains(taken, p.Flag) {
+				continue
+			}
+			short := slices.DeleteFunc(slices.Clone(p.Short), func(name string) bool { return slices.Contains(taken, name) })
+			switch {
+			case p.Keyed():
+				out = append(out, &cli.StringSliceFlag{Name: p.Flag, Aliases: short, Usage: p.Help})
+			case p.Kind == api.Number:
+				out = append(out, &cli.IntFlag{Name: p.Flag, Aliases: short, Usage: p.Help, DefaultText: p.Default})
+			case p.Kind == api.Duration:
+				out = append(out, &cli.DurationFlag{Name: p.Flag, Aliases: short, Usage: p.Help})
+			case p.Kind == api.Switch:
+				out = append(out, &cli.BoolFlag{Name: p.Flag, Aliases: short, Usage: p.Help})
+			default:
+				out = append(out, &cli.StringFlag{Name: p.Flag, Aliases: short, Usage: p.Help, Value: p.Default})
+			}
+		}
+	}
+	return out
+}
+
+// pinOptions parses and validates the flags of pinFlags.
+func pinOptions(c *cli.Context) (api.PinOptions, error) {
+	if c.IsSet("replication") && (c.IsSet("replication-min") || c.IsSet("replication-max")) {
+		return api.PinOptions{}, usagef("--replication sets both the minimum and the maximum; remove --replication-min and --replication-max")
+	}
+	q := url.Values{}
+	for _, option := range api.Options {
+		for _, p := range option.Params {
+			if p.Flag == "" || !c.IsSet(p.Flag) {
+				continue
+			}
+			if !p.Keyed() {
+				q.Set(p.Name, fmt.Sprint(c.Value(p.Flag)))
+				continue
+			}
+			pairs, err := keyValues(c.StringSlice(p.Flag))
+			if err != nil {
+				return api.PinOptions{}, err
+			}
+			for key, value := range pairs {
+				q.Set(strings.TrimSuffix(p.Name, "KEY")+key, value)
+			}
+		}
+	}
+	o, err := api.ReadPinOptions(q, time.Now())
+	var paramErr *api.ParamError
+	if errors.As(err, &paramErr) {
+		return o, usagef("--%s: %v", paramErr.Param.Flag, paramErr.Err)
+	}
+	if err != nil {
+		return o, usagef("%v", err)
+	}
+	return o, nil
+}

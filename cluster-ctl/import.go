@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
@@ -285,4 +288,48 @@ func (r *importRun) printSummary(w io.Writer, result importResult) {
 			fmt.Fprintln(w, "The remaining pins are not in the cluster, or their holders have not fetched them yet; run the command again later.")
 		}
 	}
+}
+
+// isListFile reports whether the --from of import-pins names a file and not a server. A
+// missing file is recognized by its name, so that it is not looked up as a host.
+func isListFile(from string) bool {
+	if _, err := os.Stat(from); err == nil || from == "-" {
+		return true
+	}
+	return !strings.ContainsAny(from, ":@") && (strings.HasPrefix(from, ".") ||
+		slices.Contains([]string{".csv", ".tsv", ".txt", ".json", ".jsonl", ".ndjson", ".gz", ".xlsx"}, strings.ToLower(filepath.Ext(from))))
+}
+
+// runFromFile imports the pins of a file.
+func (r *importRun) runFromFile(c *cli.Context) error {
+	f, err := r.openList(c)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var ended atomic.Bool
+	r.pins = source.Source{Name: show.Sentence(f.name), Pins: func(yield func(source.Pin, error) bool) {
+		for {
+			record, err := f.pins.Next()
+			if err != nil {
+				if ended.Store(true); !errors.Is(err, io.EOF) {
+					yield(source.Pin{}, fmt.Errorf("%s: %w", f.name, err))
+				}
+				return
+			}
+			line, err := record.BulkLine()
+			if err == nil && (line.Unpin || !line.Cid.Defined()) {
+				err = api.Errorf(api.CodeInvalid, "only pins of CIDs can be imported; 'cluster-ctl pin add --from' resolves paths")
+			}
+			text := strings.TrimSpace(fmt.Sprintf("line %d %s", record.Line, line.Cid))
+			if !yield(source.Pin{Cid: line.Cid, Text: text, Options: line.Options, Err: err}, nil) {
+				return
+			}
+		}
+	}}
+	err = r.run(c, c.Bool("dry-run"))
+	if ended.Load() {
+		f.warn(r.Err)
+	}
+	return err
 }

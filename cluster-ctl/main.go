@@ -2,15 +2,21 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
+	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
 func main() {
@@ -30,4 +36,133 @@ func terminalLines() int {
 		return 0
 	}
 	return height
+}
+
+// program is the state of one invocation: its streams and global flags.
+type program struct {
+	show.Screen
+	args        []string // the command line
+	in          io.Reader
+	interactive bool           // in is a terminal, so prompts are possible
+	compat      bool           // print output as ipfs-cluster-ctl does
+	cluster     *client.Client // set before a command runs
+}
+
+// run executes a command line and returns the exit code.
+func (p *program) run(ctx context.Context, args []string) int {
+	p.args = args
+	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
+	app := p.app()
+	// The parser rejects the partial flags of shell completion if it also splits combined short flags.
+	app.UseShortOptionHandling = !cliutil.Completing(args)
+	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
+	p.report(err)
+	return exitCode(ctx, err)
+}
+
+func (p *program) app() *cli.App {
+	app := &cli.App{
+		Name:    "cluster-ctl",
+		Usage:   "Manage the pins and peers of a Holdfast cluster",
+		Version: version.String(),
+		Description: "Connects to the REST API of one peer, chosen with --host. Flags can come before or after arguments.\n\n" +
+			"Exit codes: 0 success; 1 invalid arguments, connection failure or another local error; 2 the peer returned an " +
+			"error; 3 unknown command; 62 --wait-timeout expired; 125 interrupted.\n\n" +
+			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl pin add --wait CID\n  cluster-ctl status CID\n  cluster-ctl peers ls",
+		Flags:                     globalFlags(),
+		Before:                    p.before,
+		Action:                    unknownCommand,
+		Writer:                    p.Out,
+		ErrWriter:                 p.Err,
+		Reader:                    p.in,
+		ExitErrHandler:            func(*cli.Context, error) {}, // run chooses the exit code
+		DisableSliceFlagSeparator: true,
+		EnableBashCompletion:      true,
+	}
+	app.Commands = []*cli.Command{
+		idCommand(p),
+		group("peers", "List, drain and remove peers, and choose the voters", peersLsCommand(p), peersRmCommand(p),
+			peersPromoteCommand(p), peersDemoteCommand(p), peersAutoCommand(p), peersTransferCommand(p), peersDrainCommand(p)),
+		repairCommand(p),
+		maintenanceCommand(p),
+		rebalanceCommand(p),
+		scrubCommand(p),
+		usageCommand(p),
+		proofCommand(p),
+		policyCommand(p),
+		addCommand(p),
+		group("pin", "Add, remove and list pins", pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
+		allocationsCommand(p),
+		statusCommand(p),
+		changesCommand(p),
+		recoverCommand(p),
+		importPinsCommand(p),
+		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
+		benchCommand(p),
+		versionCommand(p),
+		healthCommand(p),
+		cliutil.Completion("cluster-ctl", usagef),
+		commandsCommand(),
+		cliutil.Manual(1),
+	}
+	cliutil.Walk(app.Commands, finishCommand)
+	cliutil.ExtendDurations(app)
+	cliutil.ShortenUsageErrors(app, usagef)
+	return app
+}
+
+// group returns a command that has only subcommands.
+func group(name, usage string, commands ...*cli.Command) *cli.Command {
+	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: unknownCommand}
+}
+
+// finishCommand makes a leaf command reject arguments unless it declares ArgsUsage.
+func finishCommand(command *cli.Command) {
+	command.HideHelpCommand = len(command.Subcommands) == 0
+	if action := command.Action; len(command.Subcommands) == 0 && command.ArgsUsage == "" {
+		command.Action = func(c *cli.Context) error {
+			if c.Args().Present() {
+				return usagef("%s takes no argument, got %q", c.Command.HelpName, c.Args().First())
+			}
+			return action(c)
+		}
+	}
+}
+
+// unknownCommand is the action of a group: it prints the help, or rejects an unknown subcommand.
+func unknownCommand(c *cli.Context) error {
+	if !c.Args().Present() {
+		return cli.ShowSubcommandHelp(c)
+	}
+	name := "cluster-ctl"
+	if c.Command != nil && c.Command.HelpName != "" {
+		name = c.Command.HelpName
+	}
+	return &unknownCommandError{fmt.Sprintf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), name)}
+}
+
+// commandsCommand lists every command on a line of its own, for scripts.
+func commandsCommand() *cli.Command {
+	return &cli.Command{
+		Name:   "commands",
+		Usage:  "List all commands",
+		Hidden: true,
+		Action: func(c *cli.Context) error {
+			var list func(prefix string, commands []*cli.Command)
+			list = func(prefix string, commands []*cli.Command) {
+				for _, command := range commands {
+					if command.Hidden || command.Name == "help" {
+						continue
+					}
+					path := prefix + " " + command.Name
+					if len(command.Subcommands) == 0 || command.Description != "" { // a group has no description and no action of its own
+						fmt.Fprintln(c.App.Writer, path)
+					}
+					list(path, command.Subcommands)
+				}
+			}
+			list(c.App.Name, c.App.Commands)
+			return nil
+		},
+	}
 }

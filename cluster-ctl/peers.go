@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize/english"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -59,19 +58,6 @@ func peersRmCommand(p *program) *cli.Command {
 			return p.cluster.RemovePeer(c.Context, api.RemoveRequest{Peer: id, Force: c.Bool("force")})
 		},
 	}
-}
-
-// peerArg parses the command's only argument as a peer ID.
-func peerArg(c *cli.Context) (peer.ID, error) {
-	text, err := oneArg(c, "peer ID")
-	if err != nil {
-		return "", err
-	}
-	id, err := api.DecodePeer(text)
-	if err != nil {
-		return "", usagef("%v", err)
-	}
-	return id, nil
 }
 
 func peersPromoteCommand(p *program) *cli.Command {
@@ -252,4 +238,32 @@ func (s *stallReporter) report(before uint64, now api.Drain) string {
 
 func pinsAre(n uint64) string {
 	return fmt.Sprintf("%d %s", n, english.PluralWord(int(n), "pin is", "pins are"))
+}
+
+func idCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "id",
+		Usage: "Show the contacted peer's ID, addresses and IPFS node",
+		Action: func(c *cli.Context) error {
+			id, err := p.cluster.ID(c.Context)
+			if err != nil {
+				return err
+			}
+			return show.One(&p.Screen, id, show.ID)
+		},
+	}
+}
+
+func versionCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "version",
+		Usage: "Show the contacted peer's version (--version shows that of cluster-ctl)",
+		Action: func(c *cli.Context) error {
+			v, err := p.cluster.Version(c.Context)
+			if err != nil {
+				return err
+			}
+			return show.One(&p.Screen, v, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Version(v)) })
+		},
+	}
 }

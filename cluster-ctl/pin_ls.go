@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -81,6 +82,49 @@ func pinExplainCommand(p *program) *cli.Command {
 				return err
 			}
 			return show.One(&p.Screen, explanation, show.Explanation)
+		},
+	}
+}
+
+func usageCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "usage",
+		Usage: "Show storage usage, in total and per peer",
+		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
+			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
+			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
+			"Totals for all pins return immediately and are a few seconds old. With a filter the peers are queried, which takes " +
+			"longer.\n\nExample:\n  cluster-ctl usage --name-prefix backups/",
+		Flags: slices.DeleteFunc(filterFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
+		Action: func(c *cli.Context) error {
+			filter, err := parseFilter(c)
+			if err != nil {
+				return err
+			}
+			usage, err := p.cluster.Usage(c.Context, filter)
+			if err != nil {
+				return err
+			}
+			return show.One(&p.Screen, usage, show.Usage)
+		},
+	}
+}
+
+func changesCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "changes",
+		Usage: "List changes to the pinset since a log index",
+		Description: "Prints one line per change: its log index, the CID, and whether the CID is now in the pinset (ADDED) or not (REMOVED). " +
+			"Use 'cluster-ctl status' to see whether peers have the content.\n\n" +
+			"About the last 100,000 changes are kept; the error for an older index explains how to continue. One index can have " +
+			"many changes, so resume from the last index that was followed by a higher one.\n\n" +
+			"Example:\n  cluster-ctl changes --since 1200 --follow",
+		Flags: []cli.Flag{
+			&cli.Uint64Flag{Name: "since", Usage: "list changes after this log `INDEX` (0: from the first change)"},
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep waiting for new changes until interrupted"},
+		},
+		Action: func(c *cli.Context) error {
+			return show.All(&p.Screen, p.cluster.Changes(c.Context, c.Uint64("since"), c.Bool("follow")), show.Change)
 		},
 	}
 }

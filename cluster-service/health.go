@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
 func healthCommand(p program) *cli.Command {
@@ -30,17 +28,6 @@ func healthCommand(p program) *cli.Command {
 			{Name: "ready", Usage: "Exit with 0 if the peer can accept writes", Flags: flags, Action: ready},
 			{Name: "alive", Usage: "Exit with 0 if the peer responds, even if it is starting or has no leader", Flags: flags,
 				Action: func(c *cli.Context) error { return ask(c, admin.AskAlive) }},
-		},
-	}
-}
-
-func versionCommand(p program) *cli.Command {
-	return &cli.Command{
-		Name:  "version",
-		Usage: "Print the version and commit",
-		Action: func(c *cli.Context) error {
-			_, err := fmt.Fprintln(p.out, "cluster-service version", version.String())
-			return err
 		},
 	}
 }

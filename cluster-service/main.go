@@ -2,14 +2,19 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
+	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
 func main() {
@@ -21,5 +26,153 @@ func main() {
 	if err := p.run(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "cluster-service:", err)
 		os.Exit(1)
+	}
+}
+
+// program is one invocation with its streams and environment.
+type program struct {
+	streams
+	environment
+}
+
+// run executes a command line.
+func (p program) run(ctx context.Context, args []string) error {
+	app := p.app()
+	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
+	if errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); in a container, mount a volume there", err)
+	}
+	return err
+}
+
+// app builds the command tree.
+func (p program) app() *cli.App {
+	app := &cli.App{
+		Name:  "cluster-service",
+		Usage: "Run and administer a peer of a Holdfast cluster",
+		Description: "A peer consists of an IPFS node, a replica of the cluster's pinset, and the HTTP APIs.\n\n" +
+			"To try a local cluster of three peers, run 'cluster-service dev'. For a real cluster, run 'init' and 'daemon' on the " +
+			"first machine. For each further peer, run 'token create' on the first machine, then 'join TOKEN' and 'daemon' on the " +
+			"new one.\n\nExit codes: 0 success; 1 error.",
+		Version:              version.String(),
+		Reader:               p.in,
+		Writer:               p.out,
+		ErrWriter:            p.err,
+		EnableBashCompletion: true,
+		// Commas in --set separate the items of list settings.
+		DisableSliceFlagSeparator: true,
+		Before:                    p.cancelOnHangup,
+		Action:                    p.rootAction,
+		ExitErrHandler:            func(*cli.Context, error) {}, // main prints the error
+		Commands: []*cli.Command{
+			initCommand(p), daemonCommand(p), joinCommand(p), leaveCommand(p), tokenCommand(p), secretCommand(p), stateCommand(p),
+			recoverCommand(p), devCommand(p), configCommand(p), healthCommand(p), mountCommand(p), unmountCommand(), versionCommand(p),
+			cliutil.Completion("cluster-service", fmt.Errorf), cliutil.Manual(8),
+		},
+	}
+	cliutil.Walk(app.Commands, finishCommand)
+	cliutil.ExtendDurations(app)
+	cliutil.ShortenUsageErrors(app, fmt.Errorf)
+	return app
+}
+
+// finishCommand gives a group its action, and makes any other command reject arguments unless it
+// declares ArgsUsage.
+func finishCommand(command *cli.Command) {
+	switch action := command.Action; {
+	case action == nil:
+		command.Action = groupAction
+	case command.ArgsUsage == "":
+		command.Action = func(c *cli.Context) error {
+			if err := noArguments(c); err != nil {
+				return err
+			}
+			return action(c)
+		}
+	}
+}
+
+// groupAction is the action of a command that has only subcommands.
+func groupAction(c *cli.Context) error {
+	if c.Args().Present() {
+		return fmt.Errorf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), c.Command.HelpName)
+	}
+	return cli.ShowSubcommandHelp(c)
+}
+
+// rootAction runs if no known command was given.
+func (p program) rootAction(c *cli.Context) error {
+	if c.Args().Present() {
+		return fmt.Errorf("unknown command %q; 'cluster-service help' lists them", syntax.Redact(c.Args().First()))
+	}
+	return errors.Join(cli.ShowAppHelp(c), errors.New("no command given"))
+}
+
+// cancelOnHangup cancels a command on SIGHUP, except the daemon, which reloads its settings instead.
+func (p program) cancelOnHangup(c *cli.Context) error {
+	if c.Args().First() != daemonName && !signal.Ignored(syscall.SIGHUP) {
+		ctx, stop := signal.NotifyContext(c.Context, syscall.SIGHUP)
+		context.AfterFunc(ctx, stop)
+		c.Context = ctx
+	}
+	return nil
+}
+
+// noArguments returns an error if the command has arguments.
+func noArguments(c *cli.Context) error {
+	if c.Args().Present() && c.IsSet("set") { // do not quote the argument: it may be part of a password
+		return fmt.Errorf("%s takes no argument; quote --set values that contain spaces", c.Command.FullName())
+	}
+	if c.Args().Present() {
+		return fmt.Errorf("%s takes no argument, got %q", c.Command.FullName(), syntax.Redact(c.Args().First()))
+	}
+	return nil
+}
+
+func dirFlag() *cli.StringFlag {
+	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"}, Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
+		DefaultText: "~/.holdfast; " + serviceDir + " for the user who owns it"}
+}
+
+func setFlag() *cli.StringSliceFlag {
+	return &cli.StringSliceFlag{Name: "set", Usage: "override a setting for this run, as `KEY=VALUE` ('config show' lists the keys); repeatable", Action: checkAssignments}
+}
+
+func apiVersion() api.Version {
+	return api.Version{Version: version.Version, Commit: version.Commit()}
+}
+
+// serviceDir is the data directory of the systemd unit in deploy/systemd.
+const serviceDir = "/var/lib/holdfast"
+
+// defaultDir is the data directory when neither --dir nor CLUSTER_DIR names one: ~/.holdfast.
+// For the user who owns serviceDir it is that directory, unless ~/.holdfast exists, so that
+// 'sudo -u holdfast cluster-service …' finds the service's peer.
+func defaultDir() string {
+	home, _ := os.UserHomeDir() // on error, use the working directory
+	personal := filepath.Join(home, ".holdfast")
+	if _, err := os.Stat(personal); err != nil && os.Geteuid() != 0 && ownedByCaller(serviceDir) {
+		return serviceDir
+	}
+	return personal
+}
+
+func ownedByCaller(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(stat.Uid) == os.Geteuid()
+}
+
+func versionCommand(p program) *cli.Command {
+	return &cli.Command{
+		Name:  "version",
+		Usage: "Print the version and commit",
+		Action: func(c *cli.Context) error {
+			_, err := fmt.Fprintln(p.out, "cluster-service version", version.String())
+			return err
+		},
 	}
 }

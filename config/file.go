@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
@@ -127,9 +126,4 @@ func (f *settingsFile) flatten(prefix string, object fileValue) {
 			f.problem(value, "unknown key %q; 'cluster-service config show' lists the known ones", syntax.Redact(key))
 		}
 	}
-}
-
-// isSection reports whether settings are nested under key.
-func isSection(key string) bool {
-	return slices.ContainsFunc(settings, func(s setting) bool { return strings.HasPrefix(s.key, key+".") })
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -112,21 +111,6 @@ func lookup(s setting, environment func(string) (string, bool), flags map[string
 
 // fileSuffix marks a variable that names a file containing the value.
 const fileSuffix = "_FILE"
-
-// Variable returns the name of the environment variable for a setting.
-func Variable(key string) string {
-	return "CLUSTER_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
-}
-
-func isSetting(key string) bool {
-	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
-}
-
-// removedSettings maps settings of earlier versions to advice. Setting one is an error rather than
-// a warning, because the user relies on its effect.
-var removedSettings = map[string]string{
-	"ipfs.gateway_public": "the gateway requires credentials only if ipfs.gateway_auth is true, so set that if this was false",
-}
 
 // decode parses a JSON value into a setting. A JSON string is parsed as the setting's text form.
 func decode(raw json.RawMessage, into any) error {
@@ -279,4 +263,39 @@ func Nest(values map[string]any) map[string]any {
 		object[parts[len(parts)-1]] = value
 	}
 	return out
+}
+
+// ParseAssignments turns the values of --set into the flags that Load takes. Each is
+// KEY=VALUE, or several of these joined by commas. A comma that is not followed by the key of
+// a setting belongs to the value. The error quotes nothing, because values may be passwords.
+func ParseAssignments(texts []string) (map[string]string, error) {
+	flags := map[string]string{}
+	for _, text := range texts {
+		key, value, ok := strings.Cut(text, "=")
+		if !ok {
+			return nil, errors.New("write each setting as KEY=VALUE, without a space")
+		}
+		parts := strings.Split(value, ",")
+		flags[key] = parts[0]
+		for _, part := range parts[1:] {
+			if next, value, ok := strings.Cut(strings.TrimLeft(part, " "), "="); ok && startsAssignment(next, key) {
+				key, flags[next] = next, value
+			} else {
+				flags[key] += "," + part
+			}
+		}
+	}
+	return flags, nil
+}
+
+// startsAssignment reports whether name is a key, rather than a part of the value of current.
+func startsAssignment(name, current string) bool {
+	section, _, dotted := strings.Cut(name, ".")
+	switch current {
+	case "allocator.require", "allocator.avoid": // their items are TAG=VALUE
+		return dotted && isSetting(name)
+	case "tags", "http.users", "ipfs.node_auth":
+		return isSetting(name)
+	}
+	return isSetting(name) || dotted && isSection(section) // Load reports a misspelled key
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"sync/atomic"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 // fromFlags returns the flags of commands that read many CIDs from a file.
@@ -224,4 +226,50 @@ func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 		line.Options = b.options.Under(line.Options)
 	}
 	return line
+}
+
+func partFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "part", Usage: "accept a --from file that is only part of an export, instead of reporting it as truncated"}
+}
+
+// listFile is the list of pins that --from names.
+type listFile struct {
+	io.ReadCloser
+	name string // for messages
+	pins *pinlist.Reader
+	size int64        // in bytes; -1: unknown
+	read atomic.Int64 // bytes so far
+}
+
+// openList opens the file of --from, or standard input. The caller closes it.
+func (p *program) openList(c *cli.Context) (*listFile, error) {
+	f := &listFile{ReadCloser: io.NopCloser(p.in), name: "standard input", size: -1}
+	if path := c.String("from"); path != "-" {
+		file, err := cliutil.Open(path)
+		if errors.Is(err, cliutil.ErrURL) {
+			return nil, usagef("--from takes a file, not a URL; use 'cluster-ctl import-pins --from URL' for a pinning service or a Kubo node")
+		}
+		if err != nil {
+			return nil, usagef("--from: %v", err)
+		}
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			f.size = info.Size()
+		}
+		f.ReadCloser, f.name = file, path
+	}
+	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: time.Now()})
+	return f, nil
+}
+
+// Read counts the bytes for the progress bar.
+func (f *listFile) Read(p []byte) (int, error) {
+	n, err := f.ReadCloser.Read(p)
+	f.read.Add(int64(n))
+	return n, err
+}
+
+func (f *listFile) warn(out io.Writer) {
+	for _, text := range f.pins.Warnings() {
+		fmt.Fprintf(out, "warning: %s\n", show.Sentence(f.name+": "+text))
+	}
 }

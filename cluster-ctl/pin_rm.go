@@ -212,34 +212,3 @@ func (p *program) previewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine
 	}
 	return nil
 }
-
-func pinUpdateCommand(p *program) *cli.Command {
-	return &cli.Command{
-		Name:      "update",
-		Usage:     "Pin a new CID with the options and holders of an existing pin",
-		ArgsUsage: "EXISTING-CID NEW-CID|PATH",
-		Description: "Use this for a new version of pinned content, whose holders already have most of the blocks. Options not set by " +
-			"flags are copied from the existing pin. If that pin expires, the new pin gets the same lifetime, starting now.\n\n" +
-			"The existing pin is kept; remove it with 'cluster-ctl pin rm'.",
-		Flags: append(optionFlags(func(o *api.Option) bool { return o.Update == api.Asked }), waitFlags()...),
-		Action: func(c *cli.Context) error {
-			if c.NArg() != 2 {
-				return usagef("%s takes the existing CID and the new CID or path, got %d arguments", c.Command.HelpName, c.NArg())
-			}
-			from, err := parseCid(c.Args().Get(0))
-			if err != nil {
-				return err
-			}
-			path, err := parsePath(c.Args().Get(1))
-			if err != nil {
-				return err
-			}
-			options, err := pinOptions(c)
-			if err != nil {
-				return err
-			}
-			options.PinUpdate = from
-			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, false) })
-		},
-	}
-}

@@ -1,0 +1,128 @@
+package config
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// setting describes one setting.
+type setting struct {
+	key   string // as in service.json, where a dot nests objects
+	help  string
+	field func(*Config) any // pointer to the field
+}
+
+// value returns the setting's value in c.
+func (s setting) value(c *Config) any { return reflect.ValueOf(s.field(c)).Elem().Interface() }
+
+// settings is the single table behind service.json, the environment, 'config show' and the docs.
+// Variable derives the name of the environment variable from the key.
+var settings = []setting{
+	{"peername", "Display name of this peer. Default: the host name.", func(c *Config) any { return &c.PeerName }},
+	{"cluster.listen", "Multiaddrs to listen on for other cluster peers. Peers on other machines need an address that they can reach.", func(c *Config) any { return &c.ClusterListen }},
+	{"cluster.announce", "Multiaddrs that other peers should dial to reach this peer, such as /dns4/peer0/tcp/9096. Default: the listen addresses.", func(c *Config) any { return &c.ClusterAnnounce }},
+	{"cluster.voters", "Number of peers that vote in Raft: an odd number from 1 to 9. Further peers are learners, which store content but do not vote.", func(c *Config) any { return &c.Voters }},
+	{"cluster.hold_version", "Keep the cluster at its current version, so that upgraded peers can still be rolled back. Setting it on one peer is enough.", func(c *Config) any { return &c.HoldVersion }},
+	{"cluster.peer_addresses", "Multiaddrs of other cluster peers, tried while members are unreachable at their known addresses.", func(c *Config) any { return &c.PeerAddresses }},
+	{"restapi.listen", "Multiaddrs of the REST API. An empty list disables it.", func(c *Config) any { return &c.RESTListen }},
+	{"restapi.libp2p_listen", "Multiaddrs on which to also serve the REST API over libp2p, such as /ip4/0.0.0.0/tcp/9098. This is encrypted and needs no certificate, because clients identify the peer by its ID (cluster-ctl --host /ip4/…/tcp/9098/p2p/ID). Default: disabled.", func(c *Config) any { return &c.RESTLibp2p }},
+	{"restapi.libp2p_secret", "Secret that clients of restapi.libp2p_listen must present (cluster-ctl --secret): 64 hexadecimal digits, such as the output of openssl rand -hex 32. This is not the cluster secret.", func(c *Config) any { return &c.RESTSecret }},
+	{"restapi.origins", "CORS origins allowed to call the REST API in addition to its own, such as https://console.example. Their pages can do whatever the user's credentials allow.", func(c *Config) any { return &c.RESTOrigins }},
+	{"ipfsproxy.listen", "Multiaddrs of the IPFS API proxy. An empty list disables it.", func(c *Config) any { return &c.ProxyListen }},
+	{"ipfsproxy.origins", "CORS origins allowed to call the IPFS API proxy, such as https://webui.ipfs.io, in addition to its own port on this machine and IPFS Companion. * gives every web page full access.", func(c *Config) any { return &c.ProxyOrigins }},
+	{"ipfsproxy.quick_pins", "If true, ipfs pin add, pin update, block put --pin and dag put --pin return as soon as the pin is recorded. If false, they wait until two peers have all its blocks, or replication.min peers if that is more.", func(c *Config) any { return &c.QuickPins }},
+	{"pinsvc.listen", "Multiaddrs of the Pinning Service API. An empty list disables it.", func(c *Config) any { return &c.PinsvcListen }},
+	{"pinsvc.origins", "CORS origins allowed to call the Pinning Service API in addition to its own.", func(c *Config) any { return &c.PinsvcOrigins }},
+	{"http.users", "Users of the HTTP APIs, as user:password pairs. A password also works as a bearer token. A file has one user:password per line, or a JSON object.", func(c *Config) any { return &c.Users }},
+	{"http.tls_cert", "PEM file with the TLS certificate chain of the HTTP APIs.", func(c *Config) any { return &c.TLSCert }},
+	{"http.tls_key", "PEM file with the TLS private key of the HTTP APIs.", func(c *Config) any { return &c.TLSKey }},
+	{"http.tls_except", "APIs that stay on plain HTTP even though a certificate is set: restapi, ipfsproxy, pinsvc, ipfs.gateway.", func(c *Config) any { return &c.TLSExcept }},
+	{"http.client_ca", "PEM file of certificate authorities for mutual TLS. A client with a certificate from one of them needs no password. If http.users is not set, only such clients can use the HTTP APIs.", func(c *Config) any { return &c.ClientCA }},
+	{"http.insecure", "Allow the HTTP APIs to listen on non-loopback addresses without credentials.", func(c *Config) any { return &c.Insecure }},
+	{"http.allowed_hosts", "Additional host names that clients may use for this peer (the Host header), such as peer0:9094.", func(c *Config) any { return &c.AllowedHosts }},
+	{"http.upload_pause", "Abort an upload if the client sends nothing for this long. Raise it for sources that pause.", func(c *Config) any { return &c.UploadPause }},
+	{"ipfs.node", "Address of an external IPFS node to use instead of the embedded one: Kubo's RPC API, such as http://127.0.0.1:5001 or unix:///run/ipfs/api.sock, or the IPFS API proxy of another cluster's peer.", func(c *Config) any { return &c.IPFSNode }},
+	{"ipfs.node_auth", "Credentials for ipfs.node: user:password, a token, or one of Kubo's forms bearer:TOKEN, basic:user:password and basic:BASE64.", func(c *Config) any { return &c.IPFSNodeAuth }},
+	{"ipfs.repo", "Directory of the IPFS repository, such as an adopted Kubo repository or a directory on a larger disk. Default: ipfs in the data directory.", func(c *Config) any { return &c.IPFSRepo }},
+	{"ipfs.public", "Join the public IPFS network. If false, the cluster's IPFS nodes connect only to each other and reject other connections.", func(c *Config) any { return &c.IPFSPublic }},
+	{"ipfs.admit", "Peer IDs of outside IPFS nodes that may connect even if ipfs.public is false. They can read all content on this peer.", func(c *Config) any { return &c.IPFSAdmit }},
+	{"ipfs.swarm", "Multiaddrs to listen on for other IPFS nodes.", func(c *Config) any { return &c.IPFSSwarm }},
+	{"ipfs.announce", "Multiaddrs that other IPFS nodes should dial to reach this peer's node.", func(c *Config) any { return &c.IPFSAnnounce }},
+	{"ipfs.bootstrap", "IPFS nodes through which a public peer joins the network, as multiaddrs that end in /p2p/ID. auto selects the built-in list, and an empty list means none. A private peer dials only nodes listed in ipfs.admit.", func(c *Config) any { return &c.IPFSBootstrap }},
+	{"ipfs.peering", "Outside IPFS nodes to stay connected to, as multiaddrs that end in /p2p/ID. A private peer dials only nodes listed in ipfs.admit.", func(c *Config) any { return &c.IPFSPeering }},
+	{"ipfs.delegated_routers", "URLs of delegated routers (Routing V1 HTTP API) that a public peer queries for providers, peers and IPNS records, in addition to the DHT. They see which CIDs the peer looks up.", func(c *Config) any { return &c.IPFSDelegatedRouters }},
+	{"ipfs.http_retrieval", "Let a public peer also fetch blocks over HTTPS, from HTTP providers found through ipfs.delegated_routers.", func(c *Config) any { return &c.IPFSHTTPRetrieval }},
+	{"ipfs.dns_resolvers", "DNS over HTTPS resolvers of a public peer, by domain, such as eth:https://dns.example/dns-query. The domain . matches all names. Default: the system resolver.", func(c *Config) any { return &c.IPFSDNSResolvers }},
+	{"ipfs.provide", "Which CIDs to announce to the public IPFS network: roots (the root of each pin), pinned (every block of each pin) or all (every stored block). With roots, others find content by its root CID only. The other values also make its parts findable, at about a thousand times the cost.", func(c *Config) any { return &c.IPFSProvide }},
+	{"ipfs.provide_interval", "Time between announcements of the same CID. The network forgets an announcement after 48 hours.", func(c *Config) any { return &c.ProvideInterval }},
+	{"ipfs.keep_files", "Replicate the contents of this peer's MFS (ipfs files) as a pin with the default number of replicas. If false, only this peer's node keeps them, and only the blocks it already has.", func(c *Config) any { return &c.IPFSKeepFiles }},
+	{"ipfs.storage_max", "Maximum space for blocks, such as 500GB. Garbage collection starts at 90% of it. 0: the size of the disk, minus a reserve.", func(c *Config) any { return &c.IPFSStorageMax }},
+	{"ipfs.mount", "Directory in which to mount ipfs, ipns and mfs with FUSE at every start, such as / or /mnt/cluster. Default: not mounted. To mount once, run cluster-service mount.", func(c *Config) any { return &c.IPFSMount }},
+	{"ipfs.mount_allow_other", "Let all local users read the FUSE mount. If false, only the peer's user can.", func(c *Config) any { return &c.MountAllowOther }},
+	{"ipfs.gateway_listen", "Multiaddrs of the HTTP gateway, which serves the content of the whole cluster. Default: disabled.", func(c *Config) any { return &c.IPFSGatewayListen }},
+	{"ipfs.gateway_auth", "Require the API credentials on the gateway. If false, the gateway is public. If unset, a data directory created before this setting existed keeps requiring them.", func(c *Config) any { return &c.GatewayAuth }},
+	{"ipfs.gateway_fetch", "Let the gateway also serve content that no cluster peer has, by fetching it through this peer's IPFS node.", func(c *Config) any { return &c.GatewayFetch }},
+	{"ipfs.gateway_domains", "Domains of the subdomain gateway, such as dweb.example, under which each CID and IPNS name gets its own subdomain. localhost is always included.", func(c *Config) any { return &c.GatewayDomains }},
+	{"ipfs.gateway_denylists", "Denylists of content that this peer does not serve through the gateway, the IPFS API proxy, or bitswap to outside nodes: files in Kubo's format, or directories of *.deny files. Changes take effect within a minute.", func(c *Config) any { return &c.GatewayDenylists }},
+	{"ipfs.gateway_per_client", "Maximum concurrent gateway requests per client (an IPv4 address or an IPv6 /64). 0: no limit.", func(c *Config) any { return &c.GatewayPerClient }},
+	{"replication.min", "Default minimum number of replicas of a pin. Set min and max to -1 for a replica on every peer.", func(c *Config) any { return &c.ReplicationMin }},
+	{"replication.max", "Default maximum number of replicas of a pin. The cluster aims for this number.", func(c *Config) any { return &c.ReplicationMax }},
+	{"allocator.spread_by", "Peer tags that define failure domains, largest first. A pin's replicas are spread across their values. Tags that no peer has are ignored.", func(c *Config) any { return &c.SpreadBy }},
+	{"allocator.require", "Default for new pins: tags that a holder must have, such as region=eu,disk=ssd. If a tag is listed with several values, any of them matches.", func(c *Config) any { return &c.Require }},
+	{"allocator.avoid", "Default for new pins: tags that a holder must not have, such as zone=attic.", func(c *Config) any { return &c.Avoid }},
+	{"repair.below_min_grace", "How long a peer must be down before its pins that are below their minimum number of replicas are reallocated.", func(c *Config) any { return &c.BelowMinGrace }},
+	{"repair.below_max_grace", "How long a peer must be down before its pins that still have their minimum number of replicas are reallocated. Keep it longer than a restart takes.", func(c *Config) any { return &c.BelowMaxGrace }},
+	{"repair.pins_per_second", "Maximum number of pins per second that repair, drain, rebalance and policy changes reallocate.", func(c *Config) any { return &c.RepairRate }},
+	{"repair.bytes_per_second", "Maximum average bytes per second that reallocated pins make peers fetch, such as 50MB. Only pins of known size count. 0: no limit.", func(c *Config) any { return &c.RepairBytes }},
+	{"repair.rebalance_above", "Start a rebalance automatically when a peer is this many percentage points fuller than the cluster as a whole. 0: only with cluster-ctl rebalance start.", func(c *Config) any { return &c.RebalanceAbove }},
+	{"pins.concurrent", "Number of multi-block pins fetched concurrently. Root blocks, which are all that most pins have, are fetched for eight times as many, except with an external node (ipfs.node). 0: automatic, starting at 32 and growing while fetches are slow and pins are waiting, up to 256 or a quarter of the memory at 48 MiB per pin. With a memory limit below 1 GiB it is lower, but at least 8.", func(c *Config) any { return &c.ConcurrentPins }},
+	{"pins.bytes_per_second", "Maximum bytes per second that this peer fetches for new pins and repairs together, such as 20MB. Adds and reads are not limited. 0: no limit.", func(c *Config) any { return &c.FetchBytes }},
+	{"pins.max_size", "Size of the largest pin that this peer fetches, such as 500GB. A larger pin fails here with the reason too_large and is reallocated to peers that accept it. Content that was added to this peer is kept, and a replica that was once complete is repaired, regardless of size. 0: no limit.", func(c *Config) any { return &c.PinMost }},
+	{"scrub.interval", "Period in which this peer reads every pinned block and verifies its hash, to find corruption while other peers still have a good copy. 0: only with cluster-ctl scrub start.", func(c *Config) any { return &c.ScrubInterval }},
+	{"scrub.bytes_per_second", "Maximum disk read rate of a scrub, such as 50MB. A scheduled scrub reads only as fast as scrub.interval requires, and slows down while the disk is busy.", func(c *Config) any { return &c.ScrubBytes }},
+	{"unpins.percent", "Guard against accidental mass unpins: the percentage of the pinset that one user may unpin within unpins.window, net of the pins that the user adds. Further unpins need confirmation. 100: no limit. The leader's value applies, so set it on all peers.", func(c *Config) any { return &c.UnpinPercent }},
+	{"unpins.free", "Number of pins that a user may always unpin without confirmation, however small the pinset is.", func(c *Config) any { return &c.UnpinFree }},
+	{"unpins.window", "Approximate time for which an unpin counts toward unpins.percent.", func(c *Config) any { return &c.UnpinWindow }},
+	{"raft.heartbeat_timeout", "How long a follower waits without hearing from the leader before it starts an election. 0: 300ms.", func(c *Config) any { return &c.HeartbeatTimeout }},
+	{"raft.election_timeout", "How long a candidate waits for votes before it starts a new election. 0: the same as raft.heartbeat_timeout.", func(c *Config) any { return &c.ElectionTimeout }},
+	{"cluster.leave_on_shutdown", "Leave the cluster permanently on a clean shutdown, if the other peers can continue without this one.", func(c *Config) any { return &c.LeaveOnShutdown }},
+	{"backup.folder", "Directory for periodic backups of the pinset, ideally on another disk. A relative path is inside the data directory. Default: no backups.", func(c *Config) any { return &c.BackupFolder }},
+	{"backup.interval", "Time between backups. No backup is made if the pinset has not changed.", func(c *Config) any { return &c.BackupInterval }},
+	{"backup.keep", "Number of backups to keep. One older backup is also kept as long as it has a higher log index than the newest.", func(c *Config) any { return &c.BackupKeep }},
+	{"disk.reserve", "Space reserved for the Raft log and the pinset on the data directory's disk, such as 256MB, so that the peer keeps working if other programs fill the disk. At most a tenth of a small disk is reserved, and nothing on tmpfs unless this is changed from the default. 0: no reserve.", func(c *Config) any { return &c.DiskReserve }},
+	{"tags", "Tags of this peer, used to place replicas, such as zone=eu-1,rack=2.", func(c *Config) any { return &c.Tags }},
+	{"log.level", "Minimum level of log messages: debug, info, warn or error.", func(c *Config) any { return &c.LogLevel }},
+	{"log.format", "Format of log messages: text or json.", func(c *Config) any { return &c.LogFormat }},
+}
+
+// Changes returns the keys of the settings that differ between a and b.
+func Changes(a, b Config) []string {
+	var keys []string
+	for _, s := range settings {
+		if !reflect.DeepEqual(s.field(&a), s.field(&b)) {
+			keys = append(keys, s.key)
+		}
+	}
+	return keys
+}
+
+func isSetting(key string) bool {
+	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
+}
+
+// Variable returns the name of the environment variable for a setting.
+func Variable(key string) string {
+	return "CLUSTER_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+}
+
+// removedSettings maps settings of earlier versions to advice. Setting one is an error rather than
+// a warning, because the user relies on its effect.
+var removedSettings = map[string]string{
+	"ipfs.gateway_public": "the gateway requires credentials only if ipfs.gateway_auth is true, so set that if this was false",
+}
+
+// isSection reports whether settings are nested under key.
+func isSection(key string) bool {
+	return slices.ContainsFunc(settings, func(s setting) bool { return strings.HasPrefix(s.key, key+".") })
+}
