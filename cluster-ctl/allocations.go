@@ -38,9 +38,12 @@ func allocationsCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "pins", Value: "100000", Usage: "number of pins to generate, or a `FILE` that lists them"},
 			&cli.StringFlag{Name: "size", Usage: "mean `SIZE` of pins that have no size given", DefaultText: "enough to fill the peers to 60%"},
 			&cli.IntFlag{Name: "replication", Aliases: []string{"r"}, Value: 3, Usage: "`NUMBER` of replicas per pin"},
-			&cli.StringFlag{Name: "spread-by", Value: "zone,rack,host", Usage: "comma-separated `TAGS` of the failure domains to spread replicas across, largest domain first"},
-			&cli.StringSliceFlag{Name: "lose", Usage: "simulate losing the peer `NAME`; repeat the flag for separate scenarios", DefaultText: "the largest peer"},
-			&cli.StringSliceFlag{Name: "add", Usage: "simulate adding `PEER`, written like a line of --peers; repeat the flag for separate scenarios", DefaultText: "a copy of the largest peer"},
+			&cli.StringFlag{Name: "spread-by", Value: "zone,rack,host",
+				Usage: "comma-separated `TAGS` of the failure domains to spread replicas across, largest domain first"},
+			&cli.StringSliceFlag{Name: "lose",
+				Usage: "simulate losing the peer `NAME`; repeat the flag for separate scenarios", DefaultText: "the largest peer"},
+			&cli.StringSliceFlag{Name: "add", DefaultText: "a copy of the largest peer",
+				Usage: "simulate adding `PEER`, written like a line of --peers; repeat the flag for separate scenarios"},
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "random seed for the generated pins"},
 		},
 		Action: p.simulate,
@@ -124,7 +127,7 @@ func simulatedPeer(words []string) (forecast.Peer, error) {
 			return peer, usagef("peer %s: unexpected %q; only TAG=VALUE may follow the capacity and the used space", peer.Name, word)
 		}
 		if len(words) > 1 && !endsInLetter(word) && !strings.ContainsFunc(words[1], func(r rune) bool { return !unicode.IsLetter(r) }) {
-			word, words = word+" "+words[1], words[1:] // the unit
+			word, words = word+" "+words[1], words[1:] // join a number and its unit
 		}
 		size, err := syntax.Size(word)
 		if err != nil {
@@ -275,7 +278,8 @@ func simulateMoves(c *cli.Context, peers []forecast.Peer, cluster *forecast.Clus
 const barWidth = 40
 
 func writeForecast(w io.Writer, r forecast.Result) {
-	fmt.Fprintf(w, "%d pins, %s each, %s in total, on %d peers: %.1f %% full\n", r.Pins, english.Plural(r.Replicas, "replica", ""), humanize.Bytes(r.Bytes), len(r.Peers), 100*r.Mean)
+	fmt.Fprintf(w, "%d pins, %s each, %s in total, on %d peers: %.1f %% full\n",
+		r.Pins, english.Plural(r.Replicas, "replica", ""), humanize.Bytes(r.Bytes), len(r.Peers), 100*r.Mean)
 	if r.Unplaced > 0 {
 		fmt.Fprintf(w, "NO SPACE for %s: fewer than %d peers had free space\n", english.Plural(r.Unplaced, "pin", ""), r.Replicas)
 	}
@@ -292,7 +296,8 @@ func writeForecast(w io.Writer, r forecast.Result) {
 	}
 	for _, m := range r.Moves {
 		if m.Added {
-			fmt.Fprintf(w, "adding %s: no data has to move; its share would be %s, %.1f %% of the total, and a rebalance would move %.2f times that\n",
+			fmt.Fprintf(w, "adding %s: no data has to move; its share would be %s, %.1f %% of the total, "+
+				"and a rebalance would move %.2f times that\n",
 				show.Name(m.Peer), humanize.Bytes(m.Ideal), 100*m.Share, m.Ratio)
 			continue
 		}

@@ -29,10 +29,10 @@ import (
 type benchResult struct {
 	Name      string  `json:"name"`
 	Clients   int     `json:"clients"`
-	Count     int     `json:"count"`           // operations
-	Bytes     uint64  `json:"bytes,omitempty"` // of content
+	Count     int     `json:"count"`           // number of operations
+	Bytes     uint64  `json:"bytes,omitempty"` // content size
 	Seconds   float64 `json:"seconds"`
-	PerSecond float64 `json:"per_second"`       // operations
+	PerSecond float64 `json:"per_second"`       // operations per second
 	P50       float64 `json:"p50_ms,omitempty"` // latency of one operation; unset for streamed results
 	P99       float64 `json:"p99_ms,omitempty"`
 	Max       float64 `json:"max_ms"` // longest operation, or longest gap between streamed results
@@ -64,8 +64,10 @@ func benchExpiry(c *cli.Context) time.Time {
 }
 
 func benchCommand(p *program) *cli.Command {
-	seed := &cli.Uint64Flag{Name: "seed", Value: uint64(time.Now().UnixNano()), DefaultText: "the current time", Usage: "random seed for the generated content"}
-	keep := &cli.BoolFlag{Name: "keep", Usage: "keep the benchmark's pins; otherwise they are removed, or expire within an hour if the command is killed"}
+	seed := &cli.Uint64Flag{Name: "seed", Value: uint64(time.Now().UnixNano()), DefaultText: "the current time",
+		Usage: "random seed for the generated content"}
+	keep := &cli.BoolFlag{Name: "keep",
+		Usage: "keep the benchmark's pins; otherwise they are removed, or expire within an hour if the command is killed"}
 	return group("bench", "Benchmark a running cluster",
 		&cli.Command{
 			Name:  "pins",

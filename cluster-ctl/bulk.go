@@ -27,7 +27,8 @@ func fromFlags() []cli.Flag {
 			"or the output of 'ipfs pin ls'; may be gzipped"},
 		partFlag(),
 		&cli.IntFlag{Name: "resume-from", Usage: "resume an interrupted --from run at this `LINE`"},
-		&cli.StringFlag{Name: "key", Usage: "idempotency `KEY` printed by the interrupted run; use with --resume-from so that no line is applied twice"},
+		&cli.StringFlag{Name: "key",
+			Usage: "idempotency `KEY` printed by the interrupted run; use with --resume-from so that no line is applied twice"},
 	}
 }
 

@@ -22,8 +22,10 @@ import (
 
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"}, Usage: "comma-separated `ADDRESSES` of peers, tried in order: multiaddrs, URLs or HOST:PORT"},
-		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"}, Usage: "the peer's restapi.libp2p_secret, as `HEX`; used for --host addresses that end in /p2p/ID"},
+		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"},
+			Usage: "comma-separated `ADDRESSES` of peers, tried in order: multiaddrs, URLs or HOST:PORT"},
+		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"},
+			Usage: "the peer's restapi.libp2p_secret, as `HEX`; used for --host addresses that end in /p2p/ID"},
 		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS"},
 		&cli.BoolFlag{Name: "no-check-certificate", Usage: "skip TLS certificate verification (insecure; for testing only)"},
 		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies TLS"},
@@ -33,10 +35,13 @@ func globalFlags() []cli.Flag {
 		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit)"},
 		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "log each HTTP request to stderr"},
 		&cli.BoolFlag{Name: "consistent", Usage: "make reads include every write that any peer has acknowledged; needs a leader"},
-		&cli.Uint64Flag{Name: "wait-index", Usage: "before reading, wait until the peer has applied this log `INDEX`, such as one returned by a write"},
-		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"}, Usage: "authenticate as `USER:PASSWORD`, or set $CLUSTER_CREDENTIALS_FILE to a file that has them; " +
-			"implies TLS unless --force-http is set"},
-		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"}, Usage: "authenticate with an access `TOKEN`; implies TLS unless --force-http is set"},
+		&cli.Uint64Flag{Name: "wait-index",
+			Usage: "before reading, wait until the peer has applied this log `INDEX`, such as one returned by a write"},
+		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"},
+			Usage: "authenticate as `USER:PASSWORD`, or set $CLUSTER_CREDENTIALS_FILE to a file that has them; " +
+				"implies TLS unless --force-http is set"},
+		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"},
+			Usage: "authenticate with an access `TOKEN`; implies TLS unless --force-http is set"},
 		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP"},
 	}
 }
@@ -57,7 +62,8 @@ func (p *program) before(c *cli.Context) error {
 		config.Addrs = append(config.Addrs, strings.TrimSpace(addr))
 	}
 	var err error
-	if config.Secret, err = hex.DecodeString(strings.TrimSpace(c.String("secret"))); err != nil || len(config.Secret) != 0 && len(config.Secret) != 32 {
+	config.Secret, err = hex.DecodeString(strings.TrimSpace(c.String("secret")))
+	if err != nil || len(config.Secret) != 0 && len(config.Secret) != 32 {
 		return usagef("--secret: expected 64 hexadecimal digits, the value of the peer's restapi.libp2p_secret")
 	}
 	credentials, err := basicAuth(c)

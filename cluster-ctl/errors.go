@@ -14,9 +14,9 @@ import (
 // Exit codes, the same as those of ipfs-cluster-ctl.
 const (
 	exitOK             = 0
-	exitLocalError     = 1   // invalid arguments, connection failure or another local error
-	exitPeerError      = 2   // the peer returned an error
-	exitUnknownCommand = 3   // unknown command
+	exitLocalError     = 1 // invalid arguments, connection failure or another local error
+	exitPeerError      = 2 // the peer returned an error
+	exitUnknownCommand = 3
 	exitTimeout        = 62  // ETIME: --wait-timeout expired
 	exitCanceled       = 125 // ECANCELED: interrupted
 )

@@ -23,7 +23,8 @@ func filterFlags() []cli.Flag {
 		&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name starts with `PREFIX`"},
 		&cli.StringSliceFlag{Name: "meta", Usage: "only pins with the metadata `KEY=VALUE`; if repeated, all must match"},
 		&cli.StringFlag{Name: "peer", Usage: "only pins allocated to the peer `PEER-ID`"},
-		&cli.StringFlag{Name: "created-after", Usage: "only pins created after `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z or Unix seconds"},
+		&cli.StringFlag{Name: "created-after",
+			Usage: "only pins created after `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z or Unix seconds"},
 		&cli.StringFlag{Name: "created-before", Usage: "only pins created before `TIME`"},
 		&cli.StringFlag{Name: "after", Usage: "start after `CID`, the last CID of the previous page"},
 		&cli.UintFlag{Name: "limit", Usage: "show at most `NUMBER` results (0: no limit)"},
@@ -116,7 +117,8 @@ func cidArg(c *cli.Context) (api.Cid, error) {
 // pathArg returns the command's only argument, which must be a CID or a path.
 func pathArg(c *cli.Context) (string, error) {
 	if c.NArg() > 1 {
-		return "", usagef("%s takes one CID or path, got %d arguments; for many, use --from FILE, or --from - for standard input", c.Command.HelpName, c.NArg())
+		return "", usagef("%s takes one CID or path, got %d arguments; for many, use --from FILE, or --from - for standard input",
+			c.Command.HelpName, c.NArg())
 	}
 	text, err := oneArg(c, "CID or path")
 	if err != nil {

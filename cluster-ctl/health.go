@@ -77,10 +77,7 @@ func alertsCommand(p *program) *cli.Command {
 		Action: func(c *cli.Context) error {
 			if c.Bool("history") {
 				records, err := p.cluster.AlertHistory(c.Context)
-				if err != nil {
-					return err
-				}
-				return show.One(&p.Screen, records, show.AlertHistory)
+				return printResult(&p.Screen, records, err, show.AlertHistory)
 			}
 			alerts, err := p.cluster.Alerts(c.Context)
 			if err != nil {
@@ -113,20 +110,14 @@ func metricsCommand(p *program) *cli.Command {
 			}
 			if !c.Args().Present() {
 				names, err := p.cluster.Observe().MetricNames(c.Context)
-				if err != nil {
-					return err
-				}
-				return show.One(&p.Screen, names, func(w io.Writer, names []string) {
+				return printResult(&p.Screen, names, err, func(w io.Writer, names []string) {
 					for _, n := range names {
 						fmt.Fprintln(w, show.Name(n))
 					}
 				})
 			}
 			metrics, err := p.cluster.Observe().Metrics(c.Context, c.Args().First())
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, metrics, show.Metrics)
+			return printResult(&p.Screen, metrics, err, show.Metrics)
 		},
 	}
 }
@@ -138,10 +129,7 @@ func bandwidthCommand(p *program) *cli.Command {
 		Description: "Shows the totals since the peer started and the current rates. Traffic of its IPFS node is not included.",
 		Action: func(c *cli.Context) error {
 			bandwidth, err := p.cluster.Observe().Bandwidth(c.Context)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, bandwidth, show.Bandwidth)
+			return printResult(&p.Screen, bandwidth, err, show.Bandwidth)
 		},
 	}
 }

@@ -46,8 +46,9 @@ func importPinsCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			options.Mode = "" // each pin has its own
-			run := &importRun{program: p, options: options, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{}, result: importResult{Failed: []importFailure{}}}
+			options.Mode = "" // keep each pin's own mode
+			run := &importRun{program: p, options: options, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{},
+				result: importResult{Failed: []importFailure{}}}
 			switch {
 			case c.Bool("from-node") == c.IsSet("from"):
 				return usagef("specify one source of pins: --from URL or --from-node")

@@ -91,7 +91,8 @@ func (p *program) app() *cli.App {
 		proofCommand(p),
 		policyCommand(p),
 		addCommand(p),
-		group("pin", "Add, remove and list pins", pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
+		group("pin", "Add, remove and list pins",
+			pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
 		allocationsCommand(p),
 		statusCommand(p),
 		changesCommand(p),
@@ -114,6 +115,14 @@ func (p *program) app() *cli.App {
 // group returns a command that has only subcommands.
 func group(name, usage string, commands ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: unknownCommand}
+}
+
+// printResult prints the result of a request, or returns the request's error.
+func printResult[T any](to *show.Screen, result T, err error, text func(io.Writer, T)) error {
+	if err != nil {
+		return err
+	}
+	return show.One(to, result, text)
 }
 
 // finishCommand makes a leaf command reject arguments unless it declares ArgsUsage.

@@ -49,7 +49,8 @@ func peersRmCommand(p *program) *cli.Command {
 		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
 			"The command fails if the peer is up and has the only complete live replica of a pin. " +
 			"Run 'cluster-ctl peers drain' first to move its pins.",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "remove the peer even if this loses the last replica of pins or leaves the cluster without a quorum"}},
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
+			Usage: "remove the peer even if this loses the last replica of pins or leaves the cluster without a quorum"}},
 		Action: func(c *cli.Context) error {
 			id, err := peerArg(c)
 			if err != nil {
@@ -246,10 +247,7 @@ func idCommand(p *program) *cli.Command {
 		Usage: "Show the contacted peer's ID, addresses and IPFS node",
 		Action: func(c *cli.Context) error {
 			id, err := p.cluster.ID(c.Context)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, id, show.ID)
+			return printResult(&p.Screen, id, err, show.ID)
 		},
 	}
 }
@@ -260,10 +258,7 @@ func versionCommand(p *program) *cli.Command {
 		Usage: "Show the contacted peer's version (--version shows that of cluster-ctl)",
 		Action: func(c *cli.Context) error {
 			v, err := p.cluster.Version(c.Context)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, v, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Version(v)) })
+			return printResult(&p.Screen, v, err, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Version(v)) })
 		},
 	}
 }

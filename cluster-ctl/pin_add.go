@@ -18,7 +18,9 @@ func pinAddCommand(p *program) *cli.Command {
 			"With --from, each line of the file is one pin. A CSV row or JSON object can set its own options, such as " +
 			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags.\n\n" +
 			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
-		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "remove protection (unless --protect is set) and allow an earlier expiry or a smaller depth"}}, pinFlags(), waitFlags(), fromFlags()),
+		Flags: slices.Concat([]cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "remove protection (unless --protect is set) and allow an earlier expiry or a smaller depth"},
+		}, pinFlags(), waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
 				return p.pinFrom(c)
@@ -31,7 +33,9 @@ func pinAddCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, c.Bool("force")) })
+			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) {
+				return p.cluster.PinPath(c.Context, path, options, c.Bool("force"))
+			})
 		},
 	}
 }

@@ -22,7 +22,8 @@ func pinLsCommand(p *program) *cli.Command {
 			"space than its size.\n\nExample:\n  cluster-ctl pin ls --name-prefix backups/ --size",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "size", Usage: "show the size of each pin and the total; slower, because the peers are queried"},
-			&cli.StringFlag{Name: "filter", Value: "all", Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
+			&cli.StringFlag{Name: "filter", Value: "all",
+				Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
 		}, filterFlags()...),
 		Action: func(c *cli.Context) error {
 			filter, err := parseFilter(c)
@@ -57,10 +58,7 @@ func pinLsCommand(p *program) *cli.Command {
 				return err
 			}
 			pin, err := p.cluster.Allocation(c.Context, cid)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, pin, show.Pin)
+			return printResult(&p.Screen, pin, err, show.Pin)
 		},
 	}
 }
@@ -78,10 +76,7 @@ func pinExplainCommand(p *program) *cli.Command {
 				return err
 			}
 			explanation, err := p.cluster.Explain(c.Context, id)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, explanation, show.Explanation)
+			return printResult(&p.Screen, explanation, err, show.Explanation)
 		},
 	}
 }
@@ -102,10 +97,7 @@ func usageCommand(p *program) *cli.Command {
 				return err
 			}
 			usage, err := p.cluster.Usage(c.Context, filter)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, usage, show.Usage)
+			return printResult(&p.Screen, usage, err, show.Usage)
 		},
 	}
 }

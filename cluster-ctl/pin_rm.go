@@ -26,7 +26,8 @@ func pinRmCommand(p *program) *cli.Command {
 			"space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --from cids.txt --dry-run",
 		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show what would be unpinned, what is protected, and what would lose its last copy"}},
+			&cli.BoolFlag{Name: "dry-run",
+				Usage: "change nothing; show what would be unpinned, what is protected, and what would lose its last copy"}},
 			waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
@@ -83,10 +84,7 @@ func pinConfirmCommand(p *program) *cli.Command {
 				return err
 			}
 			confirmed, err := p.cluster.ConfirmUnpins(c.Context, token)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, confirmed, show.Confirmed)
+			return printResult(&p.Screen, confirmed, err, show.Confirmed)
 		},
 	}
 }
@@ -99,7 +97,8 @@ func (p *program) confirmPrompt(c *cli.Context) func(*api.Error) error {
 			return nil
 		}
 		if !p.interactive || c.String("from") == "-" {
-			return &api.Error{Code: refusal.Code, Confirm: refusal.Confirm, Message: refusal.Message + "; use 'pin rm --yes' to confirm without a prompt"}
+			return &api.Error{Code: refusal.Code, Confirm: refusal.Confirm,
+				Message: refusal.Message + "; use 'pin rm --yes' to confirm without a prompt"}
 		}
 		fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Sentence(refusal.Message))
 		answer, _ := bufio.NewReader(p.in).ReadString('\n') // no answer means no

@@ -20,10 +20,7 @@ func repairCommand(p *program) *cli.Command {
 			"Time estimates are based on the last minute and the mean pin size.",
 		Action: func(c *cli.Context) error {
 			repair, err := p.cluster.Repair(c.Context)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, repair, show.Repair)
+			return printResult(&p.Screen, repair, err, show.Repair)
 		},
 	})
 }
@@ -40,7 +37,8 @@ func maintenanceCommand(p *program) *cli.Command {
 				"below their minimum without the replicas of the peer in maintenance.\n\n" +
 				"Maintenance ends automatically after --for. Run the command again to change the end time.\n\n" +
 				"Example:\n  cluster-ctl maintenance on --peer PEER-ID --for 2h",
-			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "end maintenance after `DURATION`, at most one week", Value: api.DefaultMaintenance}},
+			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for",
+				Usage: "end maintenance after `DURATION`, at most one week", Value: api.DefaultMaintenance}},
 			Action: func(c *cli.Context) error {
 				return p.maintain(c, api.MaintenanceRequest{Begin: true, For: c.Duration("for")})
 			},
@@ -69,20 +67,14 @@ func (p *program) maintain(c *cli.Context, req api.MaintenanceRequest) error {
 		return usagef("invalid --for %s; use a positive duration such as 2h", req.For)
 	}
 	all, err := p.cluster.Maintain(c.Context, req)
-	if err != nil {
-		return err
-	}
-	return show.One(&p.Screen, all, show.Maintenance)
+	return printResult(&p.Screen, all, err, show.Maintenance)
 }
 
 func rebalanceCommand(p *program) *cli.Command {
 	one := func(name, usage, description string, req api.RebalanceRequest) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, Description: description, Action: func(c *cli.Context) error {
 			rebalance, err := p.cluster.Rebalance(c.Context, req)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, rebalance, show.Rebalance)
+			return printResult(&p.Screen, rebalance, err, show.Rebalance)
 		}}
 	}
 	return group("rebalance", "Move pins from fuller peers to emptier ones",
@@ -98,7 +90,8 @@ func rebalanceCommand(p *program) *cli.Command {
 }
 
 func policyCommand(p *program) *cli.Command {
-	from := []cli.Flag{&cli.StringFlag{Name: "from", Usage: "also update pins that have exactly these replication factors, even if set explicitly: `MIN:MAX`, or one number for both"}}
+	from := []cli.Flag{&cli.StringFlag{Name: "from",
+		Usage: "also update pins that have exactly these replication factors, even if set explicitly: `MIN:MAX`, or one number for both"}}
 	one := func(name, usage, description string, flags []cli.Flag, req api.PolicyRequest, text func(io.Writer, api.PolicyChange)) *cli.Command {
 		return &cli.Command{Name: name, Usage: usage, Description: description, Flags: flags, Action: func(c *cli.Context) error {
 			req := req
@@ -109,10 +102,7 @@ func policyCommand(p *program) *cli.Command {
 				}
 			}
 			change, err := p.cluster.Policy(c.Context, req)
-			if err != nil {
-				return err
-			}
-			return show.One(&p.Screen, change, text)
+			return printResult(&p.Screen, change, err, text)
 		}}
 	}
 	return group("policy", "Apply the default replication settings to existing pins",

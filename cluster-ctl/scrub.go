@@ -79,10 +79,7 @@ func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
 	}
 	return p.watch(c, func(to *show.Screen) error {
 		all, err := p.sendScrub(c.Context, req, of)
-		if err != nil {
-			return err
-		}
-		return show.One(to, all, show.Scrubs)
+		return printResult(to, all, err, show.Scrubs)
 	})
 }
 

@@ -55,10 +55,7 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 	}
 	if len(query.Cids) == 1 && query.Filter == api.StatusUndefined && query.Pins.SelectsAll() {
 		info, err := p.cluster.Status(c.Context, query.Cids[0], query.Local)
-		if err != nil {
-			return err
-		}
-		return show.One(to, info, show.Status)
+		return printResult(to, info, err, show.Status)
 	}
 	return show.All(to, p.cluster.StatusAll(c.Context, query), show.Status)
 }
@@ -88,8 +85,5 @@ func (p *program) recoverOne(c *cli.Context, local bool) error {
 		return err
 	}
 	info, err := p.cluster.Recover(c.Context, cid, local)
-	if err != nil {
-		return err
-	}
-	return show.One(&p.Screen, info, show.Status)
+	return printResult(&p.Screen, info, err, show.Status)
 }

@@ -34,9 +34,6 @@ func configCommand(p program) *cli.Command {
 }
 
 func (p program) showSettings(c *cli.Context) error {
-	if enc := c.String("enc"); enc != "text" && enc != "json" {
-		return fmt.Errorf("invalid --enc %q; use text or json", enc)
-	}
 	settings, err := p.settingsToShow(c)
 	if err != nil {
 		return err

@@ -63,7 +63,8 @@ func daemonCommand(p program) *cli.Command {
 				return err
 			}
 			settings.Config.PeerAddresses = append(slices.Clone(settings.Config.PeerAddresses), joinAddresses(c)...)
-			d, err := daemon.NewRunner(daemon.Options{Folder: dataDir, Config: settings.Config, Deployment: secret, Version: apiVersion(), Logger: logger, LogLevel: level})
+			d, err := daemon.NewRunner(daemon.Options{Folder: dataDir, Config: settings.Config, Deployment: secret, Version: apiVersion(),
+				Logger: logger, LogLevel: level})
 			if err != nil {
 				return err
 			}
@@ -123,8 +124,10 @@ func reloadOnHangup(ctx context.Context, ready <-chan struct{}, hangup <-chan os
 // autoInitFlags returns the flags of `daemon --init`.
 func autoInitFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "init", Usage: "if the data directory is empty, first bootstrap or join the cluster given by --founder and --join", EnvVars: []string{"CLUSTER_INIT"}},
-		&cli.StringFlag{Name: "founder", Usage: "`NAME` of the peer that bootstraps the cluster if none exists; the other peers wait for it", EnvVars: []string{"CLUSTER_FOUNDER"}},
+		&cli.BoolFlag{Name: "init", Usage: "if the data directory is empty, first bootstrap or join the cluster given by --founder and --join",
+			EnvVars: []string{"CLUSTER_INIT"}},
+		&cli.StringFlag{Name: "founder", Usage: "`NAME` of the peer that bootstraps the cluster if none exists; the other peers wait for it",
+			EnvVars: []string{"CLUSTER_FOUNDER"}},
 		&cli.StringSliceFlag{Name: "join", Usage: "`ADDRESSES` of cluster peers, such as /dns4/peer0/tcp/9096; repeatable. " +
 			"An existing peer also tries them while members are unreachable", EnvVars: []string{"CLUSTER_JOIN"}},
 	}

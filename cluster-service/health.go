@@ -10,13 +10,13 @@ import (
 )
 
 func healthCommand(p program) *cli.Command {
-	ask := func(c *cli.Context, ask func(context.Context, string) error) error {
+	probe := func(c *cli.Context, check func(context.Context, string) error) error {
 		ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 		defer cancel()
-		return ask(ctx, c.String("dir"))
+		return check(ctx, c.String("dir"))
 	}
 	flags := []cli.Flag{dirFlag(), &cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "wait at most `DURATION` for a response"}}
-	ready := func(c *cli.Context) error { return ask(c, admin.AskReady) }
+	ready := func(c *cli.Context) error { return probe(c, admin.AskReady) }
 	return &cli.Command{
 		Name:  "health",
 		Usage: "Check whether the local peer is running and can accept writes",
@@ -27,7 +27,7 @@ func healthCommand(p program) *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "ready", Usage: "Exit with 0 if the peer can accept writes", Flags: flags, Action: ready},
 			{Name: "alive", Usage: "Exit with 0 if the peer responds, even if it is starting or has no leader", Flags: flags,
-				Action: func(c *cli.Context) error { return ask(c, admin.AskAlive) }},
+				Action: func(c *cli.Context) error { return probe(c, admin.AskAlive) }},
 		},
 	}
 }

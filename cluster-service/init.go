@@ -53,11 +53,13 @@ func newPeerFlags(flags ...cli.Flag) []cli.Flag {
 		&cli.BoolFlag{Name: "private", Usage: "stay off the public IPFS network: connect only to the cluster's own IPFS nodes"},
 		&cli.StringFlag{Name: migrateFlag, Usage: "copy the key, name, addresses, users and other settings from the IPFS Cluster peer in `DIR` " +
 			"(such as ~/.ipfs-cluster), which is not modified"},
-		&cli.StringFlag{Name: ipfsRepoFlag, Usage: "adopt the Kubo repository in `DIR` (such as ~/.ipfs) in place, with its key, blocks, MFS, pins, " +
-			"network settings and denylists; stop Kubo first"},
-		&cli.StringFlag{Name: nodeFlag, Usage: "use the external IPFS node at `URL` instead of an embedded one: Kubo (such as http://127.0.0.1:5001 or " +
-			"unix:///run/ipfs/api.sock) or another cluster's IPFS API proxy. Credentials are read from " +
-			"$CLUSTER_IPFS_NODE_AUTH or the file $CLUSTER_IPFS_NODE_AUTH_FILE"},
+		&cli.StringFlag{Name: ipfsRepoFlag,
+			Usage: "adopt the Kubo repository in `DIR` (such as ~/.ipfs) in place, with its key, blocks, MFS, pins, " +
+				"network settings and denylists; stop Kubo first"},
+		&cli.StringFlag{Name: nodeFlag,
+			Usage: "use the external IPFS node at `URL` instead of an embedded one: Kubo (such as http://127.0.0.1:5001 or " +
+				"unix:///run/ipfs/api.sock) or another cluster's IPFS API proxy. Credentials are read from " +
+				"$CLUSTER_IPFS_NODE_AUTH or the file $CLUSTER_IPFS_NODE_AUTH_FILE"},
 	)
 }
 

@@ -92,9 +92,6 @@ func tokenCommand(p program) *cli.Command {
 				encFlag(),
 			},
 			Action: func(c *cli.Context) error {
-				if enc := c.String("enc"); enc != "text" && enc != "json" {
-					return fmt.Errorf("invalid --enc %q; use text or json", enc)
-				}
 				answer, err := admin.AskToken(c.Context, c.String("dir"), c.Duration("ttl"))
 				if err != nil {
 					return err

@@ -40,7 +40,8 @@ func (p program) run(ctx context.Context, args []string) error {
 	app := p.app()
 	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
 	if errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); in a container, mount a volume there", err)
+		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); "+
+			"in a container, mount a volume there", err)
 	}
 	return err
 }
@@ -130,12 +131,24 @@ func noArguments(c *cli.Context) error {
 }
 
 func dirFlag() *cli.StringFlag {
-	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"}, Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
+	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"},
+		Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
 		DefaultText: "~/.holdfast; " + serviceDir + " for the user who owns it"}
 }
 
 func setFlag() *cli.StringSliceFlag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "override a setting for this run, as `KEY=VALUE` ('config show' lists the keys); repeatable", Action: checkAssignments}
+	return &cli.StringSliceFlag{Name: "set",
+		Usage: "override a setting for this run, as `KEY=VALUE` ('config show' lists the keys); repeatable", Action: checkAssignments}
+}
+
+func encFlag() *cli.StringFlag {
+	check := func(_ *cli.Context, enc string) error {
+		if enc != "text" && enc != "json" {
+			return fmt.Errorf("invalid --enc %q; use text or json", enc)
+		}
+		return nil
+	}
+	return &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json", Action: check}
 }
 
 func apiVersion() api.Version {

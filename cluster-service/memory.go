@@ -37,9 +37,9 @@ func (e environment) tuneGC(peers int) (stop func()) {
 // checks the process's own cgroup (systemd), then the root cgroup (containers).
 func cgroupMemory(root fs.FS) (int64, bool) {
 	for _, file := range []string{
-		path.Join("sys/fs/cgroup", ownCgroup(root), "memory.max"), // version 2
+		path.Join("sys/fs/cgroup", ownCgroup(root), "memory.max"), // cgroup version 2
 		"sys/fs/cgroup/memory.max",
-		"sys/fs/cgroup/memory/memory.limit_in_bytes", // version 1; no limit is a number close to 2^63
+		"sys/fs/cgroup/memory/memory.limit_in_bytes", // cgroup version 1; no limit is a number close to 2^63
 	} {
 		data, err := fs.ReadFile(root, file)
 		if err != nil {

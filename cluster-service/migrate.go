@@ -92,8 +92,8 @@ func (p program) migratePeer(c *cli.Context) (config.TakenOver, error) {
 		return config.TakenOver{}, nil
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
-		return config.TakenOver{}, errors.Join(fmt.Errorf("%s already has settings; if they were migrated earlier, continue without --from-ipfs-cluster, "+
-			"otherwise choose a new data directory with --dir", dir), err)
+		return config.TakenOver{}, errors.Join(fmt.Errorf("%s already has settings; if they were migrated earlier, "+
+			"continue without --from-ipfs-cluster, otherwise choose a new data directory with --dir", dir), err)
 	}
 	migrated, err := config.FromIPFSCluster(from, p.lookup)
 	if err != nil {
@@ -182,7 +182,8 @@ func (p program) adopt(c *cli.Context) (map[string]any, error) {
 		fmt.Fprintln(p.out, "note:", note)
 	}
 	if adopted.Pins > 0 {
-		fmt.Fprintf(p.out, "Its pins (%d) are kept. When the peer is running, import them with 'cluster-ctl import-pins --from-node'.\n", adopted.Pins)
+		fmt.Fprintf(p.out, "Its pins (%d) are kept. When the peer is running, import them with 'cluster-ctl import-pins --from-node'.\n",
+			adopted.Pins)
 	}
 	return adopted.Settings, nil
 }
@@ -214,7 +215,8 @@ func (p program) probeNode(c *cli.Context) (map[string]any, error) {
 	fmt.Fprintln(p.out, "The peer counts as full once the node reaches its Datastore.StorageMax, which is 10GB by default: "+
 		"check it with 'ipfs config Datastore.StorageMax'.")
 	if settings.IPFSNodeAuth != "" {
-		fmt.Fprintf(p.out, "The node's credentials are not saved: set %s for the daemon too, or set ipfs.node_auth.\n", config.Variable("ipfs.node_auth"))
+		fmt.Fprintf(p.out, "The node's credentials are not saved: set %s for the daemon too, or set ipfs.node_auth.\n",
+			config.Variable("ipfs.node_auth"))
 	}
 	return map[string]any{"ipfs.node": at}, nil
 }

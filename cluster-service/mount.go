@@ -26,8 +26,6 @@ func mountCommand(p program) *cli.Command {
 			switch {
 			case c.Args().Len() > 1:
 				return fmt.Errorf("%s takes one directory, got the extra argument %q", c.Command.Name, c.Args().Get(1))
-			case enc != "text" && enc != "json":
-				return fmt.Errorf("invalid --enc %q; use text or json", enc)
 			case at != "":
 				var err error
 				if at, err = filepath.Abs(at); err != nil {

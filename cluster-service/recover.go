@@ -41,7 +41,8 @@ func recoverCommand(p program) *cli.Command {
 			if err := r.Recover(); err != nil {
 				return err
 			}
-			fmt.Fprintf(p.out, "peer %s is the only member now, with %d pins\n\nStart it with: cluster-service daemon%s\nThen let others join: cluster-service token create%s\n",
+			fmt.Fprintf(p.out, "peer %s is the only member now, with %d pins\n\nStart it with: cluster-service daemon%s\n"+
+				"Then let others join: cluster-service token create%s\n",
 				r.Folder.Identity.ID, r.Pins, dirHint(c), dirHint(c))
 			return nil
 		},

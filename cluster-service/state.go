@@ -45,10 +45,6 @@ func stateCommand(p program) *cli.Command {
 	}
 }
 
-func encFlag() *cli.StringFlag {
-	return &cli.StringFlag{Name: "enc", Value: "text", Usage: "output `FORMAT`: text or json"}
-}
-
 // openPinset opens the pinset of the data directory, through the peer if it is running.
 func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 	settings, err := p.settings(c)
@@ -59,7 +55,8 @@ func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion})
+	return admin.OpenPinset(c.Context, loaded,
+		admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion})
 }
 
 // withPinset returns an action that opens the pinset and calls do.

@@ -47,9 +47,12 @@ func stateImportCommand(p program) *cli.Command {
 			&cli.BoolFlag{Name: "merge", Usage: "keep existing pins that are not in the file (the default)"},
 			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove pins that are not in the file"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not prompt before removing pins"},
-			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas of the imported pins (-1: every peer)"},
-			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "override the maximum `NUMBER` of replicas of the imported pins (-1: every peer)"},
-			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"}, Usage: "allocate the pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
+			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"},
+				Usage: "override the minimum `NUMBER` of replicas of the imported pins (-1: every peer)"},
+			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"},
+				Usage: "override the maximum `NUMBER` of replicas of the imported pins (-1: every peer)"},
+			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"},
+				Usage: "allocate the pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
 			&cli.BoolFlag{Name: "unshard", Usage: "convert IPFS Cluster's sharded pins to regular pins, stored in full by each holder"},
 			&cli.StringFlag{Name: "skip-bad", Usage: "skip invalid entries and write them unchanged to `FILE`, instead of failing the import"},
 			&cli.BoolFlag{Name: "part", Usage: "accept a partial export, in which lines were removed or reordered"},
@@ -91,7 +94,9 @@ func (p program) stateImport(c *cli.Context) (err error) {
 			return err
 		}
 		if len(i.others) > 0 && !c.Bool("yes") {
-			if err := p.confirm(fmt.Sprintf("%d pins that are not in the file will be removed, %d of them protected. Continue? [y/N] ", len(i.others), i.protected), c.Args().First() == "-"); err != nil {
+			question := fmt.Sprintf("%d pins that are not in the file will be removed, %d of them protected. Continue? [y/N] ",
+				len(i.others), i.protected)
+			if err := p.confirm(question, c.Args().First() == "-"); err != nil {
 				return err
 			}
 		}
@@ -360,7 +365,8 @@ func (i *importer) removeOthers(ctx context.Context) error {
 
 // sendWithRetry calls do with the batch and retries the pins that failed transiently, such as for
 // lack of a leader. do must be idempotent.
-func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines, do func(context.Context, *admin.Lines) (admin.ImportAnswer, error)) (admin.ImportAnswer, error) {
+func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines,
+	do func(context.Context, *admin.Lines) (admin.ImportAnswer, error)) (admin.ImportAnswer, error) {
 	var sum admin.ImportAnswer
 	for try := 1; ; try++ {
 		answer, err := do(ctx, batch)

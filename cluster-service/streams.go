@@ -25,16 +25,13 @@ type streams struct {
 
 // printResult prints text, or value as JSON, depending on --enc.
 func (s streams) printResult(c *cli.Context, value any, text string) error {
-	switch c.String("enc") {
-	case "json":
+	if c.String("enc") == "json" {
 		encoder := json.NewEncoder(s.out)
 		encoder.SetIndent("", "    ")
 		return encoder.Encode(value)
-	case "text":
-		_, err := io.WriteString(s.out, text)
-		return err
 	}
-	return fmt.Errorf("invalid --enc %q; use text or json", c.String("enc"))
+	_, err := io.WriteString(s.out, text)
+	return err
 }
 
 // progress returns a function that displays a running count if stderr is a terminal.

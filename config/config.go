@@ -85,7 +85,7 @@ type Config struct {
 	PinMost        Bytes         // maximum size of one pin; 0: no limit
 	ScrubInterval  time.Duration // 0: manual scrubs only
 	ScrubBytes     Bytes         // per second
-	UnpinPercent   int           // of the pinset
+	UnpinPercent   int           // percent of the pinset
 	UnpinFree      int           // pins
 	UnpinWindow    time.Duration
 

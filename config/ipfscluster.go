@@ -38,7 +38,8 @@ func FromIPFSCluster(dir string, environment func(string) (string, bool)) (Taken
 		return TakenOver{}, fmt.Errorf("%s: expected a JSON object: %w", path, err)
 	}
 	if source, ok := file["source"]; ok {
-		return TakenOver{}, fmt.Errorf("%s: the settings are loaded from %s; save them as service.json in a copy of the directory, and use that copy", path, source)
+		return TakenOver{}, fmt.Errorf("%s: the settings are loaded from %s; "+
+			"save them as service.json in a copy of the directory, and use that copy", path, source)
 	}
 	if _, ok := file["cluster"]; !ok {
 		return TakenOver{}, fmt.Errorf(`%s: no "cluster" section, so this is not an IPFS Cluster configuration`, path)
@@ -332,7 +333,8 @@ type fileKey struct{ section, key string }
 // it changes what the peer does, and otherwise in one list per section.
 func (t *migration) noteDropped() {
 	for name, was := range droppedSettings {
-		if value, given := t.values[name]; given && string(value) != "null" && !sameJSON(value, was.defaultValue) && !sameJSON(value, `"`+was.defaultValue+`"`) {
+		value, given := t.values[name]
+		if given && string(value) != "null" && !sameJSON(value, was.defaultValue) && !sameJSON(value, `"`+was.defaultValue+`"`) {
 			t.notes = append(t.notes, was.note)
 			delete(t.keys, name)
 		}

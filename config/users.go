@@ -37,7 +37,8 @@ func parseUsersFile(text string) (users, error) {
 			return nil, fmt.Errorf("line %d: %w", entry.Line, err)
 		}
 		if strings.HasSuffix(entry.Text, ",") {
-			warning = ambiguity(fmt.Sprintf("line %d: the final comma is read as part of the password; remove it, or write %s if it belongs there", entry.Line, jsonUsers))
+			warning = ambiguity(fmt.Sprintf("line %d: the final comma is read as part of the password; "+
+				"remove it, or write %s if it belongs there", entry.Line, jsonUsers))
 		}
 	}
 	if len(found) == 0 {

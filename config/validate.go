@@ -204,8 +204,12 @@ func (l listener) orSecret() string {
 // httpListeners returns the listeners that need credentials. The read-only gateway is one only with
 // ipfs.gateway_auth.
 func (c Config) httpListeners() []listener {
-	apis := []listener{{key: "restapi.listen", addrs: c.RESTListen}, {key: "ipfsproxy.listen", addrs: c.ProxyListen}, {key: "pinsvc.listen", addrs: c.PinsvcListen},
-		{key: "restapi.libp2p_listen", addrs: c.RESTLibp2p, encrypts: true, secret: c.RESTSecret != ""}}
+	apis := []listener{
+		{key: "restapi.listen", addrs: c.RESTListen},
+		{key: "ipfsproxy.listen", addrs: c.ProxyListen},
+		{key: "pinsvc.listen", addrs: c.PinsvcListen},
+		{key: "restapi.libp2p_listen", addrs: c.RESTLibp2p, encrypts: true, secret: c.RESTSecret != ""},
+	}
 	if c.GatewayAuth {
 		apis = append(apis, listener{key: "ipfs.gateway_listen", addrs: c.IPFSGatewayListen})
 	}
@@ -222,7 +226,8 @@ func (c Config) Warnings() []string {
 			case !c.hasCredentials() && !l.secret:
 				out = append(out, fmt.Sprintf("%s: anyone who can reach %s can use this API: no credentials are configured", l.key, text))
 			case c.TLSCert != "" && !c.ServesTLS(l.key[:len(l.key)-len(".listen")]):
-				out = append(out, fmt.Sprintf("%s: passwords cross the network in plain text to %s; remove the API from http.tls_except", l.key, text))
+				out = append(out, fmt.Sprintf("%s: passwords cross the network in plain text to %s; remove the API from http.tls_except",
+					l.key, text))
 			case c.TLSCert == "" && !l.encrypts:
 				out = append(out, fmt.Sprintf("%s: passwords cross the network in plain text to %s; "+
 					"set http.tls_cert and http.tls_key, or use a reverse proxy with TLS", l.key, text))

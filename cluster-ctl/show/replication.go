@@ -32,7 +32,8 @@ func Repair(w io.Writer, r api.Repair) {
 	if r.BytesPerSecond > 0 {
 		limit = humanize.IBytes(r.BytesPerSecond) + "/s"
 	}
-	fmt.Fprintf(w, "leader %s | at most %d pins/s, %s | %s queued on the peers\n", Name(cmp.Or(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
+	fmt.Fprintf(w, "leader %s | at most %d pins/s, %s | %s queued on the peers\n",
+		Name(cmp.Or(r.LeaderName, r.Leader.String())), r.PinsPerSecond, limit, pins(r.QueuedPins))
 	for _, s := range r.Sources {
 		reason, known := repairReasons[s.Reason]
 		if !known { // from a newer version
@@ -130,7 +131,8 @@ func Rebalance(w io.Writer, r api.Rebalance) {
 		full := func(bytes uint64) string {
 			return fmt.Sprintf("%3.0f %%", 100*float64(bytes)/float64(max(p.CapacityBytes, 1)))
 		}
-		fmt.Fprintf(w, "%-20s | %s full, %s of %s", Name(cmp.Or(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
+		fmt.Fprintf(w, "%-20s | %s full, %s of %s",
+			Name(cmp.Or(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
 		if p.PlannedBytes != nil {
 			fmt.Fprintf(w, " | then %s", full(*p.PlannedBytes))
 		}
@@ -152,7 +154,8 @@ func PolicyDiff(w io.Writer, c api.PolicyChange) {
 		if asked.Pins == 1 {
 			stay, them = "stays", "it"
 		}
-		fmt.Fprintf(w, "    > %s%s with %s %s unchanged; --from %s includes %s\n", about, pins(asked.Pins), replicas(asked.ReplicationFactorMin, asked.ReplicationFactorMax),
+		fmt.Fprintf(w, "    > %s%s with %s %s unchanged; --from %s includes %s\n",
+			about, pins(asked.Pins), replicas(asked.ReplicationFactorMin, asked.ReplicationFactorMax),
 			stay, factors(asked.ReplicationFactorMin, asked.ReplicationFactorMax), them)
 	}
 	for _, p := range c.Peers {

@@ -36,7 +36,8 @@ func scrubColumns(s api.Scrub) []string {
 		out[0] += " until " + utc(*s.Next)
 	}
 	if s.State != api.ScrubWaiting && s.Began != nil {
-		out = append(out, fmt.Sprintf("%s of %s, %s of %s", humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), humanize.Comma(int64(s.Read.Pins)), pins(s.Held.Pins)))
+		out = append(out, fmt.Sprintf("%s of %s, %s of %s",
+			humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), humanize.Comma(int64(s.Read.Pins)), pins(s.Held.Pins)))
 	}
 	if s.SecondsLeft != nil {
 		out = append(out, "about "+shortDuration(*s.SecondsLeft)+" remaining")
@@ -46,7 +47,8 @@ func scrubColumns(s api.Scrub) []string {
 		if last.PinsLost > 0 {
 			found = humanize.Comma(int64(last.PinsLost)) + " incomplete"
 		}
-		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s", utc(last.Ended), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
+		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s",
+			utc(last.Ended), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
 	}
 	return out
 }
@@ -91,7 +93,8 @@ func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
 func Usage(w io.Writer, u api.Usage) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, a api.Amount, disk *uint64) {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, humanize.Comma(int64(a.Pins)), humanize.Comma(int64(a.Blocks)), humanize.IBytes(a.Bytes), cmp.Or(formatOptional(disk, humanize.IBytes), "-"))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, humanize.Comma(int64(a.Pins)), humanize.Comma(int64(a.Blocks)), humanize.IBytes(a.Bytes),
+			cmp.Or(formatOptional(disk, humanize.IBytes), "-"))
 	}
 	fmt.Fprintln(table, "PEER\tPINS\tBLOCKS\tSIZE\tON DISK")
 	for _, p := range u.Peers {

@@ -212,7 +212,8 @@ func Alert(w io.Writer, a api.Alert) {
 
 // Expired writes an alert in the format of ipfs-cluster-ctl, where alerts are expired metrics.
 func Expired(w io.Writer, a api.Alert) {
-	fmt.Fprintf(w, "%s: %s. Expired at: %s. Triggered at: %s\n", a.Peer, Name(a.Name), humanize.Time(time.Unix(0, a.Expire)), humanize.Time(a.TriggeredAt))
+	fmt.Fprintf(w, "%s: %s. Expired at: %s. Triggered at: %s\n",
+		a.Peer, Name(a.Name), humanize.Time(time.Unix(0, a.Expire)), humanize.Time(a.TriggeredAt))
 }
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -173,7 +173,8 @@ func (l *listing) bisect(ctx context.Context) (incomplete error) {
 		if at, ok := w.middle(p.Results); ok {
 			todo = append(todo, window{w.from, &at}, window{&at, w.to})
 		} else if n >= defaultPageSize || p.count() > n {
-			incomplete = cmp.Or(incomplete, fmt.Errorf("%d pins created at %s fill a page, and %w", n, p.Results[0].Created.Format(time.RFC3339Nano), errOneInstant))
+			incomplete = cmp.Or(incomplete, fmt.Errorf("%d pins created at %s fill a page, and %w",
+				n, p.Results[0].Created.Format(time.RFC3339Nano), errOneInstant))
 		}
 	}
 	return incomplete
