@@ -19,13 +19,13 @@ import (
 
 const adoptingParallel = 64
 
-// adopting has the pins that there are follow a policy, when an operator wishes it. The
-// policy stands in the log, and who follows in the pinset: so the next leader goes on where
-// the last one fell, and no pin changes twice. See docs/internals/decisions/rebalance.md.
+// defaultsSource applies a policy to the existing pins, during one leadership term. The policy is
+// in the log and the progress is in the pinset, so the next leader resumes the work and no pin
+// changes twice. See docs/internals/decisions/rebalance.md.
 type adopting struct {
 	c     policies
 	looks looks
-	order time.Time // when the one of the last look began
+	order time.Time // start time of the order last seen
 	again time.Time
 	pause time.Duration
 }
@@ -34,7 +34,7 @@ func newAdopting(c *Duties) *adopting {
 	return &adopting{c: policies{c}, looks: looks{ask: c.statuses.StatusOf}, pause: drainPause}
 }
 
-// Due is the pins that do not follow yet.
+// Due returns the pins that do not follow the policy yet.
 func (a *adopting) Due() *mover.Work {
 	order := a.c.state.Policy()
 	if !order.Since.Equal(a.order) {
@@ -84,22 +84,21 @@ func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *roun
 	}
 }
 
-// wanting says whether a pin has to change, or will when a peer is not in maintenance any
-// more. One that cannot be placed counts: it may be that peers are missing.
+// needsChange reports whether a pin must change now (due) or after a holder's maintenance (waits).
 func wanting(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
 	if _, changes := order.Adapt(pin); changes {
 		return true, false
 	}
 	decision, err := spread(order, consider, pin)
 	if err != nil || len(decision.Misplaced) == 0 {
-		return false, false // repair tells of the error
+		return false, false // repair reports the error
 	}
 	waits = slices.ContainsFunc(decision.Misplaced, func(id peer.ID) bool { return resting[id] })
 	return !waits, waits
 }
 
-// spread says where a pin should be whose replicas go by the policy. Those that have wishes
-// of their own are looked after by misplaced, and a tree of files stays where its peer is.
+// spread returns the placement of a pin under the policy's SpreadBy. It skips pins with their own
+// constraints, which constraintSource handles, and MFS roots, which stay on their peer.
 func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), pin api.Pin) (allocator.Decision, error) {
 	if pin.IsEverywhere() || pin.Places() || pin.IsFiles() || len(order.SpreadBy) == 0 {
 		return allocator.Decision{}, nil
@@ -108,15 +107,15 @@ func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, e
 	return consider(pin)
 }
 
-// tried notes how a look at all pins went. When all follow, it was the last.
+// finishRound schedules the next round, or ends the order if all pins follow the policy.
 func (a *adopting) tried(order api.PolicyOrder, round *round, failed int) {
 	due, waits := round.found()
 	switch {
 	case due == 0 && failed == 0 && waits == 0:
 		ctx, cancel := context.WithTimeout(context.Background(), drainRetry)
 		defer cancel()
-		if err := a.c.end(ctx, order, "all pins follow"); err != nil {
-			a.c.logger.Warn("the end of a change of defaults is not written yet", "err", err)
+		if err := a.c.end(ctx, order, "all pins follow the defaults"); err != nil {
+			a.c.logger.Warn("cannot record the end of the policy change; will retry", "err", err)
 		}
 		a.again = time.Now().Add(drainPause)
 	case due > 0 && failed == 0:
@@ -126,8 +125,7 @@ func (a *adopting) tried(order api.PolicyOrder, round *round, failed int) {
 	}
 }
 
-// move gives a pin the options of the policy, and then better spread holders, if there are
-// any.
+// move applies the policy's options to a pin and then moves it to better spread holders, if any.
 func (a *adopting) move(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
 	adapted := a.adapt(ctx, order, pin, spend)
 	if adapted != nil && !errors.Is(adapted, agreement.ErrNothingToDo) {
@@ -140,7 +138,7 @@ func (a *adopting) move(ctx context.Context, order api.PolicyOrder, pin api.Pin,
 	return err
 }
 
-// adapt gives a pin the options of the policy, and as many holders as these want.
+// adapt applies the policy's options to a pin and adjusts its number of holders.
 func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
 	next, changes := order.Adapt(pin)
 	if !changes {
@@ -148,7 +146,7 @@ func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin
 	}
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
-		var err error // some have to go, and it shall not be those that have it
+		var err error // some holders must go: keep those with a complete copy
 		if info, err = a.looks.at(ctx, pin, 0); err != nil {
 			return err
 		}
@@ -159,7 +157,7 @@ func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin
 			return nil, err
 		}
 		next, changes := order.Adapt(current)
-		if !exists || !changes || current.Revision != pin.Revision { // what is new is seen in the next round
+		if !exists || !changes || current.Revision != pin.Revision { // the next round sees the change
 			return nil, agreement.ErrNothingToDo
 		}
 		holders := current.Allocations
@@ -182,8 +180,7 @@ func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin
 	return err
 }
 
-// share gives a pin holders that are better spread beside those that it shall leave, and
-// returns it with these.
+// addHolders adds better spread holders to a pin. It returns the pin and the holders to release.
 func (a *adopting) share(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var leaving []peer.ID
@@ -199,7 +196,7 @@ func (a *adopting) share(ctx context.Context, order api.PolicyOrder, id api.Cid,
 		if err != nil {
 			return nil, err
 		}
-		if leaving = decision.Misplaced; len(leaving) == 0 || len(decision.Added) == 0 { // or they have it already
+		if leaving = decision.Misplaced; len(leaving) == 0 || len(decision.Added) == 0 { // or they were added earlier
 			return nil, agreement.ErrNothingToDo
 		}
 		pin.Allocations = decision.Allocations

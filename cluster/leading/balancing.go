@@ -19,36 +19,35 @@ import (
 
 const (
 	balanceParallel = 64
-	// balanceLook is how many pins move before it is looked anew how full the peers are.
+	// movesPerRound is how many pins move before the peers' usage is read again.
 	balanceLook = 4096
-	// balanceTries is how often nothing could move before a rebalance ends.
+	// maxIdleRounds is how many consecutive rounds without a move end a rebalance.
 	balanceTries = 5
-	// calm is added to the live copies of pins that are in no danger: all others go first.
+	// LowPriority is added to mover.Task.Live for pins that are not at risk, so that they move last.
 	calm = 1000
-	// autoPause is between two looks whether a rebalance is due by itself, and autoRest is
-	// how long after the last one none is.
+	// autoInterval is how often the need for an automatic rebalance is checked. None starts within
+	// autoCooldown of the end of the last one.
 	autoPause, autoRest = 5 * time.Minute, time.Hour
 )
 
-// balancing makes the peers equally full when an operator, or his settings, wish it. What
-// each peer that is too full shall keep stands in the log, and who holds what in the
-// pinset: so the next leader goes on where the last one fell, and no pin moves twice. See
-// docs/internals/decisions/rebalance.md.
+// source carries out a rebalance during one leadership term. The target of each overfull peer is in
+// the log and the allocations are in the pinset, so the next leader resumes the work and no pin
+// moves twice.
 type balancing struct {
 	c     rebalancer
 	looks looks
-	order time.Time // when the one of the last look began
+	order time.Time // start time of the order last seen
 	again time.Time
 	pause time.Duration
-	tries int  // in a row in which nothing could move
-	waits bool // for a peer that is too full, and cannot give now
+	tries int  // consecutive rounds without a move
+	waits bool // an overfull peer cannot give up pins now
 }
 
 func newBalancing(c *Duties) *balancing {
 	return &balancing{c: rebalancer{c}, looks: looks{ask: c.statuses.StatusOf}, pause: drainPause}
 }
 
-// Due is the pins of peers that are too full.
+// Due returns the pins to move off overfull peers.
 func (b *balancing) Due() *mover.Work {
 	order := b.c.state.Rebalance()
 	if !order.Since.Equal(b.order) {
@@ -70,7 +69,7 @@ func (b *balancing) Due() *mover.Work {
 	for _, share := range order.Shares {
 		balance.balance.GivesOnly(share.Peer)
 	}
-	return &mover.Work{Why: "peers that are too full", AtOnce: balanceParallel, Totals: &b.c.balanced,
+	return &mover.Work{Why: "overfull peers", AtOnce: balanceParallel, Totals: &b.c.balanced,
 		Stands: func() bool {
 			now := b.c.state.Rebalance()
 			return now.Running() && now.Since.Equal(order.Since) && !b.c.peers.Paused()
@@ -95,37 +94,37 @@ func (b *balancing) Due() *mover.Work {
 		Done: func(failed int) { b.tried(order, found, failed, b.c.balanced.Picture().Moved > moved) }}
 }
 
-// begin begins a rebalance by itself if the settings want that, and one is due.
+// autoStart returns work that starts a rebalance, if the imbalance exceeds Threshold.
 func (b *balancing) begin(last api.RebalanceOrder) *mover.Work {
 	if b.c.cfg.RebalanceAbove == 0 || b.c.peers.Now().Sub(last.Ended) < autoRest ||
 		allocator.NewBalance(b.c.pins.Peers(nil)).Imbalance() <= b.c.cfg.RebalanceAbove {
 		return nil
 	}
-	return &mover.Work{Why: "a rebalance that is due", AtOnce: 1, Totals: &mover.Totals{}, Stands: func() bool { return true }, Done: func(int) {},
+	return &mover.Work{Why: "automatic rebalance", AtOnce: 1, Totals: &mover.Totals{}, Stands: func() bool { return true }, Done: func(int) {},
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] {
 			if out, err := b.c.Rebalance(ctx, api.RebalanceRequest{Begin: true}); err != nil {
-				b.c.logger.Warn("rebalance not begun", "err", err)
+				b.c.logger.Warn("cannot start automatic rebalance", "err", err)
 			} else if out.Note != "" {
-				b.c.logger.Info("no rebalance", "why", out.Note)
+				b.c.logger.Info("automatic rebalance skipped", "why", out.Note)
 			}
 			return func(func(mover.Task, error) bool) {}
 		}}
 }
 
-// tasks are the next pins that move.
+// tasks returns the pins to move in the next round.
 func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance *sharedBalance) ([]mover.Task, error) {
 	var tasks []mover.Task
 	var failed error
 	left, waits := uint64(0), ""
 	for _, share := range order.Shares {
 		if !b.c.peers.Rests(share.Peer).Until.IsZero() || b.c.peers.Draining(share.Peer) {
-			waits = b.c.peers.Called(share.Peer) + " is in maintenance, or is being drained"
+			waits = b.c.peers.Called(share.Peer) + " is in maintenance or is being drained"
 			continue
 		}
 		s, err := b.c.take(ctx, share.Peer, order)
 		if err != nil {
-			failed = err // others may give meanwhile
-			waits = b.c.peers.Called(share.Peer) + " does not say what it has: " + err.Error()
+			failed = err // continue with the other peers
+			waits = b.c.peers.Called(share.Peer) + " did not list its pins: " + err.Error()
 			continue
 		}
 		balance.holds(share.Peer, s.total)
@@ -142,7 +141,7 @@ func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance
 		size += task.Bytes
 	}
 	pins := uint64(len(tasks))
-	if size > 0 && size < left { // the rest is of such pins, too
+	if size > 0 && size < left { // extrapolate from the mean size of these pins
 		pins = uint64(float64(pins) * float64(left) / float64(size))
 	}
 	b.waits = waits != ""
@@ -150,19 +149,19 @@ func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance
 	return tasks, failed
 }
 
-// tried notes how a look went: whether pins were found, and whether some could move. When
-// there are none left, or none finds a place, the rebalance ends.
+// finishRound schedules the next round. It ends the rebalance if no pin is left to move or none can be
+// placed.
 func (b *balancing) tried(order api.RebalanceOrder, found, failed int, moved bool) {
 	switch {
 	case found == 0 && failed == 0 && !b.waits:
-		b.end(order, "the peers are equally full")
+		b.end(order, "the peers are balanced")
 	case moved:
 		b.again, b.pause, b.tries = time.Now().Add(drainPause), drainPause, 0
 	case b.waits:
 		b.again = time.Now().Add(drainRetry)
 	default:
 		if b.tries++; b.tries >= balanceTries {
-			b.end(order, "the other pins find no emptier peer")
+			b.end(order, "no emptier peer can take the remaining pins")
 			return
 		}
 		b.again, b.pause = time.Now().Add(b.pause), min(4*b.pause, drainRetryMost)
@@ -174,12 +173,12 @@ func (b *balancing) end(order api.RebalanceOrder, why string) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainRetry)
 	defer cancel()
 	if err := b.c.end(ctx, order, why); err != nil {
-		b.c.logger.Warn("the end of a rebalance is not written yet", "err", err)
+		b.c.logger.Warn("cannot record the end of the rebalance; will retry", "err", err)
 	}
 }
 
-// share gives a pin another holder beside the one that is too full, unless it has one
-// already, and returns it with the holder that it shall leave.
+// addHolder allocates a pin to an emptier peer, unless that was done earlier. It returns the pin
+// and the overfull holder to release.
 func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance *sharedBalance, task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var from peer.ID
@@ -193,7 +192,7 @@ func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance
 			return nil, agreement.ErrNothingToDo
 		}
 		if current, from = pin, giver; len(pin.Allocations) > pin.ReplicationFactorMax {
-			return nil, agreement.ErrNothingToDo // it is on its way
+			return nil, agreement.ErrNothingToDo // the move is already in progress
 		}
 		to, found := balance.give(wishesOf(pin), from, task.Bytes)
 		if !found {
@@ -212,7 +211,7 @@ func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance
 	return current, []peer.ID{from}, nil
 }
 
-// sharedBalance is a balance for several moves at once.
+// lockedBalance is an allocator.Balance that is safe for concurrent use.
 type sharedBalance struct {
 	mu      sync.Mutex
 	balance *allocator.Balance
@@ -230,7 +229,7 @@ func (s *sharedBalance) holds(id peer.ID, bytes uint64) {
 	s.balance.Holds(id, bytes)
 }
 
-// balances are what this peer knows, while it leads, of a rebalance.
+// progress is the remaining work as of the last round. pins and bytes are nil before the first.
 type balances struct {
 	mu          sync.Mutex
 	pins, bytes *uint64
@@ -243,7 +242,6 @@ func (b *balances) note(pins, bytes *uint64, waits string) {
 	b.pins, b.bytes, b.waits = pins, bytes, waits
 }
 
-// left is what the last look found; nil: there was none.
 func (b *balances) left() (pins, bytes *uint64, waits string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
-// copied says of tasks whether a living peer has all of the pin, and leaves out those
-// with which nothing can be done now.
+// withStatus fills in Copied and Bytes of each task, and drops the tasks that cannot make progress.
 func (r *repair) copied(lost losses, tasks func(context.Context) iter.Seq2[mover.Task, error]) func(context.Context) iter.Seq2[mover.Task, error] {
 	return func(ctx context.Context) iter.Seq2[mover.Task, error] {
 		return func(yield func(mover.Task, error) bool) {
@@ -43,7 +42,7 @@ func (r *repair) copied(lost losses, tasks func(context.Context) iter.Seq2[mover
 	}
 }
 
-// lookAt notes which pins a holder has whole that is not lost.
+// markCopied sets Copied on the tasks whose pin is complete on a holder that is not lost.
 func (r *repair) lookAt(ctx context.Context, lost losses, tasks []mover.Task) {
 	var pins []api.Pin
 	var of []*mover.Task
@@ -61,8 +60,9 @@ func (r *repair) lookAt(ctx context.Context, lost losses, tasks []mover.Task) {
 	}
 }
 
-// spared says whether lost holders of a pin can be forgotten: others have as many
-// replicas as there shall be, or one and the lost holder was removed, or that had nothing.
+// canDropLost reports whether a lost holder can be removed from a pin: the live holders reach the
+// maximum and one is complete; or one is complete and the lost peer was removed; or the lost peer
+// had no unique data.
 func (l losses) spared(task mover.Task) bool {
 	return task.Copied && task.Live >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
 		loss, lost := l[id]
@@ -70,7 +70,7 @@ func (l losses) spared(task mover.Task) bool {
 	})
 }
 
-// wants says whether a pin has too few living holders, or could have more.
+// needsReplicas reports whether a pin is below its minimum, or below its maximum with a peer available.
 func wants(task mover.Task, candidates []allocator.Candidate) bool {
 	return task.Live < task.Pin.ReplicationFactorMin || task.Live < task.Pin.ReplicationFactorMax &&
 		slices.ContainsFunc(candidates, func(o allocator.Candidate) bool { return o.Usable && !o.Resting && !task.Pin.AllocatedTo(o.ID) })

@@ -17,17 +17,16 @@ import (
 
 const doubtParallel = 8
 
-// doubts is the part of a leader that goes by what peers could not show.
 type doubts struct{ *Duties }
 
-// Proofs has other peers show what they say they have.
+// Proofs challenges a holder to prove that it stores a pin.
 type Proofs interface {
 	Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool
 }
 
-// doubting gives another holder to pins of which one says that it has them, and could not
-// show it. That one stays beside the others until all of these have shown the pin: a doubt
-// may be wrong. See docs/internals/decisions/storage-proofs.md.
+// unprovenSource adds a holder to pins with a replica that failed a storage proof. The suspect
+// holder keeps the pin until all others have proved theirs, because the failure may be spurious.
+// See docs/internals/decisions/storage-proofs.md.
 type doubting struct {
 	c     doubts
 	looks looks
@@ -38,8 +37,8 @@ func newDoubting(c *Duties) *doubting {
 	return &doubting{c: doubts{c}, looks: looks{ask: c.statuses.StatusOf}}
 }
 
-// Due is the pins with a doubted copy for which others would be chosen by now if its
-// holder were lost. A few at most are doubted at a time.
+// Due returns the pins with an unproven replica whose grace period, the same as for a lost holder,
+// has ended. There are few such replicas at any time.
 func (d *doubting) Due() *mover.Work {
 	if time.Now().Before(d.again) {
 		return nil
@@ -55,7 +54,7 @@ func (d *doubting) Due() *mover.Work {
 	if len(tasks) == 0 {
 		return nil
 	}
-	return &mover.Work{Why: "copies that were not shown", Stands: func() bool { return true }, Move: d.move, AtOnce: doubtParallel, Totals: &d.c.unproven,
+	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true }, Move: d.move, AtOnce: doubtParallel, Totals: &d.c.unproven,
 		Tasks: func(context.Context) iter.Seq2[mover.Task, error] {
 			return func(yield func(mover.Task, error) bool) {
 				for _, task := range tasks {
@@ -68,11 +67,11 @@ func (d *doubting) Due() *mover.Work {
 		Done: func(int) { d.again = time.Now().Add(repairRetry) }}
 }
 
-// waits is for as long as nothing moves because of a doubt.
+// untilMaintenanceEnds is the delay of a repair that a maintenance blocks.
 const waits = time.Duration(1<<63 - 1)
 
-// doubted returns the pin of a doubt, undefined if its holder has not to have it any more,
-// and for how long it waits for the usual patience of repair.
+// unprovenPin returns the pin of an unproven replica and the delay until its repair. The pin is
+// undefined if it is no longer allocated to that peer.
 func (c doubts) doubted(d api.Doubt) (pin api.Pin, wait time.Duration, err error) {
 	pin, exists, err := c.state.Get(d.Cid.Cid)
 	switch {
@@ -88,7 +87,7 @@ func (c doubts) doubted(d api.Doubt) (pin api.Pin, wait time.Duration, err error
 	return pin, max(0, c.cfg.BelowMaxGrace-c.wall().Sub(d.Since)), nil
 }
 
-// credible counts the copies of a pin that are on live peers and not doubted.
+// trustedCopies counts the holders of a pin that are neither lost nor unproven.
 func (c doubts) credible(pin api.Pin) int {
 	lost, doubted := c.lostHolders(), c.peers.Doubted(pin.Cid, pin.Allocations)
 	return len(slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
@@ -96,8 +95,8 @@ func (c doubts) credible(pin api.Pin) int {
 	}))
 }
 
-// questioned says whether a holder of a pin is said not to have it, be it by one peer, or this
-// one has not found out yet.
+// underChallenge reports whether any peer has reported a failed proof for a replica of the pin, or
+// the leader is still verifying such a report.
 func (c doubts) questioned(pin api.Pin) bool {
 	for _, said := range c.peers.Accused() {
 		if slices.ContainsFunc(said, func(d api.Doubt) bool { return d.Cid.Equals(pin.Cid.Cid) && pin.AllocatedTo(d.Peer) }) {
@@ -107,8 +106,7 @@ func (c doubts) questioned(pin api.Pin) bool {
 	return c.peers.Suspected(pin.Cid, pin.Allocations)
 }
 
-// move gives a pin another holder, or, when there are enough, takes it from the one that is
-// doubted.
+// move adds a holder to a pin or, if it has enough, releases the unproven ones.
 func (d *doubting) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	var current api.Pin
 	result, err := d.c.pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
@@ -130,8 +128,8 @@ func (d *doubting) move(ctx context.Context, task mover.Task, spend func(uint64)
 	return d.release(ctx, current)
 }
 
-// release takes a pin from those that are doubted when all others that it shall have are
-// whole, and have shown it. Where there are not so many, nobody goes.
+// release removes the unproven holders of a pin once its maximum number of other holders have
+// complete copies and have proved them.
 func (d *doubting) release(ctx context.Context, pin api.Pin) error {
 	doubted := d.c.peers.Doubted(pin.Cid, pin.Allocations)
 	others := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(doubted, id) })
@@ -153,8 +151,7 @@ func (d *doubting) release(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// told says of the copies that are doubted what is done about it, and how many there
-// are.
+// UnprovenStatus counts the unproven replicas and describes what is done about the first few.
 func (c doubts) told() (pins uint64, text []string) {
 	for _, doubt := range c.peers.OwnDoubts() {
 		pin, wait, err := c.doubted(doubt)
@@ -162,22 +159,22 @@ func (c doubts) told() (pins uint64, text []string) {
 			continue
 		}
 		if pins++; len(text) < problemsKept {
-			text = append(text, fmt.Sprintf("%s has not shown that it has %s since %s; %s", c.peers.Called(doubt.Peer), pin.Cid,
+			text = append(text, fmt.Sprintf("%s has failed storage proofs for %s since %s; %s", c.peers.Called(doubt.Peer), pin.Cid,
 				doubt.Since.UTC().Format(time.RFC3339), c.remedy(pin, wait)))
 		}
 	}
 	return pins, text
 }
 
-// remedy says what becomes of a pin with a doubted copy.
+// remedy describes the next step for a pin with an unproven replica.
 func (c doubts) remedy(pin api.Pin, wait time.Duration) string {
 	switch {
 	case wait == waits:
-		return "nothing moves before the end of a maintenance"
+		return "repair waits for maintenance to end"
 	case wait > 0:
-		return fmt.Sprintf("it has its minimum without that, and another copy is made in %s", wait.Round(time.Second))
+		return fmt.Sprintf("the pin still has its minimum replicas, and another copy will be made in %s", wait.Round(time.Second))
 	case c.credible(pin) < pin.ReplicationFactorMax:
-		return "another copy is made as soon as a peer can take it"
+		return "another copy will be made as soon as a peer can take it"
 	}
 	return "another copy is being made"
 }

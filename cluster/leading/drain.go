@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Drain tells how far a peer is whose pins go to others, and begins or cancels
-// that if the request says so. Errors: no_leader; not_found; conflict, if the peer
-// cannot be spared; unsupported, while the cluster has peers of an earlier version.
+// Drain returns the progress of a peer's drain, after starting or cancelling it if req says so.
+// Errors: no_leader; not_found; conflict, if the cluster cannot do without the peer; unsupported,
+// while the cluster has peers of an earlier version.
 func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	spares := c.seats.Spares(req.Peer)
 	if code := api.CodeOf(spares); code == api.CodeNoLeader || code == api.CodeNotFound {
@@ -24,10 +24,10 @@ func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, er
 	}
 	switch now := c.peers.Draining(req.Peer); {
 	case req.Begin && req.Cancel:
-		return api.Drain{}, api.Errorf(api.CodeInvalid, "a drain cannot be begun and cancelled at once")
+		return api.Drain{}, api.Errorf(api.CodeInvalid, "cannot start and cancel a drain in one request")
 	case req.Begin && !now:
 		if spares != nil {
-			return api.Drain{}, api.Errorf(api.CodeConflict, "%s would be drained to be removed, and that cannot be: %w", req.Peer, spares)
+			return api.Drain{}, api.Errorf(api.CodeConflict, "cannot drain %s because it could not be removed afterwards: %w", req.Peer, spares)
 		}
 		if err := c.placeless(ctx, req.Peer); err != nil {
 			return api.Drain{}, err
@@ -37,17 +37,17 @@ func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, er
 		if _, err := c.agreement.Propose(ctx, state.SetDrainingCommand{ID: req.Peer, Draining: req.Begin}); err != nil {
 			return api.Drain{}, err
 		}
-		c.logger.Info("drain of a peer", "peer", req.Peer, "name", c.peers.NameOf(req.Peer), "begun", req.Begin)
+		c.logger.Info("peer drain changed", "peer", req.Peer, "name", c.peers.NameOf(req.Peer), "begun", req.Begin)
 	}
 	out, sharedAt := c.drains.of(req.Peer, c.peers.Draining(req.Peer), c.state.Stats().Peers[req.Peer])
 	out.Done = out.Done && c.stillShared(sharedAt)
 	if out.Draining && !slices.Contains(c.drainable(), req.Peer) {
-		out.Problems = []api.DrainProblem{{Error: "it waits for the end of a maintenance; 'cluster-ctl maintenance status' shows which"}}
+		out.Problems = []api.DrainProblem{{Error: "waiting for maintenance to end; see 'cluster-ctl maintenance status'"}}
 	}
 	return out, nil
 }
 
-// drainable are the peers that are drained now: none that is in maintenance.
+// activePeers returns the draining peers that no maintenance blocks.
 func (c *Duties) drainable() []peer.ID {
 	if c.peers.Paused() {
 		return nil
@@ -55,8 +55,8 @@ func (c *Duties) drainable() []peer.ID {
 	return slices.DeleteFunc(c.peers.Drained(), func(id peer.ID) bool { return !c.peers.Rests(id).Until.IsZero() })
 }
 
-// stillShared says whether no pin for every peer was made since others had all of
-// them, at an index.
+// noEverywherePinSince reports whether no everywhere pin was written after a log index. It is false
+// for index 0.
 func (c *Duties) stillShared(index uint64) bool {
 	if index == 0 {
 		return false
@@ -68,10 +68,9 @@ func (c *Duties) stillShared(index uint64) bool {
 	})
 }
 
-// placeless refuses to drain a peer whose pins the others could not hold as often
-// as they must.
+// checkPlacement returns an error if the other peers cannot give every pin of id its minimum replicas.
 func (c *Duties) placeless(ctx context.Context, id peer.ID) error {
-	var able, live []peer.ID // of the others: who can get replicas, and who has those that it holds
+	var able, live []peer.ID // other peers that can take new replicas, and those that can serve their current ones
 	candidates, _ := c.pins.Look(nil)
 	for _, candidate := range candidates {
 		if candidate.ID == id || candidate.Leaving {
@@ -85,7 +84,7 @@ func (c *Duties) placeless(ctx context.Context, id peer.ID) error {
 		}
 	}
 	if len(able) == 0 {
-		return api.Errorf(api.CodeConflict, "no other peer can take the pins of %s now; 'cluster-ctl peers ls' shows why. Add peers first", id)
+		return api.Errorf(api.CodeConflict, "no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
 	var some []string
 	homeless := 0
@@ -112,7 +111,8 @@ func (c *Duties) placeless(ctx context.Context, id peer.ID) error {
 	if homeless == 0 {
 		return nil
 	}
-	return api.Errorf(api.CodeConflict, "without %s %d pins would have fewer replicas than their minimum, for only %d other peers can take them: %s%s. Add peers, or pin these with a lower --replication-min",
+	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, because only %d other peers can take them: "+
+		"%s%s. Add peers, or pin these again with a lower --replication-min",
 		id, homeless, len(able), strings.Join(some, ", "), more(homeless-len(some)))
 }
 
@@ -123,14 +123,14 @@ func more(n int) string {
 	return fmt.Sprintf(" and %d more", n)
 }
 
-// DrainStats tell how the peers that are being drained get rid of their pins.
+// DrainStats summarizes the drains in progress.
 type DrainStats struct {
 	Peers         int
 	PinsLeft      uint64
-	Moved, Failed uint64 // by this peer, since its start; attempts that failed
+	Moved, Failed uint64 // pins moved and failed attempts, since this peer started
 }
 
-// Drains returns a picture of now.
+// Drains returns the current drain statistics.
 func (c *Duties) Drains() DrainStats {
 	totals := c.drains.totals.Picture()
 	out := DrainStats{Moved: totals.Moved, Failed: totals.Failed}
@@ -142,10 +142,10 @@ func (c *Duties) Drains() DrainStats {
 	return out
 }
 
-// problemsKept is how many pins are named that could not be moved.
+// MaxExamples is how many pins or peers a message or status lists by name.
 const problemsKept = 5
 
-// drains are what this peer knows, while it leads, of those that are drained.
+// progress is the leader's in-memory state of each draining peer.
 type drains struct {
 	totals mover.Totals
 
@@ -154,21 +154,20 @@ type drains struct {
 }
 
 type drainState struct {
-	// sharedAt is the index of a pinset of which others have all that the peer has,
-	// the pins for every peer, too; 0: there is none yet.
+	// copiedAt is a log index at which other peers had all of this peer's pins, including the
+	// everywhere pins, or 0.
 	sharedAt uint64
-	// kept is how many pins moved away from the peer, which others do not have yet.
+	// retained counts the pins reallocated away from the peer that their new holders still lack.
 	kept uint64
-	// found are problems of this try, problems those of the last.
+	// found holds the problems of the current round, problems those of the previous one.
 	found, problems []api.DrainProblem
-	// waiting are some of the pins that others have been fetching for a while.
+	// waiting lists some pins whose new holders are slow to fetch them.
 	waiting []api.DrainProblem
 }
 
-// forget is called when the term ends.
 func (d *drains) forget() { d.keep(nil) }
 
-// keep forgets all peers but some.
+// retain drops the state of all peers except ids, and creates it for new ones.
 func (d *drains) keep(ids []peer.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -181,7 +180,7 @@ func (d *drains) keep(ids []peer.ID) {
 	}
 }
 
-// update changes what is known of some peers.
+// update calls change, with the lock held, on the state of each of ids.
 func (d *drains) update(ids []peer.ID, change func(*drainState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -192,7 +191,7 @@ func (d *drains) update(ids []peer.ID, change func(*drainState)) {
 	}
 }
 
-// wait notes why a pin is still on its way.
+// noteWaiting records why a pin's move is still in progress.
 func (s *drainState) wait(pin api.Pin, why string) {
 	s.waiting = without(s.waiting, pin.Cid)
 	if len(s.waiting) < problemsKept {
@@ -200,7 +199,7 @@ func (s *drainState) wait(pin api.Pin, why string) {
 	}
 }
 
-// tried notes that a pin is on its way no more.
+// noteFinished records that an attempt to move a pin has ended.
 func (s *drainState) tried(pin api.Pin, moved bool) {
 	s.waiting = without(s.waiting, pin.Cid)
 	if moved {
@@ -212,8 +211,8 @@ func without(problems []api.DrainProblem, c api.Cid) []api.DrainProblem {
 	return slices.DeleteFunc(problems, func(p api.DrainProblem) bool { return p.Cid == c })
 }
 
-// of tells how far a peer is that has so many pins left. It is done if the pins for
-// every peer are still those of the index.
+// status returns the progress of a peer that is still allocated left pins. Done holds only if no
+// everywhere pin was written after copiedAt.
 func (d *drains) of(id peer.ID, draining bool, left uint64) (out api.Drain, sharedAt uint64) {
 	out = api.Drain{Peer: id, Draining: draining}
 	if !draining {

@@ -17,36 +17,33 @@ import (
 )
 
 const (
-	// drainParallel is how many pins are on their way from drained peers at a time.
-	// So many have a copy too many when a drain is cancelled.
+	// maxParallel limits the concurrent moves, and so the pins left over-replicated by a cancelled drain.
 	drainParallel  = 512
-	drainPause     = time.Second      // between two tries
-	drainRetry     = 15 * time.Second // after one in which some pins did not move; doubled each time
+	drainPause     = time.Second      // between two rounds
+	drainRetry     = 15 * time.Second // after a round with failures; the backoff starts here
 	drainRetryMost = 2 * time.Minute
-	keptPause      = 2 * time.Second // before a drained peer is asked again what it has, at least
-	drainTold      = 2 * time.Second // a pin that is on its way for longer is named to who asks
+	keptPause      = 2 * time.Second // minimum delay before a draining peer's pins are listed again
+	drainTold      = 2 * time.Second // a move that takes longer is listed in the status
 )
 
-// draining gives the pins of drained peers to others, in one term of leadership.
-// Each stays where it is until the others have it whole, so that there are never
-// fewer copies than before (INV-DRAIN). See docs/internals/decisions/repair.md.
+// source moves pins off the draining peers during one leadership term. A peer keeps a pin until the
+// other holders have complete copies, so the number of copies never drops (INV-DRAIN).
 type draining struct {
 	c     *Duties
 	looks looks
-	ids   []peer.ID // that are being drained
+	ids   []peer.ID // the draining peers
 	again time.Time
 	pause time.Duration
 	kept  map[peer.ID]*kept
-	// sharedAt is the index of a pinset of which others have every pin for all peers,
-	// too; 0: there is none yet.
+	// copiedAt is a log index at which other peers had all everywhere pins, or 0.
 	sharedAt uint64
 }
 
 func newDraining(c *Duties) *draining { return &draining{c: c, looks: looks{ask: c.statuses.StatusOf}} }
 
-// Due is the pins of drained peers. When these are gone it is those for every
-// peer, and those that a drained peer keeps though they moved away from it: nothing
-// has to move, but somebody else must have them before the peer can go.
+// Due returns the pins allocated to draining peers. Once there are none, it checks the everywhere
+// pins and the retained pins: these need no reallocation, but other peers must have them before a
+// draining peer can be removed.
 func (d *draining) Due() *mover.Work {
 	ids := d.c.drainable()
 	if !slices.Equal(ids, d.ids) {
@@ -58,7 +55,7 @@ func (d *draining) Due() *mover.Work {
 	}
 	pins := d.c.state.Stats().Peers
 	holding := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return pins[id] == 0 })
-	work := &mover.Work{Why: "drained peers", Stands: func() bool { return slices.Equal(d.c.drainable(), ids) },
+	work := &mover.Work{Why: "draining peers", Stands: func() bool { return slices.Equal(d.c.drainable(), ids) },
 		Move: d.move, AtOnce: drainParallel, Totals: &d.c.drains.totals}
 	if len(holding) > 0 {
 		work.Tasks = mover.FewestFirst(d.c.held(holding), func(pin api.Pin) (int, bool) {
@@ -95,15 +92,15 @@ func (d *draining) Due() *mover.Work {
 	return work
 }
 
-// tried notes how a try went, and when the next is. If it went well, others have
-// all pins for every peer of the pinset at an index; 0: it was not about them.
+// finishRound records the result of a round and schedules the next. copiedAt is the log index at
+// which the round checked the everywhere pins, or 0 if it did not.
 func (d *draining) tried(ids []peer.ID, failed int, sharedAt uint64) {
 	if failed > 0 {
 		sharedAt = 0
 	}
 	d.c.drains.update(ids, func(s *drainState) {
 		s.problems, s.found, s.sharedAt = s.found, nil, sharedAt
-		if len(s.problems) > 0 { // that of one peer holds up no other
+		if len(s.problems) > 0 { // a problem blocks only the drain of its own peer
 			s.sharedAt = 0
 		}
 	})
@@ -115,7 +112,7 @@ func (d *draining) tried(ids []peer.ID, failed int, sharedAt uint64) {
 	d.pause = min(2*d.pause, drainRetryMost)
 }
 
-// unshared lists the pins for every peer that the others do not have yet.
+// uncopied lists the everywhere pins that the other peers do not have yet.
 func (d *draining) unshared(ctx context.Context) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
 		for page, err := range d.c.pages(ctx, api.PinFilter{Peer: d.ids[0]}) {
@@ -134,8 +131,7 @@ func (d *draining) unshared(ctx context.Context) iter.Seq2[mover.Task, error] {
 	}
 }
 
-// move gives a pin to others, waits until they have it, and takes it from the
-// peers that are drained.
+// move allocates a pin to other peers, waits until they have it, and releases the draining holders.
 func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)) (err error) {
 	defer func() {
 		moved := err == nil || errors.Is(err, agreement.ErrNothingToDo)
@@ -148,7 +144,7 @@ func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)
 		if err != nil {
 			return d.problem(task.Pin, err)
 		}
-		info, err := d.looks.at(ctx, pin, time.Since(begun)/4) // large ones take long
+		info, err := d.looks.at(ctx, pin, time.Since(begun)/4) // poll less often for large pins
 		if err != nil {
 			return err
 		}
@@ -170,7 +166,7 @@ func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)
 	}
 }
 
-// noteEmpty records the drained peers that have no block of a pin, with the time of the pin's last
+// noteEmpty records the draining peers that have no block of a pin, with the time of the pin's last
 // request. Call it before the pin gets new holders: that queues it again on every holder, and the
 // status of a queued pin does not say whether the peer has its blocks.
 func (d *draining) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
@@ -194,7 +190,7 @@ func withEmpty(info api.GlobalPinInfo, pin api.Pin, empty map[peer.ID]time.Time)
 	return info
 }
 
-// problem remembers why a pin stays, if it does.
+// recordProblem records err as the reason why a pin did not move, and returns it.
 func (d *draining) problem(pin api.Pin, err error) error {
 	if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
 		d.c.drains.update(d.holding(pin), func(s *drainState) {
@@ -206,14 +202,13 @@ func (d *draining) problem(pin api.Pin, err error) error {
 	return err
 }
 
-// holding are the drained peers that hold a pin.
+// holding returns the draining peers that a pin is allocated to.
 func (d *draining) holding(pin api.Pin) []peer.ID {
 	return slices.DeleteFunc(slices.Clone(d.ids), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 }
 
-// share gives a pin further holders in place of those that are drained, as far as
-// there are any, and returns it as it is then. agreement.ErrNothingToDo: no drained
-// peer holds it any more.
+// addHolders adds replacements for the draining holders, as far as peers are available, and returns
+// the updated pin. It returns agreement.ErrNothingToDo if no draining peer holds the pin.
 func (d *draining) share(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, error) {
 	var current api.Pin
 	result, err := d.c.pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {
@@ -241,10 +236,10 @@ func (d *draining) share(ctx context.Context, pin api.Pin, spend func(uint64)) (
 	return current, nil
 }
 
-var errChanged = errors.New("the pin has changed")
+var errChanged = errors.New("pin changed concurrently")
 
-// release takes a pin that others have whole from the peers that are drained.
-// errChanged: it is not the pin any more that was looked at.
+// release removes the draining peers from a pin that the other holders have. It returns
+// relocate.ErrChanged if the pin has a newer revision.
 func (d *draining) release(ctx context.Context, pin api.Pin) error {
 	_, err := d.c.pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
 		current, _, err := d.c.state.Get(pin.Cid.Cid)
@@ -254,30 +249,30 @@ func (d *draining) release(ctx context.Context, pin api.Pin) error {
 		if current.Revision != pin.Revision {
 			return nil, errChanged
 		}
-		// Who began to be drained after the look was one of those that have it.
+		// Keep a peer whose drain started after the status check: it was counted as a remaining copy.
 		current.Allocations = slices.DeleteFunc(slices.Clone(current.Allocations), func(id peer.ID) bool {
 			return slices.Contains(d.ids, id) && d.c.peers.Draining(id)
 		})
 		if len(current.Allocations) == len(pin.Allocations) {
-			return nil, agreement.ErrNothingToDo // it was cancelled
+			return nil, agreement.ErrNothingToDo // the drain was cancelled
 		}
 		return state.PinCommand{Pin: current, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: d.c.wall()}, nil
 	})
 	return err
 }
 
-// verdict says whether peers that are drained may give up a pin.
+// Verdict says whether the leaving holders of a pin may be released.
 type verdict int
 
 const (
 	underWay verdict = iota
-	copied           // the others have it
-	stuck            // they will not have it soon
+	copied           // the other holders have the pin
+	stuck            // the other holders will not have it soon
 )
 
-// compare looks at who has a pin. A peer that is away for a short time could soon
-// hold it, and is waited for: else a drain during a restart would leave fewer
-// copies than there can be.
+// compare decides whether the draining holders of a pin may be released. It waits for a briefly
+// absent peer that could hold the pin; otherwise a drain during a restart would leave fewer copies
+// than the cluster can keep.
 func (d *draining) compare(pin api.Pin, info api.GlobalPinInfo) (verdict, string) {
 	var others, leaving []api.PinInfoShort
 	away := 0
@@ -297,13 +292,16 @@ func (d *draining) compare(pin api.Pin, info api.GlobalPinInfo) (verdict, string
 	return compareCopies(&pin, others, leaving, max(1, pin.ReplicationFactorMin, min(pin.ReplicationFactorMax, len(others)+away)))
 }
 
-// compareCopies says whether the others have a pin as well as those that are
-// leaving: whole, or, when these do not have it whole either, as much of it. So
-// many others have to. What a peer has of a pin that is larger than it may be goes with its next
-// collection, so that counts only where all who leave were refused, too, and never had it whole.
+// CompareCopies checks that there are at least wanted other holders and that each has a complete
+// copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but
+// Copied.
+//
+// The blocks of a pin that exceeds its max-size go with the next GC. They count only if all leaving
+// holders also refused the pin and never had a complete copy.
 func compareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int) (verdict, string) {
 	if len(others) < wanted {
-		return stuck, fmt.Sprintf("%d other peers can hold it now, and %d shall; bring back those that are away, add peers, or lower its replication factors", len(others), wanted)
+		return stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
+			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
 	}
 	whole, refused, blocks := false, true, uint64(0)
 	for _, short := range leaving {
@@ -312,7 +310,7 @@ func compareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		case api.StatusPinError, api.StatusUnexpectedlyUnpinned:
 			blocks = max(blocks, short.Blocks)
 		default:
-			whole = true // or it may be soon, or it does not say
+			whole = true // or may be soon, or the status is unknown
 		}
 	}
 	out, why := copied, ""
@@ -320,7 +318,7 @@ func compareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		tooLarge := pin.MaxSize > 0 && short.ErrorCode == api.CodeTooLarge
 		switch {
 		case short.Status == api.StatusPinned, !whole && short.Blocks >= blocks && (refused || !tooLarge):
-		case refused && tooLarge && pin.Exceeded(short.Bytes): // nobody gets more of it
+		case refused && tooLarge && pin.Exceeded(short.Bytes): // no peer can fetch more of it
 		case short.Status&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0:
 			why := fmt.Sprintf("%s does not have it: %s", short.PeerName, short.Error)
 			if tooLarge && pin.Exceeded(short.Bytes) {

@@ -16,75 +16,70 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Monitor knows which peers are alive and what they last reported.
+// Monitor returns the state and the last report of every peer.
 type Monitor interface {
 	View() []api.PeerView
 }
 
-// Pins decides about pins.
+// Pins makes allocation decisions and commits them.
 type Pins interface {
-	// Decide logs what next returns about a pin, and asks it again when the pin
-	// was changed meanwhile.
+	// Decide commits the command that next returns, and calls next again if the pin changed meanwhile.
 	Decide(ctx context.Context, about api.Cid, next func(context.Context) (agreement.Command, error)) (api.PinResult, error)
-	// Consider returns what says where a pin should be, as the peers are now.
+	// Consider returns a function that computes a pin's placement from a snapshot of the peers.
 	Consider() func(api.Pin) (allocator.Decision, error)
-	// Fewer says where a pin should be that may have too many holders, which say how far
-	// they are.
+	// Fewer computes the placement of a pin that may have too many holders, given their statuses.
 	Fewer(pin api.Pin, status func(peer.ID) api.TrackerStatus) (allocator.Decision, error)
-	// Replace places a pin anew, some of whose holders are lost. Unless a live one is
-	// known to have all of it, those that are not live stay beside the new ones.
+	// Replace reallocates a pin with lost holders. Holders that are not live stay allocated beside the
+	// new ones, unless copied says that a live holder is complete.
 	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
-	// Look returns the members as the allocator sees them, and whether it will
-	// soon be known better who can take a replica.
+	// Look returns the members as allocation candidates. undecided means that reports are still
+	// expected that may change which of them are usable.
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
-	// Peers are the members as the allocator sees them.
+	// Peers returns the allocator's view of the members.
 	Peers(excluded map[peer.ID]bool) *allocator.Peers
-	// Spares are the pins that were left with too many holders since it was asked last;
-	// more: there are others, which are not named.
+	// Spares returns the pins left over-replicated since the last call, and whether the list is incomplete.
 	Spares() (pins []api.Cid, more bool)
-	// MeanSize is how many bytes a replica takes on average.
+	// MeanSize returns the mean size of a replica in bytes.
 	MeanSize() float64
 }
 
-// Statuses tells how far the peers got with some pins.
+// Statuses queries peers for the status of pins.
 type Statuses interface {
 	StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo
-	// StatusesAt streams what one peer has or works on.
+	// StatusesAt streams the pins that one peer has or is working on.
 	StatusesAt(ctx context.Context, member peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error]
-	// LastCopies lists the pins of some peers that no other living peer has whole.
+	// LastCopies lists the pins of the given peers that are complete on no other live peer.
 	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
 }
 
-// Seats decides who is a member and who votes.
+// Seats manages members and voters.
 type Seats interface {
-	// Spares refuses when the others could decide nothing without a member.
+	// Spares returns an error if the cluster would have no quorum without the member.
 	Spares(id peer.ID) error
-	// LeftNothing says that a removed peer is known to have had nothing that the
-	// others lack.
+	// LeftNothing reports whether a removed peer is known to have had no unique data.
 	LeftNothing(id peer.ID) bool
 	Found(ctx context.Context) error
 	Begin()
 	Balance(ctx context.Context, led time.Time)
 }
 
-// Config says how patient repair is.
+// Config holds the settings of repair, rebalance and policy changes.
 type Config struct {
-	// BelowMinGrace is how long a peer must be down before its pins that have
-	// fewer live replicas than their minimum are placed elsewhere, and
-	// BelowMaxGrace the same for pins that still have their minimum.
+	// BelowMinGrace is how long a peer must be down before its pins with fewer live replicas than their
+	// minimum are reallocated. BelowMaxGrace is the same for its other pins.
 	BelowMinGrace, BelowMaxGrace time.Duration
-	// RepairRate is how many pins repair places anew in a second, at most.
+	// RepairRate is the maximum number of pins reallocated per second.
 	RepairRate int
-	// RepairBytes is how many bytes are moved in a second, on average; 0: no limit.
+	// RepairBytes limits the average bytes moved per second. 0 means no limit.
 	RepairBytes uint64
-	// RebalanceAbove is by how much of its capacity a peer may be fuller than all together
-	// before a rebalance begins by itself; 0: it never does.
+	// RebalanceAbove starts a rebalance when a peer's used fraction of its capacity exceeds the
+	// cluster's by this much. 0 disables that.
 	RebalanceAbove float64
-	// Defaults are what a pin gets of which nobody says how often and where it is held.
+	// Defaults are the replication factors and constraints of pins that specify none.
 	Defaults api.Policy
 }
 
-// Deps are what a leader works with.
+// Deps are the dependencies of Duties.
 type Deps struct {
 	State     *state.Pinset
 	Monitor   Monitor
@@ -96,11 +91,11 @@ type Deps struct {
 	Clock     *peers.Clock
 	Proofs    Proofs
 	Wall      func() time.Time
-	Busy      func() bool // many users write pins one by one
+	Busy      func() bool // reports a high load of single-pin writes
 	Logger    *slog.Logger
 }
 
-// Duties are those of a leader.
+// Duties is the background work of a peer while it is the leader.
 type Duties struct {
 	cfg       Config
 	state     *state.Pinset
@@ -117,18 +112,18 @@ type Duties struct {
 	logger    *slog.Logger
 	repairs   repairs
 	drains    drains
-	unproven  mover.Totals // of pins with a copy that was not shown
-	spare     mover.Totals // of replicas that were too many
-	wished    mover.Totals // of pins that went where their wishes are met
-	balanced  mover.Totals // of pins that went to emptier peers
+	unproven  mover.Totals
+	spare     mover.Totals
+	wished    mover.Totals
+	balanced  mover.Totals
 	balances  balances
-	adopted   mover.Totals // of pins that follow new defaults
+	adopted   mover.Totals
 	adoptions adoptions
 	last      lastCopies
 	stuck     stuckPins
 }
 
-// New returns the duties of one peer; it starts nothing.
+// New returns the duties of one peer. It starts nothing.
 func New(cfg Config, deps Deps) *Duties {
 	return &Duties{cfg: cfg, state: deps.State, monitor: deps.Monitor, pins: deps.Pins, seats: deps.Seats, statuses: deps.Statuses, agreement: deps.Agreement,
 		peers: deps.Peers, clock: deps.Clock, proofs: deps.Proofs, wall: deps.Wall, busy: deps.Busy, logger: deps.Logger}

@@ -20,36 +20,35 @@ import (
 
 const (
 	excessParallel = 64
-	excessPause    = 200 * time.Millisecond // between two pages: nobody waits for this
-	excessOpen     = 20000                  // pins that are remembered by name, at most; else all are looked through again
+	excessPause    = 200 * time.Millisecond // between two pages of a background scan
+	excessOpen     = 20000                  // pins tracked by CID; beyond that, the pinset is scanned again
 )
 
-// excess takes back the copies that a pin has beyond its maximum. A cancelled drain leaves
-// such, a lost peer that returns, and a write that lowered the maximum while those that may
-// have the last copy did not answer. The last ones are known by name. For the others the
-// pinset is looked through once when a drain was cancelled, and once in each term: the last
-// leader may have fallen in the middle of it. Of a peer that returns it is the pins that it
-// holds. What cannot be settled yet is known by name from then on.
+// excessSource removes replicas beyond a pin's maximum. They come from cancelled drains, from lost
+// peers that return, and from writes that lowered the maximum while a possible last copy was
+// unreachable. The last kind is reported by CID. The pinset is scanned after a drain, rebalance or
+// policy change, and once per term in case the previous leader failed midway; for a returning peer
+// only its pins are. Pins that cannot be settled yet are tracked by CID from then on.
 type excess struct {
 	c             *Duties
 	looks         looks
 	drained, lost []peer.ID
-	balancing     bool            // a rebalance went on at the last look
-	adopting      bool            // a change of defaults did
-	where         []api.PinFilter // to look for such pins
+	balancing     bool            // a rebalance was running at the last check
+	adopting      bool            // a policy change was running at the last check
+	where         []api.PinFilter // scans still to do
 	again         time.Time
-	open          map[api.Cid]bool // pins that may have too many
-	read          bool             // the last look came to its end
+	open          map[api.Cid]bool // pins that may be over-replicated
+	read          bool             // the last scan completed
 
 	mu   sync.Mutex
-	next map[api.Cid]bool // what this look leaves open: holders did not answer, or may soon be back
+	next map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
 }
 
 func newExcess(c *Duties) *excess {
 	return &excess{c: c, looks: looks{ask: c.statuses.StatusOf}, where: []api.PinFilter{{}}, open: map[api.Cid]bool{}}
 }
 
-// Due is the pins with too many replicas.
+// Due returns the over-replicated pins.
 func (e *excess) Due() *mover.Work {
 	drained, lost := e.c.peers.Drained(), e.c.lostHolders()
 	if slices.ContainsFunc(e.drained, func(id peer.ID) bool { return !slices.Contains(drained, id) }) {
@@ -61,7 +60,7 @@ func (e *excess) Due() *mover.Work {
 		}
 	}
 	balancing := e.c.state.Rebalance().Running()
-	adopting := e.c.state.Policy().Running() // it has copies on their way, and takes back others itself
+	adopting := e.c.state.Policy().Running() // it has moves in progress and removes excess replicas itself
 	if e.balancing && !balancing || e.adopting && !adopting {
 		e.where, e.again = []api.PinFilter{{}}, time.Time{}
 	}
@@ -70,7 +69,7 @@ func (e *excess) Due() *mover.Work {
 	for _, id := range named {
 		e.open[id] = true
 	}
-	for _, doubt := range e.c.peers.OwnDoubts() { // it may be shown when there is another copy
+	for _, doubt := range e.c.peers.OwnDoubts() { // the proof may succeed after another copy was made
 		e.open[doubt.Cid] = true
 	}
 	if more || len(e.open) > excessOpen {
@@ -121,8 +120,7 @@ func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 	}
 }
 
-// offer makes a task of a pin that has too many live holders now, and remembers one that
-// may have too many later.
+// offer yields a pin that has too many live holders, and defers one that may have too many later.
 func (e *excess) offer(pin api.Pin, yield func(mover.Task, error) bool) (more bool) {
 	_, spare, away := e.of(pin)
 	if away {
@@ -131,7 +129,7 @@ func (e *excess) offer(pin api.Pin, yield func(mover.Task, error) bool) (more bo
 	return spare <= 0 || yield(mover.Task{Pin: pin, Live: len(pin.Allocations)}, nil)
 }
 
-// later has a pin looked at again.
+// recheck schedules a pin for the next round.
 func (e *excess) later(pin api.Pin) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -140,17 +138,17 @@ func (e *excess) later(pin api.Pin) {
 	}
 }
 
-// of returns the holders of a pin and how many of them are too many. Drained and lost
-// peers are left out: what they hold goes by itself. So are those that are away, and
-// not lost yet.
+// surplus returns the live holders of a pin and how many of them exceed its maximum. Draining and
+// lost holders do not count, because drain and repair remove them. away reports that a holder is
+// absent but not lost yet, so the pin must be checked again.
 func (e *excess) of(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() { // misplaced sees to these
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() { // package policy handles pins with constraints
 		return nil, 0, false
 	}
-	if (doubts{e.c}).questioned(pin) { // it is not known yet which of them have it
+	if (doubts{e.c}).questioned(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
 	}
-	if _, gives := e.c.state.Rebalance().Gives(pin.Cid, pin.Allocations); gives { // it is on its way to another
+	if _, gives := e.c.state.Rebalance().Gives(pin.Cid, pin.Allocations); gives { // a rebalance is moving it
 		return nil, 0, false
 	}
 	candidates, _ := e.c.pins.Look(nil)
@@ -169,7 +167,7 @@ func (e *excess) of(pin api.Pin) (holders []peer.ID, spare int, away bool) {
 	return holders, len(holders) - pin.ReplicationFactorMax, away
 }
 
-// trim takes a pin from some of its holders. Those that have it whole stay.
+// trim removes the excess holders of a pin, preferring to keep complete copies.
 func (e *excess) trim(ctx context.Context, task mover.Task, _ func(uint64)) error {
 	info, err := e.looks.at(ctx, task.Pin, 0)
 	if err == nil {
@@ -181,7 +179,7 @@ func (e *excess) trim(ctx context.Context, task mover.Task, _ func(uint64)) erro
 	return err
 }
 
-// drop is trim when the holders have said how far they are.
+// drop is trim given the holders' statuses.
 func (e *excess) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) error {
 	_, err := e.c.pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
 		current, _, err := e.c.state.Get(pin.Cid.Cid)
@@ -190,7 +188,7 @@ func (e *excess) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) 
 		}
 		holders, spare, away := e.of(current)
 		if current.Revision != pin.Revision && (spare > 0 || away) {
-			e.later(current) // what the holders said was of another pin
+			e.later(current) // the statuses are of an older revision
 		}
 		if current.Revision != pin.Revision || spare <= 0 {
 			return nil, agreement.ErrNothingToDo
@@ -205,15 +203,15 @@ func (e *excess) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) 
 	return err
 }
 
-// spareOf chooses so many holders: those that do not have a pin whole first, and
-// the last ones first. Errors: unavailable, if one does not say.
+// chooseExcess picks spare holders to remove: incomplete ones first, and from the end of the list.
+// It fails with code unavailable if a holder's status is unknown.
 func spareOf(holders []peer.ID, spare int, status func(peer.ID) api.TrackerStatus) ([]peer.ID, error) {
 	var out []peer.ID
 	for _, whole := range []bool{false, true} {
 		for _, id := range slices.Backward(holders) {
 			switch has := status(id); {
 			case has == api.StatusClusterError:
-				return nil, api.Errorf(api.CodeUnavailable, "%s does not say whether it has the pin", id)
+				return nil, api.Errorf(api.CodeUnavailable, "cannot get the pin's status from %s", id)
 			case len(out) < spare && (has == api.StatusPinned) == whole:
 				out = append(out, id)
 			}

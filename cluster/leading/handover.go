@@ -13,17 +13,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// handOver moves a pin without a moment in which it has fewer whole copies than before:
-// share gives it further holders, unless it has them, and says which ones it shall leave
-// (none: it stays as it is). When all others have it whole, it leaves these, and moved is
-// told how far each peer was.
+// HandOver moves a pin without ever lowering its number of complete copies. addHolders allocates
+// the new holders, unless that is done, and returns the pin and the holders to release (none: the
+// pin stays as it is). When the other holders have the pin, HandOver releases these and calls moved
+// with the last status.
 func (c *Duties) handOver(ctx context.Context, l *looks, share func() (api.Pin, []peer.ID, error), moved func(api.GlobalPinInfo)) error {
 	for begun := time.Now(); ; {
 		pin, leaving, err := share()
 		if err != nil || len(leaving) == 0 {
 			return err
 		}
-		info, err := l.at(ctx, pin, time.Since(begun)/4) // large ones take long
+		info, err := l.at(ctx, pin, time.Since(begun)/4) // poll less often for large pins
 		if err != nil {
 			return err
 		}
@@ -49,8 +49,7 @@ func (c *Duties) handOver(ctx context.Context, l *looks, share func() (api.Pin, 
 	}
 }
 
-// release takes a pin from some peers. errChanged: it is not the pin any more that was
-// looked at.
+// Release removes holders from a pin. It returns ErrChanged if the pin has a newer revision.
 func (c *Duties) release(ctx context.Context, pin api.Pin, leaving []peer.ID) error {
 	_, err := c.pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
 		current, _, err := c.state.Get(pin.Cid.Cid)

@@ -9,27 +9,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// openKept is how many kept pins are remembered that others lack.
+// retainedWindow is how many retained pins are kept in memory per peer.
 const openKept = 4096
 
-// kept is what a drained peer, to which no pin belongs any more, has and others
-// lack: pins that repair gave to others while it was away, and that these have not
-// fetched yet. There may be millions, and others need hours for them. So all are
-// read once to count them, then the first ones are looked at until others have them,
-// then the next; and when none is left, all once more.
+// retained tracks the pins that a draining peer still stores, though they are allocated to other
+// peers that lack them: repair moved them while the peer was down. There may be millions, and
+// fetching them takes hours. So they are counted in one full listing, polled one window at a time,
+// and listed in full again when none is left.
 type kept struct {
 	id    peer.ID
-	open  []api.Pin // that others lack, as far as they are remembered
-	after api.Cid   // the last of these
-	rest  uint64    // how many come behind it, at most
+	open  []api.Pin // the current window
+	after api.Cid   // the last pin of the window
+	rest  uint64    // upper bound on the retained pins after the window
 	found []api.DrainProblem
 }
 
-// left is how many pins others lack.
 func (k *kept) left() uint64 { return uint64(len(k.open)) + k.rest }
 
-// lookAtKept notes which pins a drained peer keeps. The peer itself says what it
-// has; so a drain does not end while it is down.
+// checkRetained updates the retained pins of a draining peer. Only that peer can list what it
+// stores, so a drain cannot finish while it is down.
 func (d *draining) lookAtKept(ctx context.Context, id peer.ID) {
 	k := d.kept[id]
 	if k == nil {
@@ -46,8 +44,8 @@ func (d *draining) lookAtKept(ctx context.Context, id peer.ID) {
 		err = d.lookThrough(ctx, k, true)
 	}
 	if err != nil {
-		k.found = append(k.found, api.DrainProblem{Error: "the peer does not say whether it has something that others lack: " + err.Error() +
-			". Start it, and leave it running; if it is lost for good, remove it with 'cluster-ctl peers rm'"})
+		k.found = append(k.found, api.DrainProblem{Error: "cannot check whether the peer has the only copy of a pin: " + err.Error() +
+			". Start it and leave it running; if it is permanently lost, remove it with 'cluster-ctl peers rm'"})
 	}
 	if ctx.Err() != nil {
 		return
@@ -58,7 +56,7 @@ func (d *draining) lookAtKept(ctx context.Context, id peer.ID) {
 	})
 }
 
-// lookAgain forgets the pins that others have by now.
+// recheckWindow drops from the window the pins that their holders now have.
 func (d *draining) lookAgain(ctx context.Context, k *kept) error {
 	before := k.open
 	k.open = nil
@@ -78,8 +76,8 @@ func (d *draining) lookAgain(ctx context.Context, k *kept) error {
 	return ctx.Err()
 }
 
-// lookThrough reads what the peer has behind the last pin that is remembered, until
-// enough are found that others lack; with all, it counts the others, too.
+// scanRetained lists the peer's pins after the window until the window is full. With all, it
+// continues to the end and counts the rest.
 func (d *draining) lookThrough(ctx context.Context, k *kept, all bool) error {
 	rest := k.rest
 	k.rest = 0
@@ -110,18 +108,18 @@ func (d *draining) lookThrough(ctx context.Context, k *kept, all bool) error {
 	return ctx.Err()
 }
 
-// compareAll remembers or counts those pins that others lack. What the peer has of
-// them is asked if it is not known.
+// collectRetained adds the pins that their holders lack to the window, or counts them if it is
+// full. has holds the draining peer's statuses; if nil, they are queried.
 func (d *draining) compareAll(ctx context.Context, k *kept, pins []api.Pin, has []api.PinInfoShort) {
 	infos := d.c.statuses.StatusOf(ctx, pins, api.StatusQuery{})
 	for i, pin := range pins {
-		verdict, why := underWay, "" // this peer is about to stop, and knows no members any more
+		verdict, why := underWay, "" // this peer is shutting down and has no member list
 		if i < len(infos) {
 			own := infos[i].PeerMap[k.id.String()]
 			if has != nil {
 				own = has[i]
 			} else if own.Status == api.StatusRemote {
-				continue // it has let go of it, or is down, which the next list tells
+				continue // the peer has unpinned it, or is down; the next listing shows which
 			}
 			verdict, why = compareKept(pin, own, infos[i])
 		}
@@ -139,11 +137,10 @@ func (d *draining) compareAll(ctx context.Context, k *kept, pins []api.Pin, has 
 	}
 }
 
-// compareKept says whether the holders of a pin have as much of it as a peer that it
-// moved away from.
+// compareRetained checks whether the holders of a pin have as much of it as its former holder.
 func compareKept(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (verdict, string) {
 	if has.Status.Match(api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError) {
-		has.Status, has.Reason = api.StatusPinError, "" // it does not tell whether that was all; its blocks count
+		has.Status, has.Reason = api.StatusPinError, "" // the status does not say whether the copy is complete, so compare blocks
 	}
 	var holders []api.PinInfoShort
 	for _, holder := range pin.Allocations {
@@ -152,9 +149,9 @@ func compareKept(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (ver
 	verdict, why := compareCopies(&pin, holders, []api.PinInfoShort{has}, 1)
 	switch verdict {
 	case underWay:
-		why = "it moved to others, which are still fetching it; leave this peer running until they have it"
+		why = "its new holders are still fetching it; leave this peer running until they have it"
 	case stuck:
-		why = "it moved to others, which do not have it yet: " + why + ". Leave this peer running until they do"
+		why = "its new holders do not have it yet: " + why + ". Leave this peer running until they do"
 	}
 	return verdict, why
 }

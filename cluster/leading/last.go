@@ -14,24 +14,22 @@ import (
 )
 
 const (
-	lastInterval = 5 * time.Second // between two looks for last copies, at least
-	lastShare    = 10              // a look that takes long is followed by so many times as much rest
+	lastInterval = 5 * time.Second // minimum delay between two counts
+	lastShare    = 10              // a slow scan is followed by a pause this many times as long
 )
 
-// lastCopies is what this peer knows, while it leads, of pins that no living peer has
-// whole, though one that is lost may. Repair leaves the lost holder among the
-// allocations of such a pin, so each leader finds them anew.
+// lastCopies is the leader's count of pins that are complete on no live peer but may be on a lost
+// one. Repair keeps the lost holder allocated, so every new leader can count them again.
 type lastCopies struct {
 	mu    sync.Mutex
-	of    []peer.ID // that were lost at the last look
+	of    []peer.ID // the lost peers at the last count
 	again time.Time
 	pins  int
 	some  []api.Cid
-	at    []peer.ID // lost peers that hold them, in the order of IDs
+	at    []peer.ID // lost peers that may have the pins, sorted by ID
 }
 
-// LookForLastCopies counts the pins whose last copies are on lost peers, if it is
-// time to.
+// CountLastCopies counts the pins whose last copies are on lost peers, unless the count is recent.
 func (c *Duties) LookForLastCopies(ctx context.Context) {
 	of, l := c.lostHolders(), &c.last
 	if slices.Equal(of, l.of) && time.Now().Before(l.again) {
@@ -43,10 +41,10 @@ func (c *Duties) LookForLastCopies(ctx context.Context) {
 		for pin, err := range c.statuses.LastCopies(ctx, of) {
 			if err != nil {
 				if ctx.Err() == nil {
-					c.logger.Error("last copies of pins not counted", "err", err)
+					c.logger.Error("cannot count the pins whose last copy is on a lost peer", "err", err)
 				}
 				l.of, l.again = of, time.Now().Add(lastInterval)
-				return // what was known still counts
+				return // keep the previous count
 			}
 			if pins++; len(some) < problemsKept {
 				some = append(some, pin.Cid)
@@ -62,8 +60,8 @@ func (c *Duties) LookForLastCopies(ctx context.Context) {
 	l.pins, l.some, l.at = pins, some, slices.DeleteFunc(slices.Clone(of), func(id peer.ID) bool { return !at[id] })
 }
 
-// lostHolders are the peers that may have pins and were away for longer than a short
-// grace period, or were removed, in the order of their IDs.
+// lostHolders returns, sorted by ID, the members that have been down for BelowMinGrace and the
+// removed peers that may still have pins.
 func (c *Duties) lostHolders() []peer.ID {
 	members := c.peers.Members()
 	var lost []peer.ID
@@ -81,14 +79,13 @@ func (c *Duties) lostHolders() []peer.ID {
 	return lost
 }
 
-// forget is called when the term ends.
 func (l *lastCopies) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.of, l.again, l.pins, l.some, l.at = nil, time.Time{}, 0, nil, nil
 }
 
-// condition tells of the last copies, if there are any.
+// LastCopyConditions returns the last-copy alert, if it applies.
 func (c *Duties) lastCondition() []api.Condition {
 	l := &c.last
 	l.mu.Lock()
@@ -109,6 +106,8 @@ func (c *Duties) lastCondition() []api.Condition {
 		holders = append(holders, name)
 	}
 	return []api.Condition{{Name: api.AlertLastCopy, Message: fmt.Sprintf(
-		"pins that no live peer has whole: %d (%s%s). What there was of them is on %s%s. Start it again with its folder, on another machine if need be, and leave it running until others have them; if it cannot run, docs/deployment.md says under \"Rescue the blocks of a dead peer\" what to do. If they are lost for good, add the content again or unpin them",
+		"pins with no complete copy on a live peer: %d (%s%s). Their data was on %s%s. "+
+			"Start that peer with its data directory, on another machine if necessary, and leave it running until others have them; "+
+			"if it cannot run, see docs/operations/recovery.md. If the data is permanently lost, add the content again or unpin them",
 		l.pins, strings.Join(some, ", "), more(l.pins-len(some)), strings.Join(holders, "; "), more(len(l.at)-len(holders)))}}
 }

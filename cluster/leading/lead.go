@@ -15,22 +15,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// How often the leader looks after things, and how much it does at once.
+// Intervals of the leader's loops.
 const (
 	balanceInterval = 500 * time.Millisecond
 	expiryInterval  = 5 * time.Second
 	versionInterval = 10 * time.Second
 	lookInterval    = time.Second
 	expiryAtOnce    = 64
-	// firstReports is when everyone has reported what time it is.
+	// startDelay gives every peer time to report its clock to a new leader.
 	firstReports = 8 * time.Second
 )
 
-// Lead does what only the leader may do, until ctx ends with its leadership.
+// Lead runs the leader's loops until ctx is cancelled, which must happen when leadership ends.
 func (c *Duties) Lead(ctx context.Context) {
-	c.logger.Info("this peer leads the cluster")
+	c.logger.Info("this peer is now the leader")
 	if err := c.seats.Found(ctx); err != nil {
-		c.logger.Error("new cluster not recorded", "err", err)
+		c.logger.Error("cannot record the new cluster in the log", "err", err)
 	}
 	led := time.Now()
 	c.seats.Begin()
@@ -60,15 +60,14 @@ func (c *Duties) Lead(ctx context.Context) {
 	loops.Wait()
 }
 
-// Mover returns what moves copies in a term that begins.
+// Mover returns a mover with fresh sources, for one leadership term.
 func (c *Duties) Mover() *mover.Mover {
 	return mover.New(mover.Budget{Pins: c.cfg.RepairRate, Bytes: c.cfg.RepairBytes, Busy: c.busy}, c.logger,
 		newRepair(c), newDoubting(c), newDraining(c), newExcess(c), newMisplaced(c), newAdopting(c), newBalancing(c))
 }
 
-// Expire unpins all that has outlived its time, some pins at once: they share entries of the
-// log, and take no more of it than so many users would. What is left after a failure is for
-// the next call.
+// Expire unpins the expired pins. It runs maxParallel unpins at once, so that they share log
+// entries without crowding out users. After a failure, the rest is left for the next call.
 func (c *Duties) Expire(ctx context.Context) {
 	now, wait := c.clock.TimeToExpire()
 	if c.clock.NoteExpiry(wait); wait != "" {
@@ -81,15 +80,14 @@ func (c *Duties) Expire(ctx context.Context) {
 		return ctx.Err() == nil
 	})
 	if err != nil {
-		c.logger.Error("expired pins not read", "err", err)
+		c.logger.Error("cannot list expired pins", "err", err)
 	}
 	if err := unpinning.Wait(); err != nil {
-		c.logger.Warn("expired pin not removed yet", "err", err)
+		c.logger.Warn("cannot unpin an expired pin; will retry", "err", err)
 	}
 }
 
-// expire unpins a pin unless it was changed meanwhile. The command is never sent again, so
-// it has no request id.
+// unpin removes a pin unless it changed meanwhile. The command is never retried, so it has no request ID.
 func (c *Duties) expire(ctx context.Context, pin api.Pin, now time.Time) error {
 	_, err := c.agreement.Propose(ctx, state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, At: now})
 	switch {

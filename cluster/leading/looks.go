@@ -10,33 +10,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// lookPause is how long the peers are not asked after somebody has begun to wait
-// for their answer: others join him.
+// batchDelay is how long the first caller waits for others to join its batch.
 const lookPause = 250 * time.Millisecond
 
-// lookBatch is how many pins the peers are asked about at once.
+// BatchSize is the maximum number of pins in one status query.
 const lookBatch = 256
 
-// lookLatest is how long one waits at most to look how far the peers are.
+// maxPollDelay caps the wait argument of Poller.Status.
 const lookLatest = 10 * time.Second
 
-// looks ask the peers about many pins at once for those who each wait for one.
+// Poller batches the status queries of concurrent moves.
 type looks struct {
 	ask func(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 
 	mu   sync.Mutex
-	next *look // not begun yet
+	next *look // the batch that is still open
 }
 
 type look struct {
 	pins  []api.Pin
 	infos []api.GlobalPinInfo
-	done  chan struct{} // closed when infos are there
+	done  chan struct{} // closed when infos is set
 }
 
-// at waits for some time, lookLatest at most, and returns how far each peer is with
-// a pin then. Errors: that of ctx, which all who look share; unavailable, when
-// nobody can be asked.
+// Status sleeps for wait and returns the status of a pin on each peer. Concurrent callers must
+// share one context. Errors: that of ctx; unavailable, if no peer can be queried.
 func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.GlobalPinInfo, error) {
 	if !backoff.Sleep(ctx, min(wait, lookLatest)) {
 		return api.GlobalPinInfo{}, ctx.Err()
@@ -52,7 +50,7 @@ func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.Gl
 	mine.pins = append(mine.pins, pin)
 	l.mu.Unlock()
 	if first {
-		backoff.Sleep(ctx, lookPause) // others join
+		backoff.Sleep(ctx, lookPause) // let other callers join
 		l.mu.Lock()
 		l.next = nil
 		l.mu.Unlock()
@@ -63,8 +61,8 @@ func (l *looks) at(ctx context.Context, pin api.Pin, wait time.Duration) (api.Gl
 	}
 	select {
 	case <-mine.done:
-		if place >= len(mine.infos) { // this peer is about to stop, and knows no members any more
-			return api.GlobalPinInfo{}, api.Errorf(api.CodeUnavailable, "no peer could be asked about %s", pin.Cid)
+		if place >= len(mine.infos) { // this peer is shutting down and has no member list
+			return api.GlobalPinInfo{}, api.Errorf(api.CodeUnavailable, "cannot query any peer for the status of %s", pin.Cid)
 		}
 		return mine.infos[place], ctx.Err()
 	case <-ctx.Done():

@@ -12,15 +12,14 @@ import (
 )
 
 const (
-	// backFor is how long a peer is back before its maintenance may have been forgotten.
+	// reminderDelay is how long a peer in maintenance must be up again before an alert says so.
 	backFor = 10 * time.Minute
-	// endedFor is how long one that ended by itself is told of.
+	// expiredRetention is how long an expired maintenance stays in the list.
 	endedFor = 24 * time.Hour
 )
 
-// Maintain lists the maintenance that there is, and begins or ends one if the request
-// says so. Errors: no_leader; invalid; not_found; unsupported, while the cluster has
-// peers of an earlier version.
+// Maintain lists the maintenance windows, after starting or ending one if req says so. Errors:
+// no_leader; invalid; not_found; unsupported, while the cluster has peers of an earlier version.
 func (c *Duties) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
 	if err := c.agreement.Leads(); err != nil {
 		return nil, err
@@ -45,7 +44,7 @@ func (c *Duties) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]ap
 	return c.maintenance()
 }
 
-// maintenance lists that of the whole cluster, if there is one, and those of the peers.
+// maintenance lists the cluster-wide window, if any, and those of the members.
 func (c *Duties) maintenance() ([]api.Maintenance, error) {
 	members, err := c.state.Members()
 	if err != nil {
@@ -69,26 +68,27 @@ func (c *Duties) maintenance() ([]api.Maintenance, error) {
 	return out, nil
 }
 
-// reminder says what an operator may have forgotten about the maintenance of a peer that
-// has been in a state for some time; "": nothing.
+// reminder returns advice about a maintenance that seems forgotten, or "". The peer has been in
+// state for the duration lasts.
 func reminder(span api.Span, now time.Time, state api.PeerState, lasts time.Duration) string {
 	switch on := span.Holds(now); {
 	case on && state == api.PeerUp && lasts >= backFor && lasts < now.Sub(span.Since):
-		return fmt.Sprintf("the peer has been back for %s; if it stays, end the maintenance ('cluster-ctl maintenance off')", lasts.Round(time.Minute))
+		return fmt.Sprintf("the peer has been back for %s; if the work is done, run 'cluster-ctl maintenance off'", lasts.Round(time.Minute))
 	case !on && state == api.PeerDown:
-		return "it ended by itself, and the peer is still down: its pins are given to others. Start the peer, or prolong the maintenance ('cluster-ctl maintenance on')"
+		return "it expired while the peer is still down, so its pins are being reallocated. " +
+			"Start the peer, or extend the maintenance with 'cluster-ctl maintenance on'"
 	}
 	return ""
 }
 
-// forgotten tells of maintenance that was not ended, or ended too early.
+// maintenanceConditions returns alerts for maintenance that was left on or expired too early.
 func (c *Duties) forgotten() []api.Condition {
 	if c.agreement.Leads() != nil {
 		return nil
 	}
 	all, err := c.maintenance()
 	if err != nil {
-		return nil // it is being closed
+		return nil // the state is closing
 	}
 	var out []api.Condition
 	for _, m := range all {

@@ -17,15 +17,14 @@ import (
 )
 
 const (
-	wishesSince       = 3 // the version of the log's commands that brought them
+	wishesSince       = 3 // the command version that introduced constraints
 	misplacedParallel = 64
 	misplacedPause    = 15 * time.Second
 )
 
-// misplaced moves pins that say what their holders' tags shall be (require, avoid,
-// spread_by) to peers that comply, when there are any: a pin is placed as well as can
-// be at the moment, and peers and tags change. Like draining it takes a pin from
-// nobody before the others have it.
+// constraintSource moves pins with placement constraints (require, avoid, spread_by) to peers that
+// satisfy them. A pin is placed as well as possible when it is written, but peers and tags change.
+// As in a drain, no holder is released before the others have the pin.
 type misplaced struct {
 	c     *Duties
 	looks looks
@@ -36,18 +35,18 @@ func newMisplaced(c *Duties) *misplaced {
 	return &misplaced{c: c, looks: looks{ask: c.statuses.StatusOf}}
 }
 
-// Due is the pins whose holders could comply better. Nothing tells when that is so,
-// and the whole pinset is read for it, so the pause is longer than the reading.
+// Due returns the pins whose placement can be improved. No event signals that, so it scans the
+// pinset and then pauses for at least ten times as long as the scan took.
 func (m *misplaced) Due() *mover.Work {
 	begun := time.Now()
 	if m.c.state.Version() < wishesSince || begun.Before(m.again) || m.c.peers.Paused() {
 		return nil
 	}
-	if _, undecided := m.c.pins.Look(nil); undecided { // who complies is not known yet
+	if _, undecided := m.c.pins.Look(nil); undecided { // some peers have not reported their tags yet
 		return nil
 	}
 	unmet := &shortage{}
-	return &mover.Work{Why: "tags that pins wish for", Stands: func() bool { return !m.c.peers.Paused() }, Move: m.move, AtOnce: misplacedParallel, Totals: &m.c.wished,
+	return &mover.Work{Why: "placement constraints", Stands: func() bool { return !m.c.peers.Paused() }, Move: m.move, AtOnce: misplacedParallel, Totals: &m.c.wished,
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return m.tasks(ctx, unmet) },
 		Done: func(int) {
 			m.c.repairs.unmet.found("", unmet)
@@ -68,7 +67,7 @@ func (m *misplaced) tasks(ctx context.Context, unmet *shortage) iter.Seq2[mover.
 					continue
 				}
 				decision, err := consider(pin)
-				if err != nil { // repair tells of it
+				if err != nil { // repair reports the error
 					continue
 				}
 				if len(decision.Unmet) > 0 {
@@ -88,14 +87,13 @@ func (m *misplaced) tasks(ctx context.Context, unmet *shortage) iter.Seq2[mover.
 	}
 }
 
-// move gives a pin to peers that comply, and takes it from those that do not.
+// move hands a pin over to peers that satisfy its constraints.
 func (m *misplaced) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	return m.c.handOver(ctx, &m.looks, func() (api.Pin, []peer.ID, error) { return m.share(ctx, task.Pin, spend) },
 		func(info api.GlobalPinInfo) { m.c.account(nil, info, spend) })
 }
 
-// share gives a pin further holders, and returns it as it is then, with those that it
-// shall leave.
+// addHolders adds holders that satisfy the constraints. It returns the pin and the holders to release.
 func (m *misplaced) share(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	result, err := m.c.pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {

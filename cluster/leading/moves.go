@@ -5,17 +5,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
-// MoveStats tell for which reasons copies move, and what holds them back.
+// MoveStats summarizes why replicas move and what blocks them.
 type MoveStats struct {
 	Resting     int    // members in maintenance
-	Rebalancing bool   // the peers are being made equally full
-	ToBalance   uint64 // bytes that have to move for that, as the leader sees it; 0 elsewhere
-	Adopting    bool   // pins are being made to follow new defaults
-	// Moves are what this peer did as the leader, since its start.
+	Rebalancing bool   // a rebalance is running
+	ToBalance   uint64 // bytes that the rebalance has left to move; 0 except on the leader
+	Adopting    bool   // a policy change is running
+	// Moves counts this peer's moves as leader since it started.
 	Moves map[api.RepairReason]mover.Picture
 }
 
-// Moves returns a picture of now.
+// Moves returns the current move statistics.
 func (c *Duties) Moves() MoveStats {
 	out := MoveStats{Resting: len(c.peers.Resting()), Rebalancing: c.state.Rebalance().Running(), Adopting: c.state.Policy().Running(),
 		Moves: map[api.RepairReason]mover.Picture{}}

@@ -13,20 +13,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// planTime is for how long a plan is thought through: somebody waits for it.
+// PlanTimeout limits the computation of a preview, for which a caller is waiting.
 const planTime = 10 * time.Second
 
-// Rebalance tells how full the peers are, and begins or ends to make them equally full
-// if the request says so. Errors: no_leader; invalid; unavailable, while it is not known
-// how full they are; unsupported, while the cluster has peers of an earlier version.
+// Rebalance returns the usage of the peers, after planning, starting or cancelling a rebalance if
+// req says so. Errors: no_leader; invalid; unavailable, until all peers have reported their usage;
+// unsupported, while the cluster has peers of an earlier version.
 func (c *Duties) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
 	return rebalancer{c}.ask(ctx, req)
 }
 
-// rebalancer is the part of a leader that makes the peers equally full.
 type rebalancer struct{ *Duties }
 
-// ask is Duties.Rebalance.
+// Rebalance plans, starts or cancels a rebalance, and returns its status.
 func (c rebalancer) ask(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
 	if err := c.agreement.Leads(); err != nil {
 		return api.Rebalance{}, err
@@ -34,7 +33,7 @@ func (c rebalancer) ask(ctx context.Context, req api.RebalanceRequest) (api.Reba
 	order := c.state.Rebalance()
 	switch {
 	case req.Begin && req.Cancel || req.Plan && (req.Begin || req.Cancel):
-		return api.Rebalance{}, api.Errorf(api.CodeInvalid, "a rebalance is planned, begun or cancelled, one at a time")
+		return api.Rebalance{}, api.Errorf(api.CodeInvalid, "a rebalance request can only do one of plan, start and cancel")
 	case req.Plan:
 		out, _, err := c.plan(ctx)
 		return out, err
@@ -58,7 +57,7 @@ func (c rebalancer) ask(ctx context.Context, req api.RebalanceRequest) (api.Reba
 	return c.levels(), nil
 }
 
-// later is a whole second that no rebalance began at: it is their name.
+// NextOrderTime returns now in whole seconds, but after last: an order's start time is its ID.
 func later(now, last time.Time) time.Time {
 	now = now.UTC().Truncate(time.Second)
 	if !now.After(last) {
@@ -67,16 +66,16 @@ func later(now, last time.Time) time.Time {
 	return now
 }
 
-// begin writes a new one into the log.
+// begin commits a new order.
 func (c rebalancer) begin(ctx context.Context, next, last api.RebalanceOrder) error {
 	_, err := c.agreement.Propose(ctx, state.SetRebalanceCommand{Rebalance: next, Expect: last.Since})
 	if err == nil {
-		c.logger.Info("rebalance begun", "peers_too_full", len(next.Shares))
+		c.logger.Info("rebalance started", "peers_too_full", len(next.Shares))
 	}
 	return err
 }
 
-// end ends the one that was begun by an order, once.
+// end commits the end of an order, unless a newer one has replaced it.
 func (c rebalancer) end(ctx context.Context, order api.RebalanceOrder, why string) error {
 	ended := api.RebalanceOrder{Since: order.Since, Ended: later(c.peers.Now(), order.Since)}
 	_, err := c.agreement.Propose(ctx, state.SetRebalanceCommand{Rebalance: ended, Expect: order.Since})
@@ -86,14 +85,13 @@ func (c rebalancer) end(ctx context.Context, order api.RebalanceOrder, why strin
 	return err
 }
 
-// levels tells how far a rebalance is.
 func (c rebalancer) levels() api.Rebalance {
 	order := c.state.Rebalance()
 	out := api.Rebalance{Running: order.Running(), Since: known(order.Since), Ended: known(order.Ended)}
 	if out.Running {
 		out.PinsToMove, out.BytesToMove, out.Note = c.balances.left()
 		if c.peers.Paused() {
-			out.Note = "it waits for the end of a maintenance"
+			out.Note = "waiting for maintenance to end"
 		}
 	}
 	out.Peers = c.named(allocator.NewBalance(c.pins.Peers(nil)).Levels(), nil)
@@ -107,7 +105,7 @@ func known(t time.Time) *time.Time {
 	return &t
 }
 
-// named lists levels, the fullest first, with those that are planned.
+// peerLevels returns the current and, if then is not nil, the planned usage of each peer, fullest first.
 func (c rebalancer) named(now, then []allocator.Level) []api.PeerLevel {
 	out := make([]api.PeerLevel, 0, len(now))
 	for i, level := range now {
@@ -123,11 +121,11 @@ func (c rebalancer) named(now, then []allocator.Level) []api.PeerLevel {
 	return out
 }
 
-// plan thinks a rebalance through, and says what each peer that is too full would keep.
-// Only these are asked for their pins.
+// plan simulates a rebalance and returns the bytes that each overfull peer would keep. Only those
+// peers are queried for their pins.
 func (c rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error) {
 	if _, undecided := c.pins.Look(nil); undecided {
-		return api.Rebalance{}, nil, api.Errorf(api.CodeUnavailable, "not all peers have reported yet how full they are; try again in some seconds, or see 'cluster-ctl peers ls'")
+		return api.Rebalance{}, nil, api.Errorf(api.CodeUnavailable, "some peers have not reported their disk usage yet; try again in a few seconds, or see 'cluster-ctl peers ls'")
 	}
 	balance := allocator.NewBalance(c.pins.Peers(nil))
 	stocks := map[peer.ID]*stock{}
@@ -170,13 +168,12 @@ func (c rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error
 	}
 	out.Peers = c.named(before, balance.Levels())
 	if pins == 0 {
-		out.Note = "the peers are as equally full as their pins allow; nothing moves"
+		out.Note = "the peers are as balanced as their pins allow; nothing to move"
 		return out, nil, nil
 	}
 	return out, shares, nil
 }
 
-// wishesOf is what the allocator has to know of a pin that moves.
 func wishesOf(pin api.Pin) allocator.Request {
 	return allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMin, Max: pin.ReplicationFactorMax, Have: pin.Allocations,
 		Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}

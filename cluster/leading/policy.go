@@ -19,17 +19,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Policy tells how far the pins follow the defaults of this peer, and begins or ends to
-// change those that do not if the request says so. Errors: no_leader; invalid;
-// not_enough_peers; unsupported, while the cluster has peers of an earlier version.
+// Policy returns the progress of applying this peer's defaults to existing pins, after previewing,
+// starting or cancelling that if req says so. Errors: no_leader; invalid; not_enough_peers;
+// unsupported, while the cluster has peers of an earlier version.
 func (c *Duties) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	return policies{c}.ask(ctx, req)
 }
 
-// policies is the part of a leader that has pins follow new defaults.
 type policies struct{ *Duties }
 
-// ask is Duties.Policy.
+// Policy previews, starts or cancels a policy change, and returns its status.
 func (c policies) ask(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	if err := c.agreement.Leads(); err != nil {
 		return api.PolicyChange{}, err
@@ -54,7 +53,7 @@ func (c policies) ask(ctx context.Context, req api.PolicyRequest) (api.PolicyCha
 	return c.progress(), nil
 }
 
-// begin writes an order into the log. It takes the place of one that goes on.
+// begin commits a new order, which replaces a running one.
 func (c policies) begin(ctx context.Context, next, last api.PolicyOrder) error {
 	if err := c.agreement.Allowed(state.SetPolicyCommand{}); err != nil {
 		return err
@@ -67,27 +66,27 @@ func (c policies) begin(ctx context.Context, next, last api.PolicyOrder) error {
 		}
 	}
 	if usable < next.ReplicationFactorMin {
-		return api.Errorf(api.CodeNotEnoughPeers, "the defaults want %d replicas at least, and %d peers can take some now; 'cluster-ctl peers ls' shows why. Add peers, or lower replication.min", next.ReplicationFactorMin, usable)
+		return api.Errorf(api.CodeNotEnoughPeers, "the defaults require at least %d replicas, but only %d peers can take any; "+
+			"see 'cluster-ctl peers ls' for the reasons. Add peers, or lower replication.min", next.ReplicationFactorMin, usable)
 	}
 	_, err := c.agreement.Propose(ctx, state.SetPolicyCommand{Policy: next, Expect: last.Since})
 	if err == nil {
-		c.logger.Info("pins begin to follow the defaults", "min", next.ReplicationFactorMin, "max", next.ReplicationFactorMax, "require", next.Require, "avoid", next.Avoid, "spread_by", next.SpreadBy)
+		c.logger.Info("applying the defaults to existing pins", "min", next.ReplicationFactorMin, "max", next.ReplicationFactorMax, "require", next.Require, "avoid", next.Avoid, "spread_by", next.SpreadBy)
 	}
 	return err
 }
 
-// end ends an order, once.
+// end commits the end of an order, unless a newer one has replaced it.
 func (c policies) end(ctx context.Context, order api.PolicyOrder, why string) error {
 	ended := order
 	ended.Ended = later(c.peers.Now(), order.Since)
 	_, err := c.agreement.Propose(ctx, state.SetPolicyCommand{Policy: ended, Expect: order.Since})
 	if err == nil {
-		c.logger.Info("change of defaults ended", "why", why)
+		c.logger.Info("policy change ended", "why", why)
 	}
 	return err
 }
 
-// progress tells how far the pins follow.
 func (c policies) progress() api.PolicyChange {
 	order, settings := c.state.Policy(), c.cfg.Defaults
 	out := api.PolicyChange{Policy: settings, Running: order.Running(), Since: known(order.Since), Ended: known(order.Ended), Pins: c.state.Stats().Pins}
@@ -99,15 +98,16 @@ func (c policies) progress() api.PolicyChange {
 	out.Checked, out.Note = c.adoptions.now()
 	switch {
 	case c.peers.Paused():
-		out.Note = "it waits for the end of a maintenance"
+		out.Note = "waiting for maintenance to end"
 	case !reflect.DeepEqual(order.Policy, settings):
-		out.Note = fmt.Sprintf("the settings of %s, which leads, have other defaults than those that are being applied: new pins go by them. Give all peers the same, and apply these", c.peers.Called(c.peers.Self()))
+		out.Note = fmt.Sprintf("the leader %s is configured with other defaults than those being applied, and new pins use its defaults. "+
+			"Configure the same defaults on all peers and apply them again", c.peers.Called(c.peers.Self()))
 	}
 	return out
 }
 
-// diff says what an order would change. Nobody is asked for it: sizes are the mean, and
-// which of its copies a pin keeps may come out otherwise.
+// diff previews an order without querying any peer. It uses the mean pin size, and the real run may
+// keep different replicas of a pin.
 func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyChange, error) {
 	d := &difference{order: order, members: c.peers.Members(), peers: map[peer.ID]*api.PolicyPeer{}, asked: map[[2]int]uint64{}}
 	out := api.PolicyChange{Policy: order.Policy, Pins: c.state.Stats().Pins}
@@ -121,7 +121,7 @@ func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyCh
 			d.add(pin, consider)
 		}
 		if out.Checked += uint64(len(page)); time.Since(begun) > planTime && out.Checked < out.Pins {
-			out.Estimated = true // CIDs are hashes, so those that were seen stand for all
+			out.Estimated = true // CIDs are hashes, so the pins seen so far are a random sample
 			break
 		}
 	}
@@ -132,24 +132,24 @@ func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyCh
 	return out, nil
 }
 
-// difference is what an order changes about some pins.
+// preview accumulates the changes that an order would make.
 type difference struct {
 	order   api.PolicyOrder
 	members []peer.ID
 	changed uint64
 	peers   map[peer.ID]*api.PolicyPeer
-	asked   map[[2]int]uint64 // by replication factors
+	asked   map[[2]int]uint64 // pins that keep their own replication factors, by min and max
 }
 
 func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
-	if pin.IsFiles() { // --from does not take these along
+	if pin.IsFiles() { // --from does not apply to MFS roots
 		return
 	}
 	next, changes := d.order.Adapt(pin)
 	if lo, hi := next.ReplicationFactorMin, next.ReplicationFactorMax; lo != d.order.ReplicationFactorMin || hi != d.order.ReplicationFactorMax {
 		d.asked[[2]int{lo, hi}]++
 	}
-	if !changes && (pin.IsEverywhere() || pin.Places()) { // of these others take care, always
+	if !changes && (pin.IsEverywhere() || pin.Places()) { // placed independently of the policy
 		return
 	}
 	before, after := pin.Allocations, []peer.ID(nil)
@@ -163,7 +163,7 @@ func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision
 			next.SpreadBy = d.order.SpreadBy
 		}
 		decision, err := consider(next)
-		if err != nil || !changes && len(decision.Misplaced) == 0 { // such are not moved for it, and repair tells of them
+		if err != nil || !changes && len(decision.Misplaced) == 0 { // the policy does not move these; repair reports the errors
 			after = before
 		} else {
 			after = slices.DeleteFunc(slices.Clone(decision.Allocations), func(id peer.ID) bool { return slices.Contains(decision.Misplaced, id) })
@@ -181,7 +181,7 @@ func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision
 	}
 }
 
-// lacking are those of ids that others are without.
+// missingFrom returns the ids that are not in others.
 func lacking(others, ids []peer.ID) []peer.ID {
 	var out []peer.ID
 	for _, id := range ids {
@@ -199,7 +199,7 @@ func (d *difference) of(id peer.ID) *api.PolicyPeer {
 	return d.peers[id]
 }
 
-// fill writes the numbers, for all pins.
+// fill writes the totals to out, scaled to all pins if they are an estimate.
 func (d *difference) fill(out *api.PolicyChange, size float64) {
 	scale := 1.0
 	if out.Estimated {
@@ -221,12 +221,12 @@ func (d *difference) fill(out *api.PolicyChange, size float64) {
 	})
 }
 
-// round is one look at all pins, and what became of those that had to change.
+// round counts the results of one scan of the pinset.
 type round struct {
 	mu                  sync.Mutex
 	checked, due, waits uint64
 	failed              uint64
-	why                 string // of the first
+	why                 string // reason for the first pin
 }
 
 func (r *round) see(due, waits bool) {
@@ -258,7 +258,7 @@ func (r *round) found() (due, waits uint64) {
 	return r.due, r.waits
 }
 
-// adoptions are the rounds of the present order: the last one tells what holds pins up.
+// rounds holds the current and the previous round of the running order.
 type adoptions struct {
 	mu         sync.Mutex
 	this, last *round
@@ -270,18 +270,17 @@ func (a *adoptions) begin(r *round) {
 	a.this, a.last = r, a.this
 }
 
-// forget is called when the term ends.
 func (a *adoptions) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.this, a.last = nil, nil
 }
 
-// now tells how many pins this round has looked at, and what holds up others.
+// status returns how many pins the current round has checked, and what blocks the others.
 func (a *adoptions) now() (checked uint64, note string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, r := range []*round{a.last, a.this} { // the newer one counts
+	for _, r := range []*round{a.last, a.this} { // the newer round takes precedence
 		if r == nil {
 			continue
 		}
@@ -289,9 +288,9 @@ func (a *adoptions) now() (checked uint64, note string) {
 		checked = r.checked
 		switch {
 		case r.failed > 0:
-			note = fmt.Sprintf("pins that could not change yet, and are tried again: %d. The first of them: %s", r.failed, r.why)
+			note = fmt.Sprintf("pins that could not be changed yet and will be retried: %d. First: %s", r.failed, r.why)
 		case r.waits > 0:
-			note = fmt.Sprintf("%d pins wait for the end of a maintenance of their peers", r.waits)
+			note = fmt.Sprintf("%d pins are waiting for the maintenance of their holders to end", r.waits)
 		}
 		r.mu.Unlock()
 	}

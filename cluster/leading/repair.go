@@ -21,43 +21,41 @@ const (
 	repairParallel = 64
 	repairRetry    = 15 * time.Second
 	topUpPause     = 15 * time.Second
-	topUpRetry     = 2 * time.Minute // some found no place
+	topUpRetry     = 2 * time.Minute // after some pins could not be placed
 )
 
-// repair keeps the replicas when peers fail, in one term of leadership. The pins
-// of all lost peers are one queue. What is lost is looked at again all the while:
-// a peer that returns keeps what was not moved yet, and another loss is
-// considered at once.
+// replicaSource replaces the replicas of lost peers and tops up under-replicated pins, during one
+// leadership term. The pins of all lost peers form one queue. The set of lost peers is checked
+// continuously: a returning peer keeps the pins not yet moved, and a new loss takes effect at once.
 type repair struct {
 	c      *Duties
 	done   map[peer.ID]repaired
-	usable int // most peers that could take replicas at a time, in this term
-	// again is when to look next for pins with too few replicas: one that is made while a
-	// peer is away for a moment may have.
+	usable int // highest number of usable peers in this term
+	// nextTopUp is when to scan again for under-replicated pins, such as those written while a peer was
+	// briefly down.
 	again time.Time
 }
 
 func newRepair(c *Duties) *repair { return &repair{c: c, done: map[peer.ID]repaired{}} }
 
-// urgency says what shall be moved away from a lost peer by now.
+// urgency says which pins of a lost peer must be reallocated by now.
 type urgency int
 
 const (
-	// nothing: the peer is in maintenance, and what it holds waits for it. That does not
-	// count as live, so that the loss of another peer is as urgent as it is.
+	// noPins: the peer is in maintenance and keeps its pins. Its replicas still do not count as live,
+	// so that the loss of another holder gets the right priority.
 	nothing      urgency = iota
-	belowMinimum         // pins that have fewer live replicas than they must
+	belowMinimum         // pins with fewer live replicas than their minimum
 	everyPin
 )
 
-// losses are the peers that hold replicas and were away for longer than the
-// grace period.
+// losses are the holders that were removed or have been down for longer than the grace period.
 type losses map[peer.ID]loss
 
 type loss struct {
-	since   time.Time // zero: the peer left for good
+	since   time.Time // zero if the peer was removed
 	urgency urgency
-	empty   bool // it had nothing that others lack
+	empty   bool // it had no unique data
 }
 
 // live counts the holders of a pin that are not lost.
@@ -71,7 +69,7 @@ func (l losses) live(pin api.Pin) int {
 	return live
 }
 
-// held counts the holders of a pin whose copies count: those in maintenance keep theirs.
+// held counts the holders of a pin that are live or in maintenance.
 func (l losses) held(pin api.Pin) int {
 	held := 0
 	for _, holder := range pin.Allocations {
@@ -82,20 +80,20 @@ func (l losses) held(pin api.Pin) int {
 	return held
 }
 
-// affects says whether a pin shall be moved away from one of some lost peers.
+// affects reports whether a pin must be moved off one of the peers in due.
 func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
 	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
 		return pin.AllocatedTo(id) && (l[id].urgency == everyPin || live < pin.ReplicationFactorMin)
 	})
 }
 
-// repaired is what was done for a lost peer.
+// lastRepair records the latest repair of a lost peer.
 type repaired struct {
 	loss
-	retry time.Time // when to look again, if some pins found no place
+	retry time.Time // when to scan its pins again; zero if none are left
 }
 
-// Due is the pins of lost peers, and then those with too few replicas.
+// Due returns the pins of lost peers or, if none are due, the under-replicated pins.
 func (r *repair) Due() *mover.Work {
 	lost := r.lost()
 	r.c.repairs.see(lost)
@@ -104,7 +102,7 @@ func (r *repair) Due() *mover.Work {
 	}
 	maps.DeleteFunc(r.done, func(id peer.ID, _ repaired) bool {
 		_, still := lost[id]
-		return !still // it came back, or nothing is left to do for it
+		return !still // it returned, or has no pins left
 	})
 	now := time.Now()
 	var due []peer.ID
@@ -125,8 +123,8 @@ func (r *repair) Due() *mover.Work {
 	return r.topUp(lost)
 }
 
-// lost returns who is lost now. Nobody is within the grace period (INV-CALM). What a
-// maintenance holds back is in docs/internals/decisions/repair.md.
+// lost returns the lost peers. A peer within its grace period is never lost (INV-CALM). For the
+// effect of maintenance, see docs/internals/decisions/repair.md.
 func (r *repair) lost() losses {
 	members := r.c.peers.Members()
 	views := r.c.monitor.View()
@@ -159,8 +157,7 @@ func (r *repair) lost() losses {
 	return lost
 }
 
-// changed says whether others are lost by now. A peer that has nothing left to
-// move does not count.
+// changed reports whether the lost peers differ from lost, ignoring peers with no pins left.
 func (r *repair) changed(lost losses) bool {
 	now := r.lost()
 	for id, loss := range now {
@@ -177,14 +174,14 @@ func (r *repair) changed(lost losses) bool {
 	return false
 }
 
-// The reasons for which repair looks at pins.
+// Reasons for a repair, as logged.
 const (
 	lostPeers      = "lost peers"
 	tooFewReplicas = "too few replicas"
 )
 
-// work is what all that repair wants has in common. When it is done, the pins that
-// found no place are told, and then done is called.
+// work returns repair work without Tasks. On completion it publishes the pins that could not be
+// placed and calls done.
 func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Work {
 	short, totals, paused := &shortage{}, &r.c.repairs.totals, r.c.peers.Paused()
 	if why == tooFewReplicas {
@@ -195,7 +192,7 @@ func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Wor
 			pin, err := r.one(ctx, task, spend)
 			short.note(err)
 			if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
-				short.add(fmt.Sprintf("pin %s needs at least %d peers, and got as many as there are: %d", pin.Cid, pin.ReplicationFactorMin, held))
+				short.add(fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
 			}
 			return err
 		},
@@ -205,8 +202,8 @@ func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Wor
 		}}
 }
 
-// replace places the pins of lost peers elsewhere (INV-REPLICAS). One that no living
-// peer has whole stays with the lost ones, too, and is looked at again (INV-LAST).
+// replace reallocates the pins of lost peers (INV-REPLICAS). A pin that is complete on no live peer
+// also stays allocated to the lost ones, and is checked again later (INV-LAST).
 func (r *repair) replace(due []peer.ID, lost losses) *mover.Work {
 	begun := time.Now()
 	work := r.work(lostPeers, lost, func(failed int) {
@@ -216,7 +213,7 @@ func (r *repair) replace(due []peer.ID, lost losses) *mover.Work {
 		}
 		for _, id := range due {
 			done := repaired{loss: lost[id]}
-			if failed > 0 || left[id] > 0 { // pins may come to it: by an import, or with a higher minimum
+			if failed > 0 || left[id] > 0 { // an import or a higher minimum can make more of its pins due
 				done.retry = time.Now().Add(pause)
 			}
 			r.done[id] = done
@@ -229,11 +226,11 @@ func (r *repair) replace(due []peer.ID, lost losses) *mover.Work {
 	return work
 }
 
-// heldPage is how many pins are read at once of those that are to be moved: that
-// may take hours, and a reading holds on to the pinset as it was when it began.
+// PageSize is how many pins a scan reads at once. Moving all pins can take hours, and an open
+// iterator would hold a snapshot of the pinset for that long.
 const heldPage = 1000
 
-// held lists the pins of some peers, one peer after the other, each pin once.
+// PinsOf lists the pins allocated to the given peers, peer by peer, each pin once.
 func (c *Duties) held(by []peer.ID) func(context.Context) iter.Seq2[api.Pin, error] {
 	return func(ctx context.Context) iter.Seq2[api.Pin, error] {
 		return func(yield func(api.Pin, error) bool) {
@@ -254,8 +251,7 @@ func (c *Duties) held(by []peer.ID) func(context.Context) iter.Seq2[api.Pin, err
 	}
 }
 
-// pages lists the pins that a filter selects, some at a time. A page is written over
-// by the next.
+// Pages lists the pins that match a filter, in pages. Each page overwrites the previous one.
 func (c *Duties) pages(ctx context.Context, filter api.PinFilter) iter.Seq2[[]api.Pin, error] {
 	return func(yield func([]api.Pin, error) bool) {
 		page := make([]api.Pin, 0, heldPage)
@@ -276,9 +272,9 @@ func (c *Duties) pages(ctx context.Context, filter api.PinFilter) iter.Seq2[[]ap
 	}
 }
 
-// topUp gives pins more replicas, up to their maximum, at once when there are
-// more peers than ever before in this term (and when all are known, in case the
-// last leader fell in the middle of it), and from time to time.
+// topUp adds replicas up to each pin's maximum. It runs periodically, and at once when more peers
+// are usable than before in this term. That includes the start of a term, as soon as all peers have
+// reported, in case the previous leader failed midway.
 func (r *repair) topUp(lost losses) *mover.Work {
 	candidates, undecided := r.c.pins.Look(nil)
 	if r.usable == 0 && undecided {
@@ -317,7 +313,7 @@ func (r *repair) topUp(lost losses) *mover.Work {
 	return work
 }
 
-// one decides about a pin by what is lost at that moment, and returns it as it is then.
+// reallocate replaces the holders of a pin that are lost at this moment, and returns the updated pin.
 func (r *repair) one(ctx context.Context, task mover.Task, spend func(uint64)) (api.Pin, error) {
 	result, err := r.c.pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
 		current, exists, err := r.c.state.Get(task.Pin.Cid.Cid)
@@ -346,8 +342,8 @@ func (r *repair) one(ctx context.Context, task mover.Task, spend func(uint64)) (
 	return result.Pin, err
 }
 
-// toFetch is how many bytes the new holders of a pin have to fetch, if it takes so
-// many; 0: that is not known, and asked of the old ones if bytes are limited.
+// BytesToFetch returns the bytes that the holders added between before and after must fetch. If
+// size is 0 (unknown) and LimitBytes is set, it queries the old holders for the size.
 func (c *Duties) toFetch(ctx context.Context, before, after api.Pin, takes uint64) uint64 {
 	added := uint64(0)
 	for _, id := range after.Allocations {
@@ -363,14 +359,14 @@ func (c *Duties) toFetch(ctx context.Context, before, after api.Pin, takes uint6
 	return added * takes
 }
 
-// account tells what a pin took that was moved, where that was not asked before.
+// Account reports the size of a successfully moved pin to spend, unless BytesToFetch has queried it.
 func (c *Duties) account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
 	if moved == nil && c.cfg.RepairBytes == 0 {
 		spend(bytesOf(info))
 	}
 }
 
-// bytesOf is what a pin takes, as far as one of its holders has it; 0: nobody says.
+// SizeOf returns the largest size that a holder reports for a pin, or 0.
 func bytesOf(info api.GlobalPinInfo) uint64 {
 	bytes := uint64(0)
 	for _, short := range info.PeerMap {

@@ -10,32 +10,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
-// RepairStats tell how the repair of this peer goes. All but the counters is of
-// the present leader alone.
+// RepairStats summarizes repair. LostPeers and LostReplicas are zero except on the leader.
 type RepairStats struct {
-	LostPeers    int    // that hold replicas and were away for longer than the grace period
-	LostReplicas uint64 // that the pinset still has on them; repair places them elsewhere
-	Moved        uint64 // pins that got other or further replicas, since the start
-	Failed       uint64 // attempts that found no place, or no majority
+	LostPeers    int    // holders that were removed or are down beyond the grace period
+	LostReplicas uint64 // replicas still allocated to them
+	Moved        uint64 // pins reallocated or topped up since this peer started
+	Failed       uint64 // attempts that failed for lack of peers or of a quorum
 }
 
-// repairs count what all terms of leadership of this peer did.
 type repairs struct {
-	totals      mover.Totals // of the pins of lost peers
-	shortTotals mover.Totals // of those with too few replicas
+	totals      mover.Totals
+	shortTotals mover.Totals
 	lost        atomic.Pointer[[]peer.ID]
 	short       shortages
-	unmet       shortages // pins that do not want the holders that they have
+	unmet       shortages
 }
 
-// see notes who is lost now.
+// setLost publishes the lost peers, except those in maintenance.
 func (r *repairs) see(lost losses) {
 	ids := slices.Collect(maps.Keys(lost))
 	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == nothing })
 	r.lost.Store(&ids)
 }
 
-// Repairs returns a picture of now.
+// Repairs returns the current repair statistics.
 func (c *Duties) Repairs() RepairStats {
 	lost, short := c.repairs.totals.Picture(), c.repairs.shortTotals.Picture()
 	out := RepairStats{Moved: lost.Moved + short.Moved, Failed: lost.Failed + short.Failed}

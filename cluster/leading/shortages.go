@@ -8,15 +8,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// shortage is how many pins have fewer live copies than their minimum, and find no
-// other peer, in one look at them.
+// shortage counts the pins of one round that are below their minimum and that no other peer can take.
 type shortage struct {
 	mu   sync.Mutex
 	pins int
-	why  string // of the first
+	why  string // reason for the first pin
 }
 
-// note counts a pin if that is why it could not be given other holders.
+// note counts a pin if err says that there are not enough peers.
 func (s *shortage) note(err error) {
 	if !errors.Is(err, api.ErrNotEnoughPeers) {
 		return
@@ -24,7 +23,6 @@ func (s *shortage) note(err error) {
 	s.add(err.Error())
 }
 
-// add counts a pin.
 func (s *shortage) add(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,13 +31,12 @@ func (s *shortage) add(why string) {
 	}
 }
 
-// shortages are the last ones, by the reason for which repair looked.
+// shortages holds the latest shortage for each repair reason.
 type shortages struct {
 	mu   sync.Mutex
 	last map[string]*shortage
 }
 
-// found takes the place of what was found for the same reason before.
 func (s *shortages) found(reason string, now *shortage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,14 +46,13 @@ func (s *shortages) found(reason string, now *shortage) {
 	s.last[reason] = now
 }
 
-// forget is called when the term ends.
 func (s *shortages) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.last = nil
 }
 
-// worst is the one with the most pins: some may be short for several reasons.
+// worst returns the shortage with the most pins. They are not summed, because a pin may be in several.
 func (s *shortages) worst() *shortage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,8 +65,7 @@ func (s *shortages) worst() *shortage {
 	return worst
 }
 
-// text tells what was found for a reason, if anything was: how many pins, and why the
-// first.
+// describe returns a message about the shortage for a reason, if there is one.
 func (s *shortages) text(reason, format string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,16 +75,18 @@ func (s *shortages) text(reason, format string) []string {
 	return nil
 }
 
-// Conditions are what this peer finds wrong with the pins while it leads.
+// Conditions returns the alerts that this peer raises as leader.
 func (c *Duties) Conditions() []api.Condition {
 	var out []api.Condition
 	if unmet := c.repairs.unmet.worst(); unmet.pins > 0 {
 		out = append(out, api.Condition{Name: api.AlertPlacement, Message: fmt.Sprintf(
-			"pins on peers whose tags they do not want (require, avoid), because too few others comply: %d. Give such tags to peers, add peers, or pin these with other wishes; they move by themselves then. The first of them: %s", unmet.pins, unmet.why)})
+			"pins on peers that violate their require or avoid tags, because too few peers satisfy them: %d. "+
+				"Tag or add peers, or pin these again with other constraints; they then move automatically. First: %s", unmet.pins, unmet.why)})
 	}
 	if worst := c.repairs.short.worst(); worst.pins > 0 {
 		out = append(out, api.Condition{Name: api.AlertReplicas, Message: fmt.Sprintf(
-			"pins that have fewer copies on live peers than their minimum, and that no other peer can take: %d. Bring back the peers that are away, make room on full ones, or add peers; copies are made by themselves then. The first of them: %s", worst.pins, worst.why)})
+			"pins with fewer live copies than their minimum that no other peer can take: %d. "+
+				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s", worst.pins, worst.why)})
 	}
 	out = append(out, c.forgotten()...)
 	out = append(out, c.stuck.conditions()...)

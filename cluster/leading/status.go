@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
-// Repair tells what this peer does as the leader to have all pins where they should
-// be. Errors: no_leader.
+// Repair returns the progress of every kind of replica movement. Errors: no_leader.
 func (c *Duties) Repair() (api.Repair, error) {
 	if err := c.agreement.Leads(); err != nil {
 		return api.Repair{}, err
@@ -48,20 +47,19 @@ func (c *Duties) Repair() (api.Repair, error) {
 		sourceOf(api.RepairBalance, &c.balanced, toBalance, size, waits),
 		sourceOf(api.RepairSpare, &c.spare, nil, size, nil),
 	}
-	if bytes != nil { // known better
+	if bytes != nil { // more exact than the estimate from the mean size
 		i := slices.IndexFunc(out.Sources, func(s api.RepairSource) bool { return s.Reason == api.RepairBalance })
 		out.Sources[i].BytesLeft = bytes
 	}
 	if rest := c.peers.AllRest(); !rest.Until.IsZero() {
 		for i := range out.Sources {
-			out.Sources[i].Blocked = append(out.Sources[i].Blocked, fmt.Sprintf("all peers are in maintenance until %s: only pins that have fewer live copies than their minimum get others", rest.Until.Format(time.RFC3339)))
+			out.Sources[i].Blocked = append(out.Sources[i].Blocked, fmt.Sprintf("the cluster is in maintenance until %s: only pins with fewer live copies than their minimum are repaired", rest.Until.Format(time.RFC3339)))
 		}
 	}
 	return out, nil
 }
 
-// sourceOf describes a reason for which so many pins are left; nil: nobody knows how
-// many.
+// sourceOf describes one kind of movement. left is the number of pins to go, or nil if unknown.
 func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size float64, blocked []string) api.RepairSource {
 	now := totals.Picture()
 	out := api.RepairSource{Reason: reason, PinsLeft: left, UnderWay: now.UnderWay, PinsMoved: now.Moved, BytesMoved: now.Bytes, Failed: now.Failed,
@@ -78,7 +76,7 @@ func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size 
 	return out
 }
 
-// shortPins counts the pins that could have further replicas on the peers of now.
+// CountUnderReplicated counts the pins that could get more replicas on the current peers.
 func (c *Duties) shortPins() (pins uint64, err error) {
 	usable := 0
 	candidates, _ := c.pins.Look(nil)
@@ -97,11 +95,12 @@ func (c *Duties) shortPins() (pins uint64, err error) {
 }
 
 const (
-	noPlace = "pins that have fewer live copies than their minimum, and that no other peer can take: %d. Bring back peers, make room on full ones, or add some. The first of them: %s"
-	noTags  = "pins that find too few peers with the tags that they wish for: %d. The first of them: %s"
+	noPlace = "pins with fewer live copies than their minimum that no other peer can take: %d. " +
+		"Restart the peers that are down, free space on full ones, or add peers. First: %s"
+	noTags = "pins for which too few peers have the required tags: %d. First: %s"
 )
 
-// lostBlocked says what the pins of lost peers wait for.
+// LostBlocked describes what delays the repair of the lost peers' pins.
 func (c *Duties) lostBlocked() []string {
 	out := c.repairs.short.text(lostPeers, noPlace)
 	pins := c.state.Stats().Peers
@@ -112,9 +111,9 @@ func (c *Duties) lostBlocked() []string {
 		}
 		wait := c.cfg.BelowMaxGrace - time.Since(view.Since)
 		if rest := c.peers.Rests(id); !rest.Until.IsZero() {
-			out = append(out, fmt.Sprintf("%s is "+gone(view)+" and in maintenance until %s: the %d pins on it wait for it", c.peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
+			out = append(out, fmt.Sprintf("%s is "+gone(view)+" and in maintenance until %s: its %d pins are not moved", c.peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
 		} else if wait > 0 {
-			out = append(out, fmt.Sprintf("%s is "+gone(view)+": the %d pins on it that still have their minimum wait for another %s, for it may return", c.peers.Called(id), pins[id], wait.Round(time.Second)))
+			out = append(out, fmt.Sprintf("%s is "+gone(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", c.peers.Called(id), pins[id], wait.Round(time.Second)))
 		}
 	}
 	for _, condition := range c.lastCondition() {
@@ -123,7 +122,6 @@ func (c *Duties) lostBlocked() []string {
 	return out
 }
 
-// gone says how a peer is whose pins cannot be had.
 func gone(view api.PeerView) string {
 	if view.State == api.PeerNodeDown {
 		return "without its IPFS node"
@@ -131,7 +129,7 @@ func gone(view api.PeerView) string {
 	return "down"
 }
 
-// drainBlocked tells of the pins that did not leave drained peers at the last try.
+// Blocked describes the pins that could not leave draining peers in the last round.
 func (c *Duties) drainBlocked() []string {
 	var out []string
 	for _, id := range c.peers.Drained() {

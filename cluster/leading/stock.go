@@ -10,12 +10,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// stock is what a peer has of pins, by their size: the pins of place n take less than
-// 2^n bytes, and at least half of that.
+// sizeHistogram sums the bytes of a peer's pins by size. Bucket n holds the sizes in [2^(n-1), 2^n).
 type stock struct {
 	bytes   [65]uint64
-	total   uint64 // without what is leaving
-	leaving uint64 // bytes of pins that have another holder already, and go when that has them
+	total   uint64 // excludes leaving
+	leaving uint64 // bytes of pins whose move has already started
 }
 
 func (s *stock) add(bytes uint64) {
@@ -23,9 +22,9 @@ func (s *stock) add(bytes uint64) {
 	s.total += bytes
 }
 
-// smallest is the size from which on pins go when so many bytes shall: the larger they
-// are, the fewer have to move. There are twice as many bytes in them as needed, for some
-// find no other place. No pin is larger than all that shall go.
+// minSizeToMove returns the size of the smallest pins to move in order to free toGo bytes. Larger
+// pins mean fewer moves. The chosen buckets hold twice the bytes needed, because some pins cannot
+// be placed, and no pin larger than toGo.
 func (s *stock) smallest(toGo uint64) uint64 {
 	sum := uint64(0)
 	for n := bits.Len64(toGo) - 1; n > 0; n-- {
@@ -36,7 +35,7 @@ func (s *stock) smallest(toGo uint64) uint64 {
 	return 1
 }
 
-// take reads what a peer has whole, and how much of it leaves by an order.
+// readSizes returns the histogram of a peer's complete pins.
 func (c rebalancer) take(ctx context.Context, id peer.ID, order api.RebalanceOrder) (*stock, error) {
 	s := &stock{}
 	for info, err := range c.statuses.StatusesAt(ctx, id, api.StatusQuery{Filter: api.StatusPinned}) {
@@ -50,22 +49,21 @@ func (c rebalancer) take(ctx context.Context, id peer.ID, order api.RebalanceOrd
 		switch {
 		case leaves(pin, id, order):
 			s.leaving += info.Bytes
-		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // else it lets go of it now
+		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // otherwise the peer is about to unpin it
 			s.add(info.Bytes)
 		}
 	}
 	return s, ctx.Err()
 }
 
-// leaves says that a pin has got another holder, in place of the one that gives it.
+// isLeaving reports whether a pin has already got a new holder to replace from.
 func leaves(pin api.Pin, from peer.ID, order api.RebalanceOrder) bool {
 	giver, gives := order.Gives(pin.Cid, pin.Allocations)
 	return gives && giver == from && !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax
 }
 
-// offered calls fn with pins that a peer gives away until so many bytes are gone or fn
-// wants no more. Those that are on their way already, given by order, are among them
-// whatever their size.
+// forEachMovable calls fn with pins that a peer can give up, until toGo bytes are gone or fn
+// returns more == false. Pins whose move has already started are included whatever their size.
 func (c rebalancer) offered(ctx context.Context, from peer.ID, order api.RebalanceOrder, s *stock, toGo uint64, fn func(pin api.Pin, bytes uint64) (gone, more bool)) error {
 	least := s.smallest(toGo)
 	for info, err := range c.statuses.StatusesAt(ctx, from, api.StatusQuery{Filter: api.StatusPinned}) {

@@ -13,14 +13,13 @@ import (
 )
 
 const (
-	stuckInterval = 15 * time.Second // between two counts, at least
+	stuckInterval = 15 * time.Second // minimum delay between two counts
 	// stuckAge is how old a pin must be to raise the alert. Finding a provider can take that long.
 	stuckAge = time.Minute
 )
 
-// stuckPins is the leader's latest count of pins that no holder can fetch.
 type stuckPins struct {
-	alert atomic.Pointer[api.Condition] // nil: there are none
+	alert atomic.Pointer[api.Condition]
 }
 
 func (s *stuckPins) conditions() []api.Condition {
@@ -30,13 +29,13 @@ func (s *stuckPins) conditions() []api.Condition {
 	return nil
 }
 
-// watchStuck keeps the alert about stuck pins up to date until ctx ends.
+// WatchStuck keeps the alert about stuck pins up to date until ctx ends.
 func (c *Duties) watchStuck(ctx context.Context) {
 	defer c.stuck.alert.Store(nil)
 	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
 		begun := time.Now()
 		if pins, some, err := c.countStuck(ctx); err != nil {
-			c.logger.Debug("stuck pins not counted", "err", err) // the last count stands
+			c.logger.Debug("cannot count stuck pins", "err", err) // keep the previous count
 		} else {
 			c.stuck.alert.Store(stuckAlert(pins, some))
 		}
@@ -49,7 +48,8 @@ func stuckAlert(pins int, some []string) *api.Condition {
 		return nil
 	}
 	return &api.Condition{Name: api.AlertStuck, Message: fmt.Sprintf(
-		"pins that have no complete copy and that no holder can fetch: %d (%s%s). 'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
+		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
+			"'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
 		pins, strings.Join(some, ", "), more(pins-len(some)))}
 }
 
@@ -83,7 +83,7 @@ func (c *Duties) countStuck(ctx context.Context) (pins int, some []string, err e
 	return pins, some, ctx.Err()
 }
 
-// failingPins returns the pins that some reachable peer has tried to fetch in vain, each once.
+// failingPins returns the pins that some reachable peer has failed to fetch, each once.
 func (c *Duties) failingPins(ctx context.Context) ([]api.Cid, error) {
 	var failing []api.Cid
 	for _, member := range c.peers.Members() {
