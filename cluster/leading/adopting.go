@@ -23,24 +23,24 @@ const adoptingParallel = 64
 // in the log and the progress is in the pinset, so the next leader resumes the work and no pin
 // changes twice. See docs/internals/decisions/rebalance.md.
 type adopting struct {
-	c     policies
-	looks looks
-	order time.Time // start time of the order last seen
-	again time.Time
-	pause time.Duration
+	c          policies
+	poller     looks
+	orderSince time.Time // start time of the order last seen
+	nextRound  time.Time
+	retryDelay time.Duration
 }
 
 func newAdopting(c *Duties) *adopting {
-	return &adopting{c: policies{c}, looks: looks{ask: c.statuses.StatusOf}, pause: drainPause}
+	return &adopting{c: policies{c}, poller: looks{query: c.statuses.StatusOf}, retryDelay: drainPause}
 }
 
 // Due returns the pins that do not follow the policy yet.
 func (a *adopting) Due() *mover.Work {
 	order := a.c.state.Policy()
-	if !order.Since.Equal(a.order) {
-		a.order, a.again, a.pause = order.Since, time.Time{}, drainPause
+	if !order.Since.Equal(a.orderSince) {
+		a.orderSince, a.nextRound, a.retryDelay = order.Since, time.Time{}, drainPause
 	}
-	if !order.Running() || time.Now().Before(a.again) || a.c.peers.Paused() {
+	if !order.Running() || time.Now().Before(a.nextRound) || a.c.peers.Paused() {
 		return nil
 	}
 	if _, undecided := a.c.pins.Look(nil); undecided {
@@ -56,10 +56,10 @@ func (a *adopting) Due() *mover.Work {
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return a.tasks(ctx, order, round) },
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			err := a.move(ctx, order, task.Pin, spend)
-			round.note(task.Pin, err)
+			round.noteError(task.Pin, err)
 			return err
 		},
-		Done: func(failed int) { a.tried(order, round, failed) }}
+		Done: func(failed int) { a.finishRound(order, round, failed) }}
 }
 
 func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *round) iter.Seq2[mover.Task, error] {
@@ -71,8 +71,8 @@ func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *roun
 			}
 			consider, resting := a.c.pins.Consider(), a.c.peers.Resting()
 			for _, pin := range page {
-				due, waits := wanting(order, consider, resting, pin)
-				round.see(due, waits)
+				due, waits := needsChange(order, consider, resting, pin)
+				round.count(due, waits)
 				if due && !yield(mover.Task{Pin: pin, Live: calm + len(pin.Allocations)}, nil) {
 					return
 				}
@@ -85,7 +85,7 @@ func (a *adopting) tasks(ctx context.Context, order api.PolicyOrder, round *roun
 }
 
 // needsChange reports whether a pin must change now (due) or after a holder's maintenance (waits).
-func wanting(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
+func needsChange(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
 	if _, changes := order.Adapt(pin); changes {
 		return true, false
 	}
@@ -108,8 +108,8 @@ func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, e
 }
 
 // finishRound schedules the next round, or ends the order if all pins follow the policy.
-func (a *adopting) tried(order api.PolicyOrder, round *round, failed int) {
-	due, waits := round.found()
+func (a *adopting) finishRound(order api.PolicyOrder, round *round, failed int) {
+	due, waits := round.counts()
 	switch {
 	case due == 0 && failed == 0 && waits == 0:
 		ctx, cancel := context.WithTimeout(context.Background(), drainRetry)
@@ -117,11 +117,11 @@ func (a *adopting) tried(order api.PolicyOrder, round *round, failed int) {
 		if err := a.c.end(ctx, order, "all pins follow the defaults"); err != nil {
 			a.c.logger.Warn("cannot record the end of the policy change; will retry", "err", err)
 		}
-		a.again = time.Now().Add(drainPause)
+		a.nextRound = time.Now().Add(drainPause)
 	case due > 0 && failed == 0:
-		a.again, a.pause = time.Now().Add(drainPause), drainPause
+		a.nextRound, a.retryDelay = time.Now().Add(drainPause), drainPause
 	default:
-		a.again, a.pause = time.Now().Add(a.pause), min(4*a.pause, drainRetryMost)
+		a.nextRound, a.retryDelay = time.Now().Add(a.retryDelay), min(4*a.retryDelay, drainRetryMost)
 	}
 }
 
@@ -131,7 +131,7 @@ func (a *adopting) move(ctx context.Context, order api.PolicyOrder, pin api.Pin,
 	if adapted != nil && !errors.Is(adapted, agreement.ErrNothingToDo) {
 		return adapted
 	}
-	err := a.c.handOver(ctx, &a.looks, func() (api.Pin, []peer.ID, error) { return a.share(ctx, order, pin.Cid, spend) }, func(api.GlobalPinInfo) {})
+	err := a.c.handOver(ctx, &a.poller, func() (api.Pin, []peer.ID, error) { return a.addHolders(ctx, order, pin.Cid, spend) }, func(api.GlobalPinInfo) {})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return adapted
 	}
@@ -147,7 +147,7 @@ func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
 		var err error // some holders must go: keep those with a complete copy
-		if info, err = a.looks.at(ctx, pin, 0); err != nil {
+		if info, err = a.poller.Status(ctx, pin, 0); err != nil {
 			return err
 		}
 	}
@@ -181,7 +181,7 @@ func (a *adopting) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin
 }
 
 // addHolders adds better spread holders to a pin. It returns the pin and the holders to release.
-func (a *adopting) share(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
+func (a *adopting) addHolders(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var leaving []peer.ID
 	result, err := a.c.pins.Decide(ctx, id, func(context.Context) (agreement.Command, error) {

@@ -20,52 +20,52 @@ import (
 const (
 	balanceParallel = 64
 	// movesPerRound is how many pins move before the peers' usage is read again.
-	balanceLook = 4096
+	movesPerRound = 4096
 	// maxIdleRounds is how many consecutive rounds without a move end a rebalance.
-	balanceTries = 5
+	maxIdleRounds = 5
 	// LowPriority is added to mover.Task.Live for pins that are not at risk, so that they move last.
 	calm = 1000
 	// autoInterval is how often the need for an automatic rebalance is checked. None starts within
 	// autoCooldown of the end of the last one.
-	autoPause, autoRest = 5 * time.Minute, time.Hour
+	autoInterval, autoCooldown = 5 * time.Minute, time.Hour
 )
 
 // source carries out a rebalance during one leadership term. The target of each overfull peer is in
 // the log and the allocations are in the pinset, so the next leader resumes the work and no pin
 // moves twice.
 type balancing struct {
-	c     rebalancer
-	looks looks
-	order time.Time // start time of the order last seen
-	again time.Time
-	pause time.Duration
-	tries int  // consecutive rounds without a move
-	waits bool // an overfull peer cannot give up pins now
+	c          rebalancer
+	poller     looks
+	orderSince time.Time // start time of the order last seen
+	nextRound  time.Time
+	retryDelay time.Duration
+	idleRounds int  // consecutive rounds without a move
+	blocked    bool // an overfull peer cannot give up pins now
 }
 
 func newBalancing(c *Duties) *balancing {
-	return &balancing{c: rebalancer{c}, looks: looks{ask: c.statuses.StatusOf}, pause: drainPause}
+	return &balancing{c: rebalancer{c}, poller: looks{query: c.statuses.StatusOf}, retryDelay: drainPause}
 }
 
 // Due returns the pins to move off overfull peers.
 func (b *balancing) Due() *mover.Work {
 	order := b.c.state.Rebalance()
-	if !order.Since.Equal(b.order) {
-		b.order, b.again, b.pause, b.tries = order.Since, time.Time{}, drainPause, 0
+	if !order.Since.Equal(b.orderSince) {
+		b.orderSince, b.nextRound, b.retryDelay, b.idleRounds = order.Since, time.Time{}, drainPause, 0
 	}
-	if time.Now().Before(b.again) || b.c.peers.Paused() {
+	if time.Now().Before(b.nextRound) || b.c.peers.Paused() {
 		return nil
 	}
 	if _, undecided := b.c.pins.Look(nil); undecided {
 		return nil
 	}
 	if !order.Running() {
-		b.again = time.Now().Add(autoPause)
-		b.c.balances.note(nil, nil, "")
-		return b.begin(order)
+		b.nextRound = time.Now().Add(autoInterval)
+		b.c.balances.set(nil, nil, "")
+		return b.autoStart(order)
 	}
 	moved, found := b.c.balanced.Picture().Moved, 0
-	balance := &sharedBalance{balance: allocator.NewBalance(b.c.pins.Peers(nil))}
+	balance := &lockedBalance{balance: allocator.NewBalance(b.c.pins.Peers(nil))}
 	for _, share := range order.Shares {
 		balance.balance.GivesOnly(share.Peer)
 	}
@@ -89,14 +89,14 @@ func (b *balancing) Due() *mover.Work {
 			}
 		},
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
-			return b.c.handOver(ctx, &b.looks, func() (api.Pin, []peer.ID, error) { return b.share(ctx, order, balance, task, spend) }, func(api.GlobalPinInfo) {})
+			return b.c.handOver(ctx, &b.poller, func() (api.Pin, []peer.ID, error) { return b.addHolder(ctx, order, balance, task, spend) }, func(api.GlobalPinInfo) {})
 		},
-		Done: func(failed int) { b.tried(order, found, failed, b.c.balanced.Picture().Moved > moved) }}
+		Done: func(failed int) { b.finishRound(order, found, failed, b.c.balanced.Picture().Moved > moved) }}
 }
 
 // autoStart returns work that starts a rebalance, if the imbalance exceeds Threshold.
-func (b *balancing) begin(last api.RebalanceOrder) *mover.Work {
-	if b.c.cfg.RebalanceAbove == 0 || b.c.peers.Now().Sub(last.Ended) < autoRest ||
+func (b *balancing) autoStart(last api.RebalanceOrder) *mover.Work {
+	if b.c.cfg.RebalanceAbove == 0 || b.c.peers.Now().Sub(last.Ended) < autoCooldown ||
 		allocator.NewBalance(b.c.pins.Peers(nil)).Imbalance() <= b.c.cfg.RebalanceAbove {
 		return nil
 	}
@@ -112,7 +112,7 @@ func (b *balancing) begin(last api.RebalanceOrder) *mover.Work {
 }
 
 // tasks returns the pins to move in the next round.
-func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance *sharedBalance) ([]mover.Task, error) {
+func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance) ([]mover.Task, error) {
 	var tasks []mover.Task
 	var failed error
 	left, waits := uint64(0), ""
@@ -121,18 +121,18 @@ func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance
 			waits = b.c.peers.Called(share.Peer) + " is in maintenance or is being drained"
 			continue
 		}
-		s, err := b.c.take(ctx, share.Peer, order)
+		s, err := b.c.readSizes(ctx, share.Peer, order)
 		if err != nil {
 			failed = err // continue with the other peers
 			waits = b.c.peers.Called(share.Peer) + " did not list its pins: " + err.Error()
 			continue
 		}
-		balance.holds(share.Peer, s.total)
+		balance.setUsed(share.Peer, s.total)
 		toGo := s.total - min(s.total, share.Bytes)
 		left += toGo + s.leaving
-		err = b.c.offered(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
+		err = b.c.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
 			tasks = append(tasks, mover.Task{Pin: pin, Live: calm + len(pin.Allocations), Bytes: bytes})
-			return true, len(tasks) < balanceLook
+			return true, len(tasks) < movesPerRound
 		})
 		failed = errors.Join(failed, err)
 	}
@@ -144,32 +144,32 @@ func (b *balancing) tasks(ctx context.Context, order api.RebalanceOrder, balance
 	if size > 0 && size < left { // extrapolate from the mean size of these pins
 		pins = uint64(float64(pins) * float64(left) / float64(size))
 	}
-	b.waits = waits != ""
-	b.c.balances.note(&pins, &left, waits)
+	b.blocked = waits != ""
+	b.c.balances.set(&pins, &left, waits)
 	return tasks, failed
 }
 
 // finishRound schedules the next round. It ends the rebalance if no pin is left to move or none can be
 // placed.
-func (b *balancing) tried(order api.RebalanceOrder, found, failed int, moved bool) {
+func (b *balancing) finishRound(order api.RebalanceOrder, found, failed int, moved bool) {
 	switch {
-	case found == 0 && failed == 0 && !b.waits:
-		b.end(order, "the peers are balanced")
+	case found == 0 && failed == 0 && !b.blocked:
+		b.finish(order, "the peers are balanced")
 	case moved:
-		b.again, b.pause, b.tries = time.Now().Add(drainPause), drainPause, 0
-	case b.waits:
-		b.again = time.Now().Add(drainRetry)
+		b.nextRound, b.retryDelay, b.idleRounds = time.Now().Add(drainPause), drainPause, 0
+	case b.blocked:
+		b.nextRound = time.Now().Add(drainRetry)
 	default:
-		if b.tries++; b.tries >= balanceTries {
-			b.end(order, "no emptier peer can take the remaining pins")
+		if b.idleRounds++; b.idleRounds >= maxIdleRounds {
+			b.finish(order, "no emptier peer can take the remaining pins")
 			return
 		}
-		b.again, b.pause = time.Now().Add(b.pause), min(4*b.pause, drainRetryMost)
+		b.nextRound, b.retryDelay = time.Now().Add(b.retryDelay), min(4*b.retryDelay, drainRetryMost)
 	}
 }
 
-func (b *balancing) end(order api.RebalanceOrder, why string) {
-	b.tries, b.pause, b.again = 0, drainPause, time.Now().Add(drainPause)
+func (b *balancing) finish(order api.RebalanceOrder, why string) {
+	b.idleRounds, b.retryDelay, b.nextRound = 0, drainPause, time.Now().Add(drainPause)
 	ctx, cancel := context.WithTimeout(context.Background(), drainRetry)
 	defer cancel()
 	if err := b.c.end(ctx, order, why); err != nil {
@@ -179,7 +179,7 @@ func (b *balancing) end(order api.RebalanceOrder, why string) {
 
 // addHolder allocates a pin to an emptier peer, unless that was done earlier. It returns the pin
 // and the overfull holder to release.
-func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance *sharedBalance, task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
+func (b *balancing) addHolder(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance, task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var from peer.ID
 	result, err := b.c.pins.Decide(ctx, task.Pin.Cid, func(context.Context) (agreement.Command, error) {
@@ -194,7 +194,7 @@ func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance
 		if current, from = pin, giver; len(pin.Allocations) > pin.ReplicationFactorMax {
 			return nil, agreement.ErrNothingToDo // the move is already in progress
 		}
-		to, found := balance.give(wishesOf(pin), from, task.Bytes)
+		to, found := balance.give(allocationRequest(pin), from, task.Bytes)
 		if !found {
 			return nil, api.Errorf(api.CodeNotEnoughPeers, "no emptier peer can take %s from %s", pin.Cid, from)
 		}
@@ -212,18 +212,18 @@ func (b *balancing) share(ctx context.Context, order api.RebalanceOrder, balance
 }
 
 // lockedBalance is an allocator.Balance that is safe for concurrent use.
-type sharedBalance struct {
+type lockedBalance struct {
 	mu      sync.Mutex
 	balance *allocator.Balance
 }
 
-func (s *sharedBalance) give(r allocator.Request, from peer.ID, bytes uint64) (peer.ID, bool) {
+func (s *lockedBalance) give(r allocator.Request, from peer.ID, bytes uint64) (peer.ID, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.balance.Give(r, from, bytes)
 }
 
-func (s *sharedBalance) holds(id peer.ID, bytes uint64) {
+func (s *lockedBalance) setUsed(id peer.ID, bytes uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.balance.Holds(id, bytes)
@@ -233,17 +233,17 @@ func (s *sharedBalance) holds(id peer.ID, bytes uint64) {
 type balances struct {
 	mu          sync.Mutex
 	pins, bytes *uint64
-	waits       string
+	blocked     string
 }
 
-func (b *balances) note(pins, bytes *uint64, waits string) {
+func (b *balances) set(pins, bytes *uint64, waits string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.pins, b.bytes, b.waits = pins, bytes, waits
+	b.pins, b.bytes, b.blocked = pins, bytes, waits
 }
 
-func (b *balances) left() (pins, bytes *uint64, waits string) {
+func (b *balances) get() (pins, bytes *uint64, waits string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.pins, b.bytes, b.waits
+	return b.pins, b.bytes, b.blocked
 }

@@ -13,15 +13,15 @@ import (
 )
 
 // withStatus fills in Copied and Bytes of each task, and drops the tasks that cannot make progress.
-func (r *repair) copied(lost losses, tasks func(context.Context) iter.Seq2[mover.Task, error]) func(context.Context) iter.Seq2[mover.Task, error] {
+func (r *repair) withStatus(lost losses, tasks func(context.Context) iter.Seq2[mover.Task, error]) func(context.Context) iter.Seq2[mover.Task, error] {
 	return func(ctx context.Context) iter.Seq2[mover.Task, error] {
 		return func(yield func(mover.Task, error) bool) {
 			var batch []mover.Task
 			give := func() bool {
-				r.lookAt(ctx, lost, batch)
+				r.markCopied(ctx, lost, batch)
 				candidates, _ := r.c.pins.Look(nil)
 				for _, task := range batch {
-					if (lost.spared(task) || wants(task, candidates)) && !yield(task, nil) {
+					if (lost.canDropLost(task) || needsReplicas(task, candidates)) && !yield(task, nil) {
 						return false
 					}
 				}
@@ -43,7 +43,7 @@ func (r *repair) copied(lost losses, tasks func(context.Context) iter.Seq2[mover
 }
 
 // markCopied sets Copied on the tasks whose pin is complete on a holder that is not lost.
-func (r *repair) lookAt(ctx context.Context, lost losses, tasks []mover.Task) {
+func (r *repair) markCopied(ctx context.Context, lost losses, tasks []mover.Task) {
 	var pins []api.Pin
 	var of []*mover.Task
 	for i := range tasks {
@@ -63,7 +63,7 @@ func (r *repair) lookAt(ctx context.Context, lost losses, tasks []mover.Task) {
 // canDropLost reports whether a lost holder can be removed from a pin: the live holders reach the
 // maximum and one is complete; or one is complete and the lost peer was removed; or the lost peer
 // had no unique data.
-func (l losses) spared(task mover.Task) bool {
+func (l losses) canDropLost(task mover.Task) bool {
 	return task.Copied && task.Live >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
 		loss, lost := l[id]
 		return lost && (loss.empty || task.Copied && loss.since.IsZero())
@@ -71,7 +71,7 @@ func (l losses) spared(task mover.Task) bool {
 }
 
 // needsReplicas reports whether a pin is below its minimum, or below its maximum with a peer available.
-func wants(task mover.Task, candidates []allocator.Candidate) bool {
+func needsReplicas(task mover.Task, candidates []allocator.Candidate) bool {
 	return task.Live < task.Pin.ReplicationFactorMin || task.Live < task.Pin.ReplicationFactorMax &&
 		slices.ContainsFunc(candidates, func(o allocator.Candidate) bool { return o.Usable && !o.Resting && !task.Pin.AllocatedTo(o.ID) })
 }

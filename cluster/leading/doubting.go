@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
-const doubtParallel = 8
+const unprovenParallel = 8
 
 type doubts struct{ *Duties }
 
@@ -28,33 +28,33 @@ type Proofs interface {
 // holder keeps the pin until all others have proved theirs, because the failure may be spurious.
 // See docs/internals/decisions/storage-proofs.md.
 type doubting struct {
-	c     doubts
-	looks looks
-	again time.Time
+	c         doubts
+	poller    looks
+	nextRound time.Time
 }
 
 func newDoubting(c *Duties) *doubting {
-	return &doubting{c: doubts{c}, looks: looks{ask: c.statuses.StatusOf}}
+	return &doubting{c: doubts{c}, poller: looks{query: c.statuses.StatusOf}}
 }
 
 // Due returns the pins with an unproven replica whose grace period, the same as for a lost holder,
 // has ended. There are few such replicas at any time.
 func (d *doubting) Due() *mover.Work {
-	if time.Now().Before(d.again) {
+	if time.Now().Before(d.nextRound) {
 		return nil
 	}
 	var tasks []mover.Task
 	for _, doubt := range d.c.peers.OwnDoubts() {
-		pin, wait, err := d.c.doubted(doubt)
+		pin, wait, err := d.c.unprovenPin(doubt)
 		known := slices.ContainsFunc(tasks, func(t mover.Task) bool { return t.Pin.Cid.Equals(doubt.Cid.Cid) })
 		if err == nil && wait == 0 && pin.Cid.Defined() && !known {
-			tasks = append(tasks, mover.Task{Pin: pin, Live: d.c.credible(pin)})
+			tasks = append(tasks, mover.Task{Pin: pin, Live: d.c.trustedCopies(pin)})
 		}
 	}
 	if len(tasks) == 0 {
 		return nil
 	}
-	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true }, Move: d.move, AtOnce: doubtParallel, Totals: &d.c.unproven,
+	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true }, Move: d.move, AtOnce: unprovenParallel, Totals: &d.c.unproven,
 		Tasks: func(context.Context) iter.Seq2[mover.Task, error] {
 			return func(yield func(mover.Task, error) bool) {
 				for _, task := range tasks {
@@ -64,42 +64,42 @@ func (d *doubting) Due() *mover.Work {
 				}
 			}
 		},
-		Done: func(int) { d.again = time.Now().Add(repairRetry) }}
+		Done: func(int) { d.nextRound = time.Now().Add(repairRetry) }}
 }
 
 // untilMaintenanceEnds is the delay of a repair that a maintenance blocks.
-const waits = time.Duration(1<<63 - 1)
+const untilMaintenanceEnds = time.Duration(1<<63 - 1)
 
 // unprovenPin returns the pin of an unproven replica and the delay until its repair. The pin is
 // undefined if it is no longer allocated to that peer.
-func (c doubts) doubted(d api.Doubt) (pin api.Pin, wait time.Duration, err error) {
+func (c doubts) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, err error) {
 	pin, exists, err := c.state.Get(d.Cid.Cid)
 	switch {
 	case err != nil || !exists || pin.IsEverywhere() || !pin.AllocatedTo(d.Peer):
 		return api.Pin{}, 0, err
 	case !c.peers.Rests(d.Peer).Until.IsZero():
-		return pin, waits, nil
-	case c.credible(pin) < pin.ReplicationFactorMin:
+		return pin, untilMaintenanceEnds, nil
+	case c.trustedCopies(pin) < pin.ReplicationFactorMin:
 		return pin, 0, nil
 	case c.peers.Paused():
-		return pin, waits, nil
+		return pin, untilMaintenanceEnds, nil
 	}
 	return pin, max(0, c.cfg.BelowMaxGrace-c.wall().Sub(d.Since)), nil
 }
 
 // trustedCopies counts the holders of a pin that are neither lost nor unproven.
-func (c doubts) credible(pin api.Pin) int {
-	lost, doubted := c.lostHolders(), c.peers.Doubted(pin.Cid, pin.Allocations)
+func (c doubts) trustedCopies(pin api.Pin) int {
+	lost, unproven := c.lostHolders(), c.peers.Doubted(pin.Cid, pin.Allocations)
 	return len(slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
-		return slices.Contains(lost, id) || slices.Contains(doubted, id)
+		return slices.Contains(lost, id) || slices.Contains(unproven, id)
 	}))
 }
 
 // underChallenge reports whether any peer has reported a failed proof for a replica of the pin, or
 // the leader is still verifying such a report.
-func (c doubts) questioned(pin api.Pin) bool {
-	for _, said := range c.peers.Accused() {
-		if slices.ContainsFunc(said, func(d api.Doubt) bool { return d.Cid.Equals(pin.Cid.Cid) && pin.AllocatedTo(d.Peer) }) {
+func (c doubts) underChallenge(pin api.Pin) bool {
+	for _, reported := range c.peers.Accused() {
+		if slices.ContainsFunc(reported, func(d api.Doubt) bool { return d.Cid.Equals(pin.Cid.Cid) && pin.AllocatedTo(d.Peer) }) {
 			return true
 		}
 	}
@@ -131,12 +131,12 @@ func (d *doubting) move(ctx context.Context, task mover.Task, spend func(uint64)
 // release removes the unproven holders of a pin once its maximum number of other holders have
 // complete copies and have proved them.
 func (d *doubting) release(ctx context.Context, pin api.Pin) error {
-	doubted := d.c.peers.Doubted(pin.Cid, pin.Allocations)
-	others := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(doubted, id) })
-	if len(doubted) == 0 || len(others) < pin.ReplicationFactorMax {
+	unproven := d.c.peers.Doubted(pin.Cid, pin.Allocations)
+	others := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(unproven, id) })
+	if len(unproven) == 0 || len(others) < pin.ReplicationFactorMax {
 		return agreement.ErrNothingToDo
 	}
-	info, err := d.looks.at(ctx, pin, 0)
+	info, err := d.poller.Status(ctx, pin, 0)
 	if err != nil {
 		return err
 	}
@@ -145,16 +145,16 @@ func (d *doubting) release(ctx context.Context, pin api.Pin) error {
 			return agreement.ErrNothingToDo
 		}
 	}
-	if err = d.c.release(ctx, pin, doubted); errors.Is(err, errChanged) {
+	if err = d.c.release(ctx, pin, unproven); errors.Is(err, errChanged) {
 		return agreement.ErrNothingToDo
 	}
 	return err
 }
 
 // UnprovenStatus counts the unproven replicas and describes what is done about the first few.
-func (c doubts) told() (pins uint64, text []string) {
+func (c doubts) UnprovenStatus() (pins uint64, text []string) {
 	for _, doubt := range c.peers.OwnDoubts() {
-		pin, wait, err := c.doubted(doubt)
+		pin, wait, err := c.unprovenPin(doubt)
 		if err != nil || !pin.Cid.Defined() {
 			continue
 		}
@@ -169,11 +169,11 @@ func (c doubts) told() (pins uint64, text []string) {
 // remedy describes the next step for a pin with an unproven replica.
 func (c doubts) remedy(pin api.Pin, wait time.Duration) string {
 	switch {
-	case wait == waits:
+	case wait == untilMaintenanceEnds:
 		return "repair waits for maintenance to end"
 	case wait > 0:
 		return fmt.Sprintf("the pin still has its minimum replicas, and another copy will be made in %s", wait.Round(time.Second))
-	case c.credible(pin) < pin.ReplicationFactorMax:
+	case c.trustedCopies(pin) < pin.ReplicationFactorMax:
 		return "another copy will be made as soon as a peer can take it"
 	}
 	return "another copy is being made"

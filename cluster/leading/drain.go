@@ -18,18 +18,18 @@ import (
 // Errors: no_leader; not_found; conflict, if the cluster cannot do without the peer; unsupported,
 // while the cluster has peers of an earlier version.
 func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
-	spares := c.seats.Spares(req.Peer)
-	if code := api.CodeOf(spares); code == api.CodeNoLeader || code == api.CodeNotFound {
-		return api.Drain{}, spares
+	quorumErr := c.seats.Spares(req.Peer)
+	if code := api.CodeOf(quorumErr); code == api.CodeNoLeader || code == api.CodeNotFound {
+		return api.Drain{}, quorumErr
 	}
 	switch now := c.peers.Draining(req.Peer); {
 	case req.Begin && req.Cancel:
 		return api.Drain{}, api.Errorf(api.CodeInvalid, "cannot start and cancel a drain in one request")
 	case req.Begin && !now:
-		if spares != nil {
-			return api.Drain{}, api.Errorf(api.CodeConflict, "cannot drain %s because it could not be removed afterwards: %w", req.Peer, spares)
+		if quorumErr != nil {
+			return api.Drain{}, api.Errorf(api.CodeConflict, "cannot drain %s because it could not be removed afterwards: %w", req.Peer, quorumErr)
 		}
-		if err := c.placeless(ctx, req.Peer); err != nil {
+		if err := c.checkPlacement(ctx, req.Peer); err != nil {
 			return api.Drain{}, err
 		}
 		fallthrough
@@ -39,16 +39,16 @@ func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, er
 		}
 		c.logger.Info("peer drain changed", "peer", req.Peer, "name", c.peers.NameOf(req.Peer), "begun", req.Begin)
 	}
-	out, sharedAt := c.drains.of(req.Peer, c.peers.Draining(req.Peer), c.state.Stats().Peers[req.Peer])
-	out.Done = out.Done && c.stillShared(sharedAt)
-	if out.Draining && !slices.Contains(c.drainable(), req.Peer) {
+	out, copiedAt := c.drains.status(req.Peer, c.peers.Draining(req.Peer), c.state.Stats().Peers[req.Peer])
+	out.Done = out.Done && c.noEverywherePinSince(copiedAt)
+	if out.Draining && !slices.Contains(c.activePeers(), req.Peer) {
 		out.Problems = []api.DrainProblem{{Error: "waiting for maintenance to end; see 'cluster-ctl maintenance status'"}}
 	}
 	return out, nil
 }
 
 // activePeers returns the draining peers that no maintenance blocks.
-func (c *Duties) drainable() []peer.ID {
+func (c *Duties) activePeers() []peer.ID {
 	if c.peers.Paused() {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (c *Duties) drainable() []peer.ID {
 
 // noEverywherePinSince reports whether no everywhere pin was written after a log index. It is false
 // for index 0.
-func (c *Duties) stillShared(index uint64) bool {
+func (c *Duties) noEverywherePinSince(index uint64) bool {
 	if index == 0 {
 		return false
 	}
@@ -69,51 +69,51 @@ func (c *Duties) stillShared(index uint64) bool {
 }
 
 // checkPlacement returns an error if the other peers cannot give every pin of id its minimum replicas.
-func (c *Duties) placeless(ctx context.Context, id peer.ID) error {
-	var able, live []peer.ID // other peers that can take new replicas, and those that can serve their current ones
+func (c *Duties) checkPlacement(ctx context.Context, id peer.ID) error {
+	var usable, live []peer.ID // other peers that can take new replicas, and those that can serve their current ones
 	candidates, _ := c.pins.Look(nil)
 	for _, candidate := range candidates {
 		if candidate.ID == id || candidate.Leaving {
 			continue
 		}
 		if candidate.Usable {
-			able = append(able, candidate.ID)
+			usable = append(usable, candidate.ID)
 		}
 		if candidate.Live {
 			live = append(live, candidate.ID)
 		}
 	}
-	if len(able) == 0 {
+	if len(usable) == 0 {
 		return api.Errorf(api.CodeConflict, "no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
-	var some []string
-	homeless := 0
+	var examples []string
+	unplaceable := 0
 	for pin, err := range c.state.Select(ctx, api.PinFilter{Peer: id}) {
 		if err != nil {
 			return err
 		}
-		if pin.IsEverywhere() || pin.ReplicationFactorMin <= len(able) {
+		if pin.IsEverywhere() || pin.ReplicationFactorMin <= len(usable) {
 			continue
 		}
-		places := len(able)
+		places := len(usable)
 		for _, holder := range pin.Allocations {
-			if slices.Contains(live, holder) && !slices.Contains(able, holder) {
+			if slices.Contains(live, holder) && !slices.Contains(usable, holder) {
 				places++
 			}
 		}
 		if places >= pin.ReplicationFactorMin {
 			continue
 		}
-		if homeless++; len(some) < problemsKept {
-			some = append(some, fmt.Sprintf("%s (needs %d)", pin.Cid, pin.ReplicationFactorMin))
+		if unplaceable++; len(examples) < problemsKept {
+			examples = append(examples, fmt.Sprintf("%s (needs %d)", pin.Cid, pin.ReplicationFactorMin))
 		}
 	}
-	if homeless == 0 {
+	if unplaceable == 0 {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, because only %d other peers can take them: "+
 		"%s%s. Add peers, or pin these again with a lower --replication-min",
-		id, homeless, len(able), strings.Join(some, ", "), more(homeless-len(some)))
+		id, unplaceable, len(usable), strings.Join(examples, ", "), more(unplaceable-len(examples)))
 }
 
 func more(n int) string {
@@ -150,38 +150,38 @@ type drains struct {
 	totals mover.Totals
 
 	mu    sync.Mutex
-	peers map[peer.ID]*drainState
+	peers map[peer.ID]*peerProgress
 }
 
-type drainState struct {
+type peerProgress struct {
 	// copiedAt is a log index at which other peers had all of this peer's pins, including the
 	// everywhere pins, or 0.
-	sharedAt uint64
+	copiedAt uint64
 	// retained counts the pins reallocated away from the peer that their new holders still lack.
-	kept uint64
+	retained uint64
 	// found holds the problems of the current round, problems those of the previous one.
 	found, problems []api.DrainProblem
 	// waiting lists some pins whose new holders are slow to fetch them.
 	waiting []api.DrainProblem
 }
 
-func (d *drains) forget() { d.keep(nil) }
+func (d *drains) forget() { d.retain(nil) }
 
 // retain drops the state of all peers except ids, and creates it for new ones.
-func (d *drains) keep(ids []peer.ID) {
+func (d *drains) retain(ids []peer.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before := d.peers
-	d.peers = map[peer.ID]*drainState{}
+	d.peers = map[peer.ID]*peerProgress{}
 	for _, id := range ids {
 		if d.peers[id] = before[id]; d.peers[id] == nil {
-			d.peers[id] = &drainState{}
+			d.peers[id] = &peerProgress{}
 		}
 	}
 }
 
 // update calls change, with the lock held, on the state of each of ids.
-func (d *drains) update(ids []peer.ID, change func(*drainState)) {
+func (d *drains) update(ids []peer.ID, change func(*peerProgress)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, id := range ids {
@@ -192,7 +192,7 @@ func (d *drains) update(ids []peer.ID, change func(*drainState)) {
 }
 
 // noteWaiting records why a pin's move is still in progress.
-func (s *drainState) wait(pin api.Pin, why string) {
+func (s *peerProgress) noteWaiting(pin api.Pin, why string) {
 	s.waiting = without(s.waiting, pin.Cid)
 	if len(s.waiting) < problemsKept {
 		s.waiting = append(s.waiting, api.DrainProblem{Cid: pin.Cid, Name: pin.Name, Error: why})
@@ -200,7 +200,7 @@ func (s *drainState) wait(pin api.Pin, why string) {
 }
 
 // noteFinished records that an attempt to move a pin has ended.
-func (s *drainState) tried(pin api.Pin, moved bool) {
+func (s *peerProgress) noteFinished(pin api.Pin, moved bool) {
 	s.waiting = without(s.waiting, pin.Cid)
 	if moved {
 		s.problems = without(s.problems, pin.Cid)
@@ -213,7 +213,7 @@ func without(problems []api.DrainProblem, c api.Cid) []api.DrainProblem {
 
 // status returns the progress of a peer that is still allocated left pins. Done holds only if no
 // everywhere pin was written after copiedAt.
-func (d *drains) of(id peer.ID, draining bool, left uint64) (out api.Drain, sharedAt uint64) {
+func (d *drains) status(id peer.ID, draining bool, left uint64) (out api.Drain, copiedAt uint64) {
 	out = api.Drain{Peer: id, Draining: draining}
 	if !draining {
 		return out, 0
@@ -222,8 +222,8 @@ func (d *drains) of(id peer.ID, draining bool, left uint64) (out api.Drain, shar
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if s := d.peers[id]; s != nil {
-		out.PinsLeft += s.kept
-		out.Done, sharedAt = out.PinsLeft == 0, s.sharedAt
+		out.PinsLeft += s.retained
+		out.Done, copiedAt = out.PinsLeft == 0, s.copiedAt
 		if out.Problems = slices.Clone(s.found); len(s.found) == 0 {
 			out.Problems = slices.Clone(s.problems)
 		}
@@ -234,5 +234,5 @@ func (d *drains) of(id peer.ID, draining bool, left uint64) (out api.Drain, shar
 			}
 		}
 	}
-	return out, sharedAt
+	return out, copiedAt
 }

@@ -18,75 +18,77 @@ import (
 
 const (
 	// maxParallel limits the concurrent moves, and so the pins left over-replicated by a cancelled drain.
-	drainParallel  = 512
-	drainPause     = time.Second      // between two rounds
-	drainRetry     = 15 * time.Second // after a round with failures; the backoff starts here
-	drainRetryMost = 2 * time.Minute
-	keptPause      = 2 * time.Second // minimum delay before a draining peer's pins are listed again
-	drainTold      = 2 * time.Second // a move that takes longer is listed in the status
+	drainParallel    = 512
+	drainPause       = time.Second      // between two rounds
+	drainRetry       = 15 * time.Second // after a round with failures; the backoff starts here
+	drainRetryMost   = 2 * time.Minute
+	retainedInterval = 2 * time.Second // minimum delay before a draining peer's pins are listed again
+	slowMove         = 2 * time.Second // a move that takes longer is listed in the status
 )
 
 // source moves pins off the draining peers during one leadership term. A peer keeps a pin until the
 // other holders have complete copies, so the number of copies never drops (INV-DRAIN).
 type draining struct {
-	c     *Duties
-	looks looks
-	ids   []peer.ID // the draining peers
-	again time.Time
-	pause time.Duration
-	kept  map[peer.ID]*kept
+	c          *Duties
+	poller     looks
+	ids        []peer.ID // the draining peers
+	nextRound  time.Time
+	retryDelay time.Duration
+	retained   map[peer.ID]*retained
 	// copiedAt is a log index at which other peers had all everywhere pins, or 0.
-	sharedAt uint64
+	copiedAt uint64
 }
 
-func newDraining(c *Duties) *draining { return &draining{c: c, looks: looks{ask: c.statuses.StatusOf}} }
+func newDraining(c *Duties) *draining {
+	return &draining{c: c, poller: looks{query: c.statuses.StatusOf}}
+}
 
 // Due returns the pins allocated to draining peers. Once there are none, it checks the everywhere
 // pins and the retained pins: these need no reallocation, but other peers must have them before a
 // draining peer can be removed.
 func (d *draining) Due() *mover.Work {
-	ids := d.c.drainable()
+	ids := d.c.activePeers()
 	if !slices.Equal(ids, d.ids) {
-		d.ids, d.again, d.pause, d.sharedAt, d.kept = ids, time.Time{}, drainRetry, 0, map[peer.ID]*kept{}
-		d.c.drains.keep(ids)
+		d.ids, d.nextRound, d.retryDelay, d.copiedAt, d.retained = ids, time.Time{}, drainRetry, 0, map[peer.ID]*retained{}
+		d.c.drains.retain(ids)
 	}
-	if len(ids) == 0 || time.Now().Before(d.again) {
+	if len(ids) == 0 || time.Now().Before(d.nextRound) {
 		return nil
 	}
 	pins := d.c.state.Stats().Peers
 	holding := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return pins[id] == 0 })
-	work := &mover.Work{Why: "draining peers", Stands: func() bool { return slices.Equal(d.c.drainable(), ids) },
+	work := &mover.Work{Why: "draining peers", Stands: func() bool { return slices.Equal(d.c.activePeers(), ids) },
 		Move: d.move, AtOnce: drainParallel, Totals: &d.c.drains.totals}
 	if len(holding) > 0 {
 		work.Tasks = mover.FewestFirst(d.c.held(holding), func(pin api.Pin) (int, bool) {
 			return len(pin.Allocations), slices.ContainsFunc(holding, func(id peer.ID) bool { return !pin.IsEverywhere() && pin.AllocatedTo(id) })
 		})
-		work.Done = func(failed int) { d.tried(holding, failed, 0) }
+		work.Done = func(failed int) { d.finishRound(holding, failed, 0) }
 		return work
 	}
-	now, begun, sure := d.c.state.Applied(), time.Now(), true
-	shared := d.c.stillShared(d.sharedAt)
+	now, start, settled := d.c.state.Applied(), time.Now(), true
+	shared := d.c.noEverywherePinSince(d.copiedAt)
 	if shared {
-		d.sharedAt = now
+		d.copiedAt = now
 	}
-	d.c.drains.update(ids, func(s *drainState) { sure = sure && s.sharedAt > 0 && s.kept == 0 })
-	if shared && sure {
-		d.c.drains.update(ids, func(s *drainState) { s.sharedAt = now })
+	d.c.drains.update(ids, func(s *peerProgress) { settled = settled && s.copiedAt > 0 && s.retained == 0 })
+	if shared && settled {
+		d.c.drains.update(ids, func(s *peerProgress) { s.copiedAt = now })
 		return nil
 	}
 	work.Tasks = func(ctx context.Context) iter.Seq2[mover.Task, error] {
 		for _, id := range ids {
-			d.lookAtKept(ctx, id)
+			d.checkRetained(ctx, id)
 		}
 		if shared {
 			return func(func(mover.Task, error) bool) {}
 		}
-		return d.unshared(ctx)
+		return d.uncopied(ctx)
 	}
 	work.Done = func(failed int) {
-		if d.tried(ids, failed, now); failed == 0 {
-			d.sharedAt = now
-			d.again = time.Now().Add(max(keptPause, 10*time.Since(begun)))
+		if d.finishRound(ids, failed, now); failed == 0 {
+			d.copiedAt = now
+			d.nextRound = time.Now().Add(max(retainedInterval, 10*time.Since(start)))
 		}
 	}
 	return work
@@ -94,26 +96,26 @@ func (d *draining) Due() *mover.Work {
 
 // finishRound records the result of a round and schedules the next. copiedAt is the log index at
 // which the round checked the everywhere pins, or 0 if it did not.
-func (d *draining) tried(ids []peer.ID, failed int, sharedAt uint64) {
+func (d *draining) finishRound(ids []peer.ID, failed int, copiedAt uint64) {
 	if failed > 0 {
-		sharedAt = 0
+		copiedAt = 0
 	}
-	d.c.drains.update(ids, func(s *drainState) {
-		s.problems, s.found, s.sharedAt = s.found, nil, sharedAt
+	d.c.drains.update(ids, func(s *peerProgress) {
+		s.problems, s.found, s.copiedAt = s.found, nil, copiedAt
 		if len(s.problems) > 0 { // a problem blocks only the drain of its own peer
-			s.sharedAt = 0
+			s.copiedAt = 0
 		}
 	})
 	if failed == 0 {
-		d.again, d.pause = time.Now().Add(drainPause), drainRetry
+		d.nextRound, d.retryDelay = time.Now().Add(drainPause), drainRetry
 		return
 	}
-	d.again = time.Now().Add(d.pause)
-	d.pause = min(2*d.pause, drainRetryMost)
+	d.nextRound = time.Now().Add(d.retryDelay)
+	d.retryDelay = min(2*d.retryDelay, drainRetryMost)
 }
 
 // uncopied lists the everywhere pins that the other peers do not have yet.
-func (d *draining) unshared(ctx context.Context) iter.Seq2[mover.Task, error] {
+func (d *draining) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
 		for page, err := range d.c.pages(ctx, api.PinFilter{Peer: d.ids[0]}) {
 			if err != nil {
@@ -135,32 +137,32 @@ func (d *draining) unshared(ctx context.Context) iter.Seq2[mover.Task, error] {
 func (d *draining) move(ctx context.Context, task mover.Task, spend func(uint64)) (err error) {
 	defer func() {
 		moved := err == nil || errors.Is(err, agreement.ErrNothingToDo)
-		d.c.drains.update(d.ids, func(s *drainState) { s.tried(task.Pin, moved) })
+		d.c.drains.update(d.ids, func(s *peerProgress) { s.noteFinished(task.Pin, moved) })
 	}()
 	empty := map[peer.ID]time.Time{}
-	for begun, pin := time.Now(), task.Pin; ; {
+	for start, pin := time.Now(), task.Pin; ; {
 		d.noteEmpty(empty, pin)
-		pin, err = d.share(ctx, task.Pin, spend)
+		pin, err = d.addHolders(ctx, task.Pin, spend)
 		if err != nil {
-			return d.problem(task.Pin, err)
+			return d.recordProblem(task.Pin, err)
 		}
-		info, err := d.looks.at(ctx, pin, time.Since(begun)/4) // poll less often for large pins
+		info, err := d.poller.Status(ctx, pin, time.Since(start)/4) // poll less often for large pins
 		if err != nil {
 			return err
 		}
 		switch verdict, why := d.compare(pin, withEmpty(info, pin, empty)); {
 		case verdict == stuck:
-			return d.problem(pin, errors.New(why))
+			return d.recordProblem(pin, errors.New(why))
 		case verdict == underWay:
-			if time.Since(begun) >= drainTold {
-				d.c.drains.update(d.holding(pin), func(s *drainState) { s.wait(pin, why) })
+			if time.Since(start) >= slowMove {
+				d.c.drains.update(d.holding(pin), func(s *peerProgress) { s.noteWaiting(pin, why) })
 			}
 		case pin.IsEverywhere():
 			return agreement.ErrNothingToDo
 		default:
 			if err := d.release(ctx, pin); !errors.Is(err, errChanged) {
 				d.c.account(err, info, spend)
-				return d.problem(pin, err)
+				return d.recordProblem(pin, err)
 			}
 		}
 	}
@@ -191,9 +193,9 @@ func withEmpty(info api.GlobalPinInfo, pin api.Pin, empty map[peer.ID]time.Time)
 }
 
 // recordProblem records err as the reason why a pin did not move, and returns it.
-func (d *draining) problem(pin api.Pin, err error) error {
+func (d *draining) recordProblem(pin api.Pin, err error) error {
 	if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
-		d.c.drains.update(d.holding(pin), func(s *drainState) {
+		d.c.drains.update(d.holding(pin), func(s *peerProgress) {
 			if len(s.found) < problemsKept {
 				s.found = append(s.found, api.DrainProblem{Cid: pin.Cid, Name: pin.Name, Error: err.Error()})
 			}
@@ -209,7 +211,7 @@ func (d *draining) holding(pin api.Pin) []peer.ID {
 
 // addHolders adds replacements for the draining holders, as far as peers are available, and returns
 // the updated pin. It returns agreement.ErrNothingToDo if no draining peer holds the pin.
-func (d *draining) share(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, error) {
+func (d *draining) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, error) {
 	var current api.Pin
 	result, err := d.c.pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {
 		var exists bool
@@ -303,21 +305,21 @@ func compareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		return stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
 			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
 	}
-	whole, refused, blocks := false, true, uint64(0)
+	complete, refused, blocks := false, true, uint64(0)
 	for _, short := range leaving {
 		refused = refused && short.Status == api.StatusPinError && short.Reason == api.ReasonTooLarge
 		switch short.Status {
 		case api.StatusPinError, api.StatusUnexpectedlyUnpinned:
 			blocks = max(blocks, short.Blocks)
 		default:
-			whole = true // or may be soon, or the status is unknown
+			complete = true // or may be soon, or the status is unknown
 		}
 	}
 	out, why := copied, ""
 	for _, short := range others {
 		tooLarge := pin.MaxSize > 0 && short.ErrorCode == api.CodeTooLarge
 		switch {
-		case short.Status == api.StatusPinned, !whole && short.Blocks >= blocks && (refused || !tooLarge):
+		case short.Status == api.StatusPinned, !complete && short.Blocks >= blocks && (refused || !tooLarge):
 		case refused && tooLarge && pin.Exceeded(short.Bytes): // no peer can fetch more of it
 		case short.Status&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0:
 			why := fmt.Sprintf("%s does not have it: %s", short.PeerName, short.Error)

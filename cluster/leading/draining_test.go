@@ -73,7 +73,7 @@ func TestCompareKeptWithRefused(t *testing.T) {
 	info.PeerMap[holder.String()] = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Blocks: 9, Bytes: 1000}
 	for _, status := range []api.TrackerStatus{api.StatusUnpinQueued, api.StatusUnpinning, api.StatusUnpinError} {
 		for _, blocks := range []uint64{9, 10} {
-			if got, why := compareKept(pin, api.PinInfoShort{Status: status, Blocks: blocks}, info); got != stuck || !strings.Contains(why, "larger --max-size") {
+			if got, why := compareRetained(pin, api.PinInfoShort{Status: status, Blocks: blocks}, info); got != stuck || !strings.Contains(why, "larger --max-size") {
 				t.Errorf("%v with %d blocks: %v, %q", status, blocks, got, why)
 			}
 		}
@@ -100,7 +100,7 @@ func TestSpareOf(t *testing.T) {
 		"then who has it":    {2, status(api.StatusPinError, api.StatusPinned, api.StatusPinned), []peer.ID{peer.ID("a"), peer.ID("c")}},
 		"not while in doubt": {1, status(api.StatusPinned, api.StatusPinned), nil},
 	} {
-		got, err := spareOf(three, test.spare, test.status)
+		got, err := chooseExcess(three, test.spare, test.status)
 		if !slices.Equal(got, test.want) || (err != nil) != (test.want == nil) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	excessParallel = 64
 	excessPause    = 200 * time.Millisecond // between two pages of a background scan
-	excessOpen     = 20000                  // pins tracked by CID; beyond that, the pinset is scanned again
+	maxTracked     = 20000                  // pins tracked by CID; beyond that, the pinset is scanned again
 )
 
 // excessSource removes replicas beyond a pin's maximum. They come from cancelled drains, from lost
@@ -30,67 +30,67 @@ const (
 // policy change, and once per term in case the previous leader failed midway; for a returning peer
 // only its pins are. Pins that cannot be settled yet are tracked by CID from then on.
 type excess struct {
-	c             *Duties
-	looks         looks
-	drained, lost []peer.ID
-	balancing     bool            // a rebalance was running at the last check
-	adopting      bool            // a policy change was running at the last check
-	where         []api.PinFilter // scans still to do
-	again         time.Time
-	open          map[api.Cid]bool // pins that may be over-replicated
-	read          bool             // the last scan completed
+	c              *Duties
+	poller         looks
+	draining, lost []peer.ID
+	rebalancing    bool            // a rebalance was running at the last check
+	applyingPolicy bool            // a policy change was running at the last check
+	scans          []api.PinFilter // scans still to do
+	nextRound      time.Time
+	pending        map[api.Cid]bool // pins that may be over-replicated
+	scanned        bool             // the last scan completed
 
-	mu   sync.Mutex
-	next map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
+	mu          sync.Mutex
+	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
 }
 
 func newExcess(c *Duties) *excess {
-	return &excess{c: c, looks: looks{ask: c.statuses.StatusOf}, where: []api.PinFilter{{}}, open: map[api.Cid]bool{}}
+	return &excess{c: c, poller: looks{query: c.statuses.StatusOf}, scans: []api.PinFilter{{}}, pending: map[api.Cid]bool{}}
 }
 
 // Due returns the over-replicated pins.
 func (e *excess) Due() *mover.Work {
 	drained, lost := e.c.peers.Drained(), e.c.lostHolders()
-	if slices.ContainsFunc(e.drained, func(id peer.ID) bool { return !slices.Contains(drained, id) }) {
-		e.where, e.again = []api.PinFilter{{}}, time.Time{}
+	if slices.ContainsFunc(e.draining, func(id peer.ID) bool { return !slices.Contains(drained, id) }) {
+		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
 	}
 	for _, id := range e.lost {
 		if !slices.Contains(lost, id) {
-			e.where, e.again = append(e.where, api.PinFilter{Peer: id}), time.Time{}
+			e.scans, e.nextRound = append(e.scans, api.PinFilter{Peer: id}), time.Time{}
 		}
 	}
 	balancing := e.c.state.Rebalance().Running()
 	adopting := e.c.state.Policy().Running() // it has moves in progress and removes excess replicas itself
-	if e.balancing && !balancing || e.adopting && !adopting {
-		e.where, e.again = []api.PinFilter{{}}, time.Time{}
+	if e.rebalancing && !balancing || e.applyingPolicy && !adopting {
+		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
 	}
-	e.drained, e.lost, e.balancing, e.adopting = drained, lost, balancing, adopting
+	e.draining, e.lost, e.rebalancing, e.applyingPolicy = drained, lost, balancing, adopting
 	named, more := e.c.pins.Spares()
 	for _, id := range named {
-		e.open[id] = true
+		e.pending[id] = true
 	}
 	for _, doubt := range e.c.peers.OwnDoubts() { // the proof may succeed after another copy was made
-		e.open[doubt.Cid] = true
+		e.pending[doubt.Cid] = true
 	}
-	if more || len(e.open) > excessOpen {
-		e.where, e.open = []api.PinFilter{{}}, map[api.Cid]bool{}
+	if more || len(e.pending) > maxTracked {
+		e.scans, e.pending = []api.PinFilter{{}}, map[api.Cid]bool{}
 	}
-	if len(e.where)+len(e.open) == 0 || time.Now().Before(e.again) || e.c.peers.Paused() || adopting {
+	if len(e.scans)+len(e.pending) == 0 || time.Now().Before(e.nextRound) || e.c.peers.Paused() || adopting {
 		return nil
 	}
 	return &mover.Work{Why: "too many replicas", Tasks: e.tasks, Stands: func() bool { return !e.c.peers.Paused() && !e.c.state.Policy().Running() }, Move: e.trim,
 		AtOnce: excessParallel, Totals: &e.c.spare,
 		Done: func(int) {
-			if e.again = time.Now().Add(topUpRetry); e.read {
-				e.where, e.open = nil, e.next
+			if e.nextRound = time.Now().Add(topUpRetry); e.scanned {
+				e.scans, e.pending = nil, e.nextPending
 			}
 		}}
 }
 
 func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
-		e.read, e.next = false, map[api.Cid]bool{}
-		for id := range e.open {
+		e.scanned, e.nextPending = false, map[api.Cid]bool{}
+		for id := range e.pending {
 			pin, exists, err := e.c.state.Get(id.Cid)
 			if err != nil {
 				yield(mover.Task{}, err)
@@ -100,7 +100,7 @@ func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 				return
 			}
 		}
-		for _, filter := range e.where {
+		for _, filter := range e.scans {
 			for page, err := range e.c.pages(ctx, filter) {
 				if err != nil {
 					yield(mover.Task{}, err)
@@ -116,36 +116,36 @@ func (e *excess) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 				}
 			}
 		}
-		e.read = true
+		e.scanned = true
 	}
 }
 
 // offer yields a pin that has too many live holders, and defers one that may have too many later.
 func (e *excess) offer(pin api.Pin, yield func(mover.Task, error) bool) (more bool) {
-	_, spare, away := e.of(pin)
+	_, spare, away := e.surplus(pin)
 	if away {
-		e.later(pin)
+		e.recheck(pin)
 	}
 	return spare <= 0 || yield(mover.Task{Pin: pin, Live: len(pin.Allocations)}, nil)
 }
 
 // recheck schedules a pin for the next round.
-func (e *excess) later(pin api.Pin) {
+func (e *excess) recheck(pin api.Pin) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.next) <= excessOpen {
-		e.next[pin.Cid] = true
+	if len(e.nextPending) <= maxTracked {
+		e.nextPending[pin.Cid] = true
 	}
 }
 
 // surplus returns the live holders of a pin and how many of them exceed its maximum. Draining and
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
-func (e *excess) of(pin api.Pin) (holders []peer.ID, spare int, away bool) {
+func (e *excess) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
 	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() { // package policy handles pins with constraints
 		return nil, 0, false
 	}
-	if (doubts{e.c}).questioned(pin) { // it is not known yet which replicas are good
+	if (doubts{e.c}).underChallenge(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
 	}
 	if _, gives := e.c.state.Rebalance().Gives(pin.Cid, pin.Allocations); gives { // a rebalance is moving it
@@ -169,12 +169,12 @@ func (e *excess) of(pin api.Pin) (holders []peer.ID, spare int, away bool) {
 
 // trim removes the excess holders of a pin, preferring to keep complete copies.
 func (e *excess) trim(ctx context.Context, task mover.Task, _ func(uint64)) error {
-	info, err := e.looks.at(ctx, task.Pin, 0)
+	info, err := e.poller.Status(ctx, task.Pin, 0)
 	if err == nil {
 		err = e.drop(ctx, task.Pin, info)
 	}
 	if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
-		e.later(task.Pin)
+		e.recheck(task.Pin)
 	}
 	return err
 }
@@ -186,14 +186,14 @@ func (e *excess) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) 
 		if err != nil {
 			return nil, err
 		}
-		holders, spare, away := e.of(current)
+		holders, spare, away := e.surplus(current)
 		if current.Revision != pin.Revision && (spare > 0 || away) {
-			e.later(current) // the statuses are of an older revision
+			e.recheck(current) // the statuses are of an older revision
 		}
 		if current.Revision != pin.Revision || spare <= 0 {
 			return nil, agreement.ErrNothingToDo
 		}
-		drop, err := spareOf(holders, spare, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+		drop, err := chooseExcess(holders, spare, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
 		if err != nil {
 			return nil, err
 		}
@@ -205,14 +205,14 @@ func (e *excess) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) 
 
 // chooseExcess picks spare holders to remove: incomplete ones first, and from the end of the list.
 // It fails with code unavailable if a holder's status is unknown.
-func spareOf(holders []peer.ID, spare int, status func(peer.ID) api.TrackerStatus) ([]peer.ID, error) {
+func chooseExcess(holders []peer.ID, spare int, status func(peer.ID) api.TrackerStatus) ([]peer.ID, error) {
 	var out []peer.ID
-	for _, whole := range []bool{false, true} {
+	for _, complete := range []bool{false, true} {
 		for _, id := range slices.Backward(holders) {
 			switch has := status(id); {
 			case has == api.StatusClusterError:
 				return nil, api.Errorf(api.CodeUnavailable, "cannot get the pin's status from %s", id)
-			case len(out) < spare && (has == api.StatusPinned) == whole:
+			case len(out) < spare && (has == api.StatusPinned) == complete:
 				out = append(out, id)
 			}
 		}

@@ -18,12 +18,12 @@ import (
 // pin stays as it is). When the other holders have the pin, HandOver releases these and calls moved
 // with the last status.
 func (c *Duties) handOver(ctx context.Context, l *looks, share func() (api.Pin, []peer.ID, error), moved func(api.GlobalPinInfo)) error {
-	for begun := time.Now(); ; {
+	for start := time.Now(); ; {
 		pin, leaving, err := share()
 		if err != nil || len(leaving) == 0 {
 			return err
 		}
-		info, err := l.at(ctx, pin, time.Since(begun)/4) // poll less often for large pins
+		info, err := l.Status(ctx, pin, time.Since(start)/4) // poll less often for large pins
 		if err != nil {
 			return err
 		}

@@ -10,56 +10,56 @@ import (
 )
 
 // retainedWindow is how many retained pins are kept in memory per peer.
-const openKept = 4096
+const retainedWindow = 4096
 
 // retained tracks the pins that a draining peer still stores, though they are allocated to other
 // peers that lack them: repair moved them while the peer was down. There may be millions, and
 // fetching them takes hours. So they are counted in one full listing, polled one window at a time,
 // and listed in full again when none is left.
-type kept struct {
-	id    peer.ID
-	open  []api.Pin // the current window
-	after api.Cid   // the last pin of the window
-	rest  uint64    // upper bound on the retained pins after the window
-	found []api.DrainProblem
+type retained struct {
+	id       peer.ID
+	window   []api.Pin // the current window
+	after    api.Cid   // the last pin of the window
+	rest     uint64    // upper bound on the retained pins after the window
+	problems []api.DrainProblem
 }
 
-func (k *kept) left() uint64 { return uint64(len(k.open)) + k.rest }
+func (k *retained) count() uint64 { return uint64(len(k.window)) + k.rest }
 
 // checkRetained updates the retained pins of a draining peer. Only that peer can list what it
 // stores, so a drain cannot finish while it is down.
-func (d *draining) lookAtKept(ctx context.Context, id peer.ID) {
-	k := d.kept[id]
+func (d *draining) checkRetained(ctx context.Context, id peer.ID) {
+	k := d.retained[id]
 	if k == nil {
-		k = &kept{id: id}
-		d.kept[id] = k
+		k = &retained{id: id}
+		d.retained[id] = k
 	}
-	k.found = nil
-	err := d.lookAgain(ctx, k)
-	if err == nil && len(k.open) == 0 && k.rest > 0 {
-		err = d.lookThrough(ctx, k, false)
+	k.problems = nil
+	err := d.recheckWindow(ctx, k)
+	if err == nil && len(k.window) == 0 && k.rest > 0 {
+		err = d.scanRetained(ctx, k, false)
 	}
-	if err == nil && len(k.open) == 0 {
+	if err == nil && len(k.window) == 0 {
 		k.after = api.Cid{}
-		err = d.lookThrough(ctx, k, true)
+		err = d.scanRetained(ctx, k, true)
 	}
 	if err != nil {
-		k.found = append(k.found, api.DrainProblem{Error: "cannot check whether the peer has the only copy of a pin: " + err.Error() +
+		k.problems = append(k.problems, api.DrainProblem{Error: "cannot check whether the peer has the only copy of a pin: " + err.Error() +
 			". Start it and leave it running; if it is permanently lost, remove it with 'cluster-ctl peers rm'"})
 	}
 	if ctx.Err() != nil {
 		return
 	}
-	d.c.drains.update([]peer.ID{id}, func(s *drainState) {
-		s.kept = k.left()
-		s.found = slices.Concat(k.found, s.found)
+	d.c.drains.update([]peer.ID{id}, func(s *peerProgress) {
+		s.retained = k.count()
+		s.found = slices.Concat(k.problems, s.found)
 	})
 }
 
 // recheckWindow drops from the window the pins that their holders now have.
-func (d *draining) lookAgain(ctx context.Context, k *kept) error {
-	before := k.open
-	k.open = nil
+func (d *draining) recheckWindow(ctx context.Context, k *retained) error {
+	before := k.window
+	k.window = nil
 	for batch := range slices.Chunk(before, lookBatch) {
 		pins := make([]api.Pin, 0, len(batch))
 		for _, pin := range batch {
@@ -71,14 +71,14 @@ func (d *draining) lookAgain(ctx context.Context, k *kept) error {
 				pins = append(pins, current)
 			}
 		}
-		d.compareAll(ctx, k, pins, nil)
+		d.collectRetained(ctx, k, pins, nil)
 	}
 	return ctx.Err()
 }
 
 // scanRetained lists the peer's pins after the window until the window is full. With all, it
 // continues to the end and counts the rest.
-func (d *draining) lookThrough(ctx context.Context, k *kept, all bool) error {
+func (d *draining) scanRetained(ctx context.Context, k *retained, all bool) error {
 	rest := k.rest
 	k.rest = 0
 	var pins []api.Pin
@@ -97,20 +97,20 @@ func (d *draining) lookThrough(ctx context.Context, k *kept, all bool) error {
 		if pins, has = append(pins, pin), append(has, info.PinInfoShort); len(pins) < lookBatch {
 			continue
 		}
-		d.compareAll(ctx, k, pins, has)
+		d.collectRetained(ctx, k, pins, has)
 		pins, has = nil, nil
-		if len(k.open) == openKept && !all {
-			k.rest = max(k.rest, rest-min(rest, openKept))
+		if len(k.window) == retainedWindow && !all {
+			k.rest = max(k.rest, rest-min(rest, retainedWindow))
 			return nil
 		}
 	}
-	d.compareAll(ctx, k, pins, has)
+	d.collectRetained(ctx, k, pins, has)
 	return ctx.Err()
 }
 
 // collectRetained adds the pins that their holders lack to the window, or counts them if it is
 // full. has holds the draining peer's statuses; if nil, they are queried.
-func (d *draining) compareAll(ctx context.Context, k *kept, pins []api.Pin, has []api.PinInfoShort) {
+func (d *draining) collectRetained(ctx context.Context, k *retained, pins []api.Pin, has []api.PinInfoShort) {
 	infos := d.c.statuses.StatusOf(ctx, pins, api.StatusQuery{})
 	for i, pin := range pins {
 		verdict, why := underWay, "" // this peer is shutting down and has no member list
@@ -121,24 +121,24 @@ func (d *draining) compareAll(ctx context.Context, k *kept, pins []api.Pin, has 
 			} else if own.Status == api.StatusRemote {
 				continue // the peer has unpinned it, or is down; the next listing shows which
 			}
-			verdict, why = compareKept(pin, own, infos[i])
+			verdict, why = compareRetained(pin, own, infos[i])
 		}
 		if verdict == copied {
 			continue
 		}
-		if len(k.found) < problemsKept {
-			k.found = append(k.found, api.DrainProblem{Cid: pin.Cid, Name: pin.Name, Error: why})
+		if len(k.problems) < problemsKept {
+			k.problems = append(k.problems, api.DrainProblem{Cid: pin.Cid, Name: pin.Name, Error: why})
 		}
-		if len(k.open) == openKept {
+		if len(k.window) == retainedWindow {
 			k.rest++
 			continue
 		}
-		k.open, k.after = append(k.open, pin), pin.Cid
+		k.window, k.after = append(k.window, pin), pin.Cid
 	}
 }
 
 // compareRetained checks whether the holders of a pin have as much of it as its former holder.
-func compareKept(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (verdict, string) {
+func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (verdict, string) {
 	if has.Status.Match(api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError) {
 		has.Status, has.Reason = api.StatusPinError, "" // the status does not say whether the copy is complete, so compare blocks
 	}

@@ -43,7 +43,7 @@ func (c *Duties) Lead(ctx context.Context) {
 			backoff.Every(ctx, expiryInterval, func() { c.Expire(ctx) })
 		}
 	})
-	loops.Go(func() { c.watchStuck(ctx) })
+	loops.Go(func() { c.WatchStuck(ctx) })
 	loops.Go(func() {
 		defer c.last.forget()
 		backoff.Every(ctx, lookInterval, func() { c.LookForLastCopies(ctx) })
@@ -53,7 +53,7 @@ func (c *Duties) Lead(ctx context.Context) {
 		defer c.repairs.short.forget()
 		defer c.repairs.unmet.forget()
 		defer c.drains.forget()
-		defer c.balances.note(nil, nil, "")
+		defer c.balances.set(nil, nil, "")
 		defer c.adoptions.forget()
 		c.Mover().Run(ctx)
 	})

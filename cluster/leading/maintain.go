@@ -13,9 +13,9 @@ import (
 
 const (
 	// reminderDelay is how long a peer in maintenance must be up again before an alert says so.
-	backFor = 10 * time.Minute
+	reminderDelay = 10 * time.Minute
 	// expiredRetention is how long an expired maintenance stays in the list.
-	endedFor = 24 * time.Hour
+	expiredRetention = 24 * time.Hour
 )
 
 // Maintain lists the maintenance windows, after starting or ending one if req says so. Errors:
@@ -54,7 +54,7 @@ func (c *Duties) maintenance() ([]api.Maintenance, error) {
 	var out []api.Maintenance
 	add := func(id peer.ID, span api.Span, view api.PeerView) {
 		ended := now.Sub(span.Until)
-		if span.Until.IsZero() || ended >= endedFor && view.State != api.PeerDown {
+		if span.Until.IsZero() || ended >= expiredRetention && view.State != api.PeerDown {
 			return
 		}
 		out = append(out, api.Maintenance{Peer: id, PeerName: c.peers.NameOf(id), On: ended < 0, Since: span.Since, Until: span.Until,
@@ -72,7 +72,7 @@ func (c *Duties) maintenance() ([]api.Maintenance, error) {
 // state for the duration lasts.
 func reminder(span api.Span, now time.Time, state api.PeerState, lasts time.Duration) string {
 	switch on := span.Holds(now); {
-	case on && state == api.PeerUp && lasts >= backFor && lasts < now.Sub(span.Since):
+	case on && state == api.PeerUp && lasts >= reminderDelay && lasts < now.Sub(span.Since):
 		return fmt.Sprintf("the peer has been back for %s; if the work is done, run 'cluster-ctl maintenance off'", lasts.Round(time.Minute))
 	case !on && state == api.PeerDown:
 		return "it expired while the peer is still down, so its pins are being reallocated. " +
@@ -82,7 +82,7 @@ func reminder(span api.Span, now time.Time, state api.PeerState, lasts time.Dura
 }
 
 // maintenanceConditions returns alerts for maintenance that was left on or expired too early.
-func (c *Duties) forgotten() []api.Condition {
+func (c *Duties) maintenanceConditions() []api.Condition {
 	if c.agreement.Leads() != nil {
 		return nil
 	}

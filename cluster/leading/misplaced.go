@@ -17,29 +17,29 @@ import (
 )
 
 const (
-	wishesSince       = 3 // the command version that introduced constraints
-	misplacedParallel = 64
-	misplacedPause    = 15 * time.Second
+	constraintsVersion  = 3 // the command version that introduced constraints
+	misplacedParallel   = 64
+	constraintsInterval = 15 * time.Second
 )
 
 // constraintSource moves pins with placement constraints (require, avoid, spread_by) to peers that
 // satisfy them. A pin is placed as well as possible when it is written, but peers and tags change.
 // As in a drain, no holder is released before the others have the pin.
 type misplaced struct {
-	c     *Duties
-	looks looks
-	again time.Time
+	c         *Duties
+	poller    looks
+	nextRound time.Time
 }
 
 func newMisplaced(c *Duties) *misplaced {
-	return &misplaced{c: c, looks: looks{ask: c.statuses.StatusOf}}
+	return &misplaced{c: c, poller: looks{query: c.statuses.StatusOf}}
 }
 
 // Due returns the pins whose placement can be improved. No event signals that, so it scans the
 // pinset and then pauses for at least ten times as long as the scan took.
 func (m *misplaced) Due() *mover.Work {
-	begun := time.Now()
-	if m.c.state.Version() < wishesSince || begun.Before(m.again) || m.c.peers.Paused() {
+	start := time.Now()
+	if m.c.state.Version() < constraintsVersion || start.Before(m.nextRound) || m.c.peers.Paused() {
 		return nil
 	}
 	if _, undecided := m.c.pins.Look(nil); undecided { // some peers have not reported their tags yet
@@ -49,8 +49,8 @@ func (m *misplaced) Due() *mover.Work {
 	return &mover.Work{Why: "placement constraints", Stands: func() bool { return !m.c.peers.Paused() }, Move: m.move, AtOnce: misplacedParallel, Totals: &m.c.wished,
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return m.tasks(ctx, unmet) },
 		Done: func(int) {
-			m.c.repairs.unmet.found("", unmet)
-			m.again = time.Now().Add(max(misplacedPause, 10*time.Since(begun)))
+			m.c.repairs.unmet.set("", unmet)
+			m.nextRound = time.Now().Add(max(constraintsInterval, 10*time.Since(start)))
 		}}
 }
 
@@ -89,12 +89,12 @@ func (m *misplaced) tasks(ctx context.Context, unmet *shortage) iter.Seq2[mover.
 
 // move hands a pin over to peers that satisfy its constraints.
 func (m *misplaced) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
-	return m.c.handOver(ctx, &m.looks, func() (api.Pin, []peer.ID, error) { return m.share(ctx, task.Pin, spend) },
+	return m.c.handOver(ctx, &m.poller, func() (api.Pin, []peer.ID, error) { return m.addHolders(ctx, task.Pin, spend) },
 		func(info api.GlobalPinInfo) { m.c.account(nil, info, spend) })
 }
 
 // addHolders adds holders that satisfy the constraints. It returns the pin and the holders to release.
-func (m *misplaced) share(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
+func (m *misplaced) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	result, err := m.c.pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {
 		var exists bool

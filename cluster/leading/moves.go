@@ -22,7 +22,7 @@ func (c *Duties) Moves() MoveStats {
 	if c.peers.Paused() {
 		out.Resting = len(c.peers.Members())
 	}
-	if _, bytes, _ := c.balances.left(); bytes != nil {
+	if _, bytes, _ := c.balances.get(); bytes != nil {
 		out.ToBalance = *bytes
 	}
 	for reason, totals := range map[api.RepairReason]*mover.Totals{api.RepairLost: &c.repairs.totals, api.RepairShort: &c.repairs.shortTotals, api.RepairDoubt: &c.unproven, api.RepairDrain: &c.drains.totals,

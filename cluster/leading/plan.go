@@ -54,7 +54,7 @@ func (c rebalancer) ask(ctx context.Context, req api.RebalanceRequest) (api.Reba
 			return api.Rebalance{}, err
 		}
 	}
-	return c.levels(), nil
+	return c.status(), nil
 }
 
 // NextOrderTime returns now in whole seconds, but after last: an order's start time is its ID.
@@ -85,16 +85,16 @@ func (c rebalancer) end(ctx context.Context, order api.RebalanceOrder, why strin
 	return err
 }
 
-func (c rebalancer) levels() api.Rebalance {
+func (c rebalancer) status() api.Rebalance {
 	order := c.state.Rebalance()
 	out := api.Rebalance{Running: order.Running(), Since: known(order.Since), Ended: known(order.Ended)}
 	if out.Running {
-		out.PinsToMove, out.BytesToMove, out.Note = c.balances.left()
+		out.PinsToMove, out.BytesToMove, out.Note = c.balances.get()
 		if c.peers.Paused() {
 			out.Note = "waiting for maintenance to end"
 		}
 	}
-	out.Peers = c.named(allocator.NewBalance(c.pins.Peers(nil)).Levels(), nil)
+	out.Peers = c.peerLevels(allocator.NewBalance(c.pins.Peers(nil)).Levels(), nil)
 	return out
 }
 
@@ -106,7 +106,7 @@ func known(t time.Time) *time.Time {
 }
 
 // peerLevels returns the current and, if then is not nil, the planned usage of each peer, fullest first.
-func (c rebalancer) named(now, then []allocator.Level) []api.PeerLevel {
+func (c rebalancer) peerLevels(now, then []allocator.Level) []api.PeerLevel {
 	out := make([]api.PeerLevel, 0, len(now))
 	for i, level := range now {
 		one := api.PeerLevel{Peer: level.ID, PeerName: c.peers.NameOf(level.ID), UsedBytes: level.Used, CapacityBytes: level.Capacity}
@@ -128,12 +128,12 @@ func (c rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error
 		return api.Rebalance{}, nil, api.Errorf(api.CodeUnavailable, "some peers have not reported their disk usage yet; try again in a few seconds, or see 'cluster-ctl peers ls'")
 	}
 	balance := allocator.NewBalance(c.pins.Peers(nil))
-	stocks := map[peer.ID]*stock{}
+	stocks := map[peer.ID]*sizeHistogram{}
 	for _, level := range balance.Levels() {
 		if balance.Surplus(level.ID) == 0 || !c.peers.Rests(level.ID).Until.IsZero() {
 			continue
 		}
-		s, err := c.take(ctx, level.ID, api.RebalanceOrder{})
+		s, err := c.readSizes(ctx, level.ID, api.RebalanceOrder{})
 		if err != nil {
 			return api.Rebalance{}, nil, err
 		}
@@ -152,21 +152,21 @@ func (c rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error
 	}
 	pins, bytes := uint64(0), uint64(0)
 	out := api.Rebalance{PinsToMove: &pins, BytesToMove: &bytes}
-	order, begun := api.RebalanceOrder{Since: c.peers.Now(), Shares: shares}, time.Now()
+	order, start := api.RebalanceOrder{Since: c.peers.Now(), Shares: shares}, time.Now()
 	for _, share := range shares {
 		s := stocks[share.Peer]
-		err := c.offered(ctx, share.Peer, order, s, s.total-share.Bytes, func(pin api.Pin, size uint64) (gone, more bool) {
-			if _, gone = balance.Give(wishesOf(pin), share.Peer, size); gone {
+		err := c.forEachMovable(ctx, share.Peer, order, s, s.total-share.Bytes, func(pin api.Pin, size uint64) (gone, more bool) {
+			if _, gone = balance.Give(allocationRequest(pin), share.Peer, size); gone {
 				pins, bytes = pins+1, bytes+size
 			}
-			out.Partly = time.Since(begun) > planTime
+			out.Partly = time.Since(start) > planTime
 			return gone, !out.Partly
 		})
 		if err != nil {
 			return api.Rebalance{}, nil, err
 		}
 	}
-	out.Peers = c.named(before, balance.Levels())
+	out.Peers = c.peerLevels(before, balance.Levels())
 	if pins == 0 {
 		out.Note = "the peers are as balanced as their pins allow; nothing to move"
 		return out, nil, nil
@@ -174,7 +174,7 @@ func (c rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error
 	return out, shares, nil
 }
 
-func wishesOf(pin api.Pin) allocator.Request {
+func allocationRequest(pin api.Pin) allocator.Request {
 	return allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMin, Max: pin.ReplicationFactorMax, Have: pin.Allocations,
 		Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}
 }

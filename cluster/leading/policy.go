@@ -50,7 +50,7 @@ func (c policies) ask(ctx context.Context, req api.PolicyRequest) (api.PolicyCha
 			return api.PolicyChange{}, err
 		}
 	}
-	return c.progress(), nil
+	return c.status(), nil
 }
 
 // begin commits a new order, which replaces a running one.
@@ -87,7 +87,7 @@ func (c policies) end(ctx context.Context, order api.PolicyOrder, why string) er
 	return err
 }
 
-func (c policies) progress() api.PolicyChange {
+func (c policies) status() api.PolicyChange {
 	order, settings := c.state.Policy(), c.cfg.Defaults
 	out := api.PolicyChange{Policy: settings, Running: order.Running(), Since: known(order.Since), Ended: known(order.Ended), Pins: c.state.Stats().Pins}
 	if !out.Running {
@@ -95,7 +95,7 @@ func (c policies) progress() api.PolicyChange {
 	}
 	out.Policy = order.Policy
 	out.Changed = c.adopted.Picture().Moved
-	out.Checked, out.Note = c.adoptions.now()
+	out.Checked, out.Note = c.adoptions.status()
 	switch {
 	case c.peers.Paused():
 		out.Note = "waiting for maintenance to end"
@@ -109,9 +109,9 @@ func (c policies) progress() api.PolicyChange {
 // diff previews an order without querying any peer. It uses the mean pin size, and the real run may
 // keep different replicas of a pin.
 func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyChange, error) {
-	d := &difference{order: order, members: c.peers.Members(), peers: map[peer.ID]*api.PolicyPeer{}, asked: map[[2]int]uint64{}}
+	d := &preview{order: order, members: c.peers.Members(), peers: map[peer.ID]*api.PolicyPeer{}, ownFactors: map[[2]int]uint64{}}
 	out := api.PolicyChange{Policy: order.Policy, Pins: c.state.Stats().Pins}
-	begun := time.Now()
+	start := time.Now()
 	for page, err := range c.pages(ctx, api.PinFilter{}) {
 		if err != nil {
 			return api.PolicyChange{}, err
@@ -120,7 +120,7 @@ func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyCh
 		for _, pin := range page {
 			d.add(pin, consider)
 		}
-		if out.Checked += uint64(len(page)); time.Since(begun) > planTime && out.Checked < out.Pins {
+		if out.Checked += uint64(len(page)); time.Since(start) > planTime && out.Checked < out.Pins {
 			out.Estimated = true // CIDs are hashes, so the pins seen so far are a random sample
 			break
 		}
@@ -133,21 +133,21 @@ func (c policies) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyCh
 }
 
 // preview accumulates the changes that an order would make.
-type difference struct {
-	order   api.PolicyOrder
-	members []peer.ID
-	changed uint64
-	peers   map[peer.ID]*api.PolicyPeer
-	asked   map[[2]int]uint64 // pins that keep their own replication factors, by min and max
+type preview struct {
+	order      api.PolicyOrder
+	members    []peer.ID
+	changed    uint64
+	peers      map[peer.ID]*api.PolicyPeer
+	ownFactors map[[2]int]uint64 // pins that keep their own replication factors, by min and max
 }
 
-func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
+func (d *preview) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
 	if pin.IsFiles() { // --from does not apply to MFS roots
 		return
 	}
 	next, changes := d.order.Adapt(pin)
 	if lo, hi := next.ReplicationFactorMin, next.ReplicationFactorMax; lo != d.order.ReplicationFactorMin || hi != d.order.ReplicationFactorMax {
-		d.asked[[2]int{lo, hi}]++
+		d.ownFactors[[2]int{lo, hi}]++
 	}
 	if !changes && (pin.IsEverywhere() || pin.Places()) { // placed independently of the policy
 		return
@@ -169,12 +169,12 @@ func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision
 			after = slices.DeleteFunc(slices.Clone(decision.Allocations), func(id peer.ID) bool { return slices.Contains(decision.Misplaced, id) })
 		}
 	}
-	gets, loses := lacking(before, after), lacking(after, before)
+	gets, loses := missingFrom(before, after), missingFrom(after, before)
 	for _, id := range gets {
-		d.of(id).Gets++
+		d.peer(id).Gets++
 	}
 	for _, id := range loses {
-		d.of(id).Loses++
+		d.peer(id).Loses++
 	}
 	if changes || len(gets)+len(loses) > 0 {
 		d.changed++
@@ -182,7 +182,7 @@ func (d *difference) add(pin api.Pin, consider func(api.Pin) (allocator.Decision
 }
 
 // missingFrom returns the ids that are not in others.
-func lacking(others, ids []peer.ID) []peer.ID {
+func missingFrom(others, ids []peer.ID) []peer.ID {
 	var out []peer.ID
 	for _, id := range ids {
 		if !slices.Contains(others, id) {
@@ -192,7 +192,7 @@ func lacking(others, ids []peer.ID) []peer.ID {
 	return out
 }
 
-func (d *difference) of(id peer.ID) *api.PolicyPeer {
+func (d *preview) peer(id peer.ID) *api.PolicyPeer {
 	if d.peers[id] == nil {
 		d.peers[id] = &api.PolicyPeer{Peer: id}
 	}
@@ -200,14 +200,14 @@ func (d *difference) of(id peer.ID) *api.PolicyPeer {
 }
 
 // fill writes the totals to out, scaled to all pins if they are an estimate.
-func (d *difference) fill(out *api.PolicyChange, size float64) {
+func (d *preview) fill(out *api.PolicyChange, size float64) {
 	scale := 1.0
 	if out.Estimated {
 		scale = float64(out.Pins) / float64(out.Checked)
 	}
 	all := func(n uint64) uint64 { return uint64(math.Round(float64(n) * scale)) }
 	out.Changed = all(d.changed)
-	for factors, pins := range d.asked {
+	for factors, pins := range d.ownFactors {
 		out.Asked = append(out.Asked, api.PolicyAsked{ReplicationFactorMin: factors[0], ReplicationFactorMax: factors[1], Pins: all(pins)})
 	}
 	slices.SortFunc(out.Asked, func(a, b api.PolicyAsked) int {
@@ -226,10 +226,10 @@ type round struct {
 	mu                  sync.Mutex
 	checked, due, waits uint64
 	failed              uint64
-	why                 string // reason for the first pin
+	firstError          string // reason for the first pin
 }
 
-func (r *round) see(due, waits bool) {
+func (r *round) count(due, waits bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.checked++
@@ -241,18 +241,18 @@ func (r *round) see(due, waits bool) {
 	}
 }
 
-func (r *round) note(pin api.Pin, err error) {
+func (r *round) noteError(pin api.Pin, err error) {
 	if err == nil || errors.Is(err, agreement.ErrNothingToDo) || errors.Is(err, context.Canceled) {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.failed++; r.failed == 1 {
-		r.why = fmt.Sprintf("%s: %v", pin.Cid, err)
+		r.firstError = fmt.Sprintf("%s: %v", pin.Cid, err)
 	}
 }
 
-func (r *round) found() (due, waits uint64) {
+func (r *round) counts() (due, waits uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.due, r.waits
@@ -260,27 +260,27 @@ func (r *round) found() (due, waits uint64) {
 
 // rounds holds the current and the previous round of the running order.
 type adoptions struct {
-	mu         sync.Mutex
-	this, last *round
+	mu                sync.Mutex
+	current, previous *round
 }
 
 func (a *adoptions) begin(r *round) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.this, a.last = r, a.this
+	a.current, a.previous = r, a.current
 }
 
 func (a *adoptions) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.this, a.last = nil, nil
+	a.current, a.previous = nil, nil
 }
 
 // status returns how many pins the current round has checked, and what blocks the others.
-func (a *adoptions) now() (checked uint64, note string) {
+func (a *adoptions) status() (checked uint64, note string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, r := range []*round{a.last, a.this} { // the newer round takes precedence
+	for _, r := range []*round{a.previous, a.current} { // the newer round takes precedence
 		if r == nil {
 			continue
 		}
@@ -288,7 +288,7 @@ func (a *adoptions) now() (checked uint64, note string) {
 		checked = r.checked
 		switch {
 		case r.failed > 0:
-			note = fmt.Sprintf("pins that could not be changed yet and will be retried: %d. First: %s", r.failed, r.why)
+			note = fmt.Sprintf("pins that could not be changed yet and will be retried: %d. First: %s", r.failed, r.firstError)
 		case r.waits > 0:
 			note = fmt.Sprintf("%d pins are waiting for the maintenance of their holders to end", r.waits)
 		}

@@ -20,7 +20,7 @@ import (
 const (
 	repairParallel = 64
 	repairRetry    = 15 * time.Second
-	topUpPause     = 15 * time.Second
+	topUpInterval  = 15 * time.Second
 	topUpRetry     = 2 * time.Minute // after some pins could not be placed
 )
 
@@ -28,15 +28,15 @@ const (
 // leadership term. The pins of all lost peers form one queue. The set of lost peers is checked
 // continuously: a returning peer keeps the pins not yet moved, and a new loss takes effect at once.
 type repair struct {
-	c      *Duties
-	done   map[peer.ID]repaired
-	usable int // highest number of usable peers in this term
+	c         *Duties
+	done      map[peer.ID]lastRepair
+	maxUsable int // highest number of usable peers in this term
 	// nextTopUp is when to scan again for under-replicated pins, such as those written while a peer was
 	// briefly down.
-	again time.Time
+	nextTopUp time.Time
 }
 
-func newRepair(c *Duties) *repair { return &repair{c: c, done: map[peer.ID]repaired{}} }
+func newRepair(c *Duties) *repair { return &repair{c: c, done: map[peer.ID]lastRepair{}} }
 
 // urgency says which pins of a lost peer must be reallocated by now.
 type urgency int
@@ -44,9 +44,9 @@ type urgency int
 const (
 	// noPins: the peer is in maintenance and keeps its pins. Its replicas still do not count as live,
 	// so that the loss of another holder gets the right priority.
-	nothing      urgency = iota
+	noPins       urgency = iota
 	belowMinimum         // pins with fewer live replicas than their minimum
-	everyPin
+	allPins
 )
 
 // losses are the holders that were removed or have been down for longer than the grace period.
@@ -73,7 +73,7 @@ func (l losses) live(pin api.Pin) int {
 func (l losses) held(pin api.Pin) int {
 	held := 0
 	for _, holder := range pin.Allocations {
-		if l[holder].urgency == nothing {
+		if l[holder].urgency == noPins {
 			held++
 		}
 	}
@@ -83,12 +83,12 @@ func (l losses) held(pin api.Pin) int {
 // affects reports whether a pin must be moved off one of the peers in due.
 func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
 	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
-		return pin.AllocatedTo(id) && (l[id].urgency == everyPin || live < pin.ReplicationFactorMin)
+		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin)
 	})
 }
 
 // lastRepair records the latest repair of a lost peer.
-type repaired struct {
+type lastRepair struct {
 	loss
 	retry time.Time // when to scan its pins again; zero if none are left
 }
@@ -98,9 +98,9 @@ func (r *repair) Due() *mover.Work {
 	lost := r.lost()
 	r.c.repairs.see(lost)
 	if len(lost) == 0 {
-		r.c.repairs.short.found(lostPeers, &shortage{})
+		r.c.repairs.short.set(lostPeers, &shortage{})
 	}
-	maps.DeleteFunc(r.done, func(id peer.ID, _ repaired) bool {
+	maps.DeleteFunc(r.done, func(id peer.ID, _ lastRepair) bool {
 		_, still := lost[id]
 		return !still // it returned, or has no pins left
 	})
@@ -108,7 +108,7 @@ func (r *repair) Due() *mover.Work {
 	var due []peer.ID
 	for id, loss := range lost {
 		last := r.done[id]
-		if loss.urgency == nothing {
+		if loss.urgency == noPins {
 			continue
 		}
 		if last.since.Equal(loss.since) && last.urgency >= loss.urgency && (last.retry.IsZero() || now.Before(last.retry)) {
@@ -128,9 +128,9 @@ func (r *repair) Due() *mover.Work {
 func (r *repair) lost() losses {
 	members := r.c.peers.Members()
 	views := r.c.monitor.View()
-	most := everyPin
+	maxUrgency := allPins
 	if r.c.peers.Paused() {
-		most = belowMinimum
+		maxUrgency = belowMinimum
 	}
 	lost := losses{}
 	for id, pins := range r.c.state.Stats().Peers {
@@ -138,7 +138,7 @@ func (r *repair) lost() losses {
 			continue
 		}
 		if !slices.Contains(members, id) {
-			lost[id] = loss{urgency: most, empty: r.c.seats.LeftNothing(id)}
+			lost[id] = loss{urgency: maxUrgency, empty: r.c.seats.LeftNothing(id)}
 			continue
 		}
 		i := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id })
@@ -149,7 +149,7 @@ func (r *repair) lost() losses {
 		case down >= r.c.cfg.BelowMinGrace && !r.c.peers.Rests(id).Until.IsZero():
 			lost[id] = loss{since: views[i].Since}
 		case down >= r.c.cfg.BelowMaxGrace:
-			lost[id] = loss{since: views[i].Since, urgency: most}
+			lost[id] = loss{since: views[i].Since, urgency: maxUrgency}
 		case down >= r.c.cfg.BelowMinGrace:
 			lost[id] = loss{since: views[i].Since, urgency: belowMinimum}
 		}
@@ -189,7 +189,7 @@ func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Wor
 	}
 	return &mover.Work{Why: why, Stands: func() bool { return !r.changed(lost) && r.c.peers.Paused() == paused }, AtOnce: repairParallel, Totals: totals,
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
-			pin, err := r.one(ctx, task, spend)
+			pin, err := r.reallocate(ctx, task, spend)
 			short.note(err)
 			if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
 				short.add(fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
@@ -197,7 +197,7 @@ func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Wor
 			return err
 		},
 		Done: func(failed int) {
-			r.c.repairs.short.found(why, short)
+			r.c.repairs.short.set(why, short)
 			done(failed)
 		}}
 }
@@ -205,21 +205,21 @@ func (r *repair) work(why string, lost losses, done func(failed int)) *mover.Wor
 // replace reallocates the pins of lost peers (INV-REPLICAS). A pin that is complete on no live peer
 // also stays allocated to the lost ones, and is checked again later (INV-LAST).
 func (r *repair) replace(due []peer.ID, lost losses) *mover.Work {
-	begun := time.Now()
+	start := time.Now()
 	work := r.work(lostPeers, lost, func(failed int) {
 		pause, left := repairRetry, r.c.state.Stats().Peers
 		if failed == 0 {
-			pause = max(pause, lastShare*time.Since(begun))
+			pause = max(pause, idleFactor*time.Since(start))
 		}
 		for _, id := range due {
-			done := repaired{loss: lost[id]}
+			done := lastRepair{loss: lost[id]}
 			if failed > 0 || left[id] > 0 { // an import or a higher minimum can make more of its pins due
 				done.retry = time.Now().Add(pause)
 			}
 			r.done[id] = done
 		}
 	})
-	work.Tasks = r.copied(lost, mover.FewestFirst(r.c.held(due), func(pin api.Pin) (int, bool) {
+	work.Tasks = r.withStatus(lost, mover.FewestFirst(r.c.held(due), func(pin api.Pin) (int, bool) {
 		live := lost.live(pin)
 		return live, lost.affects(pin, live, due)
 	}))
@@ -277,7 +277,7 @@ func (c *Duties) pages(ctx context.Context, filter api.PinFilter) iter.Seq2[[]ap
 // reported, in case the previous leader failed midway.
 func (r *repair) topUp(lost losses) *mover.Work {
 	candidates, undecided := r.c.pins.Look(nil)
-	if r.usable == 0 && undecided {
+	if r.maxUsable == 0 && undecided {
 		return nil
 	}
 	usable := 0
@@ -286,16 +286,16 @@ func (r *repair) topUp(lost losses) *mover.Work {
 			usable++
 		}
 	}
-	if usable < 2 || usable <= r.usable && time.Now().Before(r.again) {
+	if usable < 2 || usable <= r.maxUsable && time.Now().Before(r.nextTopUp) {
 		return nil
 	}
 	work := r.work(tooFewReplicas, lost, func(failed int) {
-		r.usable = max(r.usable, usable)
-		pause := topUpPause
+		r.maxUsable = max(r.maxUsable, usable)
+		pause := topUpInterval
 		if failed > 0 {
 			pause = topUpRetry
 		}
-		r.again = time.Now().Add(pause)
+		r.nextTopUp = time.Now().Add(pause)
 	})
 	paused := r.c.peers.Paused()
 	work.Tasks = func(context.Context) iter.Seq2[mover.Task, error] {
@@ -314,7 +314,7 @@ func (r *repair) topUp(lost losses) *mover.Work {
 }
 
 // reallocate replaces the holders of a pin that are lost at this moment, and returns the updated pin.
-func (r *repair) one(ctx context.Context, task mover.Task, spend func(uint64)) (api.Pin, error) {
+func (r *repair) reallocate(ctx context.Context, task mover.Task, spend func(uint64)) (api.Pin, error) {
 	result, err := r.c.pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
 		current, exists, err := r.c.state.Get(task.Pin.Cid.Cid)
 		if err != nil {
@@ -325,7 +325,7 @@ func (r *repair) one(ctx context.Context, task mover.Task, spend func(uint64)) (
 		}
 		excluded, left := map[peer.ID]bool{}, current
 		for id, loss := range r.lost() {
-			excluded[id] = loss.urgency > nothing
+			excluded[id] = loss.urgency > noPins
 			if loss.empty {
 				left.Allocations = slices.DeleteFunc(slices.Clone(left.Allocations), func(of peer.ID) bool { return of == id })
 			}
@@ -344,19 +344,19 @@ func (r *repair) one(ctx context.Context, task mover.Task, spend func(uint64)) (
 
 // BytesToFetch returns the bytes that the holders added between before and after must fetch. If
 // size is 0 (unknown) and LimitBytes is set, it queries the old holders for the size.
-func (c *Duties) toFetch(ctx context.Context, before, after api.Pin, takes uint64) uint64 {
+func (c *Duties) toFetch(ctx context.Context, before, after api.Pin, size uint64) uint64 {
 	added := uint64(0)
 	for _, id := range after.Allocations {
 		if !before.AllocatedTo(id) {
 			added++
 		}
 	}
-	if added > 0 && takes == 0 && c.cfg.RepairBytes > 0 {
+	if added > 0 && size == 0 && c.cfg.RepairBytes > 0 {
 		for _, info := range c.statuses.StatusOf(ctx, []api.Pin{before}, api.StatusQuery{Filter: api.StatusPinned}) {
-			takes = bytesOf(info)
+			size = bytesOf(info)
 		}
 	}
-	return added * takes
+	return added * size
 }
 
 // Account reports the size of a successfully moved pin to spend, unless BytesToFetch has queried it.

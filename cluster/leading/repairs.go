@@ -29,7 +29,7 @@ type repairs struct {
 // setLost publishes the lost peers, except those in maintenance.
 func (r *repairs) see(lost losses) {
 	ids := slices.Collect(maps.Keys(lost))
-	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == nothing })
+	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == noPins })
 	r.lost.Store(&ids)
 }
 

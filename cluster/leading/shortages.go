@@ -10,9 +10,9 @@ import (
 
 // shortage counts the pins of one round that are below their minimum and that no other peer can take.
 type shortage struct {
-	mu   sync.Mutex
-	pins int
-	why  string // reason for the first pin
+	mu    sync.Mutex
+	pins  int
+	first string // reason for the first pin
 }
 
 // note counts a pin if err says that there are not enough peers.
@@ -27,7 +27,7 @@ func (s *shortage) add(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pins++; s.pins == 1 {
-		s.why = why
+		s.first = why
 	}
 }
 
@@ -37,7 +37,7 @@ type shortages struct {
 	last map[string]*shortage
 }
 
-func (s *shortages) found(reason string, now *shortage) {
+func (s *shortages) set(reason string, now *shortage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.last == nil {
@@ -66,11 +66,11 @@ func (s *shortages) worst() *shortage {
 }
 
 // describe returns a message about the shortage for a reason, if there is one.
-func (s *shortages) text(reason, format string) []string {
+func (s *shortages) describe(reason, format string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if one := s.last[reason]; one != nil && one.pins > 0 {
-		return []string{fmt.Sprintf(format, one.pins, one.why)}
+		return []string{fmt.Sprintf(format, one.pins, one.first)}
 	}
 	return nil
 }
@@ -81,14 +81,14 @@ func (c *Duties) Conditions() []api.Condition {
 	if unmet := c.repairs.unmet.worst(); unmet.pins > 0 {
 		out = append(out, api.Condition{Name: api.AlertPlacement, Message: fmt.Sprintf(
 			"pins on peers that violate their require or avoid tags, because too few peers satisfy them: %d. "+
-				"Tag or add peers, or pin these again with other constraints; they then move automatically. First: %s", unmet.pins, unmet.why)})
+				"Tag or add peers, or pin these again with other constraints; they then move automatically. First: %s", unmet.pins, unmet.first)})
 	}
 	if worst := c.repairs.short.worst(); worst.pins > 0 {
 		out = append(out, api.Condition{Name: api.AlertReplicas, Message: fmt.Sprintf(
 			"pins with fewer live copies than their minimum that no other peer can take: %d. "+
-				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s", worst.pins, worst.why)})
+				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s", worst.pins, worst.first)})
 	}
-	out = append(out, c.forgotten()...)
+	out = append(out, c.maintenanceConditions()...)
 	out = append(out, c.stuck.conditions()...)
-	return append(out, c.lastCondition()...)
+	return append(out, c.LastCopyConditions()...)
 }

@@ -21,28 +21,28 @@ func (c *Duties) Repair() (api.Repair, error) {
 			out.QueuedPins += view.Report.PinQueue
 		}
 	}
-	short, err := c.shortPins()
+	short, err := c.CountUnderReplicated()
 	if err != nil {
 		return api.Repair{}, err
 	}
 	size := c.pins.MeanSize()
 	repairs, drains := c.Repairs(), c.Drains()
-	doubted, unshown := doubts{c}.told()
-	toBalance, bytes, waiting := c.balances.left()
+	unproven, unprovenNotes := doubts{c}.UnprovenStatus()
+	toBalance, bytes, waiting := c.balances.get()
 	var waits []string
 	if waiting != "" {
 		waits = []string{waiting}
 	}
 	var adopting []string
-	if _, note := c.adoptions.now(); note != "" {
+	if _, note := c.adoptions.status(); note != "" {
 		adopting = []string{note}
 	}
 	out.Sources = []api.RepairSource{
-		sourceOf(api.RepairLost, &c.repairs.totals, &repairs.LostReplicas, size, c.lostBlocked()),
-		sourceOf(api.RepairShort, &c.repairs.shortTotals, &short, size, c.repairs.short.text(tooFewReplicas, noPlace)),
-		sourceOf(api.RepairDoubt, &c.unproven, &doubted, size, unshown),
+		sourceOf(api.RepairLost, &c.repairs.totals, &repairs.LostReplicas, size, c.LostBlocked()),
+		sourceOf(api.RepairShort, &c.repairs.shortTotals, &short, size, c.repairs.short.describe(tooFewReplicas, noPlace)),
+		sourceOf(api.RepairDoubt, &c.unproven, &unproven, size, unprovenNotes),
 		sourceOf(api.RepairDrain, &c.drains.totals, &drains.PinsLeft, size, c.drainBlocked()),
-		sourceOf(api.RepairWishes, &c.wished, nil, size, c.repairs.unmet.text("", noTags)),
+		sourceOf(api.RepairWishes, &c.wished, nil, size, c.repairs.unmet.describe("", noTags)),
 		sourceOf(api.RepairPolicy, &c.adopted, nil, size, adopting),
 		sourceOf(api.RepairBalance, &c.balanced, toBalance, size, waits),
 		sourceOf(api.RepairSpare, &c.spare, nil, size, nil),
@@ -77,7 +77,7 @@ func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size 
 }
 
 // CountUnderReplicated counts the pins that could get more replicas on the current peers.
-func (c *Duties) shortPins() (pins uint64, err error) {
+func (c *Duties) CountUnderReplicated() (pins uint64, err error) {
 	usable := 0
 	candidates, _ := c.pins.Look(nil)
 	for _, candidate := range candidates {
@@ -101,8 +101,8 @@ const (
 )
 
 // LostBlocked describes what delays the repair of the lost peers' pins.
-func (c *Duties) lostBlocked() []string {
-	out := c.repairs.short.text(lostPeers, noPlace)
+func (c *Duties) LostBlocked() []string {
+	out := c.repairs.short.describe(lostPeers, noPlace)
 	pins := c.state.Stats().Peers
 	for _, view := range c.monitor.View() {
 		id := view.Report.Peer
@@ -111,18 +111,18 @@ func (c *Duties) lostBlocked() []string {
 		}
 		wait := c.cfg.BelowMaxGrace - time.Since(view.Since)
 		if rest := c.peers.Rests(id); !rest.Until.IsZero() {
-			out = append(out, fmt.Sprintf("%s is "+gone(view)+" and in maintenance until %s: its %d pins are not moved", c.peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
+			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+" and in maintenance until %s: its %d pins are not moved", c.peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
 		} else if wait > 0 {
-			out = append(out, fmt.Sprintf("%s is "+gone(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", c.peers.Called(id), pins[id], wait.Round(time.Second)))
+			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", c.peers.Called(id), pins[id], wait.Round(time.Second)))
 		}
 	}
-	for _, condition := range c.lastCondition() {
+	for _, condition := range c.LastCopyConditions() {
 		out = append(out, condition.Message)
 	}
 	return out
 }
 
-func gone(view api.PeerView) string {
+func describeLoss(view api.PeerView) string {
 	if view.State == api.PeerNodeDown {
 		return "without its IPFS node"
 	}
@@ -133,7 +133,7 @@ func gone(view api.PeerView) string {
 func (c *Duties) drainBlocked() []string {
 	var out []string
 	for _, id := range c.peers.Drained() {
-		drain, _ := c.drains.of(id, true, 0)
+		drain, _ := c.drains.status(id, true, 0)
 		for _, problem := range drain.Problems {
 			if problem.Cid.Defined() {
 				out = append(out, fmt.Sprintf("%s stays on %s: %s", problem.Cid, c.peers.Called(id), problem.Error))

@@ -4,7 +4,7 @@ import "testing"
 
 // The larger pins go, as long as there are enough of them that are not too large.
 func TestSmallest(t *testing.T) {
-	s := &stock{}
+	s := &sizeHistogram{}
 	for range 1000 {
 		s.add(100)
 	}
@@ -20,7 +20,7 @@ func TestSmallest(t *testing.T) {
 		1:       1,
 		0:       1,
 	} {
-		if got := s.smallest(toGo); got != want {
+		if got := s.minSizeToMove(toGo); got != want {
 			t.Errorf("%d bytes shall go: pins from %d bytes on, want %d", toGo, got, want)
 		}
 	}

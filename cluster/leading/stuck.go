@@ -30,32 +30,32 @@ func (s *stuckPins) conditions() []api.Condition {
 }
 
 // WatchStuck keeps the alert about stuck pins up to date until ctx ends.
-func (c *Duties) watchStuck(ctx context.Context) {
+func (c *Duties) WatchStuck(ctx context.Context) {
 	defer c.stuck.alert.Store(nil)
 	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
-		begun := time.Now()
-		if pins, some, err := c.countStuck(ctx); err != nil {
+		start := time.Now()
+		if pins, examples, err := c.countStuck(ctx); err != nil {
 			c.logger.Debug("cannot count stuck pins", "err", err) // keep the previous count
 		} else {
-			c.stuck.alert.Store(stuckAlert(pins, some))
+			c.stuck.alert.Store(stuckAlert(pins, examples))
 		}
-		rest = max(stuckInterval, lastShare*time.Since(begun))
+		rest = max(stuckInterval, idleFactor*time.Since(start))
 	}
 }
 
-func stuckAlert(pins int, some []string) *api.Condition {
+func stuckAlert(pins int, examples []string) *api.Condition {
 	if pins == 0 {
 		return nil
 	}
 	return &api.Condition{Name: api.AlertStuck, Message: fmt.Sprintf(
 		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
 			"'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
-		pins, strings.Join(some, ", "), more(pins-len(some)))}
+		pins, strings.Join(examples, ", "), more(pins-len(examples)))}
 }
 
 // countStuck counts stuck pins and names the first ones. It reads only the pins that some peer has
 // trouble with, so its cost does not grow with the pinset.
-func (c *Duties) countStuck(ctx context.Context) (pins int, some []string, err error) {
+func (c *Duties) countStuck(ctx context.Context) (pins int, examples []string, err error) {
 	failing, err := c.failingPins(ctx)
 	if err != nil {
 		return 0, nil, err
@@ -75,12 +75,12 @@ func (c *Duties) countStuck(ctx context.Context) (pins int, some []string, err e
 			if !info.Stuck(c.wall()) {
 				continue
 			}
-			if pins++; len(some) < problemsKept {
-				some = append(some, info.Cid.String())
+			if pins++; len(examples) < problemsKept {
+				examples = append(examples, info.Cid.String())
 			}
 		}
 	}
-	return pins, some, ctx.Err()
+	return pins, examples, ctx.Err()
 }
 
 // failingPins returns the pins that some reachable peer has failed to fetch, each once.
