@@ -26,26 +26,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Log agrees with the other peers on an order of commands.
+// Log is the replicated log of commands.
 type Log interface {
 	agreement.Log
 	deciding.Log
 }
 
-// Membership changes who takes part in the agreement. Only the leader can.
+// Membership changes the Raft configuration. Only the leader can use it.
 type Membership = membership.Raft
 
-// UnpinGuard says how much a user may unpin without a question.
+// UnpinGuard limits how many pins a user may unpin without confirmation.
 type UnpinGuard = deciding.Guard
 
-// Peers knows which peers are alive and what they last reported.
+// Peers is the failure detector: it has the state and the last report of every peer.
 type Peers interface {
 	deciding.Monitor
 	health.Monitor
 	collecting.Monitor
 }
 
-// Tracker knows how far this peer got with its own pins.
+// Tracker reports the progress of the pins allocated to this peer.
 type Tracker interface {
 	asking.Tracker
 	health.Tracker
@@ -64,7 +64,7 @@ type Node interface {
 	proving.Node
 }
 
-// Remote asks other peers.
+// Remote calls other peers.
 type Remote interface {
 	agreement.Remote
 	asking.Remote
@@ -82,69 +82,60 @@ type Remote interface {
 	Policy(ctx context.Context, to peer.ID, in api.PolicyRequest) (api.PolicyChange, error)
 }
 
-// Config says who this peer is and what the cluster does by default. Times are
-// durations; zero takes the default.
+// Config identifies this peer and sets the cluster's defaults. Zero values select the defaults.
 type Config struct {
 	Self      peer.ID
 	Name      string
-	ClusterID string // of a new cluster; the first leader writes it
+	ClusterID string // ID of a new cluster; its first leader records it
 	Version   api.Version
 	Tags      map[string]string
-	PinMost   uint64 // the bytes of the largest pin that this peer fetches; 0: any
-	// Recovered is when 'cluster-service recover' made this peer the only
-	// member; zero: never.
+	PinMost   uint64 // maximum size in bytes of a pin that this peer fetches; 0 means no limit
+	// Recovered is when 'cluster-service recover' made this peer the only member, or zero.
 	Recovered time.Time
 
-	// HoldVersion keeps the cluster at its current version of commands, so that peers can be rolled back.
+	// HoldVersion keeps the cluster at its current command version, so that peers can be rolled back.
 	HoldVersion bool
 
-	// NoLevels says that the IPFS node keeps whole DAGs or single blocks, and nothing between.
+	// NoLevels means that the IPFS node cannot pin to a limited depth, only recursively or directly.
 	NoLevels bool
 
-	// KeepsWanted says that the IPFS node collects nothing of what the pinset asks of this
-	// peer, even before it is pinned.
+	// KeepsWanted means that the node's GC keeps the blocks of allocated pins that are not pinned yet.
 	KeepsWanted bool
 
-	// DefaultMin and DefaultMax are the replication factors of a pin that
-	// names none: -1 both for every peer, or counts. Default 1 and 2.
+	// DefaultMin and DefaultMax are the replication factors of a pin that specifies none. Set both to
+	// -1 to pin on every peer. Default 1 and 2.
 	DefaultMin, DefaultMax int
-	// SpreadBy are the tags over whose values replicas are spread, the largest
-	// domain first. nil: zone, rack, host.
+	// SpreadBy lists the tags across which replicas are spread, largest failure domain first. If nil,
+	// it is zone, rack, host.
 	SpreadBy []string
-	// Require and Avoid are TAG=VALUE that the holders of a pin must have, or shall not
-	// have, if the pin does not say.
+	// Require and Avoid are the default TAG=VALUE constraints on the holders of a pin.
 	Require, Avoid []string
-	// Voters is how many peers take part in votes, at most; further ones
-	// replicate only. Default 5.
+	// Voters is the maximum number of voters; further peers are learners. Default 5.
 	Voters int
-	// SettleTime is how long a learner must be up before it is given a vote.
-	// Default 10 s.
+	// SettleTime is how long a learner must be up before it is promoted. Default 10 s.
 	SettleTime time.Duration
-	// LostTime is how long a voter must be down before its vote goes to
-	// another. Default 20 s.
+	// LostTime is how long a voter must be down before it is replaced. Default 20 s.
 	LostTime time.Duration
-	// BelowMinGrace is how long a peer must be down before its pins that have
-	// fewer live replicas than their minimum are placed elsewhere. Default 2 s.
+	// BelowMinGrace is how long a peer must be down before its pins with fewer live replicas than their
+	// minimum are reallocated. Default 2 s.
 	BelowMinGrace time.Duration
 	// BelowMaxGrace is the same for pins that still have their minimum; it
 	// should be longer than a restart or an upgrade. Default 10 min.
 	BelowMaxGrace time.Duration
-	// RepairRate is how many pins repair places anew in a second, at most.
-	// Default 1,000.
+	// RepairRate is the maximum number of pins reallocated per second. Default 1,000.
 	RepairRate int
-	// RepairBytes is how many bytes the new holders of pins are given to fetch in a
-	// second, on average, as far as the sizes of the pins are known. 0: no limit.
+	// RepairBytes limits the average bytes per second that new holders are given to fetch, counting the
+	// pins whose size is known. 0 means no limit.
 	RepairBytes uint64
-	// RebalanceAbove is by how much of its capacity, from 0 to 1, a peer may be fuller than
-	// all together before pins go to emptier ones by themselves. 0: never.
+	// RebalanceAbove starts a rebalance when a peer's used fraction of its capacity (0 to 1) exceeds
+	// the cluster's by this much. 0 disables that.
 	RebalanceAbove float64
-	// Unpins says how many pins a user may let go of before somebody has to confirm
-	// it. Default: a quarter of the pinset, or 100 pins, within an hour.
+	// Unpins limits how many pins a user may unpin without confirmation. Default: a quarter of the
+	// pinset, or 100 pins, within an hour.
 	Unpins UnpinGuard
-	// LeaderWait is how long a request waits for a leader, through an
-	// election. Default 10 s.
+	// LeaderWait is how long a request waits for a leader to be elected. Default 10 s.
 	LeaderWait time.Duration
-	// PeerTimeout bounds a question to one other peer. Default 5 s.
+	// PeerTimeout limits a call to another peer. Default 5 s.
 	PeerTimeout time.Duration
 }
 
@@ -182,7 +173,7 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// Deps are what the use cases work with.
+// Deps are the dependencies of a Cluster.
 type Deps struct {
 	State      *state.Pinset
 	Log        Log
@@ -191,20 +182,20 @@ type Deps struct {
 	Tracker    Tracker
 	Node       Node
 	Remote     Remote
-	Key        crypto.PrivKey                // of this peer; nil: it proves nothing
-	Addresses  func() []multiaddr.Multiaddr  // where other peers can dial this one, without /p2p
-	Connected  func(peer.ID) bool            // whether there is a connection to another peer; nil: not told
-	Term       func() (term, leaders uint64) // of the agreement, and how many leaders this peer has known; nil: not told
-	Backup     func() api.BackupReport       // how backups by the clock go; nil: this peer makes none
-	Conditions func() []api.Condition        // what is wrong with this peer's parts now; nil: not told
+	Key        crypto.PrivKey                // signs storage proofs; nil disables them
+	Addresses  func() []multiaddr.Multiaddr  // this peer's dialable addresses, without /p2p
+	Connected  func(peer.ID) bool            // reports whether a peer is connected; optional
+	Term       func() (term, leaders uint64) // the Raft term and the number of leaders seen; optional
+	Backup     func() api.BackupReport       // state of scheduled backups; nil if there are none
+	Conditions func() []api.Condition        // alerts of this peer's components; optional
 	Guard      collecting.Guard              // delays GC for pending pins; nil: it never waits
 	Logger     *slog.Logger
-	Wall       func() time.Time // the machine's clock, for times that are stored; nil: time.Now
-	// DrainWarnings tells what the drain of a peer does not move; nil: nothing is told.
+	Wall       func() time.Time // wall clock for stored times; nil means time.Now
+	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
 }
 
-// Cluster answers the requests that reach this peer.
+// Cluster serves the requests that reach this peer.
 type Cluster struct {
 	*asking.Pinset
 	*asking.Statuses
@@ -229,7 +220,7 @@ type Cluster struct {
 	deps *Deps
 }
 
-// New returns the use cases of one peer; it starts nothing.
+// New returns the Cluster of one peer. It starts nothing.
 func New(cfg Config, deps Deps) (*Cluster, error) {
 	cfg = cfg.withDefaults()
 	if err := api.ValidateFactors(cfg.DefaultMin, cfg.DefaultMax); err != nil {
@@ -280,13 +271,13 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 
 	c.duties = leading.New(leading.Config{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, RepairRate: cfg.RepairRate, RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove,
 		Defaults: api.Policy{ReplicationFactorMin: cfg.DefaultMin, ReplicationFactorMax: cfg.DefaultMax, Require: cfg.Require, Avoid: cfg.Avoid, SpreadBy: cfg.SpreadBy}},
-		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: sized{c.Statuses, decider}, Agreement: agreed, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall,
+		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider}, Agreement: agreed, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall,
 			Busy: decider.Busy, Logger: deps.Logger})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, log: deps.Log}
 	return c, nil
 }
 
-// conditions are what this peer's parts find wrong, and what it finds as leader.
+// conditions returns a function that collects the alerts of the leader, the prover and parts.
 func (c *Cluster) conditions(parts func() []api.Condition) func() []api.Condition {
 	return func() []api.Condition {
 		found := slices.Concat(c.duties.Conditions(), c.leader.Decider.Conditions(), c.Prover.Conditions())
@@ -297,11 +288,10 @@ func (c *Cluster) conditions(parts func() []api.Condition) func() []api.Conditio
 	}
 }
 
-// announceInterval is how often a peer looks whether the others know its name
-// and addresses.
+// announceInterval is how often a peer checks that its member record has its name and addresses.
 const announceInterval = 10 * time.Second
 
-// Run does what every member does in the background, until ctx ends.
+// Run runs the background loops of every member until ctx is cancelled.
 func (c *Cluster) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.Health.Run(ctx) })
@@ -310,7 +300,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	loops.Go(func() {
 		backoff.Every(ctx, announceInterval, func() {
 			if err := c.Announce(ctx); err != nil {
-				c.logger.Debug("own addresses not announced yet", "err", err)
+				c.logger.Debug("cannot announce this peer's addresses; will retry", "err", err)
 			}
 		})
 	})
@@ -318,7 +308,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	return nil
 }
 
-// Lead does what only the leader may do, until ctx ends with its leadership.
+// Lead runs the leader's loops until ctx is cancelled, which must happen when leadership ends.
 func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
 	var duties sync.WaitGroup
@@ -327,12 +317,12 @@ func (c *Cluster) Lead(ctx context.Context) {
 	duties.Wait()
 }
 
-// Repairs tells how repair goes.
+// Repairs returns this peer's repair statistics.
 func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 
-// Drain tells how far a peer is whose pins go to others, and begins or cancels
-// that if the request says so. Errors: not_found; conflict, if the peer cannot be
-// spared; unsupported, while the cluster has peers of an earlier version.
+// Drain returns the progress of a peer's drain, after starting or cancelling it if req says so.
+// Errors: not_found; conflict, if the cluster cannot do without the peer; unsupported, while the
+// cluster has peers of an earlier version.
 func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.remote.Drain)
 	if err == nil && req.Begin && c.deps.DrainWarnings != nil {
@@ -341,42 +331,41 @@ func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 	return drain, err
 }
 
-// Repair tells what the leader does to have all pins where they should be. Errors:
-// no_leader; unsupported, if it is of an earlier version.
+// Repair returns the leader's progress with every kind of replica movement. Errors: no_leader;
+// unsupported, if the leader is of an earlier version.
 func (c *Cluster) Repair(ctx context.Context) (api.Repair, error) {
 	return agreement.Ask(ctx, c.agreement, struct{}{}, func(ctx context.Context, _ struct{}) (api.Repair, error) { return c.leader.Repair(ctx) },
 		func(ctx context.Context, to peer.ID, _ struct{}) (api.Repair, error) { return c.remote.Repair(ctx, to) })
 }
 
-// Maintain lists the maintenance that there is, and begins or ends one if the request
-// says so. Errors: invalid; not_found; unsupported, while the cluster has peers of an
-// earlier version.
+// Maintain lists the maintenance windows, after starting or ending one if req says so. Errors:
+// invalid; not_found; unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
 	return agreement.Ask(ctx, c.agreement, req, c.leader.Maintain, c.remote.Maintain)
 }
 
-// Rebalance tells how full the peers are, and plans, begins or cancels to make them
-// equally full if the request says so. Errors: invalid; unavailable, while peers have not
-// reported yet; unsupported, while the cluster has peers of an earlier version.
+// Rebalance returns the usage of the peers, after planning, starting or cancelling a rebalance if
+// req says so. Errors: invalid; unavailable, until all peers have reported their usage;
+// unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
 	return agreement.Ask(ctx, c.agreement, req, c.leader.Rebalance, c.remote.Rebalance)
 }
 
-// Policy tells how far the pins follow the defaults, and compares, begins or cancels to
-// change those that do not if the request says so. Errors: invalid; not_enough_peers;
-// unsupported, while the cluster has peers of an earlier version.
+// Policy returns the progress of applying the leader's defaults to existing pins, after previewing,
+// starting or cancelling that if req says so. Errors: invalid; not_enough_peers; unsupported, while
+// the cluster has peers of an earlier version.
 func (c *Cluster) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	return agreement.Ask(ctx, c.agreement, req, c.leader.Policy, c.remote.Policy)
 }
 
-// Drains tells how the peers that are being drained get rid of their pins.
+// Drains returns this peer's drain statistics.
 func (c *Cluster) Drains() leading.DrainStats { return c.duties.Drains() }
 
-// Moves tells for which reasons copies move.
+// Moves returns this peer's move statistics, by reason.
 func (c *Cluster) Moves() leading.MoveStats { return c.duties.Moves() }
 
-// ReadAt returns once reads of this peer show what a request asks for, and the
-// log index that they show at least. Errors: no_leader, unavailable.
+// ReadAt waits until local reads satisfy at, and returns a log index that they include. Errors:
+// no_leader, unavailable.
 func (c *Cluster) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error) {
 	return c.agreement.ReadAt(ctx, at)
 }
@@ -385,5 +374,5 @@ func (c *Cluster) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error) 
 // acknowledged, by any peer, before the call. Errors: no_leader, unavailable.
 func (c *Cluster) Barrier(ctx context.Context) error { return c.agreement.Barrier(ctx) }
 
-// AsLeader answers requests that other peers have forwarded to this one.
+// AsLeader returns the handler of requests that other peers forward to this one.
 func (c *Cluster) AsLeader() Leader { return c.leader }

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 )
 
-// Leader is the leader's part of the use cases. It never forwards a request: a
-// peer that is not the leader says no_leader, and who asked looks for the leader
-// anew.
+// Leader serves requests on the leader. It never forwards: on any other peer its methods fail with
+// no_leader, and the caller looks up the leader again.
 type Leader struct {
 	*deciding.Decider
 	*membership.Seats
@@ -44,23 +43,23 @@ func (l Leader) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyCh
 	return l.duties.Policy(ctx, req)
 }
 
-// ReadIndex is the index that a consistent read must reach.
+// ReadIndex returns the log index that a consistent read must wait for.
 func (l Leader) ReadIndex(ctx context.Context) (uint64, error) { return l.log.ReadIndex(ctx) }
 
-// sized has the leader remember how large the pins are about which its duties ask: it need not
-// ask about each again when it looks for a place. To these a copy that was not shown is none.
-type sized struct {
+// leaderStatuses adapts status queries for the leader's loops. It caches the pin sizes in the
+// replies for placement, and does not report a replica as pinned if it failed a storage proof.
+type leaderStatuses struct {
 	*asking.Statuses
 	decider *deciding.Decider
 }
 
-func (s sized) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
+func (s leaderStatuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
 	infos := s.Statuses.StatusOf(ctx, pins, q)
 	deciding.NoteSizes(s.decider, pins, infos)
 	for _, info := range infos {
 		for id, short := range info.PeerMap {
 			if trusted := short.Trusted(); trusted != short.Status {
-				short.Status, short.Error = trusted, "it has not shown that it has it, though it says so"
+				short.Status, short.Error = trusted, "the peer reports the pin as pinned but failed a storage proof"
 				info.PeerMap[id] = short
 			}
 		}

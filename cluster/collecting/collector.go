@@ -14,21 +14,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 )
 
-// stepTime is between two steps of a peer that collects. It also keeps a connection in use
-// while the peer looks for what it must keep, which can take minutes.
-const stepTime = time.Second
+// stepInterval is how often GC progress is reported. The reports also keep the connection alive
+// during the mark phase, which can take minutes.
+const stepInterval = time.Second
 
 // Node is this peer's IPFS node.
 type Node interface {
 	GC(ctx context.Context, removed func(api.RepoGCKey)) error
 }
 
-// Remote asks other peers to collect theirs.
+// Remote runs GC on another peer.
 type Remote interface {
 	CollectGarbage(ctx context.Context, to peer.ID, removed func(api.RepoGCKey)) error
 }
 
-// Monitor tells the leader of this peer, and what the leader knows of all.
+// Monitor sends this peer's report to the leader and returns the leader's view of all peers.
 type Monitor interface {
 	Report(ctx context.Context) error
 	View() []api.PeerView
@@ -36,15 +36,15 @@ type Monitor interface {
 
 // Guard delays GC while pending pins may need unpinned blocks.
 type Guard interface {
-	// Await precedes a GC. The error says why garbage is kept, and proceed whether the GC
-	// should run nevertheless, because it can remove some.
+	// Await is called before a GC. err says why some garbage must be kept, and proceed whether the GC
+	// should still run because it can remove the rest.
 	Await(ctx context.Context) (proceed bool, err error)
 }
 
-// Deps are what a Collector works with.
+// Deps are the dependencies of a Collector.
 type Deps struct {
 	Self    peer.ID
-	Name    string // this peer's
+	Name    string // this peer's name
 	Node    Node
 	Remote  Remote
 	Monitor Monitor
@@ -53,22 +53,21 @@ type Deps struct {
 	Guard   Guard // nil: GC never waits
 }
 
-// Collector collects the garbage of this peer, and has others collect theirs.
+// Collector runs GC on this peer and coordinates it across the cluster.
 type Collector struct {
-	deps Deps
-	own  collections
+	deps   Deps
+	active activeRuns
 }
 
-// New returns the collector of one peer; it starts nothing.
+// New returns the Collector of one peer. It starts nothing.
 func New(deps Deps) *Collector { return &Collector{deps: deps} }
 
-// RepoGC has every member collect its garbage, one after the other, or only this one, and
-// yields how it goes: at first who waits, in the order of their turns, then each second how
-// far the one is that collects. A peer that fails does not keep the others from theirs.
+// RepoGC runs GC on every member in turn, or only on this peer if local is set. It first yields one
+// waiting step per member, in order, and then the running member's progress every second. A failure
+// on one member does not stop the others.
 //
-// When ctx ends or nobody wants further steps, the peer at work stops, and those after it do
-// not begin. What was removed is gone; a new call begins with the first peer again, which is
-// done soon.
+// If ctx is cancelled or the caller stops iterating, the running GC stops and no other starts. A
+// new call begins with the first member again.
 func (c *Collector) RepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGCStep, error] {
 	return func(yield func(api.RepoGCStep, error) bool) {
 		members := []peer.ID{c.deps.Self}
@@ -81,7 +80,7 @@ func (c *Collector) RepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGC
 			}
 		}
 		for _, member := range members {
-			if !c.follow(ctx, member, yield) {
+			if !c.streamSteps(ctx, member, yield) {
 				return
 			}
 			if err := ctx.Err(); err != nil {
@@ -99,28 +98,28 @@ func (c *Collector) nameOf(member peer.ID) string {
 	return c.deps.Peers.NameOf(member)
 }
 
-// follow yields the steps of one member until it is done. false: nobody wants more.
-func (c *Collector) follow(ctx context.Context, member peer.ID, yield func(api.RepoGCStep, error) bool) bool {
+// streamSteps runs GC on one member and yields its progress. It returns false if yield does.
+func (c *Collector) streamSteps(ctx context.Context, member peer.ID, yield func(api.RepoGCStep, error) bool) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sum := &tally{step: api.RepoGCStep{Peer: member, PeerName: c.nameOf(member), State: api.GCCollecting}}
-	if !yield(sum.take(), nil) {
+	progress := &gcProgress{step: api.RepoGCStep{Peer: member, PeerName: c.nameOf(member), State: api.GCCollecting}}
+	if !yield(progress.take(), nil) {
 		return false
 	}
 	done := make(chan error, 1)
-	go func() { done <- c.collectAt(ctx, member, sum.add) }()
-	tick := time.NewTicker(stepTime)
+	go func() { done <- c.collectAt(ctx, member, progress.add) }()
+	tick := time.NewTicker(stepInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			if !yield(sum.take(), nil) {
+			if !yield(progress.take(), nil) {
 				cancel()
 				<-done
 				return false
 			}
 		case err := <-done:
-			last := sum.take()
+			last := progress.take()
 			last.State = api.GCDone
 			if err != nil {
 				last.State, last.Error = api.GCFailed, err.Error()
@@ -140,20 +139,19 @@ func (c *Collector) collectAt(ctx context.Context, member peer.ID, removed func(
 	return c.deps.Remote.CollectGarbage(ctx, member, removed)
 }
 
-// CollectGarbage collects garbage on this peer, and tells of each block as it goes. The error
-// is unavailable if garbage was kept for pending pins.
+// CollectGarbage runs GC on this peer and calls removed for each block. The error has code
+// unavailable if garbage was kept for pending pins.
 func (c *Collector) CollectGarbage(ctx context.Context, removed func(api.RepoGCKey)) error {
 	proceed, kept := c.await(ctx)
 	if !proceed {
 		return kept
 	}
-	end := c.own.begin()
+	end := c.active.begin()
 	err := cmp.Or(c.deps.Node.GC(ctx, removed), kept)
 	end()
-	// An add that comes right after shall not be refused for want of the space
-	// that has just become free.
-	if unheard := c.deps.Monitor.Report(ctx); unheard != nil {
-		c.deps.Logger.Debug("the leader does not know of the free space yet", "err", unheard)
+	// Report the freed space now, so that an add right after the GC is not refused.
+	if reportErr := c.deps.Monitor.Report(ctx); reportErr != nil {
+		c.deps.Logger.Debug("cannot report the free space to the leader after GC", "err", reportErr)
 	}
 	return err
 }
@@ -165,23 +163,22 @@ func (c *Collector) await(ctx context.Context) (proceed bool, err error) {
 	return c.deps.Guard.Await(ctx)
 }
 
-// LocalRepoGC collects garbage on this peer for one of an older version, which is told when
-// all is done.
+// LocalRepoGC runs GC on this peer and returns the result at once, for callers that cannot stream it.
 func (c *Collector) LocalRepoGC(ctx context.Context) (api.RepoGC, error) {
 	var keys api.GCKeys
 	err := c.CollectGarbage(ctx, func(key api.RepoGCKey) { keys.Add(key) })
 	return api.RepoGC{Peer: c.deps.Self, PeerName: c.deps.Name, Keys: keys.Take()}, err
 }
 
-// tally sums up what a peer removes until somebody is told: no collection waits for who
-// follows it, as everybody else would wait for the collection.
-type tally struct {
+// gcProgress accumulates removed blocks between two steps. GC must not wait for a slow caller,
+// because writers wait for the GC.
+type gcProgress struct {
 	mu   sync.Mutex
 	step api.RepoGCStep
 	keys api.GCKeys // since the last step
 }
 
-func (t *tally) add(key api.RepoGCKey) {
+func (t *gcProgress) add(key api.RepoGCKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if key.Error == "" {
@@ -191,7 +188,7 @@ func (t *tally) add(key api.RepoGCKey) {
 	t.keys.Add(key)
 }
 
-func (t *tally) take() api.RepoGCStep {
+func (t *gcProgress) take() api.RepoGCStep {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	step := t.step

@@ -1,2 +1,2 @@
-// Package collecting has the peers collect their garbage, one after the other.
+// Package collecting coordinates garbage collection (GC) so that one peer runs it at a time.
 package collecting

@@ -10,18 +10,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// longest is for how long a peer that collects garbage keeps others from it: one that hangs
-// must not fill their disks.
-const longest = time.Hour
+// maxTurn is how long one peer's GC can delay the others', so that a hung GC cannot fill their disks.
+const maxTurn = time.Hour
 
-// Turn begins a collection of garbage by the clock, and returns what ends it; nil: another
-// peer collects, no leader answers or pending pins may need the garbage, and this one is to try again in a minute or so. A collection
-// keeps the disk busy, and writers wait while it removes blocks: they shall find others. urgent:
-// this one's disk is full, which waits for no other.
+// Turn claims the turn for a scheduled GC and returns a function that releases it. It returns nil
+// if another peer is running GC, no leader answers, or pending pins may need the garbage; try again
+// in about a minute. Peers take turns because GC loads the disk and blocks writes, which should
+// find other peers free. urgent, for a full disk, does not wait for other peers.
 //
-// A peer first reports that it collects, and then looks at what the leader knows: of two that
-// do so at once, the one whose report came second sees the first. One that no leader hears
-// tries again, too: its collection would be refused, and count as one that was in vain.
+// A peer reports its GC to the leader and then reads the leader's view, so of two peers that start
+// together the second sees the first. Without a leader the GC would be refused and counted as
+// fruitless, so the peer waits.
 func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 	if end = c.takeTurn(ctx, urgent); end == nil {
 		return nil
@@ -39,46 +38,45 @@ func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 
 // takeTurn is Turn without the wait for pending pins.
 func (c *Collector) takeTurn(ctx context.Context, urgent bool) (end func()) {
-	other := collects(c.deps.Monitor.View(), c.deps.Self)
+	other := otherCollector(c.deps.Monitor.View(), c.deps.Self)
 	if other == "" || urgent {
-		end = c.own.begin()
-		if unheard := c.deps.Monitor.Report(ctx); unheard != nil {
+		end = c.active.begin()
+		if reportErr := c.deps.Monitor.Report(ctx); reportErr != nil {
 			end()
-			c.deps.Logger.Debug("garbage is collected later, as no leader answers", "err", unheard)
+			c.deps.Logger.Debug("GC postponed: no leader answers", "err", reportErr)
 			return nil
 		}
-		if other = collects(c.deps.Monitor.View(), c.deps.Self); other == "" || urgent {
+		if other = otherCollector(c.deps.Monitor.View(), c.deps.Self); other == "" || urgent {
 			return end
 		}
 		end()
-		_ = c.deps.Monitor.Report(ctx) // the next one by the clock says so, too
+		_ = c.deps.Monitor.Report(ctx) // the next periodic report has the same effect
 	}
-	c.deps.Logger.Debug("garbage is collected later, as another peer collects", "peer", other)
+	c.deps.Logger.Debug("GC postponed: another peer is running GC", "peer", other)
 	return nil
 }
 
-// Collecting is for how long this peer has been collecting garbage; 0: it is not.
-func (c *Collector) Collecting() time.Duration { return c.own.time() }
+// Collecting returns how long this peer has been running GC, or 0 if it is not.
+func (c *Collector) Collecting() time.Duration { return c.active.duration() }
 
-// collects is another peer that collects garbage, and for which a collection by the clock
-// waits; "": there is none.
-func collects(views []api.PeerView, self peer.ID) peer.ID {
+// otherCollector returns another peer whose running GC delays a scheduled one, or "".
+func otherCollector(views []api.PeerView, self peer.ID) peer.ID {
 	for _, v := range views {
-		if v.Report.Peer != self && v.Report.Collecting > 0 && v.Report.Collecting < longest && (v.State == api.PeerUp || v.State == api.PeerSuspect) {
+		if v.Report.Peer != self && v.Report.Collecting > 0 && v.Report.Collecting < maxTurn && (v.State == api.PeerUp || v.State == api.PeerSuspect) {
 			return v.Report.Peer
 		}
 	}
 	return ""
 }
 
-// collections are those of this peer that are at work.
-type collections struct {
+// activeRuns counts this peer's running GCs.
+type activeRuns struct {
 	mu    sync.Mutex
 	count int
-	since time.Time // when the first of them began
+	since time.Time // start of the first
 }
 
-func (w *collections) begin() (end func()) {
+func (w *activeRuns) begin() (end func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.count == 0 {
@@ -92,11 +90,11 @@ func (w *collections) begin() (end func()) {
 	})
 }
 
-func (w *collections) time() time.Duration {
+func (w *activeRuns) duration() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.count == 0 {
 		return 0
 	}
-	return max(time.Since(w.since), 1) // it has just begun
+	return max(time.Since(w.since), 1) // 0 would mean that none is running
 }

@@ -35,10 +35,10 @@ func TestWhoIsWaitedFor(t *testing.T) {
 		{"another does, and its reports are late", []api.PeerView{view("b", api.PeerSuspect, time.Minute)}, "b"},
 		{"another did, and is gone", []api.PeerView{view("b", api.PeerDown, time.Minute), view("c", api.PeerNodeDown, time.Minute)}, ""},
 		{"another did when there was a leader", []api.PeerView{view("b", api.PeerUnknown, time.Minute)}, ""},
-		{"another hangs", []api.PeerView{view("b", api.PeerUp, longest)}, ""},
-		{"one hangs and one does", []api.PeerView{view("b", api.PeerUp, longest), view("c", api.PeerUp, time.Minute)}, "c"},
+		{"another hangs", []api.PeerView{view("b", api.PeerUp, maxTurn)}, ""},
+		{"one hangs and one does", []api.PeerView{view("b", api.PeerUp, maxTurn), view("c", api.PeerUp, time.Minute)}, "c"},
 	} {
-		if got := collects(tc.views, "a"); got != tc.want {
+		if got := otherCollector(tc.views, "a"); got != tc.want {
 			t.Errorf("%s: %q is waited for, not %q", tc.name, got, tc.want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -11,8 +12,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/drain"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/expiry"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/policy"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/rebalance"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -63,6 +71,11 @@ type Seats interface {
 	Balance(ctx context.Context, led time.Time)
 }
 
+// Proofs challenges a holder to prove that it stores a pin.
+type Proofs interface {
+	Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool
+}
+
 // Config holds the settings of repair, rebalance and policy changes.
 type Config struct {
 	// BelowMinGrace is how long a peer must be down before its pins with fewer live replicas than their
@@ -97,34 +110,95 @@ type Deps struct {
 
 // Duties is the background work of a peer while it is the leader.
 type Duties struct {
-	cfg       Config
-	state     *state.Pinset
-	monitor   Monitor
-	pins      Pins
-	seats     Seats
-	statuses  Statuses
-	agreement *agreement.Agreement
-	peers     *peers.Peers
-	clock     *peers.Clock
-	proofs    Proofs
-	wall      func() time.Time
-	busy      func() bool
-	logger    *slog.Logger
-	repairs   repairs
-	drains    drains
-	unproven  mover.Totals
-	spare     mover.Totals
-	wished    mover.Totals
-	balanced  mover.Totals
-	balances  balances
-	adopted   mover.Totals
-	adoptions adoptions
-	last      lastCopies
-	stuck     stuckPins
+	cfg  Config
+	deps Deps
+
+	repair    *repair.Repairer
+	drain     *drain.Drainer
+	rebalance *rebalance.Rebalancer
+	policy    *policy.Enforcer
+	expiry    *expiry.Expirer
 }
 
 // New returns the duties of one peer. It starts nothing.
 func New(cfg Config, deps Deps) *Duties {
-	return &Duties{cfg: cfg, state: deps.State, monitor: deps.Monitor, pins: deps.Pins, seats: deps.Seats, statuses: deps.Statuses, agreement: deps.Agreement,
-		peers: deps.Peers, clock: deps.Clock, proofs: deps.Proofs, wall: deps.Wall, busy: deps.Busy, logger: deps.Logger}
+	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Wall: deps.Wall,
+		LimitBytes: cfg.RepairBytes > 0}
+	return &Duties{
+		cfg: cfg, deps: deps,
+		repair: &repair.Repairer{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, State: deps.State, Pins: deps.Pins,
+			Statuses: deps.Statuses, Peers: deps.Peers, Monitor: deps.Monitor, Seats: deps.Seats, Proofs: deps.Proofs,
+			Relocator: relocator, Logger: deps.Logger},
+		drain: &drain.Drainer{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Peers: deps.Peers,
+			Seats: deps.Seats, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
+		rebalance: &rebalance.Rebalancer{Threshold: cfg.RebalanceAbove, State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses,
+			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
+		policy: &policy.Enforcer{Defaults: cfg.Defaults, State: deps.State, Pins: deps.Pins,
+			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
+		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger},
+	}
+}
+
+const (
+	voterInterval   = 500 * time.Millisecond // between checks of the voter set
+	versionInterval = 10 * time.Second       // between attempts to raise the command version
+)
+
+// Lead runs the leader's loops until ctx is cancelled, which must happen when leadership ends.
+func (c *Duties) Lead(ctx context.Context) {
+	c.deps.Logger.Info("this peer is now the leader")
+	if err := c.deps.Seats.Found(ctx); err != nil {
+		c.deps.Logger.Error("cannot record the new cluster in the log", "err", err)
+	}
+	elected := time.Now()
+	c.deps.Seats.Begin()
+	var loops sync.WaitGroup
+	loops.Go(func() { backoff.Every(ctx, voterInterval, func() { c.deps.Seats.Balance(ctx, elected) }) })
+	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.deps.Agreement.RaiseVersion(ctx) }) })
+	loops.Go(func() { c.expiry.Run(ctx) })
+	loops.Go(func() { c.repair.WatchStuck(ctx) })
+	loops.Go(func() { c.repair.WatchLastCopies(ctx) })
+	loops.Go(func() {
+		defer c.repair.EndTerm()
+		defer c.drain.EndTerm()
+		defer c.rebalance.EndTerm()
+		defer c.policy.EndTerm()
+		c.Mover().Run(ctx)
+	})
+	loops.Wait()
+}
+
+// Mover returns a mover with fresh sources, for one leadership term.
+func (c *Duties) Mover() *mover.Mover {
+	replicas, unproven, excess := c.repair.Sources()
+	constraints, defaults := c.policy.Sources()
+	return mover.New(mover.Budget{Pins: c.cfg.RepairRate, Bytes: c.cfg.RepairBytes, Busy: c.deps.Busy}, c.deps.Logger,
+		replicas, unproven, c.drain.Source(), excess, constraints, defaults, c.rebalance.Source())
+}
+
+// Expire unpins the pins that have expired. Lead calls it periodically.
+func (c *Duties) Expire(ctx context.Context) { c.expiry.Expire(ctx) }
+
+// LookForLastCopies refreshes the last-copy alert if that is due. Lead does so periodically.
+func (c *Duties) LookForLastCopies(ctx context.Context) { c.repair.CountLastCopies(ctx) }
+
+// Drain returns the progress of a peer's drain, after starting or cancelling it if req says so.
+// Errors: no_leader; not_found; conflict, if the cluster cannot do without the peer; unsupported,
+// while the cluster has peers of an earlier version.
+func (c *Duties) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
+	return c.drain.Drain(ctx, req)
+}
+
+// Rebalance returns the usage of the peers, after planning, starting or cancelling a rebalance if
+// req says so. Errors: no_leader; invalid; unavailable, until all peers have reported their usage;
+// unsupported, while the cluster has peers of an earlier version.
+func (c *Duties) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
+	return c.rebalance.Rebalance(ctx, req)
+}
+
+// Policy returns the progress of applying this peer's defaults to existing pins, after previewing,
+// starting or cancelling that if req says so. Errors: no_leader; invalid; not_enough_peers;
+// unsupported, while the cluster has peers of an earlier version.
+func (c *Duties) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
+	return c.policy.Policy(ctx, req)
 }

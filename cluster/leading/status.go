@@ -10,48 +10,106 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 )
 
+// RepairStats summarizes repair. LostPeers and LostReplicas are zero except on the leader.
+type RepairStats struct {
+	LostPeers    int    // holders that were removed or are down beyond the grace period
+	LostReplicas uint64 // replicas still allocated to them
+	Moved        uint64 // pins reallocated or topped up since this peer started
+	Failed       uint64 // attempts that failed for lack of peers or of a quorum
+}
+
+// Repairs returns the current repair statistics.
+func (c *Duties) Repairs() RepairStats {
+	lost, short := c.repair.LostTotals.Picture(), c.repair.ShortTotals.Picture()
+	out := RepairStats{Moved: lost.Moved + short.Moved, Failed: lost.Failed + short.Failed}
+	out.LostPeers, out.LostReplicas = c.repair.Lost()
+	return out
+}
+
+// DrainStats summarizes the drains in progress.
+type DrainStats struct {
+	Peers         int
+	PinsLeft      uint64
+	Moved, Failed uint64 // pins moved and failed attempts, since this peer started
+}
+
+// Drains returns the current drain statistics.
+func (c *Duties) Drains() DrainStats {
+	totals := c.drain.Totals.Picture()
+	out := DrainStats{Moved: totals.Moved, Failed: totals.Failed}
+	pins := c.deps.State.Stats().Peers
+	for _, id := range c.deps.Peers.Drained() {
+		out.Peers++
+		out.PinsLeft += pins[id]
+	}
+	return out
+}
+
+// MoveStats summarizes why replicas move and what blocks them.
+type MoveStats struct {
+	Resting     int    // members in maintenance
+	Rebalancing bool   // a rebalance is running
+	ToBalance   uint64 // bytes that the rebalance has left to move; 0 except on the leader
+	Adopting    bool   // a policy change is running
+	// Moves counts this peer's moves as leader since it started.
+	Moves map[api.RepairReason]mover.Picture
+}
+
+// Moves returns the current move statistics.
+func (c *Duties) Moves() MoveStats {
+	out := MoveStats{Resting: len(c.deps.Peers.Resting()), Rebalancing: c.deps.State.Rebalance().Running(), Adopting: c.deps.State.Policy().Running(),
+		Moves: map[api.RepairReason]mover.Picture{}}
+	if c.deps.Peers.Paused() {
+		out.Resting = len(c.deps.Peers.Members())
+	}
+	if _, bytes, _ := c.rebalance.Progress.Get(); bytes != nil {
+		out.ToBalance = *bytes
+	}
+	for reason, totals := range map[api.RepairReason]*mover.Totals{api.RepairLost: &c.repair.LostTotals, api.RepairShort: &c.repair.ShortTotals, api.RepairDoubt: &c.repair.UnprovenTotals, api.RepairDrain: &c.drain.Totals,
+		api.RepairWishes: &c.policy.ConstraintTotals, api.RepairPolicy: &c.policy.DefaultsTotals, api.RepairBalance: &c.rebalance.Totals, api.RepairSpare: &c.repair.ExcessTotals} {
+		out.Moves[reason] = totals.Picture()
+	}
+	return out
+}
+
 // Repair returns the progress of every kind of replica movement. Errors: no_leader.
 func (c *Duties) Repair() (api.Repair, error) {
-	if err := c.agreement.Leads(); err != nil {
+	if err := c.deps.Agreement.Leads(); err != nil {
 		return api.Repair{}, err
 	}
-	out := api.Repair{Leader: c.peers.Self(), LeaderName: c.peers.NameOf(c.peers.Self()), PinsPerSecond: uint64(c.cfg.RepairRate), BytesPerSecond: c.cfg.RepairBytes}
-	for _, view := range c.monitor.View() {
+	out := api.Repair{Leader: c.deps.Peers.Self(), LeaderName: c.deps.Peers.NameOf(c.deps.Peers.Self()), PinsPerSecond: uint64(c.cfg.RepairRate), BytesPerSecond: c.cfg.RepairBytes}
+	for _, view := range c.deps.Monitor.View() {
 		if !view.State.Lost() {
 			out.QueuedPins += view.Report.PinQueue
 		}
 	}
-	short, err := c.CountUnderReplicated()
+	short, err := c.repair.CountUnderReplicated()
 	if err != nil {
 		return api.Repair{}, err
 	}
-	size := c.pins.MeanSize()
+	size := c.deps.Pins.MeanSize()
 	repairs, drains := c.Repairs(), c.Drains()
-	unproven, unprovenNotes := doubts{c}.UnprovenStatus()
-	toBalance, bytes, waiting := c.balances.get()
-	var waits []string
-	if waiting != "" {
-		waits = []string{waiting}
-	}
-	var adopting []string
-	if _, note := c.adoptions.status(); note != "" {
-		adopting = []string{note}
+	unproven, unprovenNotes := c.repair.UnprovenStatus()
+	toBalance, bytes, waiting := c.rebalance.Progress.Get()
+	var violations []string
+	if pins, first := c.policy.Violations(); pins > 0 {
+		violations = []string{fmt.Sprintf("pins for which too few peers have the required tags: %d. First: %s", pins, first)}
 	}
 	out.Sources = []api.RepairSource{
-		sourceOf(api.RepairLost, &c.repairs.totals, &repairs.LostReplicas, size, c.LostBlocked()),
-		sourceOf(api.RepairShort, &c.repairs.shortTotals, &short, size, c.repairs.short.describe(tooFewReplicas, noPlace)),
-		sourceOf(api.RepairDoubt, &c.unproven, &unproven, size, unprovenNotes),
-		sourceOf(api.RepairDrain, &c.drains.totals, &drains.PinsLeft, size, c.drainBlocked()),
-		sourceOf(api.RepairWishes, &c.wished, nil, size, c.repairs.unmet.describe("", noTags)),
-		sourceOf(api.RepairPolicy, &c.adopted, nil, size, adopting),
-		sourceOf(api.RepairBalance, &c.balanced, toBalance, size, waits),
-		sourceOf(api.RepairSpare, &c.spare, nil, size, nil),
+		sourceOf(api.RepairLost, &c.repair.LostTotals, &repairs.LostReplicas, size, c.repair.LostBlocked()),
+		sourceOf(api.RepairShort, &c.repair.ShortTotals, &short, size, c.repair.ShortBlocked()),
+		sourceOf(api.RepairDoubt, &c.repair.UnprovenTotals, &unproven, size, unprovenNotes),
+		sourceOf(api.RepairDrain, &c.drain.Totals, &drains.PinsLeft, size, c.drain.Blocked()),
+		sourceOf(api.RepairWishes, &c.policy.ConstraintTotals, nil, size, violations),
+		sourceOf(api.RepairPolicy, &c.policy.DefaultsTotals, nil, size, listOf(c.policy.Blocked())),
+		sourceOf(api.RepairBalance, &c.rebalance.Totals, toBalance, size, listOf(waiting)),
+		sourceOf(api.RepairSpare, &c.repair.ExcessTotals, nil, size, nil),
 	}
 	if bytes != nil { // more exact than the estimate from the mean size
 		i := slices.IndexFunc(out.Sources, func(s api.RepairSource) bool { return s.Reason == api.RepairBalance })
 		out.Sources[i].BytesLeft = bytes
 	}
-	if rest := c.peers.AllRest(); !rest.Until.IsZero() {
+	if rest := c.deps.Peers.AllRest(); !rest.Until.IsZero() {
 		for i := range out.Sources {
 			out.Sources[i].Blocked = append(out.Sources[i].Blocked, fmt.Sprintf("the cluster is in maintenance until %s: only pins with fewer live copies than their minimum are repaired", rest.Until.Format(time.RFC3339)))
 		}
@@ -76,71 +134,22 @@ func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size 
 	return out
 }
 
-// CountUnderReplicated counts the pins that could get more replicas on the current peers.
-func (c *Duties) CountUnderReplicated() (pins uint64, err error) {
-	usable := 0
-	candidates, _ := c.pins.Look(nil)
-	for _, candidate := range candidates {
-		if candidate.Usable && !candidate.Resting {
-			usable++
-		}
+// Conditions returns the alerts that this peer raises as leader.
+func (c *Duties) Conditions() []api.Condition {
+	var placement []api.Condition
+	if pins, first := c.policy.Violations(); pins > 0 {
+		placement = append(placement, api.Condition{Name: api.AlertPlacement, Message: fmt.Sprintf(
+			"pins on peers that violate their require or avoid tags, because too few peers satisfy them: %d. "+
+				"Tag or add peers, or pin these again with other constraints; they then move automatically. First: %s", pins, first)})
 	}
-	for _, err := range c.state.WantingReplicas(usable) {
-		if err != nil {
-			return 0, err
-		}
-		pins++
-	}
-	return pins, nil
+	return slices.Concat(placement, c.repair.ShortageConditions(), c.maintenanceConditions(),
+		c.repair.StuckConditions(), c.repair.LastCopyConditions())
 }
 
-const (
-	noPlace = "pins with fewer live copies than their minimum that no other peer can take: %d. " +
-		"Restart the peers that are down, free space on full ones, or add peers. First: %s"
-	noTags = "pins for which too few peers have the required tags: %d. First: %s"
-)
-
-// LostBlocked describes what delays the repair of the lost peers' pins.
-func (c *Duties) LostBlocked() []string {
-	out := c.repairs.short.describe(lostPeers, noPlace)
-	pins := c.state.Stats().Peers
-	for _, view := range c.monitor.View() {
-		id := view.Report.Peer
-		if !view.State.Lost() || pins[id] == 0 {
-			continue
-		}
-		wait := c.cfg.BelowMaxGrace - time.Since(view.Since)
-		if rest := c.peers.Rests(id); !rest.Until.IsZero() {
-			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+" and in maintenance until %s: its %d pins are not moved", c.peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
-		} else if wait > 0 {
-			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", c.peers.Called(id), pins[id], wait.Round(time.Second)))
-		}
+// listOf returns a list of one message, or nil if the message is empty.
+func listOf(message string) []string {
+	if message == "" {
+		return nil
 	}
-	for _, condition := range c.LastCopyConditions() {
-		out = append(out, condition.Message)
-	}
-	return out
-}
-
-func describeLoss(view api.PeerView) string {
-	if view.State == api.PeerNodeDown {
-		return "without its IPFS node"
-	}
-	return "down"
-}
-
-// Blocked describes the pins that could not leave draining peers in the last round.
-func (c *Duties) drainBlocked() []string {
-	var out []string
-	for _, id := range c.peers.Drained() {
-		drain, _ := c.drains.status(id, true, 0)
-		for _, problem := range drain.Problems {
-			if problem.Cid.Defined() {
-				out = append(out, fmt.Sprintf("%s stays on %s: %s", problem.Cid, c.peers.Called(id), problem.Error))
-			} else {
-				out = append(out, fmt.Sprintf("%s: %s", c.peers.Called(id), problem.Error))
-			}
-		}
-	}
-	return out
+	return []string{message}
 }

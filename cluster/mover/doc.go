@@ -1,2 +1,3 @@
-// Package mover moves copies of pins to other peers, for every reason there is.
+// Package mover schedules the replica moves of repair, drain, rebalance and policy changes on the
+// leader. All sources share one rate limit, and the pins with the fewest live copies go first.
 package mover

@@ -12,36 +12,35 @@ import (
 )
 
 const (
-	lookInterval   = time.Second
-	glanceInterval = 100 * time.Millisecond // at whether work still stands
-	tellInterval   = 30 * time.Second       // in the log, while it lasts
+	pollInterval     = time.Second
+	validityInterval = 100 * time.Millisecond // how often Work.Stands is checked
+	logInterval      = 30 * time.Second       // how often the progress of running work is logged
 )
 
-// Mover belongs to one term of leadership.
+// Mover runs the work of its sources during one leadership term.
 type Mover struct {
 	sources []Source
 	queue   *queue
 	logger  *slog.Logger
 }
 
-// New returns the mover of some sources; it starts nothing.
+// New returns a Mover. It starts nothing.
 func New(budget Budget, logger *slog.Logger, sources ...Source) *Mover {
 	return &Mover{sources: sources, queue: newQueue(budget), logger: logger}
 }
 
-// Run moves what is due until ctx ends.
+// Run polls the sources and runs their work until ctx is cancelled.
 func (m *Mover) Run(ctx context.Context) {
-	m.each(ctx, func(s Source) { backoff.Every(ctx, lookInterval, func() { m.serve(ctx, s) }) })
+	m.forEachSource(ctx, func(s Source) { backoff.Every(ctx, pollInterval, func() { m.serve(ctx, s) }) })
 }
 
-// Round moves what is due now, and returns when all of it was tried, or does not
-// stand any more.
+// Round runs the work that is due now. It returns when every task was tried or has become obsolete.
 func (m *Mover) Round(ctx context.Context) {
-	m.each(ctx, func(s Source) { m.serve(ctx, s) })
+	m.forEachSource(ctx, func(s Source) { m.serve(ctx, s) })
 }
 
-// each does something with all sources at the same time, while the queue runs.
-func (m *Mover) each(ctx context.Context, do func(Source)) {
+// forEachSource calls do concurrently for all sources while the queue runs.
+func (m *Mover) forEachSource(ctx context.Context, do func(Source)) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running, sources sync.WaitGroup
 	running.Go(func() { m.queue.run(ctx) })
@@ -53,21 +52,20 @@ func (m *Mover) each(ctx context.Context, do func(Source)) {
 	running.Wait()
 }
 
-// serve does what a source wants, until it wants nothing more or something else.
+// serve runs the work of a source until it has none left or a run is aborted.
 func (m *Mover) serve(ctx context.Context, s Source) {
 	for ctx.Err() == nil {
 		work := s.Due()
-		if work == nil || !m.do(ctx, work) {
+		if work == nil || !m.runWork(ctx, work) {
 			return
 		}
 	}
 }
 
-// do tries each task, some at a time, and says whether it came to the end: it
-// stops when the work does not stand any more.
-func (m *Mover) do(ctx context.Context, work *Work) (whole bool) {
+// runWork tries each task and reports whether it completed. It aborts when the work becomes obsolete.
+func (m *Mover) runWork(ctx context.Context, work *Work) (completed bool) {
 	ctx, cancel := context.WithCancel(ctx)
-	total := &tally{}
+	total := &workCounts{}
 	var watching, moving sync.WaitGroup
 	watching.Go(func() {
 		defer cancel()
@@ -77,7 +75,7 @@ func (m *Mover) do(ctx context.Context, work *Work) (whole bool) {
 	for task, err := range work.Tasks(ctx) {
 		if err != nil {
 			if ctx.Err() == nil {
-				m.logger.Error("pins to move not read", "why", work.Why, "err", err)
+				m.logger.Error("cannot list the pins to move", "why", work.Why, "err", err)
 			}
 			total.count(ctx, work.Totals, err)
 			break
@@ -95,64 +93,64 @@ func (m *Mover) do(ctx context.Context, work *Work) (whole bool) {
 			defer work.Totals.underWay.Add(-1)
 			err := work.Move(ctx, task, func(bytes uint64) {
 				m.queue.spend(task, bytes)
-				work.Totals.spent(bytes)
+				work.Totals.addBytes(bytes)
 			})
 			if total.count(ctx, work.Totals, err) {
-				m.logger.Debug("pin not moved", "cid", task.Pin.Cid, "why", work.Why, "err", err)
+				m.logger.Debug("cannot move pin", "cid", task.Pin.Cid, "why", work.Why, "err", err)
 			}
 		})
 	}
 	moving.Wait()
-	whole = ctx.Err() == nil
+	completed = ctx.Err() == nil
 	cancel()
 	watching.Wait()
-	failed := m.tell(work, total)
-	if whole {
+	failed := m.logProgress(work, total)
+	if completed {
 		work.Done(failed)
 	}
-	return whole
+	return completed
 }
 
-// watch returns when the work does not stand any more, or with ctx.
-func (m *Mover) watch(ctx context.Context, work *Work, total *tally) {
-	for told := time.Now(); backoff.Sleep(ctx, glanceInterval); {
+// watch logs progress until the work becomes obsolete or ctx is cancelled.
+func (m *Mover) watch(ctx context.Context, work *Work, total *workCounts) {
+	for logged := time.Now(); backoff.Sleep(ctx, validityInterval); {
 		if !work.Stands() {
 			return
 		}
-		if time.Since(told) >= tellInterval {
-			m.tell(work, total)
-			told = time.Now()
+		if time.Since(logged) >= logInterval {
+			m.logProgress(work, total)
+			logged = time.Now()
 		}
 	}
 }
 
-// tell logs what was done so far, and returns how many tasks failed.
-func (m *Mover) tell(work *Work, total *tally) (failed int) {
+// logProgress logs the counts so far and returns the number of failed tasks.
+func (m *Mover) logProgress(work *Work, total *workCounts) (failed int) {
 	total.mu.Lock()
 	defer total.mu.Unlock()
 	if total.moved+total.failed > 0 {
-		m.logger.Info("pins re-placed", "why", work.Why, "moved", total.moved, "without_place", total.failed)
+		m.logger.Info("pins reallocated", "why", work.Why, "moved", total.moved, "without_place", total.failed)
 	}
 	return total.failed
 }
 
-// tally counts what became of tasks.
-type tally struct {
+// workCounts counts the results of the tasks of one Work.
+type workCounts struct {
 	mu            sync.Mutex
 	moved, failed int
 }
 
-// count says whether a task failed. One that was called off did not.
-func (t *tally) count(ctx context.Context, ever *Totals, err error) (failed bool) {
+// count records a task's result and reports whether it failed. A cancelled task has not failed.
+func (t *workCounts) count(ctx context.Context, totals *Totals, err error) (failed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case err == nil:
 		t.moved++
-		ever.gone()
+		totals.addMoved()
 	case ctx.Err() == nil && !errors.Is(err, agreement.ErrNothingToDo):
 		t.failed++
-		ever.failed.Add(1)
+		totals.failed.Add(1)
 		return true
 	}
 	return false

@@ -9,93 +9,91 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Budget is how much is moved at most.
+// Budget is the rate limit of all moves.
 type Budget struct {
-	Pins int // in a second
-	// Bytes that new holders are given to fetch in a second, on average and as far
-	// as the sizes of pins are known; 0: as many as there are.
+	Pins int // per second
+	// Bytes limits the average bytes per second that new holders are given to fetch, counting the pins
+	// whose size is known. 0 means no limit.
 	Bytes uint64
-	// Busy says whether many users wait for writes of theirs. As long as they do, an eighth
-	// of Pins go, but for those below their minimum.
+	// Busy reports a high load of user writes. While it lasts, pins move at an eighth of the rate,
+	// except those below their minimum.
 	Busy func() bool
 }
 
-// giveWay is how many times as slow pins move that are in no danger while users write: a
-// drained one takes the leader two commands and some questions, and all peers have to apply
-// the commands.
-const giveWay = 8
+// busySlowdown divides the rate of non-urgent moves while users write heavily. A drained pin costs
+// the leader two commands and several queries, and every peer must apply the commands.
+const busySlowdown = 8
 
-// burst is how many pins may go at one moment.
+// burst is how many moves may start at once.
 const burst = 64
 
-// queue lets the tasks of all sources go one after the other, as fast as the
-// budget allows. Of those that wait, the one with the fewest live copies goes
-// first. Each source waits with its most urgent one alone. Pins below their
-// minimum wait for the bytes of their like only, not for those of others.
+// queue admits the tasks of all sources within the budget, fewest live copies first. Each source
+// has at most its most urgent task waiting. Pins below their minimum (urgent pins) are delayed only
+// by the bytes of other urgent pins.
 type queue struct {
 	pins  *rate.Limiter
-	bytes uint64 // in a second
+	bytes uint64 // per second
 	busy  func() bool
 
-	mu      sync.Mutex
-	waiting []*ticket
-	owed    time.Time     // when the bytes that were moved will have been within the budget
-	short   time.Time     // the same of bytes of pins below their minimum
-	news    chan struct{} // has a value when somebody has come to wait
+	mu            sync.Mutex
+	waiting       []*waiter
+	readyAt       time.Time     // when the bytes moved so far are within the budget again
+	urgentReadyAt time.Time     // the same for the bytes of urgent pins
+	wake          chan struct{} // signals a new waiter
 }
 
-type ticket struct {
-	live  int
-	short bool          // of copies
-	turn  chan struct{} // closed when it is its turn
+type waiter struct {
+	live     int
+	urgent   bool          // the pin is below its minimum
+	admitted chan struct{} // closed when the task may start
 }
 
 func newQueue(b Budget) *queue {
-	return &queue{pins: rate.NewLimiter(rate.Limit(b.Pins), burst), bytes: b.Bytes, busy: b.Busy, news: make(chan struct{}, 1)}
+	return &queue{pins: rate.NewLimiter(rate.Limit(b.Pins), burst), bytes: b.Bytes, busy: b.Busy, wake: make(chan struct{}, 1)}
 }
 
-// wait returns when it is the turn of a task, or with the error of ctx.
+// wait blocks until the task may start or ctx is cancelled.
 func (q *queue) wait(ctx context.Context, task Task) error {
-	mine := &ticket{live: task.Live, short: task.short(), turn: make(chan struct{})}
+	w := &waiter{live: task.Live, urgent: task.belowMinimum(), admitted: make(chan struct{})}
 	q.mu.Lock()
-	q.waiting = append(q.waiting, mine)
+	q.waiting = append(q.waiting, w)
 	q.mu.Unlock()
 	select {
-	case q.news <- struct{}{}:
-	default: // run has not looked since the last
+	case q.wake <- struct{}{}:
+	default: // a signal is already pending
 	}
 	select {
-	case <-mine.turn:
+	case <-w.admitted:
 		return nil
 	case <-ctx.Done():
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.waiting = slices.DeleteFunc(q.waiting, func(t *ticket) bool { return t == mine })
+		q.waiting = slices.DeleteFunc(q.waiting, func(t *waiter) bool { return t == w })
 		return ctx.Err()
 	}
 }
 
-// run lets tasks go until ctx ends.
+// run admits tasks until ctx is cancelled.
 func (q *queue) run(ctx context.Context) {
 	for {
 		for q.empty() {
 			select {
-			case <-q.news:
+			case <-q.wake:
 			case <-ctx.Done():
 				return
 			}
 		}
-		if q.pins.WaitN(ctx, q.price()) != nil {
+		if q.pins.WaitN(ctx, q.cost()) != nil {
 			return
 		}
-		for !q.next() { // who came meanwhile may be more urgent
-			paid := time.NewTimer(q.debt())
+		for !q.admitNext() { // a newly arrived task may be more urgent
+			timer := time.NewTimer(q.byteDelay())
 			select {
-			case <-paid.C:
-			case <-q.news:
+			case <-timer.C:
+			case <-q.wake:
 			case <-ctx.Done():
 			}
-			paid.Stop()
+			timer.Stop()
 			if ctx.Err() != nil {
 				return
 			}
@@ -103,17 +101,17 @@ func (q *queue) run(ctx context.Context) {
 	}
 }
 
-// price is how much of the budget the next task takes.
-func (q *queue) price() int {
+// cost returns the rate-limit tokens that the next task takes.
+func (q *queue) cost() int {
 	if !q.busy() {
 		return 1
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if slices.ContainsFunc(q.waiting, func(t *ticket) bool { return t.short }) {
+	if slices.ContainsFunc(q.waiting, func(t *waiter) bool { return t.urgent }) {
 		return 1
 	}
-	return giveWay
+	return busySlowdown
 }
 
 func (q *queue) empty() bool {
@@ -122,58 +120,58 @@ func (q *queue) empty() bool {
 	return len(q.waiting) == 0
 }
 
-// next lets the most urgent task go; of equals, the one that came first. False:
-// all that wait are held up by the bytes that went.
-func (q *queue) next() (served bool) {
+// admitNext admits the most urgent task, the oldest among equals. It returns false if the byte
+// limit delays all waiting tasks.
+func (q *queue) admitNext() (admitted bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now, first := time.Now(), -1
 	for i, t := range q.waiting {
-		owed := q.owed
-		if t.short {
-			owed = q.short
+		readyAt := q.readyAt
+		if t.urgent {
+			readyAt = q.urgentReadyAt
 		}
-		if !now.Before(owed) && (first < 0 || t.live < q.waiting[first].live) {
+		if !now.Before(readyAt) && (first < 0 || t.live < q.waiting[first].live) {
 			first = i
 		}
 	}
 	if first < 0 {
-		return len(q.waiting) == 0 // it gave up
+		return len(q.waiting) == 0 // the waiter was cancelled
 	}
-	close(q.waiting[first].turn)
+	close(q.waiting[first].admitted)
 	q.waiting = slices.Delete(q.waiting, first, first+1)
 	return true
 }
 
-// spend notes bytes of a task that are being moved.
+// spend charges a task's bytes to the byte limit.
 func (q *queue) spend(task Task, bytes uint64) {
 	if q.bytes == 0 || bytes == 0 {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	takes := time.Duration(float64(bytes) / float64(q.bytes) * float64(time.Second))
-	q.owed = later(q.owed, takes)
-	if task.short() {
-		q.short = later(q.short, takes)
+	delay := time.Duration(float64(bytes) / float64(q.bytes) * float64(time.Second))
+	q.readyAt = extend(q.readyAt, delay)
+	if task.belowMinimum() {
+		q.urgentReadyAt = extend(q.urgentReadyAt, delay)
 	}
 }
 
-// later adds to a time that may be over.
-func later(at time.Time, by time.Duration) time.Time {
+// extend adds by to the later of at and now.
+func extend(at time.Time, by time.Duration) time.Time {
 	if now := time.Now(); at.Before(now) {
 		at = now
 	}
 	return at.Add(by)
 }
 
-// debt is how long nobody of those that wait can go because of the bytes that went.
-func (q *queue) debt() time.Duration {
+// byteDelay returns how long the byte limit delays all waiting tasks.
+func (q *queue) byteDelay() time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	until := q.owed
-	if slices.ContainsFunc(q.waiting, func(t *ticket) bool { return t.short }) {
-		until = q.short
+	until := q.readyAt
+	if slices.ContainsFunc(q.waiting, func(t *waiter) bool { return t.urgent }) {
+		until = q.urgentReadyAt
 	}
 	return time.Until(until)
 }

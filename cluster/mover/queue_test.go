@@ -12,7 +12,7 @@ func TestGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		busy := func() bool { return time.Since(begun) < 16*time.Second }
-		r := &reason{pins: testPins(burst/giveWay+16*100/giveWay+500, 1)}
+		r := &reason{pins: testPins(burst/busySlowdown+16*100/busySlowdown+500, 1)}
 		testMover(Budget{Pins: 100, Busy: busy}, r).Round(t.Context())
 		if took := time.Since(begun).Round(time.Second); took != 21*time.Second {
 			t.Errorf("200 pins at 12.5 in a second, and 500 at 100, took %s", took)

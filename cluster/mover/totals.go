@@ -6,73 +6,71 @@ import (
 	"time"
 )
 
-// Totals are of all that was done for one reason since the peer started.
+// Totals counts the moves of one kind since the peer started.
 type Totals struct {
 	moved, failed, bytes atomic.Uint64
 	underWay             atomic.Int64
-	lately               lately
+	recent               rateWindow
 }
 
-// Picture is how Totals are at one moment.
+// Picture is a snapshot of Totals.
 type Picture struct {
 	Moved    uint64 // pins
 	Failed   uint64 // attempts
-	Bytes    uint64 // that new holders were given to fetch, as far as sizes are known
+	Bytes    uint64 // given to new holders to fetch, where sizes are known
 	UnderWay uint64 // pins
-	// PinsPerSecond and BytesPerSecond are what moved in the last minute, or since it
-	// began to move in it.
+	// PinsPerSecond and BytesPerSecond are averages over the last minute, or since the first move in it.
 	PinsPerSecond, BytesPerSecond float64
 }
 
-// Picture returns how it is now.
+// Picture returns a snapshot of the totals.
 func (t *Totals) Picture() Picture {
 	out := Picture{Moved: t.moved.Load(), Failed: t.failed.Load(), Bytes: t.bytes.Load(), UnderWay: uint64(max(0, t.underWay.Load()))}
-	out.PinsPerSecond, out.BytesPerSecond = t.lately.rates(time.Now())
+	out.PinsPerSecond, out.BytesPerSecond = t.recent.rates(time.Now())
 	return out
 }
 
-// gone counts a pin that was moved.
-func (t *Totals) gone() {
+func (t *Totals) addMoved() {
 	t.moved.Add(1)
-	t.lately.add(time.Now(), 1, 0)
+	t.recent.add(time.Now(), 1, 0)
 }
 
-func (t *Totals) spent(bytes uint64) {
+func (t *Totals) addBytes(bytes uint64) {
 	t.bytes.Add(bytes)
-	t.lately.add(time.Now(), 0, bytes)
+	t.recent.add(time.Now(), 0, bytes)
 }
 
-// lately is what was moved in each of the last seconds.
-type lately struct {
+// rateWindow holds the moves of the last minute, in one bucket per second.
+type rateWindow struct {
 	mu      sync.Mutex
-	seconds [60]second
+	buckets [60]bucket
 }
 
-type second struct {
-	begun time.Time
+type bucket struct {
+	start time.Time
 	pins  uint64
 	bytes uint64
 }
 
-func (l *lately) add(now time.Time, pins, bytes uint64) {
+func (l *rateWindow) add(now time.Time, pins, bytes uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := &l.seconds[now.Unix()%int64(len(l.seconds))]
-	if now.Sub(s.begun) >= time.Second {
-		*s = second{begun: now}
+	s := &l.buckets[now.Unix()%int64(len(l.buckets))]
+	if now.Sub(s.start) >= time.Second {
+		*s = bucket{start: now}
 	}
 	s.pins += pins
 	s.bytes += bytes
 }
 
-// rates are by the time since the first second that counts, so that they are right
-// from the beginning, and fall when nothing moves any more.
-func (l *lately) rates(now time.Time) (pins, bytes float64) {
+// rates averages over the time since the oldest bucket in the window, so that they are accurate
+// from the start and decay when moves stop.
+func (l *rateWindow) rates(now time.Time) (pins, bytes float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	since := time.Second
-	for _, s := range l.seconds {
-		if ago := now.Sub(s.begun); ago < time.Duration(len(l.seconds))*time.Second {
+	for _, s := range l.buckets {
+		if ago := now.Sub(s.start); ago < time.Duration(len(l.buckets))*time.Second {
 			pins, bytes, since = pins+float64(s.pins), bytes+float64(s.bytes), max(since, ago)
 		}
 	}

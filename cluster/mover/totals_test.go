@@ -19,8 +19,8 @@ func TestRates(t *testing.T) {
 		want("before anything moved", 0, 0)
 		for range 120 {
 			for range 5 {
-				totals.gone()
-				totals.spent(100)
+				totals.addMoved()
+				totals.addBytes(100)
 			}
 			time.Sleep(time.Second)
 		}

@@ -7,56 +7,54 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Source is a reason for which copies move, such as a peer that was lost.
+// Source produces the moves of one kind, such as the repair of lost peers.
 type Source interface {
-	// Due says what shall move as things stand now; nil: nothing. It is asked
-	// about once a second, and again when what it said last is done.
+	// Due returns the work to do now, or nil. It is called about once a second, and again as soon as
+	// the previous work has completed.
 	Due() *Work
 }
 
-// Work is what a source wants to have moved, by what it knew when it was asked.
+// Work is a set of moves, based on the state when Due was called.
 type Work struct {
-	// Why is the reason, for people.
+	// Why names the reason in logs.
 	Why string
-	// Tasks lists the pins, the most urgent first. It ends early with its context.
+	// Tasks lists the pins, most urgent first. It stops when its context is cancelled.
 	Tasks func(context.Context) iter.Seq2[Task, error]
-	// Stands says whether the ground of it all is still as it was. As soon as it is
-	// not, nothing more is moved, and the source is asked anew.
+	// Stands reports whether the work is still valid. Once it returns false, the work is aborted and
+	// Due is called again.
 	Stands func() bool
-	// Move gives a pin other holders, by what is so at that moment, and tells spend
-	// how many bytes these have to fetch, as far as that is known. It may wait until
-	// they have done so. agreement.ErrNothingToDo: the pin can stay as it is.
+	// Move reallocates a pin based on the current state, and calls spend with the bytes that the new
+	// holders must fetch, if known. It may wait until they have. It returns agreement.ErrNothingToDo if
+	// the pin needs no change.
 	Move func(ctx context.Context, task Task, spend func(bytes uint64)) error
-	// Done is called when each task was tried, with how many of them failed. Unless
-	// it sees to it that the same is not due again at once, it will be done again.
+	// Done is called with the number of failures after every task was tried. It must schedule the next
+	// round, or the same work repeats at once.
 	Done func(failed int)
-	// AtOnce is how many tasks may be under way at a time.
+	// AtOnce is the maximum number of concurrent tasks.
 	AtOnce int
-	// Totals count what becomes of the tasks.
+	// Totals receives the results of the tasks.
 	Totals *Totals
 }
 
-// Task is a pin that shall move.
+// Task is a pin to move.
 type Task struct {
 	Pin  api.Pin
-	Live int // copies on living peers; of all sources' tasks, those with the fewest go first
-	// Copied says that a living peer has all of the pin, and Bytes how much that is;
-	// 0: not known.
+	Live int // copies on live peers; across all sources, the lowest goes first
+	// Copied reports that a live peer has a complete copy. Bytes is its size, or 0 if unknown.
 	Copied bool
 	Bytes  uint64
 }
 
-// short says that the pin has fewer living copies than it must.
-func (t Task) short() bool { return t.Live < t.Pin.ReplicationFactorMin }
+// belowMinimum reports whether the pin has fewer live copies than its minimum.
+func (t Task) belowMinimum() bool { return t.Live < t.Pin.ReplicationFactorMin }
 
-// FewestFirst makes tasks of the pins of a list that live selects, those with
-// the fewest live copies first. The list is read once for each number of them:
-// that takes longer than to sort it, and no memory.
+// FewestFirst returns tasks for the pins that live reports as due, fewest live copies first. It
+// reads the list once per distinct count, which is slower than sorting but needs no memory.
 func FewestFirst(list func(context.Context) iter.Seq2[api.Pin, error], live func(api.Pin) (copies int, due bool)) func(context.Context) iter.Seq2[Task, error] {
 	return func(ctx context.Context) iter.Seq2[Task, error] {
 		return func(yield func(Task, error) bool) {
 			for fewest := 0; fewest >= 0; {
-				next := -1 // the fewest of what this reading leaves out
+				next := -1 // the lowest count that this pass skips
 				for pin, err := range list(ctx) {
 					if err == nil {
 						err = ctx.Err()
@@ -67,7 +65,7 @@ func FewestFirst(list func(context.Context) iter.Seq2[api.Pin, error], live func
 					}
 					copies, due := live(pin)
 					switch {
-					case !due || copies < fewest: // or it lost one since, and is tried again later
+					case !due || copies < fewest: // a pin that has lost a copy since is retried later
 					case copies > fewest:
 						if next < 0 || copies < next {
 							next = copies

@@ -9,32 +9,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// clockTolerance is how far clocks may be apart. Reports take up to two seconds
-// and a half on their way, and NTP keeps clocks within far less.
+// clockTolerance is the allowed clock skew. Reports are up to 2.5 s old, and NTP does far better.
 const clockTolerance = 30 * time.Second
 
-// Clock compares the machine's clock, which may jump, with the time that has
-// passed since this peer started, which cannot, and with the clocks of others.
+// Clock compares the wall clock, which may jump, with the monotonic clock and with other peers' clocks.
 type Clock struct {
-	deps        Deps
-	began       time.Time              // by the machine's clock
-	start       time.Time              // monotonic
-	expiryWaits atomic.Pointer[string] // why nothing expires; nil: it does, or this peer does not lead
+	deps         Deps
+	wallStart    time.Time              // wall clock
+	start        time.Time              // monotonic
+	expiryPaused atomic.Pointer[string] // why expiry is paused; nil if it is not, or this peer is not the leader
 }
 
 // NewClock returns the clock of a peer that starts now.
 func NewClock(deps Deps) *Clock {
-	return &Clock{deps: deps, began: deps.Wall().Round(0), start: time.Now()}
+	return &Clock{deps: deps, wallStart: deps.Wall().Round(0), start: time.Now()}
 }
 
-// jump is by how much the machine's clock was set forward, or back, since this
-// peer started.
+// jump returns how far the wall clock was set forward (or back, if negative) since the start.
 func (c *Clock) jump() time.Duration {
-	return c.deps.Wall().Round(0).Sub(c.began.Add(time.Since(c.start)))
+	return c.deps.Wall().Round(0).Sub(c.wallStart.Add(time.Since(c.start)))
 }
 
-// skews are by how much the clocks of the other peers that report are ahead of
-// the leader's, and by how much this peer's is.
+// skews returns how far this peer's clock and those of the other reporting peers are ahead of the leader's.
 func (d Deps) skews() (own time.Duration, others []time.Duration) {
 	for _, view := range d.Monitor.View() {
 		switch {
@@ -48,17 +44,15 @@ func (d Deps) skews() (own time.Duration, others []time.Duration) {
 	return own, others
 }
 
-// median is the middle of some numbers, or that between the two in the middle.
 func median(of []time.Duration) time.Duration {
 	of = slices.Sorted(slices.Values(of))
 	n := len(of)
 	return (of[(n-1)/2] + of[n/2]) / 2
 }
 
-// TimeToExpire is the time by which the leader drops what has expired. A peer
-// that is alone goes by the time since it started, if its clock jumped. Any
-// other goes by its clock if that of a majority of those who report agree with
-// it; else it waits, and says why (INV-EXPIRY).
+// TimeToExpire returns the time against which the leader checks expiry. A lone peer ignores forward
+// jumps of its clock. Otherwise the leader uses its clock only if a majority of the reporting peers
+// agrees with it; if not, wait explains why expiry is paused (INV-EXPIRY).
 func (c *Clock) TimeToExpire() (now time.Time, wait string) {
 	_, others := c.deps.skews()
 	now = c.deps.Wall()
@@ -77,28 +71,28 @@ func (c *Clock) TimeToExpire() (now time.Time, wait string) {
 	if 2*agree > 1+len(others) {
 		return now, ""
 	}
-	return now, fmt.Sprintf("no pin expires, for this peer leads and its clock (%s) agrees with that of %d of %d peers only: most others are ahead by %s. Set the clocks by NTP",
+	return now, fmt.Sprintf("pin expiry is paused: this peer is the leader, and its clock (%s) agrees with only %d of %d peers; "+
+		"the others' median is ahead by %s. Synchronize the clocks with NTP",
 		now.UTC().Format(time.RFC3339), agree, 1+len(others), median(others).Round(time.Second))
 }
 
-// NoteExpiry keeps why nothing expires; "": it does.
+// NoteExpiry records why expiry is paused, or "" if it is not.
 func (c *Clock) NoteExpiry(wait string) {
-	was := c.expiryWaits.Load()
+	was := c.expiryPaused.Load()
 	if wait == "" {
-		c.expiryWaits.Store(nil)
+		c.expiryPaused.Store(nil)
 		return
 	}
-	c.expiryWaits.Store(&wait)
+	c.expiryPaused.Store(&wait)
 	if was == nil {
-		c.deps.Logger.Warn("expiry waits", "why", wait)
+		c.deps.Logger.Warn("pin expiry is paused", "why", wait)
 	}
 }
 
-// Agreed is this peer's clock, set right by the other peers' if most of
-// them are of another mind.
-func (c *Clock) Agreed() time.Time { return c.deps.agreed() }
+// Agreed returns this peer's time, corrected to the median of all peers if it is far from that.
+func (c *Clock) Agreed() time.Time { return c.deps.agreedTime() }
 
-func (d Deps) agreed() time.Time {
+func (d Deps) agreedTime() time.Time {
 	now := d.Wall()
 	own, others := d.skews()
 	if off := median(append(others, own)) - own; off.Abs() > clockTolerance {
@@ -107,25 +101,26 @@ func (d Deps) agreed() time.Time {
 	return now
 }
 
-// Conditions tell of a clock that cannot be right.
+// Conditions returns the alerts about clock skew and paused expiry.
 func (c *Clock) Conditions() []api.Condition {
 	var found []api.Condition
-	if wait := c.expiryWaits.Load(); wait != nil {
+	if wait := c.expiryPaused.Load(); wait != nil {
 		found = append(found, api.Condition{Name: api.AlertExpiryWaits, Message: *wait})
 	}
 	own, others := c.deps.skews()
 	switch off, jump := own-median(append(others, own)), c.jump(); {
 	case off.Abs() > clockTolerance:
 		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
-			"this peer's clock is %s the middle of the %d peers' clocks; set it by NTP", apart(off), 1+len(others))})
+			"this peer's clock is %s the median of the %d peers' clocks; synchronize it with NTP", describeOffset(off), 1+len(others))})
 	case len(others) == 0 && jump.Abs() > clockTolerance && c.deps.Raft.IsLeader():
 		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
-			"this peer's clock is %s what it should be by the time since the peer started, and no other peer tells which is right. If the clock is right now, or the machine slept, restart the peer; else set it by NTP", apart(jump))})
+			"this peer's clock has jumped: it is %s the time expected from its uptime, and there is no other peer to compare with. "+
+				"If the clock is now correct, or the machine was suspended, restart the peer; otherwise synchronize it with NTP", describeOffset(jump))})
 	}
 	return found
 }
 
-func apart(by time.Duration) string {
+func describeOffset(by time.Duration) string {
 	if by < 0 {
 		return (-by).Round(time.Second).String() + " behind"
 	}

@@ -1,2 +1,3 @@
-// Package peers knows the other peers of the cluster: who is a member, who answers, and what time they agree it is.
+// Package peers is one peer's view of the other members: their state, reachability, maintenance,
+// clocks and failed storage proofs. The other packages under cluster share it.
 package peers

@@ -8,31 +8,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Now is the time by which wishes of operators end: this peer's clock, set right by
-// those of the others.
-func (c *Peers) Now() time.Time { return c.deps.agreed() }
+// Now returns the time used for operator deadlines such as maintenance; see Clock.Agreed.
+func (c *Peers) Now() time.Time { return c.deps.agreedTime() }
 
-// Rests is the maintenance of a member itself; zero: it is in none now.
+// Rests returns a member's own maintenance window, or zero if none is active.
 func (c *Peers) Rests(id peer.ID) api.Span {
 	member, known, err := c.deps.State.Member(id)
 	if err != nil || !known {
 		return api.Span{}
 	}
-	return c.current(member.Maintenance)
+	return c.ifActive(member.Maintenance)
 }
 
-// AllRest is the maintenance of the whole cluster; zero: there is none now.
-func (c *Peers) AllRest() api.Span { return c.current(c.deps.State.Maintenance()) }
+// AllRest returns the cluster-wide maintenance window, or zero if none is active.
+func (c *Peers) AllRest() api.Span { return c.ifActive(c.deps.State.Maintenance()) }
 
-// current asks for the time only if there is something to end.
-func (c *Peers) current(s api.Span) api.Span {
+// ifActive returns s if it is active now, else zero. It computes the time only for a non-zero s.
+func (c *Peers) ifActive(s api.Span) api.Span {
 	if s.Until.IsZero() || !s.Holds(c.Now()) {
 		return api.Span{}
 	}
 	return s
 }
 
-// Resting are the members that are in maintenance themselves now.
+// Resting returns the members that are in their own maintenance window.
 func (c *Peers) Resting() map[peer.ID]bool {
 	out := map[peer.ID]bool{}
 	for _, id := range c.Members() {
@@ -43,5 +42,5 @@ func (c *Peers) Resting() map[peer.ID]bool {
 	return out
 }
 
-// Paused says whether nothing is moved for now but what pins need to have their minimum.
+// Paused reports whether the cluster is in maintenance. Only pins below their minimum move then.
 func (c *Peers) Paused() bool { return !c.AllRest().Until.IsZero() }

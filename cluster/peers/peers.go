@@ -14,48 +14,48 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Monitor knows which peers are alive and what they last reported.
+// Monitor returns the state and the last report of every peer.
 type Monitor interface {
 	View() []api.PeerView
 }
 
-// Raft knows who takes part in the agreement.
+// Raft returns the Raft configuration and the leader.
 type Raft interface {
 	Members() []api.RaftMember
 	IsLeader() bool
 	Leader() (peer.ID, bool)
 }
 
-// Deps are what the knowledge of the other peers is made of.
+// Deps are the dependencies of Peers and Clock.
 type Deps struct {
 	Self      peer.ID
 	State     *state.Pinset
 	Raft      Raft
 	Monitor   Monitor
-	Addresses func() []multiaddr.Multiaddr // where other peers can dial this one, without /p2p
-	Connected func(peer.ID) bool           // whether there is a connection to another peer; nil: not told
-	Timeout   time.Duration                // bounds a question to one other peer
-	Wall      func() time.Time             // the machine's clock
+	Addresses func() []multiaddr.Multiaddr // this peer's dialable addresses, without /p2p
+	Connected func(peer.ID) bool           // reports whether a peer is connected; optional
+	Timeout   time.Duration                // limits a call to another peer
+	Wall      func() time.Time             // the wall clock
 	Logger    *slog.Logger
 }
 
-// Peers are the members of the cluster as this one knows them.
+// Peers is this peer's view of the cluster's members.
 type Peers struct {
 	deps     Deps
-	silences silences
+	timeouts recentTimeouts
 	doubts   atomic.Pointer[[]api.Doubt]
 	suspects atomic.Pointer[[]api.Doubt]
 
 	unfetched unfetchedByPeer
 }
 
-// New returns what one peer knows of the others; it starts nothing.
+// New returns a Peers. It starts nothing.
 func New(deps Deps) *Peers { return &Peers{deps: deps} }
 
-// Self is this peer.
+// Self returns this peer's ID.
 func (c *Peers) Self() peer.ID { return c.deps.Self }
 
-// View returns what is known of a peer, if anything is.
+// View returns the state and last report of a peer, if there is one.
 func (c *Peers) View(id peer.ID) (api.PeerView, bool) {
 	view := c.deps.Monitor.View()
 	i := slices.IndexFunc(view, func(v api.PeerView) bool { return v.Report.Peer == id })
@@ -65,7 +65,7 @@ func (c *Peers) View(id peer.ID) (api.PeerView, bool) {
 	return view[i], true
 }
 
-// Members are the IDs of all members, in their order.
+// Members returns the sorted IDs of all members.
 func (c *Peers) Members() []peer.ID {
 	members := c.deps.Raft.Members()
 	ids := make([]peer.ID, 0, len(members))
@@ -76,29 +76,29 @@ func (c *Peers) Members() []peer.ID {
 	return ids
 }
 
-// Draining says whether an operator wishes the pins of a member to go to others.
+// Draining reports whether a member is being drained.
 func (c *Peers) Draining(id peer.ID) bool {
 	member, known, err := c.deps.State.Member(id)
 	return err == nil && known && member.Draining
 }
 
-// Drained are the members that are being drained, in the order of their IDs.
+// Drained returns the sorted IDs of the members that are being drained.
 func (c *Peers) Drained() []peer.ID {
 	return slices.DeleteFunc(c.Members(), func(id peer.ID) bool { return !c.Draining(id) })
 }
 
-// Reachable says why it is of no use to ask a peer now, if it is not.
+// Reachable returns an error if a member is down or a call to it timed out recently.
 func (c *Peers) Reachable(member peer.ID) error {
 	if view, ok := c.View(member); ok && view.State == api.PeerDown {
-		return api.Errorf(api.CodeUnavailable, "the peer is down since %s: %s", view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
+		return api.Errorf(api.CodeUnavailable, "the peer has been down since %s: %s", view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
 	}
-	if since, silent := c.silences.of(member); silent {
-		return api.Errorf(api.CodeUnavailable, "the peer did not answer at %s and is asked again after %s", since.UTC().Format(time.RFC3339), silenceTime)
+	if since, timedOut := c.timeouts.get(member); timedOut {
+		return api.Errorf(api.CodeUnavailable, "the peer timed out at %s and is not called again for %s", since.UTC().Format(time.RFC3339), timeoutCooldown)
 	}
 	return nil
 }
 
-// NameOf is the name of a member, or "" when it is not known.
+// NameOf returns a member's name, or "" if it is unknown.
 func (c *Peers) NameOf(member peer.ID) string {
 	if view, ok := c.View(member); ok && view.Report.Name != "" {
 		return view.Report.Name
@@ -110,7 +110,7 @@ func (c *Peers) NameOf(member peer.ID) string {
 	return record.Name
 }
 
-// Called is a peer's name and ID, for people.
+// Called formats a peer as "name (ID)" for messages.
 func (c *Peers) Called(id peer.ID) string {
 	if name := c.NameOf(id); name != "" {
 		return fmt.Sprintf("%s (%s)", name, id)
@@ -118,7 +118,7 @@ func (c *Peers) Called(id peer.ID) string {
 	return id.String()
 }
 
-// Sees says whether this peer is in touch with another now.
+// Sees reports whether this peer is currently in contact with another.
 func (c *Peers) Sees(id peer.ID) bool {
 	view, ok := c.View(id)
 	if c.deps.Connected != nil {
@@ -127,7 +127,7 @@ func (c *Peers) Sees(id peer.ID) bool {
 	return ok && (view.State == api.PeerUp || view.State == api.PeerSuspect)
 }
 
-// Addresses are this peer's addresses with its ID at their end.
+// Addresses returns this peer's addresses, each ending in its ID.
 func (c *Peers) Addresses() []multiaddr.Multiaddr {
 	info := peer.AddrInfo{ID: c.deps.Self, Addrs: c.deps.Addresses()}
 	full, err := peer.AddrInfoToP2pAddrs(&info)
@@ -137,7 +137,7 @@ func (c *Peers) Addresses() []multiaddr.Multiaddr {
 	return full
 }
 
-// Announced are as many of this peer's addresses as are kept of a member.
+// Announced returns as many of this peer's addresses as a member record holds.
 func (c *Peers) Announced() []multiaddr.Multiaddr {
 	all := c.Addresses()
 	return all[:min(len(all), api.MaxMemberAddresses)]

@@ -11,7 +11,7 @@ import (
 )
 
 // Unfetched is a set of pins of which one peer has no block. The zero value is empty.
-type Unfetched map[string]int64 // by CID: the time of the request that made the pin
+type Unfetched map[string]int64 // maps the CID to the time of the pin's last request
 
 // Add adds a pin to the set.
 func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.Timestamp.UnixNano() }

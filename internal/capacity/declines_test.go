@@ -139,9 +139,9 @@ func (k *disk) run(t *testing.T, d *Declines, minutes int) {
 			}
 		}
 		for len(d.queue) > 0 {
-			_ = d.tell(t.Context(), <-d.queue)
+			_ = d.decline(t.Context(), <-d.queue)
 		}
-		d.look(t.Context())
+		d.check(t.Context())
 	}
 }
 
@@ -219,14 +219,14 @@ func TestRoomAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, d := newDisk(t, 100, 90, 0, &pin{needs: 95, shared: 80})
 		k.run(t, d, 120)
-		_, again := newDisk(t, 0, 0, 0)
-		again.deps, again.room.deps = d.deps, d.deps
-		k.run(t, again, 120)
+		_, ticker := newDisk(t, 0, 0, 0)
+		ticker.deps, ticker.space.deps = d.deps, d.deps
+		k.run(t, ticker, 120)
 		if k.pinned()[0] {
 			t.Fatal("it is pinned without room")
 		}
 		k.other = 80
-		k.run(t, again, 120)
+		k.run(t, ticker, 120)
 		if !k.pinned()[0] {
 			t.Errorf("it is not taken up: %+v", k.pins[0].status)
 		}
@@ -239,11 +239,11 @@ func TestWhatIsPinnedByNowIsNotDeclined(t *testing.T) {
 	large := k.pins[0].status
 	large.Status, large.ErrorCode = api.StatusPinError, api.CodeTooLarge
 	k.pins[0].status.Status = api.StatusPinned
-	if err := d.tell(t.Context(), large); err != nil || len(k.told) > 0 {
+	if err := d.decline(t.Context(), large); err != nil || len(k.told) > 0 {
 		t.Errorf("told of %v, %v", k.told, err)
 	}
 	k.pins[0].status = large
-	if err := d.tell(t.Context(), large); err == nil || len(k.told) != 1 {
+	if err := d.decline(t.Context(), large); err == nil || len(k.told) != 1 {
 		t.Errorf("told of %v, %v", k.told, err)
 	}
 }
@@ -281,8 +281,8 @@ func TestDeclinesAreRepeated(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Second)
-		hear(1, vainDeclines)
-		hear(4, 150-vainDeclines)
+		hear(1, maxFailedDeclines)
+		hear(4, 150-maxFailedDeclines)
 		answer := func(err error) {
 			k.mu.Lock()
 			defer k.mu.Unlock()

@@ -1,3 +1,3 @@
-// Package capacity decides what a peer does about pins that do not fit on its disk: it tells
-// the leader, gives them up, and takes them up again.
+// Package capacity handles pins that do not fit on this peer's disk. It asks the leader to
+// reallocate them, abandons their partial data, and retries them when there is free space.
 package capacity

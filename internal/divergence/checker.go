@@ -25,11 +25,11 @@ const (
 	// keptReports is how many of its own reports a peer remembers. The reports of the others
 	// arrive through the leader and are up to two intervals old.
 	keptReports = 4
-	// aheadAfter is how long the pinset may be ahead of all reports before the leader is asked
-	// where the log ends.
+	// aheadAfter is how long the pinset may be ahead of all reports before the leader is queried for
+	// the end of the log.
 	aheadAfter = 5 * time.Second
-	// askTimeout limits that request.
-	askTimeout = 2 * time.Second
+	// readIndexTimeout limits that query.
+	readIndexTimeout = 2 * time.Second
 	// retryInterval is the pause after a failure to compute the digest or to take a snapshot.
 	retryInterval = 5 * time.Second
 )
@@ -90,7 +90,7 @@ func NewChecker(deps Deps) *Checker {
 }
 
 // digests returns the replica's digests. The current one also holds at the later entries that had
-// no commands. Their index is read first, so that no entry with commands can lie in between.
+// no commands. Their index is read first, so that no entry with commands can come in between.
 func (c *Checker) digests() history {
 	applied := c.deps.Applied()
 	digests := c.deps.Replica.Digests()
@@ -120,10 +120,12 @@ func (c *Checker) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer cancel()
-	background.Go(func() { c.repeat(ctx, "the pinset is not compared with the others", c.deps.Replica.ComputeDigest) })
+	background.Go(func() {
+		c.repeat(ctx, "cannot compute the pinset digest; divergence is not detected", c.deps.Replica.ComputeDigest)
+	})
 	offered := map[peer.ID]uint64{}
 	background.Go(func() {
-		c.repeat(ctx, "a peer that resyncs has no snapshot yet", func(context.Context) error { return c.offerSnapshot(offered) })
+		c.repeat(ctx, "cannot take a snapshot for a resyncing peer", func(context.Context) error { return c.offerSnapshot(offered) })
 	})
 	for {
 		if err := c.Compare(ctx); err != nil && !errors.Is(err, ctx.Err()) {
@@ -181,12 +183,12 @@ func (c *Checker) Compare(ctx context.Context) error {
 	if len(own) == 0 || c.deps.Rescue.Pending() {
 		return nil
 	}
-	voters := c.electorate()
+	voters := c.voters()
 	c.mu.Lock()
-	found := voters.judge(slices.Concat(own, slices.Concat(c.reported...)))
+	found := voters.evaluate(slices.Concat(own, slices.Concat(c.reported...)))
 	c.mu.Unlock()
 	if found.outcome != diverged && c.isAhead(ctx, own[0].First, voters) {
-		found = voters.judgeAhead(c.logEnd)
+		found = voters.evaluateAhead(c.logEnd)
 	}
 	switch found.outcome {
 	case diverged:
@@ -208,7 +210,7 @@ const disputeMessage = "this peer's pinset differs from that of %s, and no major
 
 // isAhead reports whether the pinset contains a log index that the cluster's log has not reached.
 // Such a pinset skips the entries up to that index, and has no digest to compare until then.
-func (c *Checker) isAhead(ctx context.Context, applied uint64, voters electorate) bool {
+func (c *Checker) isAhead(ctx context.Context, applied uint64, voters voterSet) bool {
 	if len(voters.others) == 0 || time.Since(c.suspectAt) < aheadAfter {
 		return c.ahead && len(voters.others) > 0
 	}
@@ -216,7 +218,7 @@ func (c *Checker) isAhead(ctx context.Context, applied uint64, voters electorate
 	if c.suspect <= voters.last() {
 		c.ahead = false
 	} else {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
 		defer cancel()
 		if end, err := c.deps.ReadIndex(ctx); err == nil {
 			c.ahead, c.logEnd = end < c.suspect, end
@@ -226,9 +228,9 @@ func (c *Checker) isAhead(ctx context.Context, applied uint64, voters electorate
 	return c.ahead
 }
 
-// electorate collects the voters' digests from their last reports.
-func (c *Checker) electorate() electorate {
-	var e electorate
+// voters collects the voters' digests from their last reports.
+func (c *Checker) voters() voterSet {
+	var e voterSet
 	voters := map[peer.ID]bool{}
 	for _, member := range c.deps.Log.Members() {
 		if member.Voter {

@@ -49,8 +49,8 @@ type voter struct {
 	digests history
 }
 
-// electorate is the set of voters that a replica is compared with.
-type electorate struct {
+// voterSet holds the voters that a replica is compared with.
+type voterSet struct {
 	others []voter
 	self   bool // this peer is a voter
 	quorum int  // a majority of all voters, including those that are down or report no digest
@@ -72,9 +72,9 @@ type verdict struct {
 	differing []voter
 }
 
-// judge compares a replica with those of the voters. Only a majority of the voters can outvote
+// evaluate compares a replica with those of the voters. Only a majority of the voters can outvote
 // it, because only they can keep a leader while it resyncs.
-func (e electorate) judge(own history) verdict {
+func (e voterSet) evaluate(own history) verdict {
 	agreeing := 0
 	if e.self {
 		agreeing++
@@ -103,9 +103,9 @@ func (e electorate) judge(own history) verdict {
 	return verdict{disputed, differing}
 }
 
-// judgeAhead is the verdict on a replica that contains log indexes beyond end, where the
+// evaluateAhead returns the verdict on a replica that contains log indexes beyond end, where the
 // cluster's log ended. Voters that are beyond it too cannot outvote it, or all of them might resync.
-func (e electorate) judgeAhead(end uint64) verdict {
+func (e voterSet) evaluateAhead(end uint64) verdict {
 	within := slices.DeleteFunc(slices.Clone(e.others), func(v voter) bool { return v.digests.last() > end })
 	newest := func(index, _ uint64) bool {
 		return slices.ContainsFunc(within, func(v voter) bool { return v.digests.last() == index })
@@ -118,7 +118,7 @@ func (e electorate) judgeAhead(end uint64) verdict {
 
 // anyMajority reports whether a quorum of the given voters has one digest at one log index, and
 // accept returns true for them. It tries the indexes of the voters' digests and those of extra.
-func (e electorate) anyMajority(voters []voter, accept func(index, sum uint64) bool, extra history) bool {
+func (e voterSet) anyMajority(voters []voter, accept func(index, sum uint64) bool, extra history) bool {
 	candidates := slices.Clone(extra)
 	for _, v := range voters {
 		candidates = append(candidates, v.digests...)
@@ -137,7 +137,7 @@ func (e electorate) anyMajority(voters []voter, accept func(index, sum uint64) b
 }
 
 // last returns the highest log index that any of the other voters has reported.
-func (e electorate) last() (index uint64) {
+func (e voterSet) last() (index uint64) {
 	for _, v := range e.others {
 		index = max(index, v.digests.last())
 	}

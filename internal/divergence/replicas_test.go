@@ -159,8 +159,8 @@ func TestNoFalsePositives(t *testing.T) {
 		return h
 	}
 	for range 5000 {
-		e := electorate{self: true, quorum: 2, others: []voter{{digests: report()}, {digests: report()}}}
-		if own := report(); e.judge(own).outcome > agreed {
+		e := voterSet{self: true, quorum: 2, others: []voter{{digests: report()}, {digests: report()}}}
+		if own := report(); e.evaluate(own).outcome > agreed {
 			t.Fatalf("%v is accused by %v", own, e.others)
 		}
 	}

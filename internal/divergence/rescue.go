@@ -139,7 +139,7 @@ func (r *Rescue) restartDue() bool {
 	return r.restart
 }
 
-// begin writes the marker and asks for a restart.
+// begin writes the marker and requests a restart.
 func (r *Rescue) begin(m marker) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -192,7 +192,8 @@ func (r *Rescue) save() (string, error) {
 	dir := r.fs.PathJoin(r.dir, savedDir)
 	earlier, err := r.savedFiles()
 	if err == nil && len(earlier) >= maxSaved {
-		err = fmt.Errorf("%d earlier ones are in %s, so this peer keeps diverging; check its memory and disk, move those files away and start it again", len(earlier), dir)
+		err = fmt.Errorf("%s already holds %d saved pinsets, so this peer keeps diverging; "+
+			"check its memory and disk, move those files away and restart it", dir, len(earlier))
 	}
 	if err == nil {
 		err = atomicfile.MakeDir(r.fs, dir)
@@ -231,7 +232,7 @@ func (r *Rescue) Finish(ctx context.Context) error {
 	if err := r.saveMissing(ctx, m.Saved); ctx.Err() != nil {
 		return ctx.Err()
 	} else if err != nil {
-		r.logger.Warn("the pins that only the diverged pinset had cannot be listed; the complete file remains", "file", r.path(m.Saved), "err", err)
+		r.logger.Warn("cannot list the pins that only the diverged pinset had; the complete file remains", "file", r.path(m.Saved), "err", err)
 	}
 	if err := errors.Join(r.fs.Remove(r.fs.PathJoin(r.dir, markerFile)), atomicfile.SyncDir(r.fs, r.dir)); err != nil {
 		return fmt.Errorf("record that this peer's pinset was replaced: %w", err)

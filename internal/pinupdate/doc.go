@@ -1,2 +1,3 @@
-// Package pinupdate lets go of pins that others replace, as soon as those are whole.
+// Package pinupdate finishes pin updates: it unpins the old pin once its replacement has as many
+// complete copies.
 package pinupdate

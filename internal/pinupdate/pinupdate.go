@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	firstLook  = 10 * time.Millisecond // while somebody waits, and then more and more seldom
-	lookEvery  = 5 * time.Second
-	undoTime   = 10 * time.Second // for taking a mark off whose client has gone
-	maxWaiting = 10_000           // so that the file stays small
+	firstPoll     = 10 * time.Millisecond // initial backoff while a request waits
+	pollInterval  = 5 * time.Second
+	cancelTimeout = 10 * time.Second // limits removing the mark after the client has gone
+	maxPending    = 10_000           // keeps the file small
 )
 
-// Cluster is what is asked and told about pins.
+// Cluster reads and changes pins.
 type Cluster interface {
-	// ReadAt returns once reads of this peer show what is asked for.
+	// ReadAt waits until local reads satisfy the read point.
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	Allocation(context.Context, api.Cid) (api.Pin, error)
 	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
@@ -39,89 +39,89 @@ type Cluster interface {
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 }
 
-// List is what this peer was asked to replace and could not at once. It is on the
-// disk: a restart changes nothing. If the peer never comes back, both pins stay.
+// List holds the replacements that this peer could not finish at once. It is stored in a file and
+// survives restarts. If the peer never returns, both pins stay.
 type List struct {
-	path    string // "": in memory only
+	path    string // "" keeps the list in memory
 	cluster Cluster
 	logger  *slog.Logger
-	more    chan struct{} // has room for one
+	wake    chan struct{} // signals a new entry; capacity 1
 
 	mu      sync.Mutex
-	waiting map[string]replacement // by the CID of the old pin
+	pending map[string]replacement // by the CID of the old pin
 }
 
-// replacement is a new pin, and the old one as it was.
+// replacement names the new pin and records the state of the old one.
 type replacement struct {
-	Next     api.Cid `json:"next"`
-	Asked    string  `json:"asked"` // what was asked for with the old pin
-	Revision uint64  `json:"revision"`
-	Unmarked bool    `json:"young"` // so any change may be somebody who asks for it again
+	Next        api.Cid `json:"next"`
+	RequestHash string  `json:"asked"` // requestHash of the old pin
+	Revision    uint64  `json:"revision"`
+	Unmarked    bool    `json:"young"` // without a mark, any new revision may be a repeated request
 }
 
-// stays says whether somebody may have asked for the old pin since. Repair changes
-// its revision, too, and nothing that was asked for.
-func (r replacement) stays(old api.Pin) bool {
-	return asked(old) != r.Asked || r.Unmarked && old.Revision != r.Revision
+// requestedAgain reports whether a user may have pinned old again. A new revision alone does not
+// imply that for a marked pin, because repair also changes it.
+func (r replacement) requestedAgain(old api.Pin) bool {
+	return requestHash(old) != r.RequestHash || r.Unmarked && old.Revision != r.Revision
 }
 
-// asked is a sum of all that a pin's users asked for, and when they did.
-func asked(pin api.Pin) string {
+// requestHash hashes the fields of a pin that its requests set, including the time.
+func requestHash(pin api.Pin) string {
 	pin.Allocations, pin.Revision = nil, 0
 	data, err := json.Marshal(pin)
 	if err != nil {
-		return "" // as no pin has it
+		return "" // matches no real hash
 	}
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }
 
-// Open reads the list from its file. Without one, or with a damaged one, nothing
-// waits: pins that were to go stay.
+// Open reads the list from its file. If the file is missing or corrupt, the list is empty and the
+// old pins stay.
 func Open(path string, cluster Cluster, logger *slog.Logger) *List {
-	l := &List{path: path, cluster: cluster, logger: logger, more: make(chan struct{}, 1), waiting: map[string]replacement{}}
+	l := &List{path: path, cluster: cluster, logger: logger, wake: make(chan struct{}, 1), pending: map[string]replacement{}}
 	if path == "" {
 		return l
 	}
 	data, err := os.ReadFile(path)
 	if err == nil {
-		err = json.Unmarshal(data, &l.waiting)
+		err = json.Unmarshal(data, &l.pending)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		logger.Warn("which pins are to be replaced is not known any more: both the old and the new ones stay", "file", path, "err", err)
-		l.waiting = nil
+		logger.Warn("cannot read the pending pin updates; both the old and the new pins stay", "file", path, "err", err)
+		l.pending = nil
 	}
-	if l.waiting == nil { // the file may also say so
-		l.waiting = map[string]replacement{}
+	if l.pending == nil { // also if the file contains null
+		l.pending = map[string]replacement{}
 	}
 	return l
 }
 
-// Begin marks old as what next replaces, and returns it so. Who asks for old from
-// now on changes it, even by asking for it exactly as it is. Without the mark only
-// such a request goes unseen.
+// Begin marks old as being replaced by next and returns the marked pin. Any later request for old
+// clears the mark, so even one with identical options is noticed. If marking fails, Begin returns
+// old, and only such identical requests go unnoticed.
 func (l *List) Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin {
 	marked, err := l.mark(ctx, old, next.String())
 	if err != nil {
-		l.logger.Debug("a pin that is replaced has no mark", "cid", old.Cid, "err", err)
+		l.logger.Debug("cannot mark a pin as being replaced", "cid", old.Cid, "err", err)
 		return old
 	}
 	return marked
 }
 
-// Cancel takes the mark off again: old stays.
+// Cancel removes the mark, so that old stays.
 func (l *List) Cancel(ctx context.Context, old api.Pin) {
 	if old.Metadata[api.MetaReplacedBy] == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
 	if _, err := l.mark(ctx, old, ""); err != nil {
-		l.logger.Debug("a pin that stays keeps its mark", "cid", old.Cid, "err", err)
+		l.logger.Debug("cannot remove the replaced-by mark from a pin", "cid", old.Cid, "err", err)
 	}
 }
 
-// mark changes nothing else about a pin, nor its holders.
+// mark sets the replaced-by metadata of a pin, or clears it if next is "". Nothing else changes.
 func (l *List) mark(ctx context.Context, old api.Pin, next string) (api.Pin, error) {
 	options := old.PinOptions
 	options.Metadata = maps.Clone(old.Metadata)
@@ -136,24 +136,24 @@ func (l *List) mark(ctx context.Context, old api.Pin, next string) (api.Pin, err
 	return result.Pin, err
 }
 
-// Finish lets go of old, as Begin returned it, once next is as safe, unless somebody
-// asks for old again, or takes next back. What takes longer than patience is done
-// later. It returns why old is pinned still; "": it is not.
-func (l *List) Finish(ctx context.Context, old api.Pin, next api.Cid, patience time.Duration) string {
-	r := replacement{Next: next, Asked: asked(old), Revision: old.Revision, Unmarked: old.Metadata[api.MetaReplacedBy] == ""}
-	end := time.Now().Add(patience)
-	for wait := firstLook; ; wait = min(2*wait, time.Second) {
-		if done, why := l.finish(ctx, old.Cid, r); done {
+// Finish unpins old, as returned by Begin, once next has enough copies, unless old is requested
+// again or next is unpinned. After timeout it leaves the rest to Run. It returns why old is still
+// pinned, or "" if it is not.
+func (l *List) Finish(ctx context.Context, old api.Pin, next api.Cid, timeout time.Duration) string {
+	r := replacement{Next: next, RequestHash: requestHash(old), Revision: old.Revision, Unmarked: old.Metadata[api.MetaReplacedBy] == ""}
+	end := time.Now().Add(timeout)
+	for wait := firstPoll; ; wait = min(2*wait, time.Second) {
+		if done, why := l.tryFinish(ctx, old.Cid, r); done {
 			return why
 		}
 		if time.Now().Add(wait).After(end) || !backoff.Sleep(ctx, wait) {
 			break
 		}
 	}
-	why := fmt.Sprintf("%s stays pinned until %s is as safe, which may need its blocks", old.Cid, next)
-	if err := l.later(old.Cid, r); err != nil {
-		l.logger.Error("a pin is not replaced by itself", "old", old.Cid, "new", next, "err", err)
-		return why + "; remove it then"
+	why := fmt.Sprintf("%s stays pinned until %s has enough complete copies, which may need its blocks", old.Cid, next)
+	if err := l.enqueue(old.Cid, r); err != nil {
+		l.logger.Error("cannot schedule the removal of a replaced pin; unpin it manually", "old", old.Cid, "new", next, "err", err)
+		return why + "; unpin it manually then"
 	}
 	return why
 }
@@ -182,105 +182,104 @@ func (l *List) Discard(ctx context.Context, next api.Cid) error {
 	return nil
 }
 
-// later has Run finish a replacement. Of several of one pin the last counts.
-func (l *List) later(old api.Cid, r replacement) error {
+// enqueue leaves a replacement to Run. It overrides an earlier one of the same pin.
+func (l *List) enqueue(old api.Cid, r replacement) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key := old.String()
-	if _, known := l.waiting[key]; !known && len(l.waiting) >= maxWaiting {
-		return api.Errorf(api.CodeRateLimited, "%d pins wait for others to replace them already", maxWaiting)
+	if _, known := l.pending[key]; !known && len(l.pending) >= maxPending {
+		return api.Errorf(api.CodeRateLimited, "too many pending pin updates (limit %d)", maxPending)
 	}
-	changed := maps.Clone(l.waiting)
+	changed := maps.Clone(l.pending)
 	changed[key] = r
 	if err := l.save(changed); err != nil {
 		return err
 	}
 	select {
-	case l.more <- struct{}{}:
+	case l.wake <- struct{}{}:
 	default:
 	}
 	return nil
 }
 
-// save is called with the lock.
-func (l *List) save(waiting map[string]replacement) error {
+// save stores the list. The caller holds l.mu.
+func (l *List) save(pending map[string]replacement) error {
 	if l.path == "" {
-		l.waiting = waiting
+		l.pending = pending
 		return nil
 	}
-	data, err := json.Marshal(waiting)
+	data, err := json.Marshal(pending)
 	if err != nil {
 		return err
 	}
 	if err := atomicfile.ReplacePrivate(l.path, data); err != nil {
-		return fmt.Errorf("remember what is replaced: %w", err)
+		return fmt.Errorf("save pending pin updates: %w", err)
 	}
-	l.waiting = waiting
+	l.pending = pending
 	return nil
 }
 
 func (l *List) all() map[string]replacement {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return maps.Clone(l.waiting)
+	return maps.Clone(l.pending)
 }
 
-// Run looks at what waits until ctx ends.
+// Run finishes pending replacements until ctx is cancelled.
 func (l *List) Run(ctx context.Context) error {
 	for {
 		for len(l.all()) == 0 {
 			select {
-			case <-l.more:
+			case <-l.wake:
 			case <-ctx.Done():
 				return nil
 			}
 		}
-		l.look(ctx)
-		if !backoff.Sleep(ctx, lookEvery) {
+		l.finishPending(ctx)
+		if !backoff.Sleep(ctx, pollInterval) {
 			return nil
 		}
 	}
 }
 
-// look finishes what can be. What cannot be asked now is asked again.
-func (l *List) look(ctx context.Context) {
+// finishPending tries each pending replacement once.
+func (l *List) finishPending(ctx context.Context) {
 	if _, err := l.cluster.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 		return
 	}
 	for key, r := range l.all() {
 		old, err := api.DecodeCid(key)
 		if err == nil {
-			if done, _ := l.finish(ctx, old, r); !done {
+			if done, _ := l.tryFinish(ctx, old, r); !done {
 				continue
 			}
 		}
 		if err := l.forget(key, r); err != nil {
-			l.logger.Warn("a replaced pin is looked at again", "cid", key, "err", err)
+			l.logger.Warn("cannot remove a finished pin update from the list; will retry", "cid", key, "err", err)
 		}
 	}
 }
 
-// forget drops what is done, unless there is a later replacement of the same pin.
+// forget drops a finished replacement, unless a newer one of the same pin has overridden it.
 func (l *List) forget(key string, done replacement) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting[key] != done {
+	if l.pending[key] != done {
 		return nil
 	}
-	left := maps.Clone(l.waiting)
+	left := maps.Clone(l.pending)
 	delete(left, key)
 	return l.save(left)
 }
 
-// finish says whether there is nothing to wait for any more, and if so why the old
-// pin stays; "": it is gone.
-func (l *List) finish(ctx context.Context, old api.Cid, r replacement) (done bool, why string) {
+// tryFinish reports whether a replacement is finished and, if so, why the old pin stays ("" if it is gone).
+func (l *List) tryFinish(ctx context.Context, old api.Cid, r replacement) (done bool, why string) {
 	pin, err := l.cluster.Allocation(ctx, old)
 	if err != nil {
 		return errors.Is(err, api.ErrNotFound), ""
 	}
-	if r.stays(pin) {
-		return true, fmt.Sprintf("%s was changed meanwhile and stays pinned; remove it if nobody needs it", old)
+	if r.requestedAgain(pin) {
+		return true, fmt.Sprintf("%s was changed in the meantime and stays pinned; unpin it if it is not needed", old)
 	}
 	next, err := l.cluster.Allocation(ctx, r.Next)
 	if err != nil {
@@ -288,41 +287,41 @@ func (l *List) finish(ctx context.Context, old api.Cid, r replacement) (done boo
 		if gone {
 			l.Cancel(ctx, pin)
 		}
-		return gone, fmt.Sprintf("%s stays pinned, for %s is not pinned any more", old, r.Next)
+		return gone, fmt.Sprintf("%s stays pinned because %s is no longer pinned", old, r.Next)
 	}
-	if safe, err := l.asSafe(ctx, next, pin); err != nil || !safe {
+	if safe, err := l.hasEnoughCopies(ctx, next, pin); err != nil || !safe {
 		return false, ""
 	}
 	if err := l.takeOver(ctx, old, r.Next); err != nil {
-		l.logger.Debug("a replaced pin waits for those that it was to replace", "cid", old, "err", err)
+		l.logger.Debug("cannot take over the pending updates of a replaced pin; will retry", "cid", old, "err", err)
 		return false, ""
 	}
-	// Changed since, it is a conflict, and looked at again.
+	// If the pin has changed since, this is a conflict and the next attempt checks it again.
 	_, err = l.cluster.Unpin(ctx, api.UnpinRequest{Cid: old, Revision: pin.Revision})
 	switch code := api.CodeOf(err); {
 	case err == nil:
 		l.logger.Info("pin replaced", "old", old, "new", r.Next)
 		return true, ""
 	case code == api.CodeProtected:
-		l.logger.Warn("a pin that was to be replaced stays, for it is protected now", "old", old, "new", r.Next)
+		l.logger.Warn("a replaced pin stays because it is now protected", "old", old, "new", r.Next)
 		return true, fmt.Sprintf("%s is protected now and stays pinned", old)
 	default:
 		return code == api.CodeNotFound, ""
 	}
 }
 
-// takeOver has this peer let go of what old was to replace, be it that another peer was
-// asked for that: the new version of something may have a newer one before it is whole.
+// takeOver redirects to next the pins that old was to replace, even if another peer started those
+// updates. A new version may be superseded before it is complete.
 func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 	for pin, err := range l.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaReplacedBy: old.String()}}) {
 		if err == nil && pin.Cid.Equals(next.Cid) {
 			continue
 		}
 		if err == nil {
-			pin, err = l.mark(ctx, pin, next.String()) // so the other peer leaves it alone
+			pin, err = l.mark(ctx, pin, next.String()) // makes the other peer drop its entry
 		}
 		if err == nil {
-			err = l.later(pin.Cid, replacement{Next: next, Asked: asked(pin), Revision: pin.Revision})
+			err = l.enqueue(pin.Cid, replacement{Next: next, RequestHash: requestHash(pin), Revision: pin.Revision})
 		}
 		if err != nil {
 			return err
@@ -331,10 +330,9 @@ func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 	return nil
 }
 
-// asSafe says whether a new pin has as many copies as the one before, or as it shall
-// have if those are fewer. A copy of the old one at a peer that is down counts: it may
-// be the one that is left.
-func (l *List) asSafe(ctx context.Context, next, old api.Pin) (bool, error) {
+// hasEnoughCopies reports whether next has as many complete copies as old, or as many as it has
+// holders. A copy of old on an unreachable peer counts, because it may be the last one.
+func (l *List) hasEnoughCopies(ctx context.Context, next, old api.Pin) (bool, error) {
 	info, err := l.cluster.Status(ctx, next.Cid, false)
 	if err != nil || api.ServiceStatusOf(next, info) != api.ServicePinned {
 		return false, err
@@ -343,14 +341,14 @@ func (l *List) asSafe(ctx context.Context, next, old api.Pin) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	want := copies(before, api.StatusPinned, api.StatusClusterError)
+	want := countCopies(before, api.StatusPinned, api.StatusClusterError)
 	if !next.IsEverywhere() {
 		want = min(want, len(next.Allocations))
 	}
-	return copies(info, api.StatusPinned) >= want, nil
+	return countCopies(info, api.StatusPinned) >= want, nil
 }
 
-func copies(of api.GlobalPinInfo, in ...api.TrackerStatus) int {
+func countCopies(of api.GlobalPinInfo, in ...api.TrackerStatus) int {
 	n := 0
 	for _, peer := range of.PeerMap {
 		if slices.Contains(in, peer.Status) {

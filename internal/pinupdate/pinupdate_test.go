@@ -298,7 +298,7 @@ func TestDamagedFile(t *testing.T) {
 		if len(l.all()) > 0 {
 			t.Errorf("%q: %v", text, l.all())
 		}
-		if err := l.later(numbered(t, 1), replacement{Next: numbered(t, 2)}); err != nil {
+		if err := l.enqueue(numbered(t, 1), replacement{Next: numbered(t, 2)}); err != nil {
 			t.Error(err)
 		}
 	}

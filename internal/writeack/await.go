@@ -24,8 +24,8 @@ const (
 // StallTimeout ends a wait without a deadline in which no holder has received a block for so long.
 const StallTimeout = time.Minute
 
-// ErrUnpinned is the cause of an error when the pin was removed during the wait.
-var ErrUnpinned = errors.New("another request has unpinned it")
+// ErrUnpinned is wrapped in the error when the pin was removed during the wait.
+var ErrUnpinned = errors.New("unpinned by another request")
 
 // Cluster reads and changes pins. Holders are replaced only if it is also an Allocator.
 type Cluster interface {
@@ -41,12 +41,12 @@ type Write struct {
 	Stored []peer.ID
 	// Failed are the peers that the blocks could not be written to.
 	Failed []peer.ID
-	// Bytes is the room that a replacement needs; 0: unknown.
+	// Bytes is the free space that a replacement holder needs, or 0 if unknown.
 	Bytes uint64
-	// NoRoom says that a disk filled up during the write. The leader has then chosen all the
-	// holders that have room, and no others are added.
+	// NoRoom means that a disk filled up during the write. The leader has then chosen all the holders
+	// with free space, and no others are added.
 	NoRoom bool
-	// Patient disables StallTimeout, for content that may appear on the network at any time.
+	// NoStallTimeout disables StallTimeout, for content that may appear on the network at any time.
 	Patient bool
 	// Progress, unless nil, is called with the counts of the holder that is furthest. Its error
 	// ends the wait.
@@ -58,11 +58,11 @@ type Result struct {
 	Copies        int       // complete copies on reachable holders
 	Allocations   []peer.ID // the holders, after any replacement
 	Revision      uint64    // of the pin, counting only the changes made for this write
-	Blocks, Bytes uint64    // of the holder that is furthest; 0 if no holder had to be asked
+	Blocks, Bytes uint64    // of the holder that is furthest; 0 if no holder was queried
 }
 
-// Wanted is how many complete copies a write waits for if enough peers can take it: two, or the
-// pin's minimum if that is more, and never more than its maximum.
+// Wanted returns how many complete copies a write waits for if enough peers can take it: two, or
+// the pin's minimum if that is more, and never more than its maximum.
 func Wanted(options api.PinOptions) int {
 	if options.ReplicationFactorMin == api.Everywhere {
 		return 2
@@ -70,7 +70,7 @@ func Wanted(options api.PinOptions) int {
 	return max(required(options), min(2, options.ReplicationFactorMax))
 }
 
-// required is how many complete copies a write needs in any case.
+// required returns how many complete copies a write needs in any case.
 func required(options api.PinOptions) int { return max(1, options.ReplicationFactorMin) }
 
 // Await returns when the pin has Wanted complete copies, or has its minimum and no other peer
@@ -87,7 +87,7 @@ func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 	if write.Progress != nil {
 		longest = progressInterval
 	}
-	for begun := time.Now(); ; {
+	for start := time.Now(); ; {
 		done, err := w.poll(ctx)
 		if done {
 			return w.result, nil
@@ -95,7 +95,7 @@ func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 		if err != nil && ctx.Err() == nil {
 			return w.result, err
 		}
-		if !backoff.Sleep(ctx, min(max(time.Since(begun)/4, shortestPoll), longest)) {
+		if !backoff.Sleep(ctx, min(max(time.Since(start)/4, shortestPoll), longest)) {
 			return w.result, api.Errorf(api.CodeUnavailable, "%w (%s)", ctx.Err(), w.shortfall())
 		}
 	}
@@ -111,15 +111,15 @@ type wait struct {
 	required  int       // copies without which the wait does not succeed
 
 	stored     map[string]bool   // Stored, without the peers that have failed since
-	blocks     map[string]uint64 // the most that each holder has reported
+	blocks     map[string]uint64 // the highest count that each holder has reported
 	progressed time.Time         // when one of those counts last grew
 	reported   time.Time         // when Progress was last called
 	holders    holders           // of the last poll
 
-	failedAt map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
-	unable   map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
-	short    time.Time             // since when no holder is fetching a missing copy; zero: one is
-	retry    time.Time             // no holders are requested before then
+	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
+	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
+	stalledSince time.Time             // since when no holder is fetching a missing copy; zero: one is
+	nextRequest  time.Time             // no holders are requested before then
 }
 
 func newWait(cluster Cluster, write Write) *wait {
@@ -143,7 +143,7 @@ func newWait(cluster Cluster, write Write) *wait {
 	return w
 }
 
-// poll asks the holders once and acts on their answers.
+// poll queries the holders once and acts on their statuses.
 func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	info, err := w.cluster.Status(ctx, w.Pin.Cid, false)
 	if err != nil || ctx.Err() != nil { // an ended context makes every holder look unreachable
@@ -165,7 +165,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	}
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
 	if now.fetching > 0 || now.complete == 0 {
-		w.short = time.Time{}
+		w.stalledSince = time.Time{}
 	} else if more, err := w.expectsMore(ctx); err != nil {
 		return false, err
 	} else if !more && now.complete >= w.required && ctx.Err() == nil {

@@ -15,7 +15,7 @@ type holders struct {
 	complete int       // have every block
 	fetching int       // are working on it
 	failing  int       // report an error other than a refusal, and may try again
-	refusing int       // have no room for it
+	refusing int       // lack the space, or reject the pin
 	failed   []peer.ID // are unreachable, failing or refusing
 
 	blocks, bytes uint64 // of the holder that is furthest
@@ -32,7 +32,7 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 		status := holder.Trusted()
 		if status == api.StatusClusterError || status == api.StatusPinError {
 			delete(w.stored, name)
-			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), cmp.Or(holder.Error, "it could not prove its copy")))
+			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), cmp.Or(holder.Error, "failed a storage proof")))
 		}
 		switch {
 		case status.Match(api.StatusUnpinned | api.StatusUnpinning | api.StatusUnpinQueued):

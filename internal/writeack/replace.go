@@ -16,28 +16,28 @@ const (
 	// peer down sooner than that.
 	failureMemory = 10 * time.Second
 	// declineWait is how long a holder may report pin_error before it is replaced. The error may be
-	// older than the write, and the leader moves a replica away from a full holder by itself.
+	// older than the write, and the leader moves a replica off a full holder automatically.
 	declineWait = 2 * time.Second
-	// disagreementWait is how long an unreachable or failing holder is waited for that the leader
-	// takes for up, when no peer can replace it. Unexpected errors of the leader are retried as long.
+	// disagreementWait is how long to wait for an unreachable or failing holder that the leader
+	// considers up, when no peer can replace it. Unexpected errors of the leader are retried as long.
 	disagreementWait = 20 * time.Second
 	// retryInterval separates two requests for more holders.
 	retryInterval = 250 * time.Millisecond
 )
 
-// Allocator says which peers would be given a pin with these options now.
+// Allocator returns the peers that a pin with the given options would be allocated to now.
 type Allocator interface {
 	Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error)
 }
 
 // Spares returns peers that can take a pin, other than its working and its failed holders: enough
-// to reach Wanted, if there are so many. The replication factors of options must be resolved.
-// stillUp are the failed peers that the leader takes for up.
+// to reach Wanted, if there are that many. The replication factors of options must be resolved.
+// stillUp are the failed peers that the leader considers up.
 func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
 	missing := Wanted(options) - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0
-	ask := func(minimum int) error {
+	allocate := func(minimum int) error {
 		query := api.PinOptions{Mode: options.Mode, Require: options.Require, Avoid: options.Avoid, SpreadBy: options.SpreadBy,
 			ReplicationFactorMin: minimum, ReplicationFactorMax: max(minimum, len(working)+len(failed)+missing)}
 		if everywhere {
@@ -60,49 +60,49 @@ func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, wo
 		}
 		return nil
 	}
-	if err := ask(options.ReplicationFactorMin); err != nil || len(spares) >= missing || everywhere || offered == 0 {
+	if err := allocate(options.ReplicationFactorMin); err != nil || len(spares) >= missing || everywhere || offered == 0 {
 		return spares, stillUp, err
 	}
 	// A higher minimum makes the leader wait for the reports of peers that are starting, or that
 	// it has not heard from since its election. It also admits peers that the pin's tags exclude,
 	// which hold a pin only to reach its own minimum.
 	before := offered
-	if err := ask(offered + 1); err != nil || offered == before || len(working) < required(options) {
+	if err := allocate(offered + 1); err != nil || offered == before || len(working) < required(options) {
 		return spares, stillUp, err
 	}
-	err = ask(options.ReplicationFactorMin)
+	err = allocate(options.ReplicationFactorMin)
 	return spares, stillUp, err
 }
 
-// expectsMore is called when copies are missing and no holder is fetching one. It asks the leader
-// for other holders, and says whether another copy can be expected.
+// expectsMore is called when copies are missing and no holder is fetching one. It requests other
+// holders from the leader, and reports whether another copy can be expected.
 func (w *wait) expectsMore(ctx context.Context) (bool, error) {
-	if w.short.IsZero() {
-		w.short = time.Now()
+	if w.stalledSince.IsZero() {
+		w.stalledSince = time.Now()
 	}
 	switch {
-	case w.holders.refusing+w.holders.failing > 0 && time.Since(w.short) < declineWait:
+	case w.holders.refusing+w.holders.failing > 0 && time.Since(w.stalledSince) < declineWait:
 		return true, nil
 	case w.allocator == nil, w.NoRoom && len(w.holders.failed) == 0:
 		return w.holders.failing > 0, nil
-	case time.Now().Before(w.retry):
+	case time.Now().Before(w.nextRequest):
 		return true, nil
 	}
 	more, err := w.addHolders(ctx)
-	w.retry = time.Now().Add(retryInterval)
+	w.nextRequest = time.Now().Add(retryInterval)
 	switch api.CodeOf(err) {
 	case "", api.CodeNotEnoughPeers, api.CodeNoSpace:
 		return more, nil
 	case api.CodeConflict, api.CodeNotFound, api.CodeNoLeader, api.CodeUnavailable, api.CodeUnknownOutcome:
 		return true, nil // the next poll shows what became of the pin
 	}
-	if time.Since(w.short) < disagreementWait {
+	if time.Since(w.stalledSince) < disagreementWait {
 		return true, nil
 	}
 	return false, fmt.Errorf("cannot add a holder (%s): %w", w.shortfall(), err)
 }
 
-// failedRecently says whether a peer was unreachable or failing within failureMemory.
+// failedRecently reports whether a peer was unreachable or failing within failureMemory.
 func (w *wait) failedRecently(id peer.ID) bool {
 	at, failed := w.failedAt[id]
 	return failed && time.Since(at) < failureMemory
@@ -138,7 +138,7 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	undecided := time.Since(w.short) < disagreementWait
+	undecided := time.Since(w.stalledSince) < disagreementWait
 	if pin.IsEverywhere() { // every usable peer is a spare and a holder
 		return undecided && len(spares) > w.holders.complete+w.holders.refusing, nil
 	}

@@ -1,0 +1,287 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+const maxParallel = 64
+
+// defaultsSource applies a policy to the existing pins, during one leadership term. The policy is
+// in the log and the progress is in the pinset, so the next leader resumes the work and no pin
+// changes twice. See docs/internals/decisions/rebalance.md.
+type defaultsSource struct {
+	*Enforcer
+	poller     *relocate.Poller
+	orderSince time.Time // start time of the order last seen
+	nextRound  time.Time
+	retryDelay time.Duration
+}
+
+// Due returns the pins that do not follow the policy yet.
+func (a *defaultsSource) Due() *mover.Work {
+	order := a.State.Policy()
+	if !order.Since.Equal(a.orderSince) {
+		a.orderSince, a.nextRound, a.retryDelay = order.Since, time.Time{}, relocate.RoundPause
+	}
+	if !order.Running() || time.Now().Before(a.nextRound) || a.Peers.Paused() {
+		return nil
+	}
+	if _, undecided := a.Pins.Look(nil); undecided {
+		return nil
+	}
+	round := &round{}
+	a.rounds.begin(round)
+	return &mover.Work{Why: "new defaults", AtOnce: maxParallel, Totals: &a.DefaultsTotals,
+		Stands: func() bool {
+			now := a.State.Policy()
+			return now.Running() && now.Since.Equal(order.Since) && !a.Peers.Paused()
+		},
+		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return a.tasks(ctx, order, round) },
+		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
+			err := a.move(ctx, order, task.Pin, spend)
+			round.noteError(task.Pin, err)
+			return err
+		},
+		Done: func(failed int) { a.finishRound(order, round, failed) }}
+}
+
+func (a *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round *round) iter.Seq2[mover.Task, error] {
+	return func(yield func(mover.Task, error) bool) {
+		for page, err := range a.Relocator.Pages(ctx, api.PinFilter{}) {
+			if err != nil {
+				yield(mover.Task{}, err)
+				return
+			}
+			consider, resting := a.Pins.Consider(), a.Peers.Resting()
+			for _, pin := range page {
+				due, waits := needsChange(order, consider, resting, pin)
+				round.count(due, waits)
+				if due && !yield(mover.Task{Pin: pin, Live: relocate.LowPriority + len(pin.Allocations)}, nil) {
+					return
+				}
+			}
+			if len(page) == relocate.PageSize {
+				backoff.Sleep(ctx, relocate.PagePause)
+			}
+		}
+	}
+}
+
+// needsChange reports whether a pin must change now (due) or after a holder's maintenance (waits).
+func needsChange(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
+	if _, changes := order.Adapt(pin); changes {
+		return true, false
+	}
+	decision, err := spread(order, consider, pin)
+	if err != nil || len(decision.Misplaced) == 0 {
+		return false, false // repair reports the error
+	}
+	waits = slices.ContainsFunc(decision.Misplaced, func(id peer.ID) bool { return resting[id] })
+	return !waits, waits
+}
+
+// spread returns the placement of a pin under the policy's SpreadBy. It skips pins with their own
+// constraints, which constraintSource handles, and MFS roots, which stay on their peer.
+func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), pin api.Pin) (allocator.Decision, error) {
+	if pin.IsEverywhere() || pin.Places() || pin.IsFiles() || len(order.SpreadBy) == 0 {
+		return allocator.Decision{}, nil
+	}
+	pin.SpreadBy = order.SpreadBy
+	return consider(pin)
+}
+
+// finishRound schedules the next round, or ends the order if all pins follow the policy.
+func (a *defaultsSource) finishRound(order api.PolicyOrder, round *round, failed int) {
+	due, waits := round.counts()
+	switch {
+	case due == 0 && failed == 0 && waits == 0:
+		ctx, cancel := context.WithTimeout(context.Background(), relocate.RetryDelay)
+		defer cancel()
+		if err := a.end(ctx, order, "all pins follow the defaults"); err != nil {
+			a.Logger.Warn("cannot record the end of the policy change; will retry", "err", err)
+		}
+		a.nextRound = time.Now().Add(relocate.RoundPause)
+	case due > 0 && failed == 0:
+		a.nextRound, a.retryDelay = time.Now().Add(relocate.RoundPause), relocate.RoundPause
+	default:
+		a.nextRound, a.retryDelay = time.Now().Add(a.retryDelay), min(4*a.retryDelay, relocate.MaxRetryDelay)
+	}
+}
+
+// move applies the policy's options to a pin and then moves it to better spread holders, if any.
+func (a *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
+	adapted := a.adapt(ctx, order, pin, spend)
+	if adapted != nil && !errors.Is(adapted, agreement.ErrNothingToDo) {
+		return adapted
+	}
+	err := a.Relocator.HandOver(ctx, a.poller, func() (api.Pin, []peer.ID, error) { return a.addHolders(ctx, order, pin.Cid, spend) }, func(api.GlobalPinInfo) {})
+	if errors.Is(err, agreement.ErrNothingToDo) {
+		return adapted
+	}
+	return err
+}
+
+// adapt applies the policy's options to a pin and adjusts its number of holders.
+func (a *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
+	next, changes := order.Adapt(pin)
+	if !changes {
+		return agreement.ErrNothingToDo
+	}
+	var info api.GlobalPinInfo
+	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
+		var err error // some holders must go: keep those with a complete copy
+		if info, err = a.poller.Status(ctx, pin, 0); err != nil {
+			return err
+		}
+	}
+	result, err := a.Pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
+		current, exists, err := a.State.Get(pin.Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		next, changes := order.Adapt(current)
+		if !exists || !changes || current.Revision != pin.Revision { // the next round sees the change
+			return nil, agreement.ErrNothingToDo
+		}
+		holders := current.Allocations
+		if current.IsEverywhere() {
+			holders = a.Peers.Members()
+		}
+		if next.Allocations = nil; !next.IsEverywhere() {
+			next.Allocations = holders
+			decision, err := a.Pins.Fewer(next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+			if err != nil {
+				return nil, err
+			}
+			next.Allocations = decision.Allocations
+		}
+		return a.Relocator.PinCommand(next, current.Revision), nil
+	})
+	if err == nil {
+		spend(a.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))
+	}
+	return err
+}
+
+// addHolders adds better spread holders to a pin. It returns the pin and the holders to release.
+func (a *defaultsSource) addHolders(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
+	var current api.Pin
+	var leaving []peer.ID
+	result, err := a.Pins.Decide(ctx, id, func(context.Context) (agreement.Command, error) {
+		pin, exists, err := a.State.Get(id.Cid)
+		if current, leaving = pin, nil; err != nil {
+			return nil, err
+		}
+		if !exists {
+			return nil, agreement.ErrNothingToDo
+		}
+		decision, err := spread(order, a.Pins.Consider(), pin)
+		if err != nil {
+			return nil, err
+		}
+		if leaving = decision.Misplaced; len(leaving) == 0 || len(decision.Added) == 0 { // or they were added earlier
+			return nil, agreement.ErrNothingToDo
+		}
+		pin.Allocations = decision.Allocations
+		return a.Relocator.PinCommand(pin, pin.Revision), nil
+	})
+	switch {
+	case err == nil:
+		spend(a.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
+		current = result.Pin
+	case !errors.Is(err, agreement.ErrNothingToDo) || len(leaving) == 0:
+		return api.Pin{}, nil, err
+	}
+	return current, leaving, nil
+}
+
+// round counts the results of one scan of the pinset.
+type round struct {
+	mu                  sync.Mutex
+	checked, due, waits uint64
+	failed              uint64
+	firstError          string // reason for the first pin
+}
+
+func (r *round) count(due, waits bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.checked++
+	if due {
+		r.due++
+	}
+	if waits {
+		r.waits++
+	}
+}
+
+func (r *round) noteError(pin api.Pin, err error) {
+	if err == nil || errors.Is(err, agreement.ErrNothingToDo) || errors.Is(err, context.Canceled) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failed++; r.failed == 1 {
+		r.firstError = fmt.Sprintf("%s: %v", pin.Cid, err)
+	}
+}
+
+func (r *round) counts() (due, waits uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.due, r.waits
+}
+
+// rounds holds the current and the previous round of the running order.
+type rounds struct {
+	mu                sync.Mutex
+	current, previous *round
+}
+
+func (a *rounds) begin(r *round) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.current, a.previous = r, a.current
+}
+
+func (a *rounds) forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.current, a.previous = nil, nil
+}
+
+// status returns how many pins the current round has checked, and what blocks the others.
+func (a *rounds) status() (checked uint64, note string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range []*round{a.previous, a.current} { // the newer round takes precedence
+		if r == nil {
+			continue
+		}
+		r.mu.Lock()
+		checked = r.checked
+		switch {
+		case r.failed > 0:
+			note = fmt.Sprintf("pins that could not be changed yet and will be retried: %d. First: %s", r.failed, r.firstError)
+		case r.waits > 0:
+			note = fmt.Sprintf("%d pins are waiting for the maintenance of their holders to end", r.waits)
+		}
+		r.mu.Unlock()
+	}
+	return checked, note
+}

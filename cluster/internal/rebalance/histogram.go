@@ -1,0 +1,93 @@
+package rebalance
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// sizeHistogram sums the bytes of a peer's pins by size. Bucket n holds the sizes in [2^(n-1), 2^n).
+type sizeHistogram struct {
+	bytes   [65]uint64
+	total   uint64 // excludes leaving
+	leaving uint64 // bytes of pins whose move has already started
+}
+
+func (s *sizeHistogram) add(bytes uint64) {
+	s.bytes[bits.Len64(bytes)] += bytes
+	s.total += bytes
+}
+
+// minSizeToMove returns the size of the smallest pins to move in order to free toGo bytes. Larger
+// pins mean fewer moves. The chosen buckets hold twice the bytes needed, because some pins cannot
+// be placed, and no pin larger than toGo.
+func (s *sizeHistogram) minSizeToMove(toGo uint64) uint64 {
+	sum := uint64(0)
+	for n := bits.Len64(toGo) - 1; n > 0; n-- {
+		if sum += s.bytes[n]; sum/2 >= toGo {
+			return 1 << (n - 1)
+		}
+	}
+	return 1
+}
+
+// readSizes returns the histogram of a peer's complete pins.
+func (r *Rebalancer) readSizes(ctx context.Context, id peer.ID, order api.RebalanceOrder) (*sizeHistogram, error) {
+	s := &sizeHistogram{}
+	for info, err := range r.Statuses.StatusesAt(ctx, id, api.StatusQuery{Filter: api.StatusPinned}) {
+		if err != nil {
+			return nil, err
+		}
+		pin, _, err := r.State.Get(info.Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		switch {
+		case isLeaving(pin, id, order):
+			s.leaving += info.Bytes
+		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // otherwise the peer is about to unpin it
+			s.add(info.Bytes)
+		}
+	}
+	return s, ctx.Err()
+}
+
+// isLeaving reports whether a pin has already got a new holder to replace from.
+func isLeaving(pin api.Pin, from peer.ID, order api.RebalanceOrder) bool {
+	giver, gives := order.Gives(pin.Cid, pin.Allocations)
+	return gives && giver == from && !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax
+}
+
+// forEachMovable calls fn with pins that a peer can give up, until toGo bytes are gone or fn
+// returns more == false. Pins whose move has already started are included whatever their size.
+func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api.RebalanceOrder, s *sizeHistogram, toGo uint64, fn func(pin api.Pin, bytes uint64) (gone, more bool)) error {
+	minSize := s.minSizeToMove(toGo)
+	for info, err := range r.Statuses.StatusesAt(ctx, from, api.StatusQuery{Filter: api.StatusPinned}) {
+		if err != nil {
+			return err
+		}
+		pin, exists, err := r.State.Get(info.Cid.Cid)
+		if err != nil {
+			return err
+		}
+		if giver, gives := order.Gives(pin.Cid, pin.Allocations); !exists || pin.IsEverywhere() || !gives || giver != from {
+			continue
+		}
+		leaving := isLeaving(pin, from, order)
+		if !leaving && (len(pin.Allocations) < pin.ReplicationFactorMax || info.Bytes < minSize || info.Bytes > toGo) {
+			continue
+		}
+		gone, more := fn(pin, info.Bytes)
+		if !more {
+			break
+		}
+		if gone && !leaving {
+			toGo -= min(toGo, info.Bytes)
+		}
+	}
+	return ctx.Err()
+}

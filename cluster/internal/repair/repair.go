@@ -1,0 +1,227 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Pins is a subset of leading.Pins.
+type Pins interface {
+	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
+	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
+	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
+	Spares() (pins []api.Cid, more bool)
+}
+
+// Statuses is a subset of leading.Statuses.
+type Statuses interface {
+	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
+	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
+}
+
+// Proofs challenges a holder to prove that it stores a pin.
+type Proofs interface {
+	Shows(context.Context, api.Pin, peer.ID) bool
+}
+
+// Repairer repairs pins on the leader. The caller sets all exported fields but the totals.
+type Repairer struct {
+	BelowMinGrace, BelowMaxGrace time.Duration // see leading.Config
+
+	State     *state.Pinset
+	Pins      Pins
+	Statuses  Statuses
+	Peers     *peers.Peers
+	Relocator *relocate.Relocator
+	Logger    *slog.Logger
+	Monitor   peers.Monitor
+	Seats     interface{ LeftNothing(peer.ID) bool }
+	Proofs    Proofs
+
+	LostTotals, ShortTotals, UnprovenTotals, ExcessTotals mover.Totals
+
+	lostPeers  atomic.Pointer[[]peer.ID]
+	shortages  shortages
+	lastCopies lastCopies
+	stuckAlert atomic.Pointer[api.Condition] // nil if no pin is stuck
+}
+
+// Sources returns the sources of repair's moves for a new leadership term.
+func (r *Repairer) Sources() (replicas, unproven, excess mover.Source) {
+	return &replicaSource{Repairer: r, done: map[peer.ID]lastRepair{}},
+		&unprovenSource{Repairer: r, poller: r.Relocator.NewPoller()},
+		&excessSource{Repairer: r, poller: r.Relocator.NewPoller(), scans: []api.PinFilter{{}}, pending: map[api.Cid]bool{}}
+}
+
+// EndTerm discards the findings of the sources of the term that has ended.
+func (r *Repairer) EndTerm() {
+	r.shortages.forget()
+	r.setLost(nil)
+}
+
+// setLost publishes the lost peers, except those in maintenance.
+func (r *Repairer) setLost(lost losses) {
+	ids := slices.Collect(maps.Keys(lost))
+	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == noPins })
+	r.lostPeers.Store(&ids)
+}
+
+// Lost returns the number of lost peers and of the replicas still allocated to them.
+func (r *Repairer) Lost() (count int, replicas uint64) {
+	lost := r.lostPeers.Load()
+	if lost == nil {
+		return 0, 0
+	}
+	pins := r.State.Stats().Peers
+	for _, id := range *lost {
+		replicas += pins[id]
+	}
+	return len(*lost), replicas
+}
+
+// ShortageConditions returns the alert about pins that cannot get their minimum replicas, if any.
+func (r *Repairer) ShortageConditions() []api.Condition {
+	if worst := r.shortages.worst(); worst.pins > 0 {
+		return []api.Condition{{Name: api.AlertReplicas, Message: fmt.Sprintf(
+			"pins with fewer live copies than their minimum that no other peer can take: %d. "+
+				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s", worst.pins, worst.first)}}
+	}
+	return nil
+}
+
+// ShortBlocked describes the under-replicated pins that no peer can take.
+func (r *Repairer) ShortBlocked() []string { return r.shortages.describe(tooFewReplicas) }
+
+// CountUnderReplicated counts the pins that could get more replicas on the current peers.
+func (r *Repairer) CountUnderReplicated() (pins uint64, err error) {
+	usable := 0
+	candidates, _ := r.Pins.Look(nil)
+	for _, candidate := range candidates {
+		if candidate.Usable && !candidate.Resting {
+			usable++
+		}
+	}
+	for _, err := range r.State.WantingReplicas(usable) {
+		if err != nil {
+			return 0, err
+		}
+		pins++
+	}
+	return pins, nil
+}
+
+// LostBlocked describes what delays the repair of the lost peers' pins.
+func (r *Repairer) LostBlocked() []string {
+	out := r.shortages.describe(lostPeers)
+	pins := r.State.Stats().Peers
+	for _, view := range r.Monitor.View() {
+		id := view.Report.Peer
+		if !view.State.Lost() || pins[id] == 0 {
+			continue
+		}
+		wait := r.BelowMaxGrace - time.Since(view.Since)
+		if rest := r.Peers.Rests(id); !rest.Until.IsZero() {
+			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+" and in maintenance until %s: its %d pins are not moved", r.Peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
+		} else if wait > 0 {
+			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", r.Peers.Called(id), pins[id], wait.Round(time.Second)))
+		}
+	}
+	for _, condition := range r.LastCopyConditions() {
+		out = append(out, condition.Message)
+	}
+	return out
+}
+
+func describeLoss(view api.PeerView) string {
+	if view.State == api.PeerNodeDown {
+		return "without its IPFS node"
+	}
+	return "down"
+}
+
+// shortage counts the pins of one round that are below their minimum and that no other peer can take.
+type shortage struct {
+	mu    sync.Mutex
+	pins  int
+	first string // reason for the first pin
+}
+
+// note counts a pin if err says that there are not enough peers.
+func (s *shortage) note(err error) {
+	if !errors.Is(err, api.ErrNotEnoughPeers) {
+		return
+	}
+	s.add(err.Error())
+}
+
+func (s *shortage) add(why string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pins++; s.pins == 1 {
+		s.first = why
+	}
+}
+
+// shortages holds the latest shortage for each repair reason.
+type shortages struct {
+	mu   sync.Mutex
+	last map[string]*shortage
+}
+
+func (s *shortages) set(reason string, now *shortage) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last == nil {
+		s.last = map[string]*shortage{}
+	}
+	s.last[reason] = now
+}
+
+func (s *shortages) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = nil
+}
+
+// worst returns the shortage with the most pins. They are not summed, because a pin may be in several.
+func (s *shortages) worst() *shortage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	worst := &shortage{}
+	for _, one := range s.last {
+		if one.pins > worst.pins {
+			worst = one
+		}
+	}
+	return worst
+}
+
+// describe returns a message about the shortage for a reason, if there is one.
+func (s *shortages) describe(reason string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if one := s.last[reason]; one != nil && one.pins > 0 {
+		return []string{fmt.Sprintf("pins with fewer live copies than their minimum that no other peer can take: %d. "+
+			"Restart the peers that are down, free space on full ones, or add peers. First: %s", one.pins, one.first)}
+	}
+	return nil
+}

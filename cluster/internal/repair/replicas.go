@@ -1,0 +1,360 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+)
+
+const (
+	repairParallel = 64
+	repairRetry    = 15 * time.Second
+	topUpInterval  = 15 * time.Second
+	topUpRetry     = 2 * time.Minute // after some pins could not be placed
+)
+
+// replicaSource replaces the replicas of lost peers and tops up under-replicated pins, during one
+// leadership term. The pins of all lost peers form one queue. The set of lost peers is checked
+// continuously: a returning peer keeps the pins not yet moved, and a new loss takes effect at once.
+type replicaSource struct {
+	*Repairer
+	done      map[peer.ID]lastRepair
+	maxUsable int // highest number of usable peers in this term
+	// nextTopUp is when to scan again for under-replicated pins, such as those written while a peer was
+	// briefly down.
+	nextTopUp time.Time
+}
+
+// urgency says which pins of a lost peer must be reallocated by now.
+type urgency int
+
+const (
+	// noPins: the peer is in maintenance and keeps its pins. Its replicas still do not count as live,
+	// so that the loss of another holder gets the right priority.
+	noPins       urgency = iota
+	belowMinimum         // pins with fewer live replicas than their minimum
+	allPins
+)
+
+// losses are the holders that were removed or have been down for longer than the grace period.
+type losses map[peer.ID]loss
+
+type loss struct {
+	since   time.Time // zero if the peer was removed
+	urgency urgency
+	empty   bool // it had no unique data
+}
+
+// live counts the holders of a pin that are not lost.
+func (l losses) live(pin api.Pin) int {
+	live := 0
+	for _, holder := range pin.Allocations {
+		if _, lost := l[holder]; !lost {
+			live++
+		}
+	}
+	return live
+}
+
+// held counts the holders of a pin that are live or in maintenance.
+func (l losses) held(pin api.Pin) int {
+	held := 0
+	for _, holder := range pin.Allocations {
+		if l[holder].urgency == noPins {
+			held++
+		}
+	}
+	return held
+}
+
+// affects reports whether a pin must be moved off one of the peers in due.
+func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
+	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
+		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin)
+	})
+}
+
+// lastRepair records the latest repair of a lost peer.
+type lastRepair struct {
+	loss
+	retry time.Time // when to scan its pins again; zero if none are left
+}
+
+// Due returns the pins of lost peers or, if none are due, the under-replicated pins.
+func (r *replicaSource) Due() *mover.Work {
+	lost := r.lost()
+	r.setLost(lost)
+	if len(lost) == 0 {
+		r.shortages.set(lostPeers, &shortage{})
+	}
+	maps.DeleteFunc(r.done, func(id peer.ID, _ lastRepair) bool {
+		_, still := lost[id]
+		return !still // it returned, or has no pins left
+	})
+	now := time.Now()
+	var due []peer.ID
+	for id, loss := range lost {
+		last := r.done[id]
+		if loss.urgency == noPins {
+			continue
+		}
+		if last.since.Equal(loss.since) && last.urgency >= loss.urgency && (last.retry.IsZero() || now.Before(last.retry)) {
+			continue
+		}
+		due = append(due, id)
+	}
+	if len(due) > 0 {
+		slices.Sort(due)
+		return r.replace(due, lost)
+	}
+	return r.topUp(lost)
+}
+
+// lost returns the lost peers. A peer within its grace period is never lost (INV-CALM). For the
+// effect of maintenance, see docs/internals/decisions/repair.md.
+func (r *replicaSource) lost() losses {
+	members := r.Peers.Members()
+	views := r.Monitor.View()
+	maxUrgency := allPins
+	if r.Peers.Paused() {
+		maxUrgency = belowMinimum
+	}
+	lost := losses{}
+	for id, pins := range r.State.Stats().Peers {
+		if pins == 0 {
+			continue
+		}
+		if !slices.Contains(members, id) {
+			lost[id] = loss{urgency: maxUrgency, empty: r.Seats.LeftNothing(id)}
+			continue
+		}
+		i := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id })
+		if i < 0 || !views[i].State.Lost() {
+			continue
+		}
+		switch down := time.Since(views[i].Since); {
+		case down >= r.BelowMinGrace && !r.Peers.Rests(id).Until.IsZero():
+			lost[id] = loss{since: views[i].Since}
+		case down >= r.BelowMaxGrace:
+			lost[id] = loss{since: views[i].Since, urgency: maxUrgency}
+		case down >= r.BelowMinGrace:
+			lost[id] = loss{since: views[i].Since, urgency: belowMinimum}
+		}
+	}
+	return lost
+}
+
+// changed reports whether the lost peers differ from lost, ignoring peers with no pins left.
+func (r *replicaSource) changed(lost losses) bool {
+	now := r.lost()
+	for id, loss := range now {
+		if before, known := lost[id]; !known || before.urgency != loss.urgency || !before.since.Equal(loss.since) {
+			return true
+		}
+	}
+	pins := r.State.Stats().Peers
+	for id := range lost {
+		if _, still := now[id]; !still && pins[id] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Reasons for a repair, as logged.
+const (
+	lostPeers      = "lost peers"
+	tooFewReplicas = "too few replicas"
+)
+
+// work returns repair work without Tasks. On completion it publishes the pins that could not be
+// placed and calls done.
+func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mover.Work {
+	short, totals, paused := &shortage{}, &r.LostTotals, r.Peers.Paused()
+	if why == tooFewReplicas {
+		totals = &r.ShortTotals
+	}
+	return &mover.Work{Why: why, Stands: func() bool { return !r.changed(lost) && r.Peers.Paused() == paused }, AtOnce: repairParallel, Totals: totals,
+		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
+			pin, err := r.reallocate(ctx, task, spend)
+			short.note(err)
+			if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
+				short.add(fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
+			}
+			return err
+		},
+		Done: func(failed int) {
+			r.shortages.set(why, short)
+			done(failed)
+		}}
+}
+
+// replace reallocates the pins of lost peers (INV-REPLICAS). A pin that is complete on no live peer
+// also stays allocated to the lost ones, and is checked again later (INV-LAST).
+func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
+	start := time.Now()
+	work := r.work(lostPeers, lost, func(failed int) {
+		pause, left := repairRetry, r.State.Stats().Peers
+		if failed == 0 {
+			pause = max(pause, idleFactor*time.Since(start))
+		}
+		for _, id := range due {
+			done := lastRepair{loss: lost[id]}
+			if failed > 0 || left[id] > 0 { // an import or a higher minimum can make more of its pins due
+				done.retry = time.Now().Add(pause)
+			}
+			r.done[id] = done
+		}
+	})
+	work.Tasks = r.withStatus(lost, mover.FewestFirst(r.Relocator.PinsOf(due), func(pin api.Pin) (int, bool) {
+		live := lost.live(pin)
+		return live, lost.affects(pin, live, due)
+	}))
+	return work
+}
+
+// topUp adds replicas up to each pin's maximum. It runs periodically, and at once when more peers
+// are usable than before in this term. That includes the start of a term, as soon as all peers have
+// reported, in case the previous leader failed midway.
+func (r *replicaSource) topUp(lost losses) *mover.Work {
+	candidates, undecided := r.Pins.Look(nil)
+	if r.maxUsable == 0 && undecided {
+		return nil
+	}
+	usable := 0
+	for _, candidate := range candidates {
+		if candidate.Usable && !candidate.Resting {
+			usable++
+		}
+	}
+	if usable < 2 || usable <= r.maxUsable && time.Now().Before(r.nextTopUp) {
+		return nil
+	}
+	work := r.work(tooFewReplicas, lost, func(failed int) {
+		r.maxUsable = max(r.maxUsable, usable)
+		pause := topUpInterval
+		if failed > 0 {
+			pause = topUpRetry
+		}
+		r.nextTopUp = time.Now().Add(pause)
+	})
+	paused := r.Peers.Paused()
+	work.Tasks = func(context.Context) iter.Seq2[mover.Task, error] {
+		return func(yield func(mover.Task, error) bool) {
+			for pin, err := range r.State.WantingReplicas(usable) {
+				if err == nil && paused && lost.live(pin) >= pin.ReplicationFactorMin {
+					continue
+				}
+				if !yield(mover.Task{Pin: pin, Live: lost.live(pin)}, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+	return work
+}
+
+// reallocate replaces the holders of a pin that are lost at this moment, and returns the updated pin.
+func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend func(uint64)) (api.Pin, error) {
+	result, err := r.Pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
+		current, exists, err := r.State.Get(task.Pin.Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		if !exists {
+			return nil, agreement.ErrNothingToDo
+		}
+		excluded, left := map[peer.ID]bool{}, current
+		for id, loss := range r.lost() {
+			excluded[id] = loss.urgency > noPins
+			if loss.empty {
+				left.Allocations = slices.DeleteFunc(slices.Clone(left.Allocations), func(of peer.ID) bool { return of == id })
+			}
+		}
+		command, err := r.Pins.Replace(ctx, left, excluded, task.Copied && current.Revision == task.Pin.Revision)
+		if errors.Is(err, agreement.ErrNothingToDo) && len(left.Allocations) < len(current.Allocations) {
+			return r.Relocator.PinCommand(left, current.Revision), nil
+		}
+		return command, err
+	})
+	if err == nil {
+		spend(r.Relocator.BytesToFetch(ctx, task.Pin, result.Pin, task.Bytes))
+	}
+	return result.Pin, err
+}
+
+// withStatus fills in Copied and Bytes of each task, and drops the tasks that cannot make progress.
+func (r *replicaSource) withStatus(lost losses, tasks func(context.Context) iter.Seq2[mover.Task, error]) func(context.Context) iter.Seq2[mover.Task, error] {
+	return func(ctx context.Context) iter.Seq2[mover.Task, error] {
+		return func(yield func(mover.Task, error) bool) {
+			var batch []mover.Task
+			give := func() bool {
+				r.markCopied(ctx, lost, batch)
+				candidates, _ := r.Pins.Look(nil)
+				for _, task := range batch {
+					if (lost.canDropLost(task) || needsReplicas(task, candidates)) && !yield(task, nil) {
+						return false
+					}
+				}
+				batch = batch[:0]
+				return true
+			}
+			for task, err := range tasks(ctx) {
+				if err != nil {
+					yield(mover.Task{}, err)
+					return
+				}
+				if batch = append(batch, task); len(batch) == relocate.BatchSize && !give() {
+					return
+				}
+			}
+			give()
+		}
+	}
+}
+
+// markCopied sets Copied on the tasks whose pin is complete on a holder that is not lost.
+func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mover.Task) {
+	var pins []api.Pin
+	var of []*mover.Task
+	for i := range tasks {
+		if tasks[i].Live > 0 {
+			pins, of = append(pins, tasks[i].Pin), append(of, &tasks[i])
+		}
+	}
+	for i, info := range r.Statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
+		of[i].Bytes = relocate.SizeOf(info)
+		of[i].Copied = slices.ContainsFunc(of[i].Pin.Allocations, func(id peer.ID) bool {
+			_, away := lost[id]
+			return !away && info.PeerMap[id.String()].Status == api.StatusPinned
+		})
+	}
+}
+
+// canDropLost reports whether a lost holder can be removed from a pin: the live holders reach the
+// maximum and one is complete; or one is complete and the lost peer was removed; or the lost peer
+// had no unique data.
+func (l losses) canDropLost(task mover.Task) bool {
+	return task.Copied && task.Live >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
+		loss, lost := l[id]
+		return lost && (loss.empty || task.Copied && loss.since.IsZero())
+	})
+}
+
+// needsReplicas reports whether a pin is below its minimum, or below its maximum with a peer available.
+func needsReplicas(task mover.Task, candidates []allocator.Candidate) bool {
+	return task.Live < task.Pin.ReplicationFactorMin || task.Live < task.Pin.ReplicationFactorMax &&
+		slices.ContainsFunc(candidates, func(o allocator.Candidate) bool { return o.Usable && !o.Resting && !task.Pin.AllocatedTo(o.ID) })
+}

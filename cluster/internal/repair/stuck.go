@@ -1,0 +1,98 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+const (
+	stuckInterval = 15 * time.Second // minimum delay between two counts
+	// stuckAge is how old a pin must be to raise the alert. Finding a provider can take that long.
+	stuckAge = time.Minute
+)
+
+// StuckConditions returns the alert about pins that no holder can fetch, if any.
+func (r *Repairer) StuckConditions() []api.Condition {
+	if alert := r.stuckAlert.Load(); alert != nil {
+		return []api.Condition{*alert}
+	}
+	return nil
+}
+
+// WatchStuck keeps the alert about stuck pins up to date until ctx ends.
+func (r *Repairer) WatchStuck(ctx context.Context) {
+	defer r.stuckAlert.Store(nil)
+	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
+		start := time.Now()
+		if pins, examples, err := r.countStuck(ctx); err != nil {
+			r.Logger.Debug("cannot count stuck pins", "err", err) // keep the previous count
+		} else {
+			r.stuckAlert.Store(stuckCondition(pins, examples))
+		}
+		rest = max(stuckInterval, idleFactor*time.Since(start))
+	}
+}
+
+func stuckCondition(pins int, examples []string) *api.Condition {
+	if pins == 0 {
+		return nil
+	}
+	return &api.Condition{Name: api.AlertStuck, Message: fmt.Sprintf(
+		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
+			"'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
+		pins, strings.Join(examples, ", "), relocate.AndMore(pins-len(examples)))}
+}
+
+// countStuck counts stuck pins and names the first ones. It reads only the pins that some peer has
+// trouble with, so its cost does not grow with the pinset.
+func (r *Repairer) countStuck(ctx context.Context) (pins int, examples []string, err error) {
+	failing, err := r.failingPins(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	for cids := range slices.Chunk(failing, relocate.BatchSize) {
+		batch := make([]api.Pin, 0, len(cids))
+		for _, id := range cids {
+			pin, exists, err := r.State.Get(id.Cid)
+			if err != nil {
+				return 0, nil, err
+			}
+			if exists && r.Relocator.Wall().Sub(pin.Timestamp) >= stuckAge {
+				batch = append(batch, pin)
+			}
+		}
+		for _, info := range r.Statuses.StatusOf(ctx, batch, api.StatusQuery{}) {
+			if !info.Stuck(r.Relocator.Wall()) {
+				continue
+			}
+			if pins++; len(examples) < relocate.MaxExamples {
+				examples = append(examples, info.Cid.String())
+			}
+		}
+	}
+	return pins, examples, ctx.Err()
+}
+
+// failingPins returns the pins that some reachable peer has failed to fetch, each once.
+func (r *Repairer) failingPins(ctx context.Context) ([]api.Cid, error) {
+	var failing []api.Cid
+	for _, member := range r.Peers.Members() {
+		for info, err := range r.Statuses.StatusesAt(ctx, member, api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, SignedOnce: true}) {
+			if err != nil {
+				break // a peer that does not answer has its own alert
+			}
+			if info.Status == api.StatusPinError || info.Reason != "" {
+				failing = append(failing, info.Cid)
+			}
+		}
+	}
+	slices.SortFunc(failing, func(a, b api.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+	return slices.Compact(failing), ctx.Err()
+}

@@ -1,0 +1,170 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+)
+
+const unprovenParallel = 8
+
+// unprovenSource adds a holder to pins with a replica that failed a storage proof. The suspect
+// holder keeps the pin until all others have proved theirs, because the failure may be spurious.
+// See docs/internals/decisions/storage-proofs.md.
+type unprovenSource struct {
+	*Repairer
+	poller    *relocate.Poller
+	nextRound time.Time
+}
+
+// Due returns the pins with an unproven replica whose grace period, the same as for a lost holder,
+// has ended. There are few such replicas at any time.
+func (d *unprovenSource) Due() *mover.Work {
+	if time.Now().Before(d.nextRound) {
+		return nil
+	}
+	var tasks []mover.Task
+	for _, doubt := range d.Peers.OwnDoubts() {
+		pin, wait, err := d.unprovenPin(doubt)
+		known := slices.ContainsFunc(tasks, func(t mover.Task) bool { return t.Pin.Cid.Equals(doubt.Cid.Cid) })
+		if err == nil && wait == 0 && pin.Cid.Defined() && !known {
+			tasks = append(tasks, mover.Task{Pin: pin, Live: d.trustedCopies(pin)})
+		}
+	}
+	if len(tasks) == 0 {
+		return nil
+	}
+	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true }, Move: d.move, AtOnce: unprovenParallel, Totals: &d.UnprovenTotals,
+		Tasks: func(context.Context) iter.Seq2[mover.Task, error] {
+			return func(yield func(mover.Task, error) bool) {
+				for _, task := range tasks {
+					if !yield(task, nil) {
+						return
+					}
+				}
+			}
+		},
+		Done: func(int) { d.nextRound = time.Now().Add(repairRetry) }}
+}
+
+// untilMaintenanceEnds is the delay of a repair that a maintenance blocks.
+const untilMaintenanceEnds = time.Duration(1<<63 - 1)
+
+// unprovenPin returns the pin of an unproven replica and the delay until its repair. The pin is
+// undefined if it is no longer allocated to that peer.
+func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, err error) {
+	pin, exists, err := r.State.Get(d.Cid.Cid)
+	switch {
+	case err != nil || !exists || pin.IsEverywhere() || !pin.AllocatedTo(d.Peer):
+		return api.Pin{}, 0, err
+	case !r.Peers.Rests(d.Peer).Until.IsZero():
+		return pin, untilMaintenanceEnds, nil
+	case r.trustedCopies(pin) < pin.ReplicationFactorMin:
+		return pin, 0, nil
+	case r.Peers.Paused():
+		return pin, untilMaintenanceEnds, nil
+	}
+	return pin, max(0, r.BelowMaxGrace-r.Relocator.Wall().Sub(d.Since)), nil
+}
+
+// trustedCopies counts the holders of a pin that are neither lost nor unproven.
+func (r *Repairer) trustedCopies(pin api.Pin) int {
+	lost, unproven := r.lostHolders(), r.Peers.Doubted(pin.Cid, pin.Allocations)
+	return len(slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
+		return slices.Contains(lost, id) || slices.Contains(unproven, id)
+	}))
+}
+
+// underChallenge reports whether any peer has reported a failed proof for a replica of the pin, or
+// the leader is still verifying such a report.
+func (r *Repairer) underChallenge(pin api.Pin) bool {
+	for _, reported := range r.Peers.Accused() {
+		if slices.ContainsFunc(reported, func(d api.Doubt) bool { return d.Cid.Equals(pin.Cid.Cid) && pin.AllocatedTo(d.Peer) }) {
+			return true
+		}
+	}
+	return r.Peers.Suspected(pin.Cid, pin.Allocations)
+}
+
+// move adds a holder to a pin or, if it has enough, releases the unproven ones.
+func (d *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
+	var current api.Pin
+	result, err := d.Pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
+		pin, exists, err := d.State.Get(task.Pin.Cid.Cid)
+		if current = pin; err != nil {
+			return nil, err
+		}
+		if !exists || pin.IsEverywhere() {
+			return nil, agreement.ErrNothingToDo
+		}
+		return d.Pins.Replace(ctx, pin, nil, false)
+	})
+	if !errors.Is(err, agreement.ErrNothingToDo) {
+		if err == nil {
+			spend(d.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
+		}
+		return err
+	}
+	return d.release(ctx, current)
+}
+
+// release removes the unproven holders of a pin once its maximum number of other holders have
+// complete copies and have proved them.
+func (d *unprovenSource) release(ctx context.Context, pin api.Pin) error {
+	unproven := d.Peers.Doubted(pin.Cid, pin.Allocations)
+	others := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(unproven, id) })
+	if len(unproven) == 0 || len(others) < pin.ReplicationFactorMax {
+		return agreement.ErrNothingToDo
+	}
+	info, err := d.poller.Status(ctx, pin, 0)
+	if err != nil {
+		return err
+	}
+	for _, id := range others {
+		if info.PeerMap[id.String()].Status != api.StatusPinned || !d.Proofs.Shows(ctx, pin, id) {
+			return agreement.ErrNothingToDo
+		}
+	}
+	if err = d.Relocator.Release(ctx, pin, unproven); errors.Is(err, relocate.ErrChanged) {
+		return agreement.ErrNothingToDo
+	}
+	return err
+}
+
+// UnprovenStatus counts the unproven replicas and describes what is done about the first few.
+func (r *Repairer) UnprovenStatus() (pins uint64, text []string) {
+	for _, doubt := range r.Peers.OwnDoubts() {
+		pin, wait, err := r.unprovenPin(doubt)
+		if err != nil || !pin.Cid.Defined() {
+			continue
+		}
+		if pins++; len(text) < relocate.MaxExamples {
+			text = append(text, fmt.Sprintf("%s has failed storage proofs for %s since %s; %s", r.Peers.Called(doubt.Peer), pin.Cid,
+				doubt.Since.UTC().Format(time.RFC3339), r.remedy(pin, wait)))
+		}
+	}
+	return pins, text
+}
+
+// remedy describes the next step for a pin with an unproven replica.
+func (r *Repairer) remedy(pin api.Pin, wait time.Duration) string {
+	switch {
+	case wait == untilMaintenanceEnds:
+		return "repair waits for maintenance to end"
+	case wait > 0:
+		return fmt.Sprintf("the pin still has its minimum replicas, and another copy will be made in %s", wait.Round(time.Second))
+	case r.trustedCopies(pin) < pin.ReplicationFactorMax:
+		return "another copy will be made as soon as a peer can take it"
+	}
+	return "another copy is being made"
+}

@@ -1,0 +1,95 @@
+package peers
+
+import (
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Doubt records, on the leader, the replicas that failed a storage proof (found) and all that it is
+// challenging again (asked). No other replica of those pins is removed meanwhile. A former leader
+// keeps reporting found, for the next leader to verify.
+func (c *Peers) Doubt(found, asked []api.Doubt) {
+	c.doubts.Store(&found)
+	c.suspects.Store(&asked)
+}
+
+// Suspected reports whether the leader is challenging again one of the given holders of a pin.
+func (c *Peers) Suspected(id api.Cid, holders []peer.ID) bool {
+	asked := c.suspects.Load()
+	return asked != nil && slices.ContainsFunc(*asked, func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) })
+}
+
+// Inherited returns the unproven replicas that former leaders still report, at most limit per peer.
+// They are unverified.
+func (c *Peers) Inherited(limit int) (out []api.Doubt) {
+	for _, view := range c.deps.Monitor.View() {
+		for _, doubt := range view.Report.Doubts[:min(limit, len(view.Report.Doubts))] {
+			if !slices.ContainsFunc(out, func(d api.Doubt) bool { return d.Cid.Equals(doubt.Cid.Cid) && d.Peer == doubt.Peer }) {
+				out = append(out, doubt)
+			}
+		}
+	}
+	return out
+}
+
+// OwnDoubts returns the unproven replicas last passed to Doubt.
+func (c *Peers) OwnDoubts() []api.Doubt {
+	if found := c.doubts.Load(); found != nil {
+		return *found
+	}
+	return nil
+}
+
+// Doubts returns the unproven replicas according to the current leader. Other peers' reports are ignored.
+func (c *Peers) Doubts() []api.Doubt {
+	leader, known := c.deps.Raft.Leader()
+	switch {
+	case !known:
+		return nil
+	case leader == c.deps.Self:
+		return c.OwnDoubts()
+	}
+	view, _ := c.View(leader)
+	return view.Report.Doubts
+}
+
+// Doubted returns those holders whose replica of a pin the leader considers unproven.
+func (c *Peers) Doubted(id api.Cid, holders []peer.ID) (out []peer.ID) {
+	for _, doubt := range c.Doubts() {
+		if doubt.Cid.Equals(id.Cid) && slices.Contains(holders, doubt.Peer) {
+			out = append(out, doubt.Peer)
+		}
+	}
+	return out
+}
+
+// Accused returns the failed storage proofs that peers report, by reporting peer. They are unverified.
+func (c *Peers) Accused() map[peer.ID][]api.Doubt {
+	out := map[peer.ID][]api.Doubt{}
+	for _, view := range c.deps.Monitor.View() {
+		for _, condition := range view.Report.Conditions {
+			if condition.Name != api.AlertUnproven {
+				continue
+			}
+			if doubt, err := api.ParseDoubt(condition.Subject); err == nil {
+				doubt.Since = condition.Since
+				out[view.Report.Peer] = append(out[view.Report.Peer], doubt)
+			}
+		}
+	}
+	return out
+}
+
+// Mark sets UnprovenSince on the unproven replicas in a pin's status.
+func Mark(info api.GlobalPinInfo, doubts []api.Doubt) {
+	for _, doubt := range doubts {
+		short, ok := info.PeerMap[doubt.Peer.String()]
+		if ok && doubt.Cid.Equals(info.Cid.Cid) {
+			short.UnprovenSince = &doubt.Since
+			info.PeerMap[doubt.Peer.String()] = short
+		}
+	}
+}
