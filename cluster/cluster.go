@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -140,9 +141,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.DefaultMin == 0 {
-		c.DefaultMin = 1
-	}
+	c.DefaultMin = cmp.Or(c.DefaultMin, 1)
 	if c.DefaultMax == 0 {
 		c.DefaultMax = max(2, c.DefaultMin)
 		if c.DefaultMin == api.Everywhere {
@@ -152,25 +151,18 @@ func (c Config) withDefaults() Config {
 	if c.SpreadBy == nil {
 		c.SpreadBy = []string{"zone", "rack", "host"}
 	}
-	setDefault(&c.Voters, 5)
-	setDefault(&c.SettleTime, 10*time.Second)
-	setDefault(&c.LostTime, 20*time.Second)
-	setDefault(&c.BelowMinGrace, 2*time.Second)
-	setDefault(&c.BelowMaxGrace, 10*time.Minute)
-	setDefault(&c.RepairRate, 1000)
-	setDefault(&c.Unpins.Percent, 25)
-	setDefault(&c.Unpins.Free, 100)
-	setDefault(&c.Unpins.Window, time.Hour)
-	setDefault(&c.LeaderWait, 10*time.Second)
-	setDefault(&c.PeerTimeout, 5*time.Second)
+	c.Voters = cmp.Or(c.Voters, 5)
+	c.SettleTime = cmp.Or(c.SettleTime, 10*time.Second)
+	c.LostTime = cmp.Or(c.LostTime, 20*time.Second)
+	c.BelowMinGrace = cmp.Or(c.BelowMinGrace, 2*time.Second)
+	c.BelowMaxGrace = cmp.Or(c.BelowMaxGrace, 10*time.Minute)
+	c.RepairRate = cmp.Or(c.RepairRate, 1000)
+	c.Unpins.Percent = cmp.Or(c.Unpins.Percent, 25)
+	c.Unpins.Free = cmp.Or(c.Unpins.Free, 100)
+	c.Unpins.Window = cmp.Or(c.Unpins.Window, time.Hour)
+	c.LeaderWait = cmp.Or(c.LeaderWait, 10*time.Second)
+	c.PeerTimeout = cmp.Or(c.PeerTimeout, 5*time.Second)
 	return c
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // Deps are the dependencies of a Cluster.
@@ -214,10 +206,7 @@ type Cluster struct {
 	agreement *agreement.Agreement
 	duties    *leading.Duties
 	leader    Leader
-	remote    Remote
-	logger    *slog.Logger
-
-	deps *Deps
+	deps      *Deps
 }
 
 // New returns the Cluster of one peer. It starts nothing.
@@ -236,56 +225,78 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Log
 		Membership
 	}{deps.Log, deps.Membership}
-	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
-	known := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses, Connected: deps.Connected,
-		Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
-	others, clock := peers.New(known), peers.NewClock(known)
+	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger,
+		LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
+	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
+		Connected: deps.Connected, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
+	others, clock := peers.New(peerDeps), peers.NewClock(peerDeps)
 
-	asks := asking.Config{Self: cfg.Self, Name: cfg.Name, PeerTimeout: cfg.PeerTimeout}
-	c := &Cluster{agreement: agreed, remote: deps.Remote, logger: deps.Logger, deps: &deps}
-	c.Pinset = asking.NewPinset(deps.State, agreed, deps.Node)
-	c.Local = asking.NewLocal(asks, deps.State, deps.Tracker, deps.Node)
-	c.Statuses = asking.NewStatuses(asks, asking.Deps{State: deps.State, Local: c.Local, Remote: deps.Remote, Agreement: agreed, Peers: others, Logger: deps.Logger})
-	c.Latest = asking.NewLatest(c.Pinset, c.Statuses)
-	c.Brought = handover.New(handover.Deps{Self: cfg.Self, Node: deps.Node, KeepsWanted: cfg.KeepsWanted, State: deps.State, Agreement: agreed, Here: c.Local, Statuses: c.Statuses})
-	c.Lineage = asking.NewLineage(asks, deps.State, deps.Node, deps.Remote, others)
-	c.Previews = asking.NewPreviews(deps.State, agreed, c.Lineage)
-	c.Prover = proving.New(proving.Deps{Self: cfg.Self, Key: deps.Key, State: deps.State, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote, Peers: others,
-		Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger})
-	c.Repos = asking.NewRepos(asks, deps.Node, deps.Remote, others, deps.Logger)
-	c.Collector = collecting.New(collecting.Deps{Self: cfg.Self, Name: cfg.Name, Node: deps.Node, Remote: deps.Remote, Monitor: deps.Peers, Peers: others, Logger: deps.Logger, Guard: deps.Guard})
-
-	c.Health = health.New(health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost, NoLevels: cfg.NoLevels, PeerTimeout: cfg.PeerTimeout},
-		health.Deps{State: deps.State, Log: raft, Monitor: deps.Peers, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote, Peers: others, Clock: clock,
-			Term: deps.Term, Collecting: c.Collecting, Backup: deps.Backup, Conditions: c.conditions(deps.Conditions), Unpins: func() []api.UnpinAccount { return c.leader.UnpinAccounts() }, Wall: deps.Wall})
-
-	decider := deciding.NewDecider(deciding.Config{DefaultMin: cfg.DefaultMin, DefaultMax: cfg.DefaultMax, SpreadBy: cfg.SpreadBy, Require: cfg.Require, Avoid: cfg.Avoid, BelowMaxGrace: cfg.BelowMaxGrace, Unpins: cfg.Unpins},
-		deciding.Deps{State: deps.State, Log: deps.Log, Monitor: deps.Peers, Statuses: c.Statuses, Agreement: agreed, Peers: others,
-			Wall: deps.Wall, Logger: deps.Logger})
-	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
-
-	seats := membership.NewSeats(membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version, Recovered: cfg.Recovered,
-		Voters: cfg.Voters, SettleTime: cfg.SettleTime, LostTime: cfg.LostTime, PeerTimeout: cfg.PeerTimeout},
-		membership.Deps{State: deps.State, Log: deps.Log, Raft: deps.Membership, Statuses: c.Statuses, Agreement: agreed, Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger})
-	c.Members = membership.NewMembers(seats, deps.Remote)
-
-	c.duties = leading.New(leading.Config{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, RepairRate: cfg.RepairRate, RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove,
-		Defaults: api.Policy{ReplicationFactorMin: cfg.DefaultMin, ReplicationFactorMax: cfg.DefaultMax, Require: cfg.Require, Avoid: cfg.Avoid, SpreadBy: cfg.SpreadBy}},
-		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider}, Agreement: agreed, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall,
-			Busy: decider.Busy, Logger: deps.Logger})
-	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, log: deps.Log}
+	c := &Cluster{agreement: agreed, deps: &deps}
+	c.buildLocal(cfg, others)
+	c.Health = health.New(
+		health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost,
+			NoLevels: cfg.NoLevels, PeerTimeout: cfg.PeerTimeout},
+		health.Deps{State: deps.State, Log: raft, Monitor: deps.Peers, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote,
+			Peers: others, Clock: clock, Term: deps.Term, Collecting: c.Collecting, Backup: deps.Backup, Wall: deps.Wall,
+			Conditions: c.conditions, Unpins: func() []api.UnpinAccount { return c.leader.UnpinAccounts() }})
+	c.buildLeader(cfg, others, clock)
 	return c, nil
 }
 
-// conditions returns a function that collects the alerts of the leader, the prover and parts.
-func (c *Cluster) conditions(parts func() []api.Condition) func() []api.Condition {
-	return func() []api.Condition {
-		found := slices.Concat(c.duties.Conditions(), c.leader.Decider.Conditions(), c.Prover.Conditions())
-		if parts != nil {
-			found = append(found, parts()...)
-		}
-		return found
+// buildLocal creates the parts that serve requests without forwarding them to the leader.
+func (c *Cluster) buildLocal(cfg Config, others *peers.Peers) {
+	deps := c.deps
+	query := asking.Config{Self: cfg.Self, Name: cfg.Name, PeerTimeout: cfg.PeerTimeout}
+	c.Pinset = asking.NewPinset(deps.State, c.agreement, deps.Node)
+	c.Local = asking.NewLocal(query, deps.State, deps.Tracker, deps.Node)
+	c.Statuses = asking.NewStatuses(query, asking.Deps{State: deps.State, Local: c.Local, Remote: deps.Remote,
+		Agreement: c.agreement, Peers: others, Logger: deps.Logger})
+	c.Latest = asking.NewLatest(c.Pinset, c.Statuses)
+	c.Brought = handover.New(handover.Deps{Self: cfg.Self, Node: deps.Node, KeepsWanted: cfg.KeepsWanted, State: deps.State,
+		Agreement: c.agreement, Here: c.Local, Statuses: c.Statuses})
+	c.Lineage = asking.NewLineage(query, deps.State, deps.Node, deps.Remote, others)
+	c.Previews = asking.NewPreviews(deps.State, c.agreement, c.Lineage)
+	c.Prover = proving.New(proving.Deps{Self: cfg.Self, Key: deps.Key, State: deps.State, Node: deps.Node, Tracker: deps.Tracker,
+		Remote: deps.Remote, Peers: others, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger})
+	c.Repos = asking.NewRepos(query, deps.Node, deps.Remote, others, deps.Logger)
+	c.Collector = collecting.New(collecting.Deps{Self: cfg.Self, Name: cfg.Name, Node: deps.Node, Remote: deps.Remote,
+		Monitor: deps.Peers, Peers: others, Logger: deps.Logger, Guard: deps.Guard})
+}
+
+// buildLeader creates the leader's parts and those that forward requests to them.
+func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Clock) {
+	deps := c.deps
+	decider := deciding.NewDecider(
+		deciding.Config{DefaultMin: cfg.DefaultMin, DefaultMax: cfg.DefaultMax, SpreadBy: cfg.SpreadBy, Require: cfg.Require,
+			Avoid: cfg.Avoid, BelowMaxGrace: cfg.BelowMaxGrace, Unpins: cfg.Unpins},
+		deciding.Deps{State: deps.State, Log: deps.Log, Monitor: deps.Peers, Statuses: c.Statuses, Agreement: c.agreement,
+			Peers: others, Wall: deps.Wall, Logger: deps.Logger})
+	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
+
+	seats := membership.NewSeats(
+		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version,
+			Recovered: cfg.Recovered, Voters: cfg.Voters, SettleTime: cfg.SettleTime, LostTime: cfg.LostTime, PeerTimeout: cfg.PeerTimeout},
+		membership.Deps{State: deps.State, Log: deps.Log, Raft: deps.Membership, Statuses: c.Statuses, Agreement: c.agreement,
+			Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger})
+	c.Members = membership.NewMembers(seats, deps.Remote)
+
+	defaults := api.Policy{ReplicationFactorMin: cfg.DefaultMin, ReplicationFactorMax: cfg.DefaultMax,
+		Require: cfg.Require, Avoid: cfg.Avoid, SpreadBy: cfg.SpreadBy}
+	c.duties = leading.New(
+		leading.Config{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, RepairRate: cfg.RepairRate,
+			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults},
+		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
+			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger})
+	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, log: deps.Log}
+}
+
+// conditions returns the alerts of the leader, the prover and Deps.Conditions.
+func (c *Cluster) conditions() []api.Condition {
+	found := slices.Concat(c.duties.Conditions(), c.leader.Decider.Conditions(), c.Prover.Conditions())
+	if c.deps.Conditions != nil {
+		found = append(found, c.deps.Conditions()...)
 	}
+	return found
 }
 
 // announceInterval is how often a peer checks that its member record has its name and addresses.
@@ -300,7 +311,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	loops.Go(func() {
 		backoff.Every(ctx, announceInterval, func() {
 			if err := c.Announce(ctx); err != nil {
-				c.logger.Debug("cannot announce this peer's addresses; will retry", "err", err)
+				c.deps.Logger.Debug("cannot announce this peer's addresses; will retry", "err", err)
 			}
 		})
 	})
@@ -324,7 +335,7 @@ func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 // Errors: not_found; conflict, if the cluster cannot do without the peer; unsupported, while the
 // cluster has peers of an earlier version.
 func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
-	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.remote.Drain)
+	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.deps.Remote.Drain)
 	if err == nil && req.Begin && c.deps.DrainWarnings != nil {
 		drain.Warnings = c.deps.DrainWarnings(ctx, req.Peer)
 	}
@@ -334,28 +345,31 @@ func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 // Repair returns the leader's progress with every kind of replica movement. Errors: no_leader;
 // unsupported, if the leader is of an earlier version.
 func (c *Cluster) Repair(ctx context.Context) (api.Repair, error) {
-	return agreement.Ask(ctx, c.agreement, struct{}{}, func(ctx context.Context, _ struct{}) (api.Repair, error) { return c.leader.Repair(ctx) },
-		func(ctx context.Context, to peer.ID, _ struct{}) (api.Repair, error) { return c.remote.Repair(ctx, to) })
+	return agreement.Ask(ctx, c.agreement, struct{}{},
+		func(ctx context.Context, _ struct{}) (api.Repair, error) { return c.leader.Repair(ctx) },
+		func(ctx context.Context, to peer.ID, _ struct{}) (api.Repair, error) {
+			return c.deps.Remote.Repair(ctx, to)
+		})
 }
 
 // Maintain lists the maintenance windows, after starting or ending one if req says so. Errors:
 // invalid; not_found; unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Maintain, c.remote.Maintain)
+	return agreement.Ask(ctx, c.agreement, req, c.leader.Maintain, c.deps.Remote.Maintain)
 }
 
 // Rebalance returns the usage of the peers, after planning, starting or cancelling a rebalance if
 // req says so. Errors: invalid; unavailable, until all peers have reported their usage;
 // unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Rebalance, c.remote.Rebalance)
+	return agreement.Ask(ctx, c.agreement, req, c.leader.Rebalance, c.deps.Remote.Rebalance)
 }
 
 // Policy returns the progress of applying the leader's defaults to existing pins, after previewing,
 // starting or cancelling that if req says so. Errors: invalid; not_enough_peers; unsupported, while
 // the cluster has peers of an earlier version.
 func (c *Cluster) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Policy, c.remote.Policy)
+	return agreement.Ask(ctx, c.agreement, req, c.leader.Policy, c.deps.Remote.Policy)
 }
 
 // Drains returns this peer's drain statistics.

@@ -62,7 +62,8 @@ func (c *Collector) Collecting() time.Duration { return c.active.duration() }
 // otherCollector returns another peer whose running GC delays a scheduled one, or "".
 func otherCollector(views []api.PeerView, self peer.ID) peer.ID {
 	for _, v := range views {
-		if v.Report.Peer != self && v.Report.Collecting > 0 && v.Report.Collecting < maxTurn && (v.State == api.PeerUp || v.State == api.PeerSuspect) {
+		if v.Report.Peer != self && v.Report.Collecting > 0 && v.Report.Collecting < maxTurn &&
+			(v.State == api.PeerUp || v.State == api.PeerSuspect) {
 			return v.Report.Peer
 		}
 	}

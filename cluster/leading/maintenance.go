@@ -93,7 +93,8 @@ func (c *Duties) maintenanceConditions() []api.Condition {
 	var out []api.Condition
 	for _, m := range all {
 		if m.Note != "" {
-			out = append(out, api.Condition{Name: api.AlertMaintenance, Subject: m.Peer.String(), Message: fmt.Sprintf("maintenance of %s until %s: %s", c.deps.Peers.Called(m.Peer), m.Until.Format(time.RFC3339), m.Note)})
+			out = append(out, api.Condition{Name: api.AlertMaintenance, Subject: m.Peer.String(),
+				Message: fmt.Sprintf("maintenance of %s until %s: %s", c.deps.Peers.Called(m.Peer), m.Until.Format(time.RFC3339), m.Note)})
 		}
 	}
 	return out

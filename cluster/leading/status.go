@@ -57,17 +57,26 @@ type MoveStats struct {
 
 // Moves returns the current move statistics.
 func (c *Duties) Moves() MoveStats {
-	out := MoveStats{Resting: len(c.deps.Peers.Resting()), Rebalancing: c.deps.State.Rebalance().Running(), Adopting: c.deps.State.Policy().Running(),
-		Moves: map[api.RepairReason]mover.Picture{}}
+	out := MoveStats{
+		Resting:     len(c.deps.Peers.Resting()),
+		Rebalancing: c.deps.State.Rebalance().Running(),
+		Adopting:    c.deps.State.Policy().Running(),
+		Moves: map[api.RepairReason]mover.Picture{
+			api.RepairLost:    c.repair.LostTotals.Picture(),
+			api.RepairShort:   c.repair.ShortTotals.Picture(),
+			api.RepairDoubt:   c.repair.UnprovenTotals.Picture(),
+			api.RepairSpare:   c.repair.ExcessTotals.Picture(),
+			api.RepairDrain:   c.drain.Totals.Picture(),
+			api.RepairWishes:  c.policy.ConstraintTotals.Picture(),
+			api.RepairPolicy:  c.policy.DefaultsTotals.Picture(),
+			api.RepairBalance: c.rebalance.Totals.Picture(),
+		},
+	}
 	if c.deps.Peers.Paused() {
 		out.Resting = len(c.deps.Peers.Members())
 	}
 	if _, bytes, _ := c.rebalance.Progress.Get(); bytes != nil {
 		out.ToBalance = *bytes
-	}
-	for reason, totals := range map[api.RepairReason]*mover.Totals{api.RepairLost: &c.repair.LostTotals, api.RepairShort: &c.repair.ShortTotals, api.RepairDoubt: &c.repair.UnprovenTotals, api.RepairDrain: &c.drain.Totals,
-		api.RepairWishes: &c.policy.ConstraintTotals, api.RepairPolicy: &c.policy.DefaultsTotals, api.RepairBalance: &c.rebalance.Totals, api.RepairSpare: &c.repair.ExcessTotals} {
-		out.Moves[reason] = totals.Picture()
 	}
 	return out
 }
@@ -77,7 +86,8 @@ func (c *Duties) Repair() (api.Repair, error) {
 	if err := c.deps.Agreement.Leads(); err != nil {
 		return api.Repair{}, err
 	}
-	out := api.Repair{Leader: c.deps.Peers.Self(), LeaderName: c.deps.Peers.NameOf(c.deps.Peers.Self()), PinsPerSecond: uint64(c.cfg.RepairRate), BytesPerSecond: c.cfg.RepairBytes}
+	out := api.Repair{Leader: c.deps.Peers.Self(), LeaderName: c.deps.Peers.NameOf(c.deps.Peers.Self()),
+		PinsPerSecond: uint64(c.cfg.RepairRate), BytesPerSecond: c.cfg.RepairBytes}
 	for _, view := range c.deps.Monitor.View() {
 		if !view.State.Lost() {
 			out.QueuedPins += view.Report.PinQueue
@@ -111,7 +121,9 @@ func (c *Duties) Repair() (api.Repair, error) {
 	}
 	if rest := c.deps.Peers.AllRest(); !rest.Until.IsZero() {
 		for i := range out.Sources {
-			out.Sources[i].Blocked = append(out.Sources[i].Blocked, fmt.Sprintf("the cluster is in maintenance until %s: only pins with fewer live copies than their minimum are repaired", rest.Until.Format(time.RFC3339)))
+			out.Sources[i].Blocked = append(out.Sources[i].Blocked, fmt.Sprintf(
+				"the cluster is in maintenance until %s: only pins with fewer live copies than their minimum are repaired",
+				rest.Until.Format(time.RFC3339)))
 		}
 	}
 	return out, nil
@@ -120,7 +132,8 @@ func (c *Duties) Repair() (api.Repair, error) {
 // sourceOf describes one kind of movement. left is the number of pins to go, or nil if unknown.
 func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size float64, blocked []string) api.RepairSource {
 	now := totals.Picture()
-	out := api.RepairSource{Reason: reason, PinsLeft: left, UnderWay: now.UnderWay, PinsMoved: now.Moved, BytesMoved: now.Bytes, Failed: now.Failed,
+	out := api.RepairSource{Reason: reason, PinsLeft: left, UnderWay: now.UnderWay,
+		PinsMoved: now.Moved, BytesMoved: now.Bytes, Failed: now.Failed,
 		PinsPerSecond: now.PinsPerSecond, BytesPerSecond: now.BytesPerSecond, Blocked: blocked}
 	if left == nil {
 		return out

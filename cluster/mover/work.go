@@ -50,7 +50,8 @@ func (t Task) belowMinimum() bool { return t.Live < t.Pin.ReplicationFactorMin }
 
 // FewestFirst returns tasks for the pins that live reports as due, fewest live copies first. It
 // reads the list once per distinct count, which is slower than sorting but needs no memory.
-func FewestFirst(list func(context.Context) iter.Seq2[api.Pin, error], live func(api.Pin) (copies int, due bool)) func(context.Context) iter.Seq2[Task, error] {
+func FewestFirst(list func(context.Context) iter.Seq2[api.Pin, error],
+	live func(api.Pin) (copies int, due bool)) func(context.Context) iter.Seq2[Task, error] {
 	return func(ctx context.Context) iter.Seq2[Task, error] {
 		return func(yield func(Task, error) bool) {
 			for fewest := 0; fewest >= 0; {

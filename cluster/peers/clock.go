@@ -115,7 +115,8 @@ func (c *Clock) Conditions() []api.Condition {
 	case len(others) == 0 && jump.Abs() > clockTolerance && c.deps.Raft.IsLeader():
 		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
 			"this peer's clock has jumped: it is %s the time expected from its uptime, and there is no other peer to compare with. "+
-				"If the clock is now correct, or the machine was suspended, restart the peer; otherwise synchronize it with NTP", describeOffset(jump))})
+				"If the clock is now correct, or the machine was suspended, restart the peer; otherwise synchronize it with NTP",
+			describeOffset(jump))})
 	}
 	return found
 }

@@ -90,10 +90,12 @@ func (c *Peers) Drained() []peer.ID {
 // Reachable returns an error if a member is down or a call to it timed out recently.
 func (c *Peers) Reachable(member peer.ID) error {
 	if view, ok := c.View(member); ok && view.State == api.PeerDown {
-		return api.Errorf(api.CodeUnavailable, "the peer has been down since %s: %s", view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
+		return api.Errorf(api.CodeUnavailable, "the peer has been down since %s: %s",
+			view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
 	}
 	if since, timedOut := c.timeouts.get(member); timedOut {
-		return api.Errorf(api.CodeUnavailable, "the peer timed out at %s and is not called again for %s", since.UTC().Format(time.RFC3339), timeoutCooldown)
+		return api.Errorf(api.CodeUnavailable, "the peer timed out at %s and is not called again for %s",
+			since.UTC().Format(time.RFC3339), timeoutCooldown)
 	}
 	return nil
 }
@@ -141,4 +143,9 @@ func (c *Peers) Addresses() []multiaddr.Multiaddr {
 func (c *Peers) Announced() []multiaddr.Multiaddr {
 	all := c.Addresses()
 	return all[:min(len(all), api.MaxMemberAddresses)]
+}
+
+// Votes reports whether this peer is a voter, and so may become the leader.
+func (c *Peers) Votes() bool {
+	return slices.ContainsFunc(c.deps.Raft.Members(), func(m api.RaftMember) bool { return m.ID == c.deps.Self && m.Voter })
 }

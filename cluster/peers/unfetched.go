@@ -2,7 +2,6 @@ package peers
 
 import (
 	"maps"
-	"slices"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -54,9 +53,4 @@ func (c *Peers) MayHave(id peer.ID, pin api.Pin) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return pin.AllocatedTo(id) && !u.sets[id].has(pin)
-}
-
-// Votes reports whether this peer is a voter, and so may become the leader.
-func (c *Peers) Votes() bool {
-	return slices.ContainsFunc(c.deps.Raft.Members(), func(m api.RaftMember) bool { return m.ID == c.deps.Self && m.Voter })
 }

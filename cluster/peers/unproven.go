@@ -19,7 +19,8 @@ func (c *Peers) Doubt(found, asked []api.Doubt) {
 // Suspected reports whether the leader is challenging again one of the given holders of a pin.
 func (c *Peers) Suspected(id api.Cid, holders []peer.ID) bool {
 	asked := c.suspects.Load()
-	return asked != nil && slices.ContainsFunc(*asked, func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) })
+	return asked != nil && slices.ContainsFunc(*asked,
+		func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) })
 }
 
 // Inherited returns the unproven replicas that former leaders still report, at most limit per peer.

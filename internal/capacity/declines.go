@@ -59,7 +59,8 @@ type Declines struct {
 
 // New returns a Declines. It sends nothing before Run.
 func New(deps Deps, logger *slog.Logger) *Declines {
-	return &Declines{deps: deps, queue: make(chan api.PinInfo, 64), logger: logger, space: spaceManager{deps: deps, needs: map[cid.Cid]need{}}}
+	return &Declines{deps: deps, queue: make(chan api.PinInfo, 64), logger: logger,
+		space: spaceManager{deps: deps, needs: map[cid.Cid]need{}}}
 }
 
 // cannotHold reports whether a pin failed because of its size.
@@ -159,7 +160,8 @@ func (d *Declines) resend(ctx context.Context, idle []api.PinInfo) {
 func (d *Declines) declineAbandoned(ctx context.Context, info api.PinInfo) error {
 	err := d.decline(ctx, info)
 	if noPeerFits(err) && info.ErrorCode == api.CodeNoSpace {
-		if _, failed := d.deps.GiveUp(info.Cid.Cid, fmt.Sprintf("no peer has enough free space for the pin: %v%s", err, retryNote)); failed != nil {
+		reason := fmt.Sprintf("no peer has enough free space for the pin: %v%s", err, retryNote)
+		if _, failed := d.deps.GiveUp(info.Cid.Cid, reason); failed != nil {
 			d.logger.Warn("cannot record why a pin was abandoned", "cid", info.Cid, "err", failed)
 		}
 	}

@@ -192,7 +192,8 @@ func (c *Checker) Compare(ctx context.Context) error {
 	}
 	switch found.outcome {
 	case diverged:
-		c.deps.Logger.Error("this peer's pinset differs from that of a majority of the voters; the peer stops serving, saves its pinset and resyncs",
+		c.deps.Logger.Error("this peer's pinset differs from that of a majority of the voters; the peer stops serving, "+
+			"saves its pinset and resyncs",
 			"index", own[0].First, "majority", names(found.differing))
 		return c.deps.Rescue.requestResync()
 	case disputed:
@@ -206,7 +207,8 @@ func (c *Checker) Compare(ctx context.Context) error {
 
 const disputeMessage = "this peer's pinset differs from that of %s, and no majority of the voters agrees on either. Nothing is replaced, " +
 	"and this peer neither unpins nor collects garbage. Start or upgrade the other voters. If there are none, save each pinset with " +
-	"'cluster-service state export', remove one side with 'cluster-ctl peers rm', let it join again, and add its pins with 'cluster-service state import'"
+	"'cluster-service state export', remove one side with 'cluster-ctl peers rm', let it join again, " +
+	"and add its pins with 'cluster-service state import'"
 
 // isAhead reports whether the pinset contains a log index that the cluster's log has not reached.
 // Such a pinset skips the entries up to that index, and has no digest to compare until then.
@@ -241,7 +243,8 @@ func (c *Checker) voters() voterSet {
 	for _, view := range c.deps.Views() {
 		r := view.Report
 		absent := view.State == api.PeerDown || view.State == api.PeerUnknown || r.Stopping
-		if voters[r.Peer] && r.Peer != c.deps.Self && !absent && r.Replica != nil && r.Replica.Format == c.deps.Format && len(r.Replica.Digests) > 0 {
+		if voters[r.Peer] && r.Peer != c.deps.Self && !absent && r.Replica != nil &&
+			r.Replica.Format == c.deps.Format && len(r.Replica.Digests) > 0 {
 			e.others = append(e.others, voter{id: r.Peer, name: r.Name, digests: r.Replica.Digests})
 		}
 	}
@@ -272,7 +275,8 @@ func (c *Checker) MayDelete(ctx context.Context) error {
 		return api.Errorf(api.CodeUnavailable, "%w", err)
 	}
 	if len(c.Conditions()) > 0 || c.deps.Rescue.Pending() {
-		return api.Errorf(api.CodeUnavailable, "this peer's pinset differs from another peer's, so it deletes nothing; see 'cluster-ctl health alerts'")
+		return api.Errorf(api.CodeUnavailable, "this peer's pinset differs from another peer's, so it deletes nothing; "+
+			"see 'cluster-ctl health alerts'")
 	}
 	return nil
 }

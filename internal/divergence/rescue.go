@@ -232,7 +232,8 @@ func (r *Rescue) Finish(ctx context.Context) error {
 	if err := r.saveMissing(ctx, m.Saved); ctx.Err() != nil {
 		return ctx.Err()
 	} else if err != nil {
-		r.logger.Warn("cannot list the pins that only the diverged pinset had; the complete file remains", "file", r.path(m.Saved), "err", err)
+		r.logger.Warn("cannot list the pins that only the diverged pinset had; the complete file remains",
+			"file", r.path(m.Saved), "err", err)
 	}
 	if err := errors.Join(r.fs.Remove(r.fs.PathJoin(r.dir, markerFile)), atomicfile.SyncDir(r.fs, r.dir)); err != nil {
 		return fmt.Errorf("record that this peer's pinset was replaced: %w", err)
@@ -273,7 +274,8 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 		return nil
 	}
 	if err == nil {
-		r.logger.Error("the diverged pinset had pins that the cluster lacks; restore them with 'cluster-service state import'", "pins", missing, "file", r.path(missingName(saved)))
+		r.logger.Error("the diverged pinset had pins that the cluster lacks; restore them with 'cluster-service state import'",
+			"pins", missing, "file", r.path(missingName(saved)))
 	}
 	return err
 }
@@ -290,7 +292,8 @@ func (r *Rescue) Conditions() []api.Condition {
 }
 
 func (r *Rescue) describe(name string, replacing bool) string {
-	text := "this peer's pinset diverged from the cluster's, for example because a peer was started from an old copy of its data directory. It was saved to " + r.path(name)
+	text := "this peer's pinset diverged from the cluster's, " +
+		"for example because a peer was started from an old copy of its data directory. It was saved to " + r.path(name)
 	if replacing {
 		return text + " and is being replaced; until then the peer serves no requests. It needs a leader among the other voters. " +
 			"Afterwards 'cluster-service state import' of that file restores the pins that the cluster lacks"
@@ -298,8 +301,10 @@ func (r *Rescue) describe(name string, replacing bool) string {
 	text += " and was replaced. "
 	missing := r.path(missingName(name))
 	if _, err := r.fs.Stat(missing); err != nil {
-		return text + "To restore pins or their options from it, run 'cluster-service state import " + r.path(name) + "' on this peer. Remove the file to end this alert"
+		return text + "To restore pins or their options from it, run 'cluster-service state import " + r.path(name) +
+			"' on this peer. Remove the file to end this alert"
 	}
-	return text + "The cluster lacks some of its pins, and this peer keeps the content that it had of them: run 'cluster-service state import " + missing +
+	return text + "The cluster lacks some of its pins, and this peer keeps the content that it had of them: " +
+		"run 'cluster-service state import " + missing +
 		"' on this peer to restore them (this also restores pins that were removed in the meantime). Then remove both files to end this alert"
 }

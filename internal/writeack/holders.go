@@ -32,7 +32,8 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 		status := holder.Trusted()
 		if status == api.StatusClusterError || status == api.StatusPinError {
 			delete(w.stored, name)
-			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), cmp.Or(holder.Error, "failed a storage proof")))
+			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name),
+				cmp.Or(holder.Error, "failed a storage proof")))
 		}
 		switch {
 		case status.Match(api.StatusUnpinned | api.StatusUnpinning | api.StatusUnpinQueued):

@@ -33,7 +33,8 @@ type Allocator interface {
 // Spares returns peers that can take a pin, other than its working and its failed holders: enough
 // to reach Wanted, if there are that many. The replication factors of options must be resolved.
 // stillUp are the failed peers that the leader considers up.
-func Spares(ctx context.Context, allocator Allocator, options api.PinOptions, working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
+func Spares(ctx context.Context, allocator Allocator, options api.PinOptions,
+	working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
 	missing := Wanted(options) - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0

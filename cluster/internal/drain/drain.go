@@ -22,8 +22,6 @@ import (
 
 // Pins is a subset of leading.Pins.
 type Pins interface {
-	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
-	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 }
 
@@ -65,7 +63,8 @@ func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 		return api.Drain{}, api.Errorf(api.CodeInvalid, "cannot start and cancel a drain in one request")
 	case req.Begin && !now:
 		if quorumErr != nil {
-			return api.Drain{}, api.Errorf(api.CodeConflict, "cannot drain %s because it could not be removed afterwards: %w", req.Peer, quorumErr)
+			return api.Drain{}, api.Errorf(api.CodeConflict,
+				"cannot drain %s because it could not be removed afterwards: %w", req.Peer, quorumErr)
 		}
 		if err := d.checkPlacement(ctx, req.Peer); err != nil {
 			return api.Drain{}, err
@@ -122,7 +121,8 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		}
 	}
 	if len(usable) == 0 {
-		return api.Errorf(api.CodeConflict, "no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
+		return api.Errorf(api.CodeConflict,
+			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
 	var examples []string
 	unplaceable := 0
@@ -149,8 +149,8 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 	if unplaceable == 0 {
 		return nil
 	}
-	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, because only %d other peers can take them: "+
-		"%s%s. Add peers, or pin these again with a lower --replication-min",
+	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, "+
+		"because only %d other peers can take them: %s%s. Add peers, or pin these again with a lower --replication-min",
 		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
 }
 

@@ -53,7 +53,7 @@ func (d *source) Due() *mover.Work {
 		Move: d.move, AtOnce: maxParallel, Totals: &d.Totals}
 	if len(holding) > 0 {
 		work.Tasks = mover.FewestFirst(d.Relocator.PinsOf(holding), func(pin api.Pin) (int, bool) {
-			return len(pin.Allocations), slices.ContainsFunc(holding, func(id peer.ID) bool { return !pin.IsEverywhere() && pin.AllocatedTo(id) })
+			return len(pin.Allocations), !pin.IsEverywhere() && slices.ContainsFunc(holding, pin.AllocatedTo)
 		})
 		work.Done = func(failed int) { d.finishRound(holding, failed, 0) }
 		return work
@@ -116,7 +116,8 @@ func (d *source) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 			}
 			for batch := range slices.Chunk(page, relocate.BatchSize) {
 				for i, info := range d.Statuses.StatusOf(ctx, batch, api.StatusQuery{}) {
-					if verdict, _ := d.compare(batch[i], info); verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: len(info.PeerMap)}, nil) {
+					verdict, _ := d.compare(batch[i], info)
+					if verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: len(info.PeerMap)}, nil) {
 						return
 					}
 				}
@@ -204,24 +205,8 @@ func (d *source) holding(pin api.Pin) []peer.ID {
 // addHolders adds replacements for the draining holders, as far as peers are available, and returns
 // the updated pin. It returns agreement.ErrNothingToDo if no draining peer holds the pin.
 func (d *source) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, error) {
-	var current api.Pin
-	result, err := d.Pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {
-		var exists bool
-		var err error
-		current, exists, err = d.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if !exists || current.IsEverywhere() {
-			return nil, agreement.ErrNothingToDo
-		}
-		return d.Pins.Replace(ctx, current, nil, false)
-	})
-	switch {
-	case err == nil:
-		spend(d.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
-		current = result.Pin
-	case !errors.Is(err, agreement.ErrNothingToDo):
+	current, err := d.Relocator.Reallocate(ctx, pin.Cid, nil, spend)
+	if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
 		return api.Pin{}, err
 	}
 	if !slices.ContainsFunc(d.ids, current.AllocatedTo) {
@@ -233,11 +218,7 @@ func (d *source) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)
 // release removes the draining peers from a pin that the other holders have. It returns
 // relocate.ErrChanged if the pin has a newer revision.
 func (d *source) release(ctx context.Context, pin api.Pin) error {
-	_, err := d.Pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
-		current, _, err := d.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	_, err := d.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		if current.Revision != pin.Revision {
 			return nil, relocate.ErrChanged
 		}

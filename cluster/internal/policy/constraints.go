@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -33,31 +32,32 @@ type constraintSource struct {
 
 // Due returns the pins whose placement can be improved. No event signals that, so it scans the
 // pinset and then pauses for at least ten times as long as the scan took.
-func (m *constraintSource) Due() *mover.Work {
+func (s *constraintSource) Due() *mover.Work {
 	start := time.Now()
-	if m.State.Version() < constraintsVersion || start.Before(m.nextRound) || m.Peers.Paused() {
+	if s.State.Version() < constraintsVersion || start.Before(s.nextRound) || s.Peers.Paused() {
 		return nil
 	}
-	if _, undecided := m.Pins.Look(nil); undecided { // some peers have not reported their tags yet
+	if _, undecided := s.Pins.Look(nil); undecided { // some peers have not reported their tags yet
 		return nil
 	}
 	unmet := &violations{}
-	return &mover.Work{Why: "placement constraints", Stands: func() bool { return !m.Peers.Paused() }, Move: m.move, AtOnce: maxParallel, Totals: &m.ConstraintTotals,
-		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return m.tasks(ctx, unmet) },
+	return &mover.Work{Why: "placement constraints", Stands: func() bool { return !s.Peers.Paused() },
+		Move: s.move, AtOnce: maxParallel, Totals: &s.ConstraintTotals,
+		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return s.tasks(ctx, unmet) },
 		Done: func(int) {
-			m.violations.Store(unmet)
-			m.nextRound = time.Now().Add(max(constraintsInterval, 10*time.Since(start)))
+			s.violations.Store(unmet)
+			s.nextRound = time.Now().Add(max(constraintsInterval, 10*time.Since(start)))
 		}}
 }
 
-func (m *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Seq2[mover.Task, error] {
+func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
-		for page, err := range m.Relocator.Pages(ctx, api.PinFilter{}) {
+		for page, err := range s.Relocator.SlowPages(ctx, api.PinFilter{}) {
 			if err != nil {
 				yield(mover.Task{}, err)
 				return
 			}
-			consider, resting := m.Pins.Consider(), m.Peers.Resting()
+			consider, resting := s.Pins.Consider(), s.Peers.Resting()
 			for _, pin := range page {
 				if !pin.Places() || pin.IsEverywhere() {
 					continue
@@ -68,7 +68,7 @@ func (m *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 				}
 				if len(decision.Unmet) > 0 {
 					if unmet.pins++; unmet.pins == 1 {
-						unmet.first = fmt.Sprintf("%s on %s", pin.Cid, m.Peers.Called(decision.Unmet[0]))
+						unmet.first = fmt.Sprintf("%s on %s", pin.Cid, s.Peers.Called(decision.Unmet[0]))
 					}
 				}
 				if slices.ContainsFunc(decision.Misplaced, func(id peer.ID) bool { return resting[id] }) {
@@ -78,43 +78,24 @@ func (m *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 					return
 				}
 			}
-			if len(page) == relocate.PageSize {
-				backoff.Sleep(ctx, relocate.PagePause)
-			}
 		}
 	}
 }
 
 // move hands a pin over to peers that satisfy its constraints.
-func (m *constraintSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
-	return m.Relocator.HandOver(ctx, m.poller, func() (api.Pin, []peer.ID, error) { return m.addHolders(ctx, task.Pin, spend) },
-		func(info api.GlobalPinInfo) { m.Relocator.Account(nil, info, spend) })
+func (s *constraintSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
+	return s.Relocator.HandOver(ctx, s.poller, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin, spend) },
+		func(info api.GlobalPinInfo) { s.Relocator.Account(nil, info, spend) })
 }
 
 // addHolders adds holders that satisfy the constraints. It returns the pin and the holders to release.
-func (m *constraintSource) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
-	var current api.Pin
-	result, err := m.Pins.Decide(ctx, pin.Cid, func(ctx context.Context) (agreement.Command, error) {
-		var exists bool
-		var err error
-		current, exists, err = m.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if !exists || current.IsEverywhere() || !current.Places() {
-			current = api.Pin{}
-			return nil, agreement.ErrNothingToDo
-		}
-		return m.Pins.Replace(ctx, current, nil, false)
-	})
-	switch {
-	case err == nil:
-		spend(m.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
-		current = result.Pin
-	case !errors.Is(err, agreement.ErrNothingToDo) || !current.Cid.Defined():
+func (s *constraintSource) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
+	unconstrained := func(pin api.Pin) bool { return !pin.Cid.Defined() || pin.IsEverywhere() || !pin.Places() }
+	current, err := s.Relocator.Reallocate(ctx, pin.Cid, unconstrained, spend)
+	if err != nil && (!errors.Is(err, agreement.ErrNothingToDo) || unconstrained(current)) {
 		return api.Pin{}, nil, err
 	}
-	decision, err := m.Pins.Consider()(current)
+	decision, err := s.Pins.Consider()(current)
 	return current, decision.Misplaced, err
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const maxParallel = 64
@@ -33,41 +32,41 @@ type defaultsSource struct {
 }
 
 // Due returns the pins that do not follow the policy yet.
-func (a *defaultsSource) Due() *mover.Work {
-	order := a.State.Policy()
-	if !order.Since.Equal(a.orderSince) {
-		a.orderSince, a.nextRound, a.retryDelay = order.Since, time.Time{}, relocate.RoundPause
+func (s *defaultsSource) Due() *mover.Work {
+	order := s.State.Policy()
+	if !order.Since.Equal(s.orderSince) {
+		s.orderSince, s.nextRound, s.retryDelay = order.Since, time.Time{}, relocate.RoundPause
 	}
-	if !order.Running() || time.Now().Before(a.nextRound) || a.Peers.Paused() {
+	if !order.Running() || time.Now().Before(s.nextRound) || s.Peers.Paused() {
 		return nil
 	}
-	if _, undecided := a.Pins.Look(nil); undecided {
+	if _, undecided := s.Pins.Look(nil); undecided {
 		return nil
 	}
 	round := &round{}
-	a.rounds.begin(round)
-	return &mover.Work{Why: "new defaults", AtOnce: maxParallel, Totals: &a.DefaultsTotals,
+	s.rounds.begin(round)
+	return &mover.Work{Why: "new defaults", AtOnce: maxParallel, Totals: &s.DefaultsTotals,
 		Stands: func() bool {
-			now := a.State.Policy()
-			return now.Running() && now.Since.Equal(order.Since) && !a.Peers.Paused()
+			now := s.State.Policy()
+			return now.Running() && now.Since.Equal(order.Since) && !s.Peers.Paused()
 		},
-		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return a.tasks(ctx, order, round) },
+		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return s.tasks(ctx, order, round) },
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
-			err := a.move(ctx, order, task.Pin, spend)
+			err := s.move(ctx, order, task.Pin, spend)
 			round.noteError(task.Pin, err)
 			return err
 		},
-		Done: func(failed int) { a.finishRound(order, round, failed) }}
+		Done: func(failed int) { s.finishRound(order, round, failed) }}
 }
 
-func (a *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round *round) iter.Seq2[mover.Task, error] {
+func (s *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round *round) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
-		for page, err := range a.Relocator.Pages(ctx, api.PinFilter{}) {
+		for page, err := range s.Relocator.SlowPages(ctx, api.PinFilter{}) {
 			if err != nil {
 				yield(mover.Task{}, err)
 				return
 			}
-			consider, resting := a.Pins.Consider(), a.Peers.Resting()
+			consider, resting := s.Pins.Consider(), s.Peers.Resting()
 			for _, pin := range page {
 				due, waits := needsChange(order, consider, resting, pin)
 				round.count(due, waits)
@@ -75,15 +74,13 @@ func (a *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round
 					return
 				}
 			}
-			if len(page) == relocate.PageSize {
-				backoff.Sleep(ctx, relocate.PagePause)
-			}
 		}
 	}
 }
 
 // needsChange reports whether a pin must change now (due) or after a holder's maintenance (waits).
-func needsChange(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
+func needsChange(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error),
+	resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
 	if _, changes := order.Adapt(pin); changes {
 		return true, false
 	}
@@ -106,30 +103,30 @@ func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, e
 }
 
 // finishRound schedules the next round, or ends the order if all pins follow the policy.
-func (a *defaultsSource) finishRound(order api.PolicyOrder, round *round, failed int) {
+func (s *defaultsSource) finishRound(order api.PolicyOrder, round *round, failed int) {
 	due, waits := round.counts()
 	switch {
 	case due == 0 && failed == 0 && waits == 0:
 		ctx, cancel := context.WithTimeout(context.Background(), relocate.RetryDelay)
 		defer cancel()
-		if err := a.end(ctx, order, "all pins follow the defaults"); err != nil {
-			a.Logger.Warn("cannot record the end of the policy change; will retry", "err", err)
+		if err := s.end(ctx, order, "all pins follow the defaults"); err != nil {
+			s.Logger.Warn("cannot record the end of the policy change; will retry", "err", err)
 		}
-		a.nextRound = time.Now().Add(relocate.RoundPause)
+		s.nextRound = time.Now().Add(relocate.RoundPause)
 	case due > 0 && failed == 0:
-		a.nextRound, a.retryDelay = time.Now().Add(relocate.RoundPause), relocate.RoundPause
+		s.nextRound, s.retryDelay = time.Now().Add(relocate.RoundPause), relocate.RoundPause
 	default:
-		a.nextRound, a.retryDelay = time.Now().Add(a.retryDelay), min(4*a.retryDelay, relocate.MaxRetryDelay)
+		s.nextRound, s.retryDelay = time.Now().Add(s.retryDelay), min(4*s.retryDelay, relocate.MaxRetryDelay)
 	}
 }
 
 // move applies the policy's options to a pin and then moves it to better spread holders, if any.
-func (a *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
-	adapted := a.adapt(ctx, order, pin, spend)
+func (s *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
+	adapted := s.adapt(ctx, order, pin, spend)
 	if adapted != nil && !errors.Is(adapted, agreement.ErrNothingToDo) {
 		return adapted
 	}
-	err := a.Relocator.HandOver(ctx, a.poller, func() (api.Pin, []peer.ID, error) { return a.addHolders(ctx, order, pin.Cid, spend) }, func(api.GlobalPinInfo) {})
+	err := s.Relocator.HandOver(ctx, s.poller, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, order, pin.Cid, spend) }, nil)
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return adapted
 	}
@@ -137,7 +134,7 @@ func (a *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin ap
 }
 
 // adapt applies the policy's options to a pin and adjusts its number of holders.
-func (a *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
+func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
 	next, changes := order.Adapt(pin)
 	if !changes {
 		return agreement.ErrNothingToDo
@@ -145,52 +142,44 @@ func (a *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin a
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
 		var err error // some holders must go: keep those with a complete copy
-		if info, err = a.poller.Status(ctx, pin, 0); err != nil {
+		if info, err = s.poller.Status(ctx, pin, 0); err != nil {
 			return err
 		}
 	}
-	result, err := a.Pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
-		current, exists, err := a.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	result, err := s.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, exists bool) (agreement.Command, error) {
 		next, changes := order.Adapt(current)
 		if !exists || !changes || current.Revision != pin.Revision { // the next round sees the change
 			return nil, agreement.ErrNothingToDo
 		}
 		holders := current.Allocations
 		if current.IsEverywhere() {
-			holders = a.Peers.Members()
+			holders = s.Peers.Members()
 		}
 		if next.Allocations = nil; !next.IsEverywhere() {
 			next.Allocations = holders
-			decision, err := a.Pins.Fewer(next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+			decision, err := s.Pins.Fewer(next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
 			if err != nil {
 				return nil, err
 			}
 			next.Allocations = decision.Allocations
 		}
-		return a.Relocator.PinCommand(next, current.Revision), nil
+		return s.Relocator.PinCommand(next, current.Revision), nil
 	})
 	if err == nil {
-		spend(a.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))
+		spend(s.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))
 	}
 	return err
 }
 
 // addHolders adds better spread holders to a pin. It returns the pin and the holders to release.
-func (a *defaultsSource) addHolders(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
+func (s *defaultsSource) addHolders(ctx context.Context, order api.PolicyOrder, id api.Cid, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var leaving []peer.ID
-	result, err := a.Pins.Decide(ctx, id, func(context.Context) (agreement.Command, error) {
-		pin, exists, err := a.State.Get(id.Cid)
-		if current, leaving = pin, nil; err != nil {
-			return nil, err
-		}
-		if !exists {
+	result, err := s.Relocator.Update(ctx, id, func(_ context.Context, pin api.Pin, exists bool) (agreement.Command, error) {
+		if current, leaving = pin, nil; !exists {
 			return nil, agreement.ErrNothingToDo
 		}
-		decision, err := spread(order, a.Pins.Consider(), pin)
+		decision, err := spread(order, s.Pins.Consider(), pin)
 		if err != nil {
 			return nil, err
 		}
@@ -198,11 +187,11 @@ func (a *defaultsSource) addHolders(ctx context.Context, order api.PolicyOrder, 
 			return nil, agreement.ErrNothingToDo
 		}
 		pin.Allocations = decision.Allocations
-		return a.Relocator.PinCommand(pin, pin.Revision), nil
+		return s.Relocator.PinCommand(pin, pin.Revision), nil
 	})
 	switch {
 	case err == nil:
-		spend(a.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
+		spend(s.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
 		current = result.Pin
 	case !errors.Is(err, agreement.ErrNothingToDo) || len(leaving) == 0:
 		return api.Pin{}, nil, err
@@ -253,23 +242,23 @@ type rounds struct {
 	current, previous *round
 }
 
-func (a *rounds) begin(r *round) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.current, a.previous = r, a.current
+func (rs *rounds) begin(r *round) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.current, rs.previous = r, rs.current
 }
 
-func (a *rounds) forget() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.current, a.previous = nil, nil
+func (rs *rounds) forget() {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.current, rs.previous = nil, nil
 }
 
 // status returns how many pins the current round has checked, and what blocks the others.
-func (a *rounds) status() (checked uint64, note string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, r := range []*round{a.previous, a.current} { // the newer round takes precedence
+func (rs *rounds) status() (checked uint64, note string) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, r := range []*round{rs.previous, rs.current} { // the newer round takes precedence
 		if r == nil {
 			continue
 		}

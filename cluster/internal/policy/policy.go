@@ -24,10 +24,8 @@ import (
 
 // Pins is a subset of leading.Pins.
 type Pins interface {
-	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
 	Consider() func(api.Pin) (allocator.Decision, error)
 	Fewer(api.Pin, func(peer.ID) api.TrackerStatus) (allocator.Decision, error)
-	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 	MeanSize() float64
 }
@@ -74,11 +72,13 @@ func (e *Enforcer) Policy(ctx context.Context, req api.PolicyRequest) (api.Polic
 		return api.PolicyChange{}, err
 	}
 	last := e.State.Policy()
-	next := api.PolicyOrder{Since: relocate.NextOrderTime(e.Peers.Now(), last.Since), Policy: e.Defaults, FromMin: req.FromMin, FromMax: req.FromMax}
+	next := api.PolicyOrder{Since: relocate.NextOrderTime(e.Peers.Now(), last.Since),
+		Policy: e.Defaults, FromMin: req.FromMin, FromMax: req.FromMax}
 	switch {
 	case req.Diff:
 		return e.diff(ctx, next)
-	case req.Begin && !(last.Running() && reflect.DeepEqual(last.Policy, next.Policy) && last.FromMin == next.FromMin && last.FromMax == next.FromMax):
+	case req.Begin && !(last.Running() && reflect.DeepEqual(last.Policy, next.Policy) &&
+		last.FromMin == next.FromMin && last.FromMax == next.FromMax):
 		if err := e.begin(ctx, next, last); err != nil {
 			return api.PolicyChange{}, err
 		}
@@ -108,7 +108,8 @@ func (e *Enforcer) begin(ctx context.Context, next, last api.PolicyOrder) error 
 	}
 	_, err := e.Agreement.Propose(ctx, state.SetPolicyCommand{Policy: next, Expect: last.Since})
 	if err == nil {
-		e.Logger.Info("applying the defaults to existing pins", "min", next.ReplicationFactorMin, "max", next.ReplicationFactorMax, "require", next.Require, "avoid", next.Avoid, "spread_by", next.SpreadBy)
+		e.Logger.Info("applying the defaults to existing pins", "min", next.ReplicationFactorMin, "max", next.ReplicationFactorMax,
+			"require", next.Require, "avoid", next.Avoid, "spread_by", next.SpreadBy)
 	}
 	return err
 }
@@ -126,7 +127,8 @@ func (e *Enforcer) end(ctx context.Context, order api.PolicyOrder, why string) e
 
 func (e *Enforcer) status() api.PolicyChange {
 	order, settings := e.State.Policy(), e.Defaults
-	out := api.PolicyChange{Policy: settings, Running: order.Running(), Since: relocate.TimeOrNil(order.Since), Ended: relocate.TimeOrNil(order.Ended), Pins: e.State.Stats().Pins}
+	out := api.PolicyChange{Policy: settings, Running: order.Running(), Since: relocate.TimeOrNil(order.Since),
+		Ended: relocate.TimeOrNil(order.Ended), Pins: e.State.Stats().Pins}
 	if !out.Running {
 		return out
 	}
@@ -178,80 +180,72 @@ type preview struct {
 	ownFactors map[[2]int]uint64 // pins that keep their own replication factors, by min and max
 }
 
-func (d *preview) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
+func (pv *preview) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
 	if pin.IsFiles() { // --from does not apply to MFS roots
 		return
 	}
-	next, changes := d.order.Adapt(pin)
-	if lo, hi := next.ReplicationFactorMin, next.ReplicationFactorMax; lo != d.order.ReplicationFactorMin || hi != d.order.ReplicationFactorMax {
-		d.ownFactors[[2]int{lo, hi}]++
+	next, changes := pv.order.Adapt(pin)
+	lo, hi := next.ReplicationFactorMin, next.ReplicationFactorMax
+	if lo != pv.order.ReplicationFactorMin || hi != pv.order.ReplicationFactorMax {
+		pv.ownFactors[[2]int{lo, hi}]++
 	}
 	if !changes && (pin.IsEverywhere() || pin.Places()) { // placed independently of the policy
 		return
 	}
 	before, after := pin.Allocations, []peer.ID(nil)
 	if pin.IsEverywhere() {
-		before = d.members
+		before = pv.members
 	}
 	if next.Allocations = before; next.IsEverywhere() {
-		after = d.members
+		after = pv.members
 	} else {
 		if !next.Places() {
-			next.SpreadBy = d.order.SpreadBy
+			next.SpreadBy = pv.order.SpreadBy
 		}
 		decision, err := consider(next)
 		if err != nil || !changes && len(decision.Misplaced) == 0 { // the policy does not move these; repair reports the errors
 			after = before
 		} else {
-			after = slices.DeleteFunc(slices.Clone(decision.Allocations), func(id peer.ID) bool { return slices.Contains(decision.Misplaced, id) })
+			after = relocate.Without(decision.Allocations, decision.Misplaced)
 		}
 	}
-	gets, loses := missingFrom(before, after), missingFrom(after, before)
+	gets, loses := relocate.Without(after, before), relocate.Without(before, after)
 	for _, id := range gets {
-		d.peer(id).Gets++
+		pv.peer(id).Gets++
 	}
 	for _, id := range loses {
-		d.peer(id).Loses++
+		pv.peer(id).Loses++
 	}
 	if changes || len(gets)+len(loses) > 0 {
-		d.changed++
+		pv.changed++
 	}
 }
 
-// missingFrom returns the ids that are not in others.
-func missingFrom(others, ids []peer.ID) []peer.ID {
-	var out []peer.ID
-	for _, id := range ids {
-		if !slices.Contains(others, id) {
-			out = append(out, id)
-		}
+func (pv *preview) peer(id peer.ID) *api.PolicyPeer {
+	if pv.peers[id] == nil {
+		pv.peers[id] = &api.PolicyPeer{Peer: id}
 	}
-	return out
-}
-
-func (d *preview) peer(id peer.ID) *api.PolicyPeer {
-	if d.peers[id] == nil {
-		d.peers[id] = &api.PolicyPeer{Peer: id}
-	}
-	return d.peers[id]
+	return pv.peers[id]
 }
 
 // fill writes the totals to out, scaled to all pins if they are an estimate.
-func (d *preview) fill(out *api.PolicyChange, size float64) {
+func (pv *preview) fill(out *api.PolicyChange, size float64) {
 	scale := 1.0
 	if out.Estimated {
 		scale = float64(out.Pins) / float64(out.Checked)
 	}
 	all := func(n uint64) uint64 { return uint64(math.Round(float64(n) * scale)) }
-	out.Changed = all(d.changed)
-	for factors, pins := range d.ownFactors {
+	out.Changed = all(pv.changed)
+	for factors, pins := range pv.ownFactors {
 		out.Asked = append(out.Asked, api.PolicyAsked{ReplicationFactorMin: factors[0], ReplicationFactorMax: factors[1], Pins: all(pins)})
 	}
 	slices.SortFunc(out.Asked, func(a, b api.PolicyAsked) int {
-		return cmp.Or(cmp.Compare(b.Pins, a.Pins), cmp.Compare(a.ReplicationFactorMin, b.ReplicationFactorMin), cmp.Compare(a.ReplicationFactorMax, b.ReplicationFactorMax))
+		return cmp.Or(cmp.Compare(b.Pins, a.Pins), cmp.Compare(a.ReplicationFactorMin, b.ReplicationFactorMin),
+			cmp.Compare(a.ReplicationFactorMax, b.ReplicationFactorMax))
 	})
-	for _, p := range d.peers {
-		out.Peers = append(out.Peers, api.PolicyPeer{Peer: p.Peer, Gets: all(p.Gets), Loses: all(p.Loses), GetBytes: uint64(math.Round(float64(p.Gets) * scale * size))})
+	for _, p := range pv.peers {
+		out.Peers = append(out.Peers, api.PolicyPeer{Peer: p.Peer, Gets: all(p.Gets), Loses: all(p.Loses),
+			GetBytes: uint64(math.Round(float64(p.Gets) * scale * size))})
 	}
 	slices.SortFunc(out.Peers, func(a, b api.PolicyPeer) int {
 		return cmp.Or(cmp.Compare(b.Gets+b.Loses, a.Gets+a.Loses), cmp.Compare(a.Peer, b.Peer))

@@ -64,7 +64,8 @@ func isLeaving(pin api.Pin, from peer.ID, order api.RebalanceOrder) bool {
 
 // forEachMovable calls fn with pins that a peer can give up, until toGo bytes are gone or fn
 // returns more == false. Pins whose move has already started are included whatever their size.
-func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api.RebalanceOrder, s *sizeHistogram, toGo uint64, fn func(pin api.Pin, bytes uint64) (gone, more bool)) error {
+func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api.RebalanceOrder, s *sizeHistogram,
+	toGo uint64, fn func(pin api.Pin, bytes uint64) (gone, more bool)) error {
 	minSize := s.minSizeToMove(toGo)
 	for info, err := range r.Statuses.StatusesAt(ctx, from, api.StatusQuery{Filter: api.StatusPinned}) {
 		if err != nil {

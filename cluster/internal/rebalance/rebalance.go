@@ -21,7 +21,6 @@ import (
 
 // Pins is a subset of leading.Pins.
 type Pins interface {
-	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 	Peers(excluded map[peer.ID]bool) *allocator.Peers
 }
@@ -138,7 +137,8 @@ func (r *Rebalancer) peerLevels(now, then []allocator.Level) []api.PeerLevel {
 // peers are queried for their pins.
 func (r *Rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, error) {
 	if _, undecided := r.Pins.Look(nil); undecided {
-		return api.Rebalance{}, nil, api.Errorf(api.CodeUnavailable, "some peers have not reported their disk usage yet; try again in a few seconds, or see 'cluster-ctl peers ls'")
+		return api.Rebalance{}, nil, api.Errorf(api.CodeUnavailable,
+			"some peers have not reported their disk usage yet; try again in a few seconds, or see 'cluster-ctl peers ls'")
 	}
 	balance := allocator.NewBalance(r.Pins.Peers(nil))
 	stocks := map[peer.ID]*sizeHistogram{}

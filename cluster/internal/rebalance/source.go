@@ -42,35 +42,35 @@ type source struct {
 }
 
 // Due returns the pins to move off overfull peers.
-func (b *source) Due() *mover.Work {
-	order := b.State.Rebalance()
-	if !order.Since.Equal(b.orderSince) {
-		b.orderSince, b.nextRound, b.retryDelay, b.idleRounds = order.Since, time.Time{}, relocate.RoundPause, 0
+func (src *source) Due() *mover.Work {
+	order := src.State.Rebalance()
+	if !order.Since.Equal(src.orderSince) {
+		src.orderSince, src.nextRound, src.retryDelay, src.idleRounds = order.Since, time.Time{}, relocate.RoundPause, 0
 	}
-	if time.Now().Before(b.nextRound) || b.Peers.Paused() {
+	if time.Now().Before(src.nextRound) || src.Peers.Paused() {
 		return nil
 	}
-	if _, undecided := b.Pins.Look(nil); undecided {
+	if _, undecided := src.Pins.Look(nil); undecided {
 		return nil
 	}
 	if !order.Running() {
-		b.nextRound = time.Now().Add(autoInterval)
-		b.Progress.set(nil, nil, "")
-		return b.autoStart(order)
+		src.nextRound = time.Now().Add(autoInterval)
+		src.Progress.set(nil, nil, "")
+		return src.autoStart(order)
 	}
-	moved, found := b.Totals.Picture().Moved, 0
-	balance := &lockedBalance{balance: allocator.NewBalance(b.Pins.Peers(nil))}
+	moved, found := src.Totals.Picture().Moved, 0
+	balance := &lockedBalance{balance: allocator.NewBalance(src.Pins.Peers(nil))}
 	for _, share := range order.Shares {
 		balance.balance.GivesOnly(share.Peer)
 	}
-	return &mover.Work{Why: "overfull peers", AtOnce: maxParallel, Totals: &b.Totals,
+	return &mover.Work{Why: "overfull peers", AtOnce: maxParallel, Totals: &src.Totals,
 		Stands: func() bool {
-			now := b.State.Rebalance()
-			return now.Running() && now.Since.Equal(order.Since) && !b.Peers.Paused()
+			now := src.State.Rebalance()
+			return now.Running() && now.Since.Equal(order.Since) && !src.Peers.Paused()
 		},
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] {
 			return func(yield func(mover.Task, error) bool) {
-				tasks, err := b.tasks(ctx, order, balance)
+				tasks, err := src.tasks(ctx, order, balance)
 				found = len(tasks)
 				for _, task := range tasks {
 					if !yield(task, nil) {
@@ -83,48 +83,50 @@ func (b *source) Due() *mover.Work {
 			}
 		},
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
-			return b.Relocator.HandOver(ctx, b.poller, func() (api.Pin, []peer.ID, error) { return b.addHolder(ctx, order, balance, task, spend) }, func(api.GlobalPinInfo) {})
+			return src.Relocator.HandOver(ctx, src.poller,
+				func() (api.Pin, []peer.ID, error) { return src.addHolder(ctx, order, balance, task, spend) }, nil)
 		},
-		Done: func(failed int) { b.finishRound(order, found, failed, b.Totals.Picture().Moved > moved) }}
+		Done: func(failed int) { src.finishRound(order, found, failed, src.Totals.Picture().Moved > moved) }}
 }
 
 // autoStart returns work that starts a rebalance, if the imbalance exceeds Threshold.
-func (b *source) autoStart(last api.RebalanceOrder) *mover.Work {
-	if b.Threshold == 0 || b.Peers.Now().Sub(last.Ended) < autoCooldown ||
-		allocator.NewBalance(b.Pins.Peers(nil)).Imbalance() <= b.Threshold {
+func (src *source) autoStart(last api.RebalanceOrder) *mover.Work {
+	if src.Threshold == 0 || src.Peers.Now().Sub(last.Ended) < autoCooldown ||
+		allocator.NewBalance(src.Pins.Peers(nil)).Imbalance() <= src.Threshold {
 		return nil
 	}
-	return &mover.Work{Why: "automatic rebalance", AtOnce: 1, Totals: &mover.Totals{}, Stands: func() bool { return true }, Done: func(int) {},
+	return &mover.Work{Why: "automatic rebalance", AtOnce: 1, Totals: &mover.Totals{},
+		Stands: func() bool { return true }, Done: func(int) {},
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] {
-			if out, err := b.Rebalance(ctx, api.RebalanceRequest{Begin: true}); err != nil {
-				b.Logger.Warn("cannot start automatic rebalance", "err", err)
+			if out, err := src.Rebalance(ctx, api.RebalanceRequest{Begin: true}); err != nil {
+				src.Logger.Warn("cannot start automatic rebalance", "err", err)
 			} else if out.Note != "" {
-				b.Logger.Info("automatic rebalance skipped", "why", out.Note)
+				src.Logger.Info("automatic rebalance skipped", "why", out.Note)
 			}
 			return func(func(mover.Task, error) bool) {}
 		}}
 }
 
 // tasks returns the pins to move in the next round.
-func (b *source) tasks(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance) ([]mover.Task, error) {
+func (src *source) tasks(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance) ([]mover.Task, error) {
 	var tasks []mover.Task
 	var failed error
 	left, waits := uint64(0), ""
 	for _, share := range order.Shares {
-		if !b.Peers.Rests(share.Peer).Until.IsZero() || b.Peers.Draining(share.Peer) {
-			waits = b.Peers.Called(share.Peer) + " is in maintenance or is being drained"
+		if !src.Peers.Rests(share.Peer).Until.IsZero() || src.Peers.Draining(share.Peer) {
+			waits = src.Peers.Called(share.Peer) + " is in maintenance or is being drained"
 			continue
 		}
-		s, err := b.readSizes(ctx, share.Peer, order)
+		s, err := src.readSizes(ctx, share.Peer, order)
 		if err != nil {
 			failed = err // continue with the other peers
-			waits = b.Peers.Called(share.Peer) + " did not list its pins: " + err.Error()
+			waits = src.Peers.Called(share.Peer) + " did not list its pins: " + err.Error()
 			continue
 		}
 		balance.setUsed(share.Peer, s.total)
 		toGo := s.total - min(s.total, share.Bytes)
 		left += toGo + s.leaving
-		err = b.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
+		err = src.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
 			tasks = append(tasks, mover.Task{Pin: pin, Live: relocate.LowPriority + len(pin.Allocations), Bytes: bytes})
 			return true, len(tasks) < movesPerRound
 		})
@@ -138,49 +140,46 @@ func (b *source) tasks(ctx context.Context, order api.RebalanceOrder, balance *l
 	if size > 0 && size < left { // extrapolate from the mean size of these pins
 		pins = uint64(float64(pins) * float64(left) / float64(size))
 	}
-	b.blocked = waits != ""
-	b.Progress.set(&pins, &left, waits)
+	src.blocked = waits != ""
+	src.Progress.set(&pins, &left, waits)
 	return tasks, failed
 }
 
 // finishRound schedules the next round. It ends the rebalance if no pin is left to move or none can be
 // placed.
-func (b *source) finishRound(order api.RebalanceOrder, found, failed int, moved bool) {
+func (src *source) finishRound(order api.RebalanceOrder, found, failed int, moved bool) {
 	switch {
-	case found == 0 && failed == 0 && !b.blocked:
-		b.finish(order, "the peers are balanced")
+	case found == 0 && failed == 0 && !src.blocked:
+		src.finish(order, "the peers are balanced")
 	case moved:
-		b.nextRound, b.retryDelay, b.idleRounds = time.Now().Add(relocate.RoundPause), relocate.RoundPause, 0
-	case b.blocked:
-		b.nextRound = time.Now().Add(relocate.RetryDelay)
+		src.nextRound, src.retryDelay, src.idleRounds = time.Now().Add(relocate.RoundPause), relocate.RoundPause, 0
+	case src.blocked:
+		src.nextRound = time.Now().Add(relocate.RetryDelay)
 	default:
-		if b.idleRounds++; b.idleRounds >= maxIdleRounds {
-			b.finish(order, "no emptier peer can take the remaining pins")
+		if src.idleRounds++; src.idleRounds >= maxIdleRounds {
+			src.finish(order, "no emptier peer can take the remaining pins")
 			return
 		}
-		b.nextRound, b.retryDelay = time.Now().Add(b.retryDelay), min(4*b.retryDelay, relocate.MaxRetryDelay)
+		src.nextRound, src.retryDelay = time.Now().Add(src.retryDelay), min(4*src.retryDelay, relocate.MaxRetryDelay)
 	}
 }
 
-func (b *source) finish(order api.RebalanceOrder, why string) {
-	b.idleRounds, b.retryDelay, b.nextRound = 0, relocate.RoundPause, time.Now().Add(relocate.RoundPause)
+func (src *source) finish(order api.RebalanceOrder, why string) {
+	src.idleRounds, src.retryDelay, src.nextRound = 0, relocate.RoundPause, time.Now().Add(relocate.RoundPause)
 	ctx, cancel := context.WithTimeout(context.Background(), relocate.RetryDelay)
 	defer cancel()
-	if err := b.end(ctx, order, why); err != nil {
-		b.Logger.Warn("cannot record the end of the rebalance; will retry", "err", err)
+	if err := src.end(ctx, order, why); err != nil {
+		src.Logger.Warn("cannot record the end of the rebalance; will retry", "err", err)
 	}
 }
 
 // addHolder allocates a pin to an emptier peer, unless that was done earlier. It returns the pin
 // and the overfull holder to release.
-func (b *source) addHolder(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance, task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
+func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance,
+	task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
 	var from peer.ID
-	result, err := b.Pins.Decide(ctx, task.Pin.Cid, func(context.Context) (agreement.Command, error) {
-		pin, exists, err := b.State.Get(task.Pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	result, err := src.Relocator.Update(ctx, task.Pin.Cid, func(_ context.Context, pin api.Pin, exists bool) (agreement.Command, error) {
 		giver, gives := order.Gives(pin.Cid, pin.Allocations)
 		if current = (api.Pin{}); !exists || pin.IsEverywhere() || !gives || len(pin.Allocations) < pin.ReplicationFactorMax {
 			return nil, agreement.ErrNothingToDo
@@ -193,7 +192,7 @@ func (b *source) addHolder(ctx context.Context, order api.RebalanceOrder, balanc
 			return nil, api.Errorf(api.CodeNotEnoughPeers, "no emptier peer can take %s from %s", pin.Cid, from)
 		}
 		pin.Allocations = append(slices.Clone(pin.Allocations), to)
-		return b.Relocator.PinCommand(pin, pin.Revision), nil
+		return src.Relocator.PinCommand(pin, pin.Revision), nil
 	})
 	switch {
 	case err == nil:
@@ -230,15 +229,15 @@ type Progress struct {
 	blocked     string
 }
 
-func (b *Progress) set(pins, bytes *uint64, waits string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.pins, b.bytes, b.blocked = pins, bytes, waits
+func (p *Progress) set(pins, bytes *uint64, waits string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pins, p.bytes, p.blocked = pins, bytes, waits
 }
 
 // Get returns the remaining pins and bytes, and what blocks them.
-func (b *Progress) Get() (pins, bytes *uint64, waits string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.pins, b.bytes, b.blocked
+func (p *Progress) Get() (pins, bytes *uint64, waits string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pins, p.bytes, p.blocked
 }

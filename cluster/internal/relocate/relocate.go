@@ -17,6 +17,7 @@ import (
 // Pins is a subset of leading.Pins.
 type Pins interface {
 	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
+	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 }
 
 // Statuses is a subset of leading.Statuses.
@@ -38,12 +39,48 @@ func (r *Relocator) PinCommand(pin api.Pin, expect uint64) state.PinCommand {
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: agreement.NewRequestID(), At: r.Wall()}
 }
 
+// Update commits the command that change returns for the current version of a pin. It calls change
+// again if the pin is written concurrently.
+func (r *Relocator) Update(ctx context.Context, id api.Cid,
+	change func(ctx context.Context, pin api.Pin, exists bool) (agreement.Command, error)) (api.PinResult, error) {
+	return r.Pins.Decide(ctx, id, func(ctx context.Context) (agreement.Command, error) {
+		pin, exists, err := r.State.Get(id.Cid)
+		if err != nil {
+			return nil, err
+		}
+		return change(ctx, pin, exists)
+	})
+}
+
+// Reallocate runs the allocator on a pin, passes the bytes of any new holders to spend, and returns
+// the pin as it is then. The error is agreement.ErrNothingToDo if the pin needs no change, is gone,
+// is an everywhere pin, or is rejected by the optional skip.
+func (r *Relocator) Reallocate(ctx context.Context, id api.Cid, skip func(api.Pin) bool, spend func(uint64)) (api.Pin, error) {
+	var current api.Pin
+	result, err := r.Update(ctx, id, func(ctx context.Context, pin api.Pin, exists bool) (agreement.Command, error) {
+		if current = pin; !exists || pin.IsEverywhere() || skip != nil && skip(pin) {
+			return nil, agreement.ErrNothingToDo
+		}
+		return r.Pins.Replace(ctx, pin, nil, false)
+	})
+	if err != nil {
+		return current, err
+	}
+	spend(r.BytesToFetch(ctx, current, result.Pin, 0))
+	return result.Pin, nil
+}
+
+// Without returns the ids that are not in remove, in a new slice.
+func Without(ids, remove []peer.ID) []peer.ID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return slices.Contains(remove, id) })
+}
+
 // ErrChanged means that a pin was written after its status was checked.
 var ErrChanged = errors.New("pin changed concurrently")
 
 // HandOver moves a pin without ever lowering its number of complete copies. addHolders allocates
 // the new holders, unless that is done, and returns the pin and the holders to release (none: the
-// pin stays as it is). When the other holders have the pin, HandOver releases these and calls moved
+// pin stays as it is). When the other holders have the pin, HandOver releases these and calls moved, if not nil,
 // with the last status.
 func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (api.Pin, []peer.ID, error),
 	moved func(api.GlobalPinInfo)) error {
@@ -69,7 +106,7 @@ func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (
 			return errors.New(why)
 		case Copied:
 			if err := r.Release(ctx, pin, leaving); !errors.Is(err, ErrChanged) {
-				if err == nil {
+				if err == nil && moved != nil {
 					moved(info)
 				}
 				return err
@@ -80,15 +117,11 @@ func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (
 
 // Release removes holders from a pin. It returns ErrChanged if the pin has a newer revision.
 func (r *Relocator) Release(ctx context.Context, pin api.Pin, leaving []peer.ID) error {
-	_, err := r.Pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
-		current, _, err := r.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	_, err := r.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		if current.Revision != pin.Revision {
 			return nil, ErrChanged
 		}
-		current.Allocations = slices.DeleteFunc(slices.Clone(current.Allocations), func(id peer.ID) bool { return slices.Contains(leaving, id) })
+		current.Allocations = Without(current.Allocations, leaving)
 		return r.PinCommand(current, pin.Revision), nil
 	})
 	return err

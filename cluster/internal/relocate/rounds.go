@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Scheduling of a source's rounds.
@@ -17,14 +18,14 @@ const (
 	RoundPause    = time.Second      // between two rounds
 	RetryDelay    = 15 * time.Second // base delay after a round that failed or was blocked
 	MaxRetryDelay = 2 * time.Minute
-	PagePause     = 200 * time.Millisecond // between two pages of a background scan
+	pagePause     = 200 * time.Millisecond // between two pages of a background scan
 	// LowPriority is added to mover.Task.Live for pins that are not at risk, so that they move last.
 	LowPriority = 1000
 )
 
-// PageSize is how many pins a scan reads at once. Moving all pins can take hours, and an open
+// pageSize is how many pins a scan reads at once. Moving all pins can take hours, and an open
 // iterator would hold a snapshot of the pinset for that long.
-const PageSize = 1000
+const pageSize = 1000
 
 // PinsOf lists the pins allocated to the given peers, peer by peer, each pin once.
 func (r *Relocator) PinsOf(by []peer.ID) func(context.Context) iter.Seq2[api.Pin, error] {
@@ -50,8 +51,8 @@ func (r *Relocator) PinsOf(by []peer.ID) func(context.Context) iter.Seq2[api.Pin
 // Pages lists the pins that match a filter, in pages. Each page overwrites the previous one.
 func (r *Relocator) Pages(ctx context.Context, filter api.PinFilter) iter.Seq2[[]api.Pin, error] {
 	return func(yield func([]api.Pin, error) bool) {
-		page := make([]api.Pin, 0, PageSize)
-		for filter.Limit = PageSize; ; {
+		page := make([]api.Pin, 0, pageSize)
+		for filter.Limit = pageSize; ; {
 			page = page[:0]
 			for pin, err := range r.State.Select(ctx, filter) {
 				if err != nil {
@@ -60,10 +61,24 @@ func (r *Relocator) Pages(ctx context.Context, filter api.PinFilter) iter.Seq2[[
 				}
 				page = append(page, pin)
 			}
-			if len(page) == 0 || !yield(page, nil) || len(page) < PageSize {
+			if len(page) == 0 || !yield(page, nil) || len(page) < pageSize {
 				return
 			}
 			filter.After = page[len(page)-1].Cid
+		}
+	}
+}
+
+// SlowPages is Pages with a pause after each full page, for background scans.
+func (r *Relocator) SlowPages(ctx context.Context, filter api.PinFilter) iter.Seq2[[]api.Pin, error] {
+	return func(yield func([]api.Pin, error) bool) {
+		for page, err := range r.Pages(ctx, filter) {
+			if !yield(page, err) {
+				return
+			}
+			if len(page) == pageSize {
+				backoff.Sleep(ctx, pagePause)
+			}
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -73,7 +72,8 @@ func (e *excessSource) Due() *mover.Work {
 	if len(e.scans)+len(e.pending) == 0 || time.Now().Before(e.nextRound) || e.Peers.Paused() || adopting {
 		return nil
 	}
-	return &mover.Work{Why: "too many replicas", Tasks: e.tasks, Stands: func() bool { return !e.Peers.Paused() && !e.State.Policy().Running() }, Move: e.trim,
+	return &mover.Work{Why: "too many replicas", Tasks: e.tasks,
+		Stands: func() bool { return !e.Peers.Paused() && !e.State.Policy().Running() }, Move: e.trim,
 		AtOnce: excessParallel, Totals: &e.ExcessTotals,
 		Done: func(int) {
 			if e.nextRound = time.Now().Add(topUpRetry); e.scanned {
@@ -96,7 +96,7 @@ func (e *excessSource) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 			}
 		}
 		for _, filter := range e.scans {
-			for page, err := range e.Relocator.Pages(ctx, filter) {
+			for page, err := range e.Relocator.SlowPages(ctx, filter) {
 				if err != nil {
 					yield(mover.Task{}, err)
 					return
@@ -105,9 +105,6 @@ func (e *excessSource) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 					if !e.offer(pin, yield) {
 						return
 					}
-				}
-				if len(page) == relocate.PageSize {
-					backoff.Sleep(ctx, relocate.PagePause)
 				}
 			}
 		}
@@ -137,8 +134,8 @@ func (e *excessSource) recheck(pin api.Pin) {
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
 func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() { // package policy handles pins with constraints
-		return nil, 0, false
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() {
+		return nil, 0, false // package policy handles pins with constraints
 	}
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
@@ -176,11 +173,7 @@ func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)
 
 // drop is trim given the holders' statuses.
 func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) error {
-	_, err := e.Pins.Decide(ctx, pin.Cid, func(context.Context) (agreement.Command, error) {
-		current, _, err := e.State.Get(pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	_, err := e.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		holders, spare, away := e.surplus(current)
 		if current.Revision != pin.Revision && (spare > 0 || away) {
 			e.recheck(current) // the statuses are of an older revision
@@ -192,7 +185,7 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 		if err != nil {
 			return nil, err
 		}
-		current.Allocations = slices.DeleteFunc(slices.Clone(current.Allocations), func(id peer.ID) bool { return slices.Contains(drop, id) })
+		current.Allocations = relocate.Without(current.Allocations, drop)
 		return e.Relocator.PinCommand(current, current.Revision), nil
 	})
 	return err

@@ -105,7 +105,8 @@ func (r *Repairer) LastCopyConditions() []api.Condition {
 		"pins with no complete copy on a live peer: %d (%s%s). Their data was on %s%s. "+
 			"Start that peer with its data directory, on another machine if necessary, and leave it running until others have them; "+
 			"if it cannot run, see docs/operations/recovery.md. If the data is permanently lost, add the content again or unpin them",
-		l.pins, strings.Join(examples, ", "), relocate.AndMore(l.pins-len(examples)), strings.Join(holders, "; "), relocate.AndMore(len(l.holders)-len(holders)))}}
+		l.pins, strings.Join(examples, ", "), relocate.AndMore(l.pins-len(examples)),
+		strings.Join(holders, "; "), relocate.AndMore(len(l.holders)-len(holders)))}}
 }
 
 // WatchLastCopies keeps the last-copy alert up to date until ctx ends.

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -25,7 +24,6 @@ import (
 
 // Pins is a subset of leading.Pins.
 type Pins interface {
-	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
 	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 	Spares() (pins []api.Cid, more bool)
@@ -103,7 +101,8 @@ func (r *Repairer) ShortageConditions() []api.Condition {
 	if worst := r.shortages.worst(); worst.pins > 0 {
 		return []api.Condition{{Name: api.AlertReplicas, Message: fmt.Sprintf(
 			"pins with fewer live copies than their minimum that no other peer can take: %d. "+
-				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s", worst.pins, worst.first)}}
+				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s",
+			worst.pins, worst.first)}}
 	}
 	return nil
 }
@@ -113,20 +112,24 @@ func (r *Repairer) ShortBlocked() []string { return r.shortages.describe(tooFewR
 
 // CountUnderReplicated counts the pins that could get more replicas on the current peers.
 func (r *Repairer) CountUnderReplicated() (pins uint64, err error) {
-	usable := 0
 	candidates, _ := r.Pins.Look(nil)
-	for _, candidate := range candidates {
-		if candidate.Usable && !candidate.Resting {
-			usable++
-		}
-	}
-	for _, err := range r.State.WantingReplicas(usable) {
+	for _, err := range r.State.WantingReplicas(countUsable(candidates)) {
 		if err != nil {
 			return 0, err
 		}
 		pins++
 	}
 	return pins, nil
+}
+
+// countUsable counts the peers that can take replicas and are not in maintenance.
+func countUsable(candidates []allocator.Candidate) (usable int) {
+	for _, candidate := range candidates {
+		if candidate.Usable && !candidate.Resting {
+			usable++
+		}
+	}
+	return usable
 }
 
 // LostBlocked describes what delays the repair of the lost peers' pins.
@@ -140,9 +143,11 @@ func (r *Repairer) LostBlocked() []string {
 		}
 		wait := r.BelowMaxGrace - time.Since(view.Since)
 		if rest := r.Peers.Rests(id); !rest.Until.IsZero() {
-			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+" and in maintenance until %s: its %d pins are not moved", r.Peers.Called(id), rest.Until.Format(time.RFC3339), pins[id]))
+			out = append(out, fmt.Sprintf("%s is %s and in maintenance until %s: its %d pins are not moved",
+				r.Peers.Called(id), describeLoss(view), rest.Until.Format(time.RFC3339), pins[id]))
 		} else if wait > 0 {
-			out = append(out, fmt.Sprintf("%s is "+describeLoss(view)+": those of its %d pins that still have their minimum are moved in %s unless it returns", r.Peers.Called(id), pins[id], wait.Round(time.Second)))
+			out = append(out, fmt.Sprintf("%s is %s: those of its %d pins that still have their minimum are moved in %s unless it returns",
+				r.Peers.Called(id), describeLoss(view), pins[id], wait.Round(time.Second)))
 		}
 	}
 	for _, condition := range r.LastCopyConditions() {
@@ -163,14 +168,6 @@ type shortage struct {
 	mu    sync.Mutex
 	pins  int
 	first string // reason for the first pin
-}
-
-// note counts a pin if err says that there are not enough peers.
-func (s *shortage) note(err error) {
-	if !errors.Is(err, api.ErrNotEnoughPeers) {
-		return
-	}
-	s.add(err.Error())
 }
 
 func (s *shortage) add(why string) {

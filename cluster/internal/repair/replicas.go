@@ -186,11 +186,13 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 	if why == tooFewReplicas {
 		totals = &r.ShortTotals
 	}
-	return &mover.Work{Why: why, Stands: func() bool { return !r.changed(lost) && r.Peers.Paused() == paused }, AtOnce: repairParallel, Totals: totals,
+	return &mover.Work{Why: why, Stands: func() bool { return !r.changed(lost) && r.Peers.Paused() == paused },
+		AtOnce: repairParallel, Totals: totals,
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
-			short.note(err)
-			if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
+			if errors.Is(err, api.ErrNotEnoughPeers) {
+				short.add(err.Error())
+			} else if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
 				short.add(fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
 			}
 			return err
@@ -233,12 +235,7 @@ func (r *replicaSource) topUp(lost losses) *mover.Work {
 	if r.maxUsable == 0 && undecided {
 		return nil
 	}
-	usable := 0
-	for _, candidate := range candidates {
-		if candidate.Usable && !candidate.Resting {
-			usable++
-		}
-	}
+	usable := countUsable(candidates)
 	if usable < 2 || usable <= r.maxUsable && time.Now().Before(r.nextTopUp) {
 		return nil
 	}
@@ -268,11 +265,7 @@ func (r *replicaSource) topUp(lost losses) *mover.Work {
 
 // reallocate replaces the holders of a pin that are lost at this moment, and returns the updated pin.
 func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend func(uint64)) (api.Pin, error) {
-	result, err := r.Pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
-		current, exists, err := r.State.Get(task.Pin.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
+	result, err := r.Relocator.Update(ctx, task.Pin.Cid, func(ctx context.Context, current api.Pin, exists bool) (agreement.Command, error) {
 		if !exists {
 			return nil, agreement.ErrNothingToDo
 		}
@@ -295,8 +288,10 @@ func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend f
 	return result.Pin, err
 }
 
+type taskList = func(context.Context) iter.Seq2[mover.Task, error]
+
 // withStatus fills in Copied and Bytes of each task, and drops the tasks that cannot make progress.
-func (r *replicaSource) withStatus(lost losses, tasks func(context.Context) iter.Seq2[mover.Task, error]) func(context.Context) iter.Seq2[mover.Task, error] {
+func (r *replicaSource) withStatus(lost losses, tasks taskList) taskList {
 	return func(ctx context.Context) iter.Seq2[mover.Task, error] {
 		return func(yield func(mover.Task, error) bool) {
 			var batch []mover.Task

@@ -84,7 +84,8 @@ func (r *Repairer) countStuck(ctx context.Context) (pins int, examples []string,
 func (r *Repairer) failingPins(ctx context.Context) ([]api.Cid, error) {
 	var failing []api.Cid
 	for _, member := range r.Peers.Members() {
-		for info, err := range r.Statuses.StatusesAt(ctx, member, api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, SignedOnce: true}) {
+		query := api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, SignedOnce: true}
+		for info, err := range r.Statuses.StatusesAt(ctx, member, query) {
 			if err != nil {
 				break // a peer that does not answer has its own alert
 			}

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
@@ -29,22 +27,23 @@ type unprovenSource struct {
 
 // Due returns the pins with an unproven replica whose grace period, the same as for a lost holder,
 // has ended. There are few such replicas at any time.
-func (d *unprovenSource) Due() *mover.Work {
-	if time.Now().Before(d.nextRound) {
+func (s *unprovenSource) Due() *mover.Work {
+	if time.Now().Before(s.nextRound) {
 		return nil
 	}
 	var tasks []mover.Task
-	for _, doubt := range d.Peers.OwnDoubts() {
-		pin, wait, err := d.unprovenPin(doubt)
+	for _, doubt := range s.Peers.OwnDoubts() {
+		pin, wait, err := s.unprovenPin(doubt)
 		known := slices.ContainsFunc(tasks, func(t mover.Task) bool { return t.Pin.Cid.Equals(doubt.Cid.Cid) })
 		if err == nil && wait == 0 && pin.Cid.Defined() && !known {
-			tasks = append(tasks, mover.Task{Pin: pin, Live: d.trustedCopies(pin)})
+			tasks = append(tasks, mover.Task{Pin: pin, Live: s.trustedCopies(pin)})
 		}
 	}
 	if len(tasks) == 0 {
 		return nil
 	}
-	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true }, Move: d.move, AtOnce: unprovenParallel, Totals: &d.UnprovenTotals,
+	return &mover.Work{Why: "failed storage proofs", Stands: func() bool { return true },
+		Move: s.move, AtOnce: unprovenParallel, Totals: &s.UnprovenTotals,
 		Tasks: func(context.Context) iter.Seq2[mover.Task, error] {
 			return func(yield func(mover.Task, error) bool) {
 				for _, task := range tasks {
@@ -54,7 +53,7 @@ func (d *unprovenSource) Due() *mover.Work {
 				}
 			}
 		},
-		Done: func(int) { d.nextRound = time.Now().Add(repairRetry) }}
+		Done: func(int) { s.nextRound = time.Now().Add(repairRetry) }}
 }
 
 // untilMaintenanceEnds is the delay of a repair that a maintenance blocks.
@@ -80,9 +79,7 @@ func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, er
 // trustedCopies counts the holders of a pin that are neither lost nor unproven.
 func (r *Repairer) trustedCopies(pin api.Pin) int {
 	lost, unproven := r.lostHolders(), r.Peers.Doubted(pin.Cid, pin.Allocations)
-	return len(slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
-		return slices.Contains(lost, id) || slices.Contains(unproven, id)
-	}))
+	return len(relocate.Without(pin.Allocations, slices.Concat(lost, unproven)))
 }
 
 // underChallenge reports whether any peer has reported a failed proof for a replica of the pin, or
@@ -97,45 +94,32 @@ func (r *Repairer) underChallenge(pin api.Pin) bool {
 }
 
 // move adds a holder to a pin or, if it has enough, releases the unproven ones.
-func (d *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
-	var current api.Pin
-	result, err := d.Pins.Decide(ctx, task.Pin.Cid, func(ctx context.Context) (agreement.Command, error) {
-		pin, exists, err := d.State.Get(task.Pin.Cid.Cid)
-		if current = pin; err != nil {
-			return nil, err
-		}
-		if !exists || pin.IsEverywhere() {
-			return nil, agreement.ErrNothingToDo
-		}
-		return d.Pins.Replace(ctx, pin, nil, false)
-	})
+func (s *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
+	current, err := s.Relocator.Reallocate(ctx, task.Pin.Cid, nil, spend)
 	if !errors.Is(err, agreement.ErrNothingToDo) {
-		if err == nil {
-			spend(d.Relocator.BytesToFetch(ctx, current, result.Pin, 0))
-		}
 		return err
 	}
-	return d.release(ctx, current)
+	return s.release(ctx, current)
 }
 
 // release removes the unproven holders of a pin once its maximum number of other holders have
 // complete copies and have proved them.
-func (d *unprovenSource) release(ctx context.Context, pin api.Pin) error {
-	unproven := d.Peers.Doubted(pin.Cid, pin.Allocations)
-	others := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(unproven, id) })
+func (s *unprovenSource) release(ctx context.Context, pin api.Pin) error {
+	unproven := s.Peers.Doubted(pin.Cid, pin.Allocations)
+	others := relocate.Without(pin.Allocations, unproven)
 	if len(unproven) == 0 || len(others) < pin.ReplicationFactorMax {
 		return agreement.ErrNothingToDo
 	}
-	info, err := d.poller.Status(ctx, pin, 0)
+	info, err := s.poller.Status(ctx, pin, 0)
 	if err != nil {
 		return err
 	}
 	for _, id := range others {
-		if info.PeerMap[id.String()].Status != api.StatusPinned || !d.Proofs.Shows(ctx, pin, id) {
+		if info.PeerMap[id.String()].Status != api.StatusPinned || !s.Proofs.Shows(ctx, pin, id) {
 			return agreement.ErrNothingToDo
 		}
 	}
-	if err = d.Relocator.Release(ctx, pin, unproven); errors.Is(err, relocate.ErrChanged) {
+	if err = s.Relocator.Release(ctx, pin, unproven); errors.Is(err, relocate.ErrChanged) {
 		return agreement.ErrNothingToDo
 	}
 	return err
