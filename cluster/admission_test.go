@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Who has no right to join leaves nothing in the log, and neither does what no
-// honest peer would say of itself.
+// Unauthorized or implausible join requests add nothing to the log.
 func TestNothingIsLoggedForStrangers(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	if err := w.cluster.CreateToken(t.Context(), api.TokenRequest{Hash: sha256.Sum256([]byte("good")), ExpiresAt: time.Now().Add(time.Hour)}); err != nil {
@@ -68,8 +67,8 @@ func TestNothingIsLoggedForStrangers(t *testing.T) {
 	}
 }
 
-// A key belongs to one peer: who comes with that of a member that runs is
-// refused, unless it is that member, and one that is down may begin anew.
+// A key identifies one peer: a second process with a running member's key is refused, but a member
+// that is down may rejoin.
 func TestOnePeerPerKey(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	for credential, reusable := range map[string]bool{"first": false, "second": false, "deployment": true} {

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What is wrong with any peer is told by every peer, the newest first, and
-// nothing when all is well. Of itself a peer knows without a leader.
+// Every peer lists the alerts of all peers, newest first. A peer knows its own without a leader.
 func TestAlerts(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	if got := w.cluster.Alerts(); len(got) != 0 {
@@ -52,8 +51,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// What a part of a peer says of itself is told to the leader and to everybody
-// who asks the peer, with the time when it began, until it is gone.
+// A component's condition is reported to the leader and to callers, with its start time, until it ends.
 func TestConditions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)

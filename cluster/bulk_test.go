@@ -20,7 +20,7 @@ func bulkPin(n, cid int, o api.PinOptions) api.BulkLine {
 	return api.BulkLine{Line: n, Cid: testCid(cid), Options: o, RequestID: fmt.Sprint("line ", n)}
 }
 
-// bulkAll runs a bulk write to its end.
+// bulkAll runs a bulk write to completion.
 func bulkAll(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
 	t.Helper()
 	results := slices.Collect(c.Bulk(t.Context(), slices.Values(lines)))
@@ -35,7 +35,7 @@ func bulkAll(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
 	return results
 }
 
-// oneChunk carries out lines together. A bulk write sends the first without the second, if that is late.
+// oneChunk executes lines as one chunk. Bulk would send the first line alone if the second were late.
 func oneChunk(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
 	t.Helper()
 	results, err := c.BulkChunk(t.Context(), lines)
@@ -45,7 +45,7 @@ func oneChunk(t *testing.T, c *Cluster, lines []api.BulkLine) []api.BulkResult {
 	return results
 }
 
-// Lines of one CID take effect in their order, whatever is between them.
+// Lines for the same CID take effect in order, whatever is between them.
 func TestBulkOrder(t *testing.T) {
 	const seed = 7
 	t.Logf("seed %d", seed)
@@ -97,8 +97,8 @@ func errorCode(err *api.Error) api.Code {
 	return err.Code
 }
 
-// The same lines again return the same results, with the same request ids or
-// with others, and log nothing but unpins and one barrier per chunk.
+// Repeated lines return the same results, with the same or with new request IDs, and log only
+// unpins and one barrier per chunk.
 func TestBulkAgain(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	var lines []api.BulkLine
@@ -127,8 +127,7 @@ func TestBulkAgain(t *testing.T) {
 			t.Errorf("line %d with another id: %+v", result.Line, result)
 		}
 	}
-	// Line 6 was carried out before its CID was unpinned: the repeat returns
-	// that, and pins nothing.
+	// Line 6 ran before its CID was unpinned: the repeat returns that result and pins nothing.
 	if again[5].Err != nil || again[5].Index != first[5].Index || w.get(testCid(5)).Revision != 0 {
 		t.Errorf("line 6 again: %+v; the pin is %+v", again[5], w.get(testCid(5)))
 	}
@@ -137,8 +136,8 @@ func TestBulkAgain(t *testing.T) {
 	}
 }
 
-// A chunk whose answer was lost with its leader goes to the next one under the
-// same ids, and each of its lines takes effect once.
+// A chunk whose response was lost with the leader is retried under the same IDs, and each line
+// takes effect once.
 func TestBulkLeaderLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -153,14 +152,14 @@ func TestBulkLeaderLost(t *testing.T) {
 				t.Errorf("line %d: %v", result.Line, result.Err)
 			}
 		}
-		// The leader is elsewhere, then here.
+		// Another peer leads at first, then this one.
 		w.leader = testPeer(1)
 		for _, result := range bulkAll(t, w.cluster, []api.BulkLine{bulkPin(4, 4, api.PinOptions{})}) {
 			if result.Err != nil || w.forwarded != 1 {
 				t.Errorf("line %d: %v, forwarded %d times", result.Line, result.Err, w.forwarded)
 			}
 		}
-		// None leads for good: the lines say so, and the bulk goes on.
+		// With no leader, the lines fail and the bulk write continues.
 		w.leader = ""
 		for _, result := range bulkAll(t, w.cluster, []api.BulkLine{bulkPin(5, 5, api.PinOptions{}), {Line: 6, Err: api.Errorf(api.CodeInvalid, "x")}}) {
 			if want := map[int]api.Code{5: api.CodeNoLeader, 6: api.CodeInvalid}[result.Line]; errorCode(result.Err) != want {
@@ -170,8 +169,8 @@ func TestBulkLeaderLost(t *testing.T) {
 	})
 }
 
-// The leader loses its place when it decides some lines again. The others were
-// logged, so nobody may be told that nothing was done.
+// The leader is deposed while it retries some lines. The others were committed, so the error must
+// not claim that nothing was done.
 func TestBulkLeaderLostInBetween(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -197,8 +196,7 @@ func TestBulkLeaderLostInBetween(t *testing.T) {
 	})
 }
 
-// A line that is refused when its chunk is sent again may have been carried out
-// the first time.
+// A line that is refused on a retry may have been executed by the first attempt.
 func TestBulkRefusalAfterLostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -213,13 +211,13 @@ func TestBulkRefusalAfterLostAnswer(t *testing.T) {
 		if errorCode(results[0].Err) != api.CodeUnknownOutcome {
 			t.Errorf("the pin was stored for a moment, and its client was told: %v", results[0].Err)
 		}
-		if errorCode(results[1].Err) != api.CodeNotFound { // a repeat has the first one's result
+		if errorCode(results[1].Err) != api.CodeNotFound { // a retry returns the first attempt's result
 			t.Errorf("unpin of nothing: %v", results[1].Err)
 		}
 	})
 }
 
-// Somebody changes a pin between the decision and the log.
+// A pin changes between the decision and the commit.
 func TestBulkConflict(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	w.before = func() {
@@ -233,7 +231,7 @@ func TestBulkConflict(t *testing.T) {
 	}
 }
 
-// Lines that cannot be placed, inherit or be resolved fail alone.
+// A line that cannot be placed, inherit options or be resolved fails without affecting the others.
 func TestBulkRefusedLines(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	results := bulkAll(t, w.cluster, []api.BulkLine{
@@ -254,7 +252,7 @@ func TestBulkRefusedLines(t *testing.T) {
 	}
 }
 
-// A reader that leaves, and a request that ends, leave nothing running.
+// No goroutine is left when the reader stops or the request is cancelled.
 func TestBulkEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)

@@ -9,16 +9,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// INV-EXPIRY: nothing expires early because of the leader's clock alone; it
-// waits, with alerts, until a majority of the peers agrees.
+// INV-EXPIRY: a wrong clock on the leader expires nothing early. Expiry pauses, with alerts, until
+// a majority of the peers agrees.
 func TestExpiryAndClocks(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {
 		name    string
 		jump    time.Duration   // of the leader's clock since it started
-		skews   []time.Duration // of the other peers' clocks, against the leader's
-		expires bool            // what has an hour left
-		late    bool            // what is overdue by an hour stays, too
+		skews   []time.Duration // of the other peers' clocks, relative to the leader's
+		expires bool            // a pin with an hour left expires
+		late    bool            // even a pin that is an hour overdue stays
 		alerts  []string
 	}{
 		{name: "clocks that agree", skews: []time.Duration{time.Second, -2 * time.Second}},

@@ -23,7 +23,7 @@ func TestFactors(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	for _, test := range []struct {
 		name            string
-		lo, hi          int // asked
+		lo, hi          int // requested
 		wantLo, wantHi  int
 		wantAllocations int
 		wantCode        api.Code
@@ -87,8 +87,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// A change between the decision and its place in the log is seen, and the
-// decision made again on what is there then.
+// A change between the decision and the commit causes a new decision on the current pin.
 func TestConcurrentChangeIsDecidedAgain(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	c := testCid(1)
@@ -105,7 +104,7 @@ func TestConcurrentChangeIsDecidedAgain(t *testing.T) {
 	}
 }
 
-// An answer that was lost is given again, not made again.
+// A retry after a lost response returns the stored result and does not execute again.
 func TestLostAnswerIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -132,8 +131,7 @@ func TestLostAnswerIsRepeated(t *testing.T) {
 	})
 }
 
-// A repeat that is refused says nothing about the attempt before it, which may
-// have been carried out.
+// A refused retry says nothing about the earlier attempt, which may have succeeded.
 func TestRefusalAfterLostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -164,7 +162,7 @@ func TestPinUpdateInheritsOnce(t *testing.T) {
 	if to.Pin.Name != "site 2" || to.Pin.Metadata["k"] != "v" || !slices.Equal(to.Pin.Allocations, from.Pin.Allocations) {
 		t.Errorf("got %+v", to.Pin)
 	}
-	// A later repair of the new pin does not look at the old one.
+	// A later repair of the new pin does not depend on the old one.
 	if _, err := w.cluster.Unpin(t.Context(), api.UnpinRequest{Cid: old}); err != nil {
 		t.Fatal(err)
 	}
@@ -212,8 +210,7 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// Pins that end together go together, however many they are. One that is given more time
-// meanwhile stays.
+// Any number of pins that expire together are removed together. One that is extended meanwhile stays.
 func TestExpiryOfMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
@@ -280,8 +277,7 @@ func TestStatusOfAbsentAndUnreachable(t *testing.T) {
 	}
 }
 
-// A holder that has not come to the entry that pins something does not make it
-// look unpinned.
+// A holder that has not applied a pin's log entry yet does not make the pin look unpinned.
 func TestStatusOfPeersBehind(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	c := testCid(1)
@@ -343,8 +339,8 @@ func TestFullPeersAreNoSpace(t *testing.T) {
 	}
 }
 
-// A peer that starts is suspect until its first report. That report may come at
-// any moment of a decision, and none of them makes a refusal.
+// A starting peer is suspect until its first report. That report may arrive at any point of a
+// decision without causing a refusal.
 func TestFirstReportDuringDecision(t *testing.T) {
 	everywhere := api.PinOptions{ReplicationFactorMin: api.Everywhere, ReplicationFactorMax: api.Everywhere}
 	decisions := map[string]func(*world) error{
@@ -394,7 +390,7 @@ func TestFirstReportDuringDecision(t *testing.T) {
 	}
 }
 
-// Who is about to be known better is waited for, and nobody else.
+// A decision waits only for peers whose state is about to be known.
 func TestFirstSeconds(t *testing.T) {
 	for name, view := range map[string]struct {
 		of    func() api.PeerView
@@ -428,8 +424,7 @@ func broken(state api.PeerState, since time.Duration) api.PeerView {
 	return api.PeerView{State: state, Since: time.Now().Add(-since), Report: api.PeerReport{NodeError: "not open"}}
 }
 
-// A pin-update whose answer was lost is asked again, and its source is gone by
-// then: that says nothing about what became of it.
+// A pin update is retried after a lost response, and its source is gone by then: the outcome is unknown.
 func TestUpdateOfLostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
@@ -445,7 +440,7 @@ func TestUpdateOfLostAnswer(t *testing.T) {
 		if !errors.Is(err, api.ErrUnknownOutcome) || w.get(to).Revision == 0 {
 			t.Errorf("%v; %s is at revision %d", err, to, w.get(to).Revision)
 		}
-		// Without a lost answer it is certain, and so is an unpin's in any case.
+		// Without a lost response the outcome is certain, as it always is for an unpin.
 		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(3), api.PinOptions{PinUpdate: from})); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("update of what is not pinned: %v", err)
 		}
@@ -456,8 +451,8 @@ func TestUpdateOfLostAnswer(t *testing.T) {
 	})
 }
 
-// What is added again stays with the holders that have it, and new copies fill
-// up what is missing; a holder that lost its copy, or a wish of the user, moves it.
+// Content that is added again stays on its holders, and new replicas fill the gap. It moves only if
+// a holder lost its copy or the user requests it.
 func TestAddedAgain(t *testing.T) {
 	p := func(numbers ...int) (ids []peer.ID) {
 		for _, i := range numbers {
@@ -507,8 +502,7 @@ func TestAddedAgain(t *testing.T) {
 	}
 }
 
-// A destination that failed is replaced when the pin is made, and not by itself, though
-// it still counts as up.
+// A destination that failed during an add is replaced by another peer, although it still counts as up.
 func TestFailedDestinationIsReplaced(t *testing.T) {
 	p := func(numbers ...int) (ids []peer.ID) {
 		for _, n := range numbers {
@@ -535,7 +529,7 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 		for _, i := range test.down {
 			w.change(i, func(view *api.PeerView) { view.State, view.Silent = api.PeerDown, time.Minute })
 		}
-		for i := range 20 { // the order of the peers is another for each
+		for i := range 20 { // each CID orders the peers differently
 			request := pinRequest(testCid(i), api.PinOptions{ReplicationFactorMin: test.least, ReplicationFactorMax: test.most})
 			request.Allocations, request.Failed, request.Written = test.added, test.failed, test.written
 			if result, err := w.cluster.Pin(t.Context(), request); err != nil || !slices.Equal(result.Pin.Allocations, test.want) {
@@ -545,7 +539,7 @@ func TestFailedDestinationIsReplaced(t *testing.T) {
 	}
 }
 
-// A local add waits for a peer that is about to be up, as other pins do, if it needs that one.
+// Like other pins, a local add waits for a starting peer that it needs.
 func TestLocalAddWaitsForReports(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	w.change(1, func(view *api.PeerView) { view.State = api.PeerUnknown })
@@ -557,7 +551,7 @@ func TestLocalAddWaitsForReports(t *testing.T) {
 	}
 }
 
-// Who holds a root directly does not hold what was added below it.
+// A direct pin of a root does not hold the blocks added below it.
 func TestAddedOverADirectPin(t *testing.T) {
 	w := newWorld(t, 5, nil)
 	c := testCid(1)
@@ -577,12 +571,12 @@ func TestAddedOverADirectPin(t *testing.T) {
 	}
 }
 
-// A refusal for what the pinset holds is one of a peer that leads at that time.
+// A refusal based on the pinset comes only from a peer that is still the leader.
 func TestRefusalOfDeposedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
 		from := testCid(1)
-		w.deposed = func() { // while it looks, another peer leads and stores the pin
+		w.deposed = func() { // during the check, another peer becomes leader and stores the pin
 			w.propose(state.PinCommand{Pin: api.Pin{Cid: from, Type: api.TypeData, Allocations: []peer.ID{testPeer(0)},
 				PinOptions: api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 1}}, RequestID: "other", At: time.Now()}.Encode())
 		}

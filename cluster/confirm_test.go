@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Whoever asks for nonsense is refused by a leader that is sure to lead, which
-// costs an entry of the log; a thousand at once, or one in a loop, cost a few.
+// Before refusing a request the leader confirms its leadership, which costs a log entry. A thousand
+// concurrent refusals, or a tight loop, cost only a few.
 func TestRefusalsDoNotFillTheLog(t *testing.T) {
 	join := func(c *Cluster) error {
 		_, err := c.Join(context.Background(), api.JoinRequest{Credential: "bad", Protocol: api.RPCProtocol, Time: time.Now(),

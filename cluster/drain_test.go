@@ -17,17 +17,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// fetching is a world whose peers need some time for each pin that they are given.
+// fetchWorld is a world whose peers take time to fetch each pin.
 type fetching struct {
 	*world
 	takes time.Duration
 
 	mu    sync.Mutex
-	since map[peer.ID]map[string]time.Time // when a peer was first asked about a pin that it holds
-	dead  map[string]bool                  // nobody has these
+	since map[peer.ID]map[string]time.Time // when a peer's status for an allocated pin was first queried
+	dead  map[string]bool                  // pins that no peer can fetch
 }
 
-// newFetching makes a cluster of n peers that all know the newest commands.
+// newFetchWorld returns a cluster of n peers at the newest command version.
 func newFetching(t *testing.T, n int, takes time.Duration, change func(*Config)) *fetching {
 	t.Helper()
 	f := &fetching{world: newWorld(t, n, change), takes: takes, since: map[peer.ID]map[string]time.Time{}, dead: map[string]bool{}}
@@ -77,7 +77,7 @@ func (f *fetching) tell(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 	return api.PinInfoShort{Status: api.StatusPinning}, true
 }
 
-// have makes a pin that its holders have whole already.
+// have creates a pin that is already complete on its holders.
 func (f *fetching) have(i int, options api.PinOptions, holders ...int) {
 	f.t.Helper()
 	for _, holder := range holders {
@@ -99,7 +99,7 @@ func (f *fetching) have(i int, options api.PinOptions, holders ...int) {
 	}
 }
 
-// whole is how many of a pin's holders have it whole.
+// completeCopies counts the holders that have a complete copy of a pin.
 func (f *fetching) whole(i int) int {
 	n := 0
 	for _, holder := range f.get(testCid(i)).Allocations {
@@ -119,7 +119,7 @@ func (f *fetching) drain(req api.DrainRequest) api.Drain {
 	return drain
 }
 
-// lead moves what is due until the function that it returns is called.
+// lead runs the mover until stop is called.
 func (f *fetching) lead() (stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var running sync.WaitGroup
@@ -133,8 +133,8 @@ func factors(lo, hi int) api.PinOptions {
 	return api.PinOptions{ReplicationFactorMin: lo, ReplicationFactorMax: hi}
 }
 
-// A drained peer keeps each pin until others have it whole, gets no new ones, and
-// is done when nothing depends on it. Another leader goes on with it.
+// A draining peer keeps each pin until others have it, gets no new pins, and is done when nothing
+// depends on it. A new leader resumes the drain.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, 3*time.Second, func(c *Config) { c.RepairRate = 100 })
@@ -173,7 +173,7 @@ func TestDrain(t *testing.T) {
 				}
 			}
 		}
-		// A new pin for every peer, of which the drained one may have the only copy.
+		// A new everywhere pin, of which the draining peer may have the only copy.
 		late := testCid(pins + 100)
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(late, factors(-1, -1))); err != nil {
 			t.Fatal(err)
@@ -205,8 +205,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// A peer whose drain is cancelled keeps what it has, and nothing has a copy too
-// many afterwards, though the leader changes at that moment.
+// After a cancelled drain the peer keeps its pins and none is over-replicated, even if the leader
+// changes at that moment.
 func TestDrainCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, 10*time.Second, func(c *Config) { c.RepairRate = 100 })
@@ -236,7 +236,7 @@ func TestDrainCancelled(t *testing.T) {
 	})
 }
 
-// A drain that could not end well does not begin, and the error names the pins.
+// A drain that cannot finish does not start, and the error names the pins.
 func TestDrainRefused(t *testing.T) {
 	f := newFetching(t, 3, 0, nil)
 	drain := func(i int) error {
@@ -278,8 +278,8 @@ func TestDrainRefused(t *testing.T) {
 	}
 }
 
-// What nobody has cannot hold up a drain; a peer that is away for a moment does,
-// for it could take a copy; and what has no place is told.
+// A pin that no peer has does not block a drain. A briefly absent peer does, because it could take
+// a copy. Pins that cannot be placed are reported.
 func TestDrainProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, time.Second, nil)
@@ -302,7 +302,7 @@ func TestDrainProblems(t *testing.T) {
 	})
 }
 
-// Which pins hold up a drain is told within seconds, and not when somebody has given up.
+// The pins that block a drain are reported within seconds, not only after a fetch has failed.
 func TestDrainTellsWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 8
@@ -337,8 +337,8 @@ func TestDrainTellsWhatItWaitsFor(t *testing.T) {
 	})
 }
 
-// A peer that was away keeps pins which repair gave to others meanwhile, until these
-// have them. So long it is not drained.
+// A returning peer retains the pins that repair reallocated until their new holders have them. Its
+// drain is not done before that.
 func TestDrainOfKeptPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, time.Minute, nil)
@@ -372,12 +372,12 @@ func TestDrainOfKeptPins(t *testing.T) {
 	})
 }
 
-// While others fetch what a drained peer keeps, it is not asked for all of that again
-// and again, and what is left is told all the same.
+// While others fetch a draining peer's retained pins, it is not listed in full over and over, and
+// the remaining count is still reported.
 func TestDrainOfManyKeptPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, 30*time.Second, nil)
-		const pins = 5000 // more than are remembered
+		const pins = 5000 // more than fit in the window
 		keeper := f.others[testPeer(1)]
 		options := factors(1, 1)
 		options.UserAllocations = []peer.ID{testPeer(2)}
@@ -405,7 +405,7 @@ func TestDrainOfManyKeptPins(t *testing.T) {
 	})
 }
 
-// Nobody knows what a peer has that is down.
+// The drain of a peer that is down cannot finish, because its data is unknown.
 func TestDrainOfDeadPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, time.Second, nil)
@@ -425,7 +425,7 @@ func TestDrainOfDeadPeer(t *testing.T) {
 	})
 }
 
-// Bytes are limited as far as the holders know them.
+// The byte limit applies to the sizes that holders report.
 func TestRepairBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, time.Second, func(c *Config) { c.RepairBytes = 10_000 })
@@ -442,9 +442,8 @@ func TestRepairBytes(t *testing.T) {
 	})
 }
 
-// A drain is cancelled while pins are on their way. Whoever was about to move them has not
-// noticed yet, and somebody pins some of them again. The copy that is whole stays, and not
-// the one that was begun, whichever of the two peers would be chosen for the pin.
+// A drain is cancelled during moves, and some of the pins are pinned again before the mover
+// notices. The complete copy stays, not the partial one, whichever peer the allocator prefers.
 func TestWholeCopyStaysWhenADrainIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20

@@ -12,15 +12,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// silence has a peer answer no questions, though it reports, until the function that it
-// returns is called.
+// silence makes a peer fail status queries, while it still reports, until over is called.
 func (f *fetching) silence(i int) (over func()) {
 	f.others[testPeer(i)].silent.Store(true)
 	return func() { f.others[testPeer(i)].silent.Store(false) }
 }
 
-// Who wants fewer replicas while those that may have the pin do not answer gets too many
-// for now (INV-LAST). They go when the holders answer, under the same leader.
+// Lowering the maximum while possible holders do not answer leaves the pin over-replicated
+// (INV-LAST). The same leader trims it when they answer.
 func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 	lower := map[string]func(*fetching, int) error{
 		"pin": func(f *fetching, i int) error {
@@ -45,11 +44,11 @@ func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 				for i := range pins {
 					f.have(i, factors(3, 3), 1, 2, 3)
 					f.mu.Lock()
-					delete(f.since[testPeer(1)], testCid(i).KeyString()) // it has only begun
+					delete(f.since[testPeer(1)], testCid(i).KeyString()) // it has only started to fetch
 					f.mu.Unlock()
 				}
 				defer f.lead()()
-				time.Sleep(10 * time.Minute) // what the last leader left over was looked for
+				time.Sleep(10 * time.Minute) // the scan at the start of the term is over
 				two, three := f.silence(2), f.silence(3)
 				for i := range pins {
 					if err := lower(f, i); err != nil {
@@ -74,8 +73,8 @@ func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 	}
 }
 
-// After a change of leader nobody is known to lack what the last leader doubted. Until the new
-// one has asked, the copy that was made in its place stays, and others that are too many go.
+// A new leader has not verified its predecessor's failed proofs. Until it has, the replacement copy
+// stays, while other excess replicas go.
 func TestTooManyBecauseOfDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 5, time.Hour, nil)

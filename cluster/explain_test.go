@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Whoever asks why a pin is where it is, or is not, is told of every peer.
+// Explain gives the reason for every peer, holder or not.
 func TestExplain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, time.Minute, nil)
@@ -59,7 +59,7 @@ func TestExplain(t *testing.T) {
 	})
 }
 
-// A pin that keeps a part of a DAG is not said to keep every block.
+// A partial pin is not described as keeping every block.
 func TestExplainModes(t *testing.T) {
 	f := newFetching(t, 2, 0, nil)
 	for i, test := range []struct {

@@ -20,8 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// world is a cluster whose log is a queue in memory: what is proposed is
-// applied at once. The peer under test is the first one.
+// world is a cluster with an in-memory log that applies proposals at once. The first peer is under test.
 type world struct {
 	t       *testing.T
 	state   *state.Pinset
@@ -29,32 +28,32 @@ type world struct {
 	cfg     Config
 	deps    Deps
 	tracker *fakeTracker
-	proves  func(context.Context, peer.ID, api.Challenge) (api.ChallengeAnswer, error) // what the others show; nil: they cannot
+	proves  func(context.Context, peer.ID, api.Challenge) (api.ChallengeAnswer, error) // the other peers' answers to challenges; nil: they fail
 	others  map[peer.ID]*fakeTracker
 	members []api.RaftMember
 	view    []api.PeerView
-	applied map[peer.ID]uint64 // of peers that are behind; the others have all
+	applied map[peer.ID]uint64 // of lagging peers; the others are current
 	changed chan struct{}
 
 	mu     sync.Mutex
 	index  uint64
 	leader peer.ID
-	// before is called before a command gets its place in the log.
+	// before is called before a command is appended to the log.
 	before func()
-	// seen is called, once, after somebody has looked at the peers.
+	// seen is called once, after the next read of the peers' views.
 	seen func()
-	// deposed is called, once, when a read is to be confirmed, which then fails.
+	// deposed is called once, at the next ReadIndex, which then fails.
 	deposed func()
-	// pace is how long a command takes to get its place in the log.
+	// pace is how long appending a command takes.
 	pace time.Duration
-	// together is how many commands were proposed at once, at most.
+	// together is the highest number of commands proposed at once.
 	together int
-	// reading is how long a read takes to be confirmed; then it is an entry, too.
+	// reading is how long ReadIndex takes; if set, it also adds a log entry.
 	reading time.Duration
-	// lose makes proposals end without an answer after they were applied.
+	// lose is how many proposals lose their response after they were applied.
 	lose      int
 	forwarded int
-	// transfer is what becomes of leadership.
+	// transfer implements TransferLeadership.
 	transfer func(to peer.ID) error
 	reports  int
 	// confirmed is how long ago the leader answered; negative: never.
@@ -77,7 +76,7 @@ func testCid(i int) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// newWorld makes a cluster of n peers, all up with free space.
+// newWorld returns a cluster of n peers that are up and have free space.
 func newWorld(t *testing.T, n int, change func(*Config)) *world {
 	t.Helper()
 	pinset, err := state.Open(vfs.NewMem(), "state")
@@ -112,7 +111,7 @@ func newWorld(t *testing.T, n int, change func(*Config)) *world {
 	return w
 }
 
-// restart begins the peer under test anew, with other parts.
+// restart recreates the peer under test with changed dependencies.
 func (w *world) restart(change func(*Deps)) {
 	w.t.Helper()
 	change(&w.deps)
@@ -201,12 +200,12 @@ func (w *world) setState(i int, s api.PeerState) {
 	w.change(i, func(view *api.PeerView) { view.State = s })
 }
 
-// down makes a peer one that is down since now.
+// down marks a peer as down from now on.
 func (w *world) down(i int) {
 	w.change(i, func(view *api.PeerView) { view.State, view.Since = api.PeerDown, time.Now() })
 }
 
-// change changes what is known of a peer.
+// change edits the view of a peer.
 func (w *world) change(i int, change func(*api.PeerView)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -303,7 +302,7 @@ func (w *world) vote(id peer.ID) error {
 	return nil
 }
 
-// remote is what other peers answer; methods that no test uses are missing.
+// remote fakes the other peers. Methods that no test uses are not implemented.
 type remote struct {
 	Remote
 	world *world
@@ -313,7 +312,7 @@ func (r remote) Pin(_ context.Context, _ peer.ID, _ api.PinRequest) (api.PinResu
 	r.world.mu.Lock()
 	defer r.world.mu.Unlock()
 	r.world.forwarded++
-	r.world.leader = testPeer(0) // the other one is not the leader any more; it is us
+	r.world.leader = testPeer(0) // leadership has moved to this peer
 	return api.PinResult{}, api.Errorf(api.CodeNoLeader, "not the leader")
 }
 
@@ -342,7 +341,7 @@ func (r remote) Scrub(_ context.Context, to peer.ID, req api.ScrubRequest) (api.
 	return r.world.others[to].Scrub(req)
 }
 
-// StatusAll signs as peers do.
+// StatusAll sets the peer's identity in the statuses, as real peers do.
 func (r remote) StatusAll(_ context.Context, to peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		tracker, first := r.world.others[to], true
@@ -358,23 +357,23 @@ func (r remote) StatusAll(_ context.Context, to peer.ID, q api.StatusQuery) iter
 	}
 }
 
-// fakeTracker is a list of statuses in the order of CIDs; it fails after some.
+// fakeTracker is a list of statuses in CID order. It can fail after a given number.
 type fakeTracker struct {
 	infos []api.PinInfo
 	err   error
-	// silent is err for tests in which others ask meanwhile.
+	// silent is like err, but safe to set while other goroutines query the tracker.
 	silent atomic.Bool
 	after  int // statuses that StatusAll gives before err
-	// tell, if set, is asked for the status of each CID, and nothing else counts.
+	// statusOf, if set, overrides the status of every CID.
 	tell func(api.Cid) (api.PinInfoShort, bool)
-	// held, if set, are further CIDs for lists of all, of which tell tells.
+	// held, if set, returns more CIDs for full listings; statusOf supplies their statuses.
 	held func() []api.Cid
-	// listed is how many statuses were read of lists of all.
+	// listed counts the statuses read in full listings.
 	listed atomic.Int64
-	// signed is in how many statuses others were told who tells.
+	// signed counts the statuses that carried the peer's identity.
 	signed atomic.Int64
 	scrubs []api.ScrubRequest
-	mode   api.PinMode // as which it knows all pins; "": it does not tell
+	mode   api.PinMode // the mode reported for all pins; "" reports none
 
 	infosMu sync.Mutex // guards infos where set runs beside the cluster's loops
 }
@@ -409,7 +408,7 @@ func (f *fakeTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 	return api.PinInfoShort{}, false, nil
 }
 
-// one is what StatusAll says of a CID that it is asked about.
+// one returns the StatusAll entry for a requested CID.
 func (f *fakeTracker) one(c api.Cid) (api.PinInfo, bool, error) {
 	if f.silent.Load() {
 		return api.PinInfo{}, false, errSilent
@@ -494,7 +493,7 @@ func (f *fakeTracker) Known() uint64  { return 0 }
 func (f *fakeTracker) Looked() uint64 { return 0 }
 func (f *fakeTracker) Held() api.Held { return api.Held{} }
 
-// Scrub remembers what it was asked.
+// Scrub records its request.
 func (f *fakeTracker) Scrub(req api.ScrubRequest) (api.Scrub, error) {
 	f.scrubs = append(f.scrubs, req)
 	return api.Scrub{State: api.ScrubRunning}, f.err

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Space that garbage collection made is known to the leader when it returns.
+// The leader knows the freed space by the time GC returns.
 func TestGarbageCollectionIsReported(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	if _, err := w.cluster.LocalRepoGC(t.Context()); err != nil || w.reports != 1 {
@@ -21,10 +21,10 @@ func TestGarbageCollectionIsReported(t *testing.T) {
 	}
 }
 
-// sweeper removes a block of 1,000 bytes after each second, on any peer.
+// fakeGC removes one 1,000-byte block per second, on any peer.
 type sweeper struct {
 	blocks int
-	at     []peer.ID // who was asked
+	at     []peer.ID // the peers that were called
 	ended  int
 	during func()
 }
@@ -89,7 +89,7 @@ func TestGarbageIsCollectedInTurns(t *testing.T) {
 			listed += len(step.Keys)
 			got = append(got, fmt.Sprintf("%s %s %d %d %t", step.PeerName, step.State, step.Blocks, step.Bytes, step.Error != ""))
 		}
-		want := []string{"peer2 waiting 0 0 false", "peer1 waiting 0 0 false", "peer0 waiting 0 0 false", // as their IDs are
+		want := []string{"peer2 waiting 0 0 false", "peer1 waiting 0 0 false", "peer0 waiting 0 0 false", // in the order of their IDs
 			"peer2 collecting 0 0 false", "peer2 collecting 0 0 false", "peer2 collecting 1 1000 false", "peer2 done 2 2000 false",
 			"peer1 collecting 0 0 false", "peer1 failed 0 0 true",
 			"peer0 collecting 0 0 false", "peer0 collecting 0 0 false", "peer0 collecting 1 1000 false", "peer0 done 2 2000 false"}
@@ -99,7 +99,7 @@ func TestGarbageIsCollectedInTurns(t *testing.T) {
 	})
 }
 
-// A client that goes away stops the peer at work, and those after it do not begin.
+// A client that disconnects stops the running GC, and no other starts.
 func TestGarbageCollectionIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)

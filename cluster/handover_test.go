@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// broughtNode is a node that came with pins.
+// prePinnedNode is a node with pre-existing pins.
 type broughtNode struct {
 	fakeNode
 	pins []api.NodePin
-	ours []cid.Cid // what it has pins of the cluster's for
+	ours []cid.Cid // the CIDs that it has pinned for the cluster
 }
 
 func (n *broughtNode) Kept(_ context.Context, cids []cid.Cid) ([]bool, error) {
@@ -45,7 +45,7 @@ func (n *broughtNode) DropUserPins(_ context.Context, cids []cid.Cid) (int, erro
 	return before - len(n.pins), nil
 }
 
-// TestHandOver checks that a node lets go of exactly those pins that the cluster keeps.
+// TestHandOver checks that a node drops exactly the pre-existing pins that the cluster keeps.
 func TestHandOver(t *testing.T) {
 	w := newWorld(t, 2, func(c *Config) { c.KeepsWanted = true })
 	node := &broughtNode{}
@@ -67,9 +67,9 @@ func TestHandOver(t *testing.T) {
 	}
 	pin(0, 0, api.PinOptions{})                                // kept here
 	pin(1, 0, api.PinOptions{Mode: api.ModeDirect})            // less than the node keeps
-	elsewhere := pin(2, 1, api.PinOptions{})                   // whole on another peer
+	elsewhere := pin(2, 1, api.PinOptions{})                   // complete on another peer
 	pin(3, 1, api.PinOptions{})                                // not there yet
-	w.others[testPeer(1)].set(elsewhere.Cid, api.StatusPinned) // the fifth the cluster does not know
+	w.others[testPeer(1)].set(elsewhere.Cid, api.StatusPinned) // the fifth is not in the pinset
 
 	for _, want := range []api.Handover{{Taken: 2, Left: 3}, {Left: 3}} {
 		if got, err := w.cluster.HandOver(t.Context()); err != nil || got != want {
@@ -91,7 +91,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// A node's pin goes without a request once the cluster has it, by whichever way it was imported.
+// A node's pre-existing pin is dropped automatically once the cluster has it, however it was imported.
 func TestFollowImports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, func(c *Config) { c.KeepsWanted = true })
@@ -138,8 +138,8 @@ func TestFollowImports(t *testing.T) {
 	})
 }
 
-// A node that runs elsewhere collects what it has no pin for. So it lets go of its own pin
-// only when it has one of the cluster's, whatever the pinset and the status say.
+// An external node's GC removes whatever is unpinned. So its own pin is dropped only when it has
+// the cluster's pin, whatever the pinset and the status say.
 func TestHandOverElsewhere(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	node := &broughtNode{}
@@ -160,7 +160,7 @@ func TestHandOverElsewhere(t *testing.T) {
 	expect("while all are queued", api.Handover{Left: 3})
 	w.tracker.set(testCid(0), api.StatusPinned)
 	w.tracker.set(testCid(1), api.StatusPinned)
-	w.tracker.mode = api.ModeDirect // which they were until now
+	w.tracker.mode = api.ModeDirect // their previous mode
 	node.ours = []cid.Cid{testCid(1).Cid}
 	expect("while less is kept", api.Handover{Left: 3})
 	w.tracker.mode = api.ModeRecursive

@@ -30,8 +30,8 @@ func names(reasons []api.Reason) (out []string) {
 	return out
 }
 
-// A peer without a leader says so by itself, since when and what to do; so do
-// its view of the others and its readiness. An election is nothing to alert.
+// A peer without a leader raises an alert with the time and the fix, and its peer list and
+// readiness reflect that. An election raises none.
 func TestWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -92,9 +92,7 @@ func TestWithoutLeader(t *testing.T) {
 	})
 }
 
-// A leader that is known and does not answer is none.
-// A peer whose log takes long to open leads a moment later, and is not without a
-// leader meanwhile.
+// A peer whose log takes long to open becomes leader just afterwards, and raises no leader alert meanwhile.
 func TestLeaderAfterALongStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
@@ -145,7 +143,7 @@ func TestLeaderThatDoesNotAnswer(t *testing.T) {
 	}
 }
 
-// What keeps a peer from taking writes makes it unready; other alerts do not.
+// Alerts that block writes make a peer unready; others do not.
 func TestReadiness(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	node := &brokenNode{}

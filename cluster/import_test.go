@@ -18,7 +18,7 @@ func importOf(i, lo, hi int, on ...peer.ID) api.BulkLine {
 		Options: api.PinOptions{ReplicationFactorMin: lo, ReplicationFactorMax: hi, Name: "old", PinUpdate: testCid(99), Metadata: map[string]string{"k": "v"}}}
 }
 
-// mustImport returns the result with the pin as it stands then.
+// mustImport returns the result, with the pin as stored afterwards.
 func (w *world) mustImport(line api.BulkLine) api.BulkResult {
 	w.t.Helper()
 	result := bulkAll(w.t, w.cluster, []api.BulkLine{line})[0]
@@ -42,8 +42,7 @@ func TestImportKeepsWhatTheExportSays(t *testing.T) {
 	}
 }
 
-// An import that was broken off is repeated from its beginning: what is there
-// costs no log entry and moves nowhere.
+// An interrupted import is repeated from the start: existing pins cost no log entry and do not move.
 func TestImportAgainChangesNothing(t *testing.T) {
 	stranger := testPeer(77)
 	for name, req := range map[string]api.BulkLine{
@@ -65,8 +64,8 @@ func TestImportAgainChangesNothing(t *testing.T) {
 	}
 }
 
-// Imported pins whose answer was lost with the leader are stored once, and no peer keeps
-// an id for them in place of one that a single write needs.
+// Imported pins whose response was lost with the leader are stored once, and their request IDs do
+// not evict those of single writes.
 func TestImportAfterLostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -86,8 +85,7 @@ func TestImportAfterLostAnswer(t *testing.T) {
 	})
 }
 
-// An export of last month names the holders of then. The pin stays with those of now:
-// they alone may have it.
+// An old export names former holders. The pin stays on its current ones, which may have the only copies.
 func TestImportOfAnOldExportMovesNothing(t *testing.T) {
 	for name, named := range map[string][]peer.ID{"another peer": {testPeer(3)}, "nobody": nil, "more peers": {testPeer(3), testPeer(0)}} {
 		w := newWorld(t, 4, nil)
@@ -112,7 +110,7 @@ func TestImportReplacesUnknownPeers(t *testing.T) {
 	}
 }
 
-// A new cluster is restored before all of its peers are there.
+// A new cluster is restored before all its peers have joined.
 func TestImportIntoTooSmallCluster(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	pin := w.mustImport(importOf(1, 2, 3, testPeer(77), testPeer(78))).Pin
@@ -135,8 +133,7 @@ func TestImportRefusesWhatCannotBe(t *testing.T) {
 	}
 }
 
-// A peer that has been deposed and does not know it has an old pinset: it must
-// not say that a pin stands.
+// A deposed leader that has not noticed has a stale pinset, and must not confirm that a pin exists.
 func TestDeposedLeaderDoesNotSayThatAnImportStands(t *testing.T) {
 	w := newWorld(t, 3, func(c *Config) { c.LeaderWait = time.Nanosecond })
 	w.mustImport(importOf(1, 1, 2))
@@ -146,7 +143,7 @@ func TestDeposedLeaderDoesNotSayThatAnImportStands(t *testing.T) {
 	}
 }
 
-// deposed is the log of a peer that still takes itself for the leader.
+// deposed is the log of a peer that wrongly believes it is the leader.
 type deposed struct{ Log }
 
 func (deposed) ReadIndex(context.Context) (uint64, error) {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestPinnedAgain: content that is added or pinned again keeps what the request
-// does not name, and no request shortens what another relies on.
+// TestPinnedAgain checks that pinning again keeps the options that the request omits, and never
+// shortens what another request relies on.
 func TestPinnedAgain(t *testing.T) {
 	soon, late := time.Now().Add(time.Hour).UTC().Truncate(time.Second), time.Now().Add(48*time.Hour).UTC().Truncate(time.Second)
 	first := api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "mine", ExpireAt: late, Metadata: map[string]string{"a": "1", "b": "2"}}
@@ -57,9 +57,8 @@ func TestPinnedAgain(t *testing.T) {
 	}
 }
 
-// TestPermanentPinStays: a pin without an end gets none from somebody who wants
-// the same content for a while, nor from the update of another pin; a request
-// that replaces the pin is how to ask for it.
+// TestPermanentPinStays checks that a permanent pin gets no expiry from a temporary request for the
+// same content or from a pin update, only from a request that replaces it.
 func TestPermanentPinStays(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	soon := time.Now().Add(time.Hour)
@@ -89,9 +88,8 @@ func TestPermanentPinStays(t *testing.T) {
 	}
 }
 
-// TestFilesThatSomebodyPins: a peer lets go of its former tree of files by itself, so a
-// pin of the same that anybody else asked for must not look like the peer's, whoever
-// came first.
+// A peer unpins its previous MFS root automatically, so a user's pin of the same CID must not look
+// like the peer's, whichever came first.
 func TestFilesThatSomebodyPins(t *testing.T) {
 	digest, err := multihash.Sum([]byte("a folder"), multihash.IDENTITY, -1)
 	if err != nil {
@@ -130,8 +128,8 @@ func TestFilesThatSomebodyPins(t *testing.T) {
 	}
 }
 
-// What comes after a pin stays as long as that was to stay, however little of its time is left. A
-// nightly update would else be gone with the first one's end.
+// An updated pin gets the full lifetime of its predecessor, however little of that was left.
+// Otherwise nightly updates would all expire with the first.
 func TestUpdateStaysAsLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)

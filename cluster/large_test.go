@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A pin that is larger than a peer fetches goes to one that takes it, and to none that would
-// stop at the same place. Who holds it otherwise keeps it, whatever that peer fetches.
+// A pin above a peer's size limit moves to a peer that accepts it, not to one with the same limit.
+// Its other holders keep it whatever their limits.
 func TestTooLargePinsGoToThoseWhoTakeThem(t *testing.T) {
 	w := newWorld(t, 5, nil)
 	made, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}))
@@ -40,14 +40,13 @@ func TestTooLargePinsGoToThoseWhoTakeThem(t *testing.T) {
 	if got := decline(from); len(got) != 2 || !slices.Contains(got, stays) || !slices.Contains(got, takes[0]) {
 		t.Fatalf("%v and %v became %v, want %v", from, stays, got, takes)
 	}
-	// Now nobody is left who would take it: it stays where it is.
+	// No other peer accepts it now, so it stays.
 	if got := decline(stays); len(got) != 2 || !slices.Contains(got, stays) {
 		t.Errorf("it went to %v", got)
 	}
 }
 
-// A pin never goes to a peer that does not fetch one as large, whatever moves it, as long as
-// a holder says how large it is.
+// No kind of move sends a pin of known size to a peer whose size limit it exceeds.
 func TestLargePinsAreNotTriedInVain(t *testing.T) {
 	for name, begin := range map[string]func(*fetching){
 		"drain": func(f *fetching) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
@@ -102,7 +101,7 @@ func TestLargePinsAreNotTriedInVain(t *testing.T) {
 	}
 }
 
-// Copies that some peers can have are made, though there are fewer of these than a pin wants.
+// A pin gets the replicas that are possible, even if they are fewer than it needs.
 func TestSomeCopiesAreBetterThanNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 5, 3*time.Second, nil)
@@ -114,7 +113,7 @@ func TestSomeCopiesAreBetterThanNone(t *testing.T) {
 		defer stop()
 		time.Sleep(time.Minute)
 		got := f.get(testCid(0))
-		for i, want := range []bool{true, true, true, true, false} { // who is away may have the last copy
+		for i, want := range []bool{true, true, true, true, false} { // the absent peer may have the last copy
 			if got.AllocatedTo(testPeer(i)) != want {
 				t.Errorf("peer %d: %v; all: %v", i, !want, got.Allocations)
 			}
@@ -122,7 +121,7 @@ func TestSomeCopiesAreBetterThanNone(t *testing.T) {
 	})
 }
 
-// A replica whose size a holder knows goes only where it fits, whatever moves it.
+// No kind of move sends a replica of known size to a peer where it does not fit.
 func TestPinsGoWhereTheyFit(t *testing.T) {
 	for name, begin := range map[string]func(*fetching){
 		"drain": func(f *fetching) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
@@ -157,8 +156,8 @@ func TestPinsGoWhereTheyFit(t *testing.T) {
 	}
 }
 
-// What fills the disk of a peer goes to one with more room, then to none that has as little, and
-// its holders hear how much there is. When a peer has room for it, it goes there.
+// A pin that fills a disk moves only to a peer with more free space, and its holders learn how much
+// there is. It moves as soon as a peer has enough.
 func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
@@ -182,7 +181,7 @@ func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
 			}
 		}
 		decline(0, 500, 4, "")
-		time.Sleep(time.Hour) // who declined it is forgotten, but not how large it is
+		time.Sleep(time.Hour) // the declining peer is forgotten, but not the size
 		decline(4, 1000, 4, "it has more than 1000 GiB, and is tried where 1.2 TiB are free; the emptiest other peer has 600 GiB free")
 		free(2, 1200)
 		decline(4, 1000, 4, "the emptiest other peer has 1.2 TiB free")
@@ -191,7 +190,7 @@ func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
 	})
 }
 
-// Where one peer has room for a pin that shall be on two, it gets one copy.
+// A pin that wants two replicas gets one if only one peer has the space.
 func TestOneCopyWhereThereIsRoomForOne(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	w.view[3].Report.FreeBytes = 1 << 40
@@ -210,8 +209,7 @@ func TestOneCopyWhereThereIsRoomForOne(t *testing.T) {
 	}
 }
 
-// A pin goes to a peer that has garbage in its place when there is no other, but not again when
-// that was none.
+// As a last resort a pin goes to a peer whose GC may free enough space, but only once.
 func TestGarbageIsTriedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -240,7 +238,7 @@ func TestGarbageIsTriedOnce(t *testing.T) {
 	})
 }
 
-// Who declined a pin and has it whole since then keeps it, though it has no room for another.
+// A peer that declined a pin but has completed it since keeps it, although its disk is full.
 func TestWhoHasItByNowKeepsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, 0, nil)
@@ -262,7 +260,7 @@ func TestWhoHasItByNowKeepsIt(t *testing.T) {
 	})
 }
 
-// What a peer was given and has still to fetch is no room for more.
+// Bytes that a peer has yet to fetch do not count as free space.
 func TestWhatIsToBeFetchedTakesRoom(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	for i := range w.view {
@@ -286,8 +284,8 @@ func TestWhatIsToBeFetchedTakesRoom(t *testing.T) {
 	}
 }
 
-// A pin that takes more of a disk than its size does not go back to where it was declined before
-// there is much more room.
+// A pin that takes more disk space than its size does not return to a peer that declined it until
+// that has much more free space.
 func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)
@@ -298,7 +296,7 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		moves, on := 0, 0
-		for range 20 { // who has it fills its disk with 60 of it, and the other one collects garbage
+		for range 20 { // the holder fills its disk with 60 of it, and the other peer runs GC
 			free(on, 1)
 			free(1-on, 100)
 			_ = w.cluster.Decline(t.Context(), api.DeclineRequest{Cid: testCid(1), Peer: testPeer(on), Reason: "full", Bytes: 60 << 30})
@@ -317,8 +315,7 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 	})
 }
 
-// Whom the user names gets a pin that seems to be too large for its free space: it may have most
-// of it already.
+// A peer that the user names gets a pin even if it seems not to fit: it may have most of the blocks.
 func TestAPinComesBackToWhomTheUserNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, 0, nil)
@@ -335,8 +332,7 @@ func TestAPinComesBackToWhomTheUserNames(t *testing.T) {
 	})
 }
 
-// In the middle of a bulk write nobody knows how much peers have still to fetch. Pins that lose
-// a holder meanwhile get another one all the same.
+// During a bulk write the peers' pending bytes are unknown. Pins that lose a holder are still repaired.
 func TestRepairDuringBulkWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 4, 0, nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 )
 
-// A copy that its peer could not show is not the one that makes another peer dispensable.
+// An unproven copy does not count as the copy that allows another peer to be removed.
 func TestLastCopyBesideDoubt(t *testing.T) {
 	f := newFetching(t, 4, 0, nil)
 	f.have(1, factors(1, 2), 1, 2)
@@ -44,13 +44,13 @@ func TestLastCopyBesideDoubt(t *testing.T) {
 	}
 }
 
-// lastCopies is what the alert says of pins that nobody alive has whole; "": nothing.
+// lastCopies returns the message of the last-copy alert, or "".
 func (f *fetching) lastCopies() string {
 	f.cluster.duties.LookForLastCopies(f.t.Context())
 	return f.toldLastCopies()
 }
 
-// toldLastCopies is lastCopies while the peer leads, and looks by itself.
+// lastCopiesWhileLeading is lastCopies for a peer whose leader loops are running.
 func (f *fetching) toldLastCopies() string {
 	for _, alert := range f.cluster.Alerts() {
 		if alert.Name == api.AlertLastCopy {
@@ -60,9 +60,8 @@ func (f *fetching) toldLastCopies() string {
 	return ""
 }
 
-// The last copy of a pin is on a peer that died. Repair gives the pin another holder,
-// which finds nobody to fetch it from. Who has it stays known, to every leader, and
-// everybody is told, until others have it (INV-LAST).
+// The last copy of a pin is on a dead peer, and the new holder cannot fetch it. Every leader keeps
+// the dead holder allocated and raises an alert until others have the pin (INV-LAST).
 func TestLastCopyIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, 0, nil)
@@ -115,7 +114,7 @@ func TestLastCopyIsTold(t *testing.T) {
 	})
 }
 
-// A peer that returns with the last copy keeps it, and the other holder goes again.
+// A peer that returns with the last copy keeps it, and the replacement is removed.
 func TestLastCopyReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, time.Hour, nil)
@@ -135,9 +134,8 @@ func TestLastCopyReturns(t *testing.T) {
 	})
 }
 
-// A removed peer stays with a pin of which it may have the last copy. It has nothing of
-// what comes after that pin, which goes to others, as it does while a holder is down;
-// and a mark on the pin does not forget who had it (INV-LAST).
+// A removed peer stays allocated to a pin of which it may have the last copy. An update of that pin
+// goes to other peers, as it does while a holder is down, and marking the pin keeps its holders (INV-LAST).
 func TestSuccessorOfALastCopy(t *testing.T) {
 	for name, lose := range map[string]func(*fetching) error{
 		"removed": func(f *fetching) error {
@@ -177,8 +175,7 @@ func TestSuccessorOfALastCopy(t *testing.T) {
 	}
 }
 
-// A peer that is removed without force had nothing that the others lack. So it has no last
-// copies either, and nobody is told to start it again for content that nobody has.
+// A peer that is removed without force had no unique data, so no last-copy alert names it.
 func TestRemovalLeavesNoLastCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, 0, nil)
@@ -187,7 +184,7 @@ func TestRemovalLeavesNoLastCopies(t *testing.T) {
 		f.have(2, factors(1, 2), 1, 2)
 		stop := f.lead()
 		defer stop()
-		synctest.Wait() // a term begins with knowing nothing of removed peers
+		synctest.Wait() // a new term starts with no knowledge of removed peers
 		if err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1)}); err != nil {
 			t.Fatal(err)
 		}
@@ -205,8 +202,7 @@ func TestRemovalLeavesNoLastCopies(t *testing.T) {
 	})
 }
 
-// Who wants fewer replicas keeps those that are whole, whoever else would have been chosen
-// (INV-LAST).
+// Lowering the maximum keeps the complete copies, whichever peers the allocator prefers (INV-LAST).
 func TestFewerAreWhole(t *testing.T) {
 	for name, before := range map[string]api.PinOptions{"on three peers": factors(3, 3), "everywhere": factors(-1, -1)} {
 		t.Run(name, func(t *testing.T) {
@@ -215,7 +211,7 @@ func TestFewerAreWhole(t *testing.T) {
 				for i := range 20 {
 					f.have(i, before)
 					f.mu.Lock()
-					for _, holder := range []int{i % 3, (i + 1) % 3} { // these have only begun
+					for _, holder := range []int{i % 3, (i + 1) % 3} { // these have only started to fetch
 						delete(f.since[testPeer(holder)], testCid(i).KeyString())
 					}
 					f.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// newLevelsWorld is a cluster of n peers whose programs know pins of some levels.
+// newLevelsWorld returns a cluster of n peers that support depth-limited pins.
 func newLevelsWorld(t *testing.T, n int) *world {
 	t.Helper()
 	w := newWorld(t, n, nil)
@@ -25,7 +25,7 @@ func newLevelsWorld(t *testing.T, n int) *world {
 	return w
 }
 
-// A pin that is there comes to keep more when it is asked for, and less only by force.
+// A request can deepen an existing pin; making it shallower needs force.
 func TestModesFollowOneAnother(t *testing.T) {
 	modes := []api.PinMode{api.ModeDirect, "recursive-1", "recursive-5", api.ModeRecursive}
 	for i, from := range modes {
@@ -50,8 +50,8 @@ func TestModesFollowOneAnother(t *testing.T) {
 	}
 }
 
-// A peer whose IPFS node runs elsewhere cannot have such a pin: it goes to others, and is refused
-// before anything is written where there are none.
+// A peer with an external node cannot hold a depth-limited pin. The pin goes to others, or is
+// refused before any write if there are none.
 func TestLevelsAndNodesElsewhere(t *testing.T) {
 	w := newLevelsWorld(t, 3)
 	w.change(0, func(view *api.PeerView) { view.Report.NoLevels = true })
@@ -72,8 +72,7 @@ func TestLevelsAndNodesElsewhere(t *testing.T) {
 	}
 }
 
-// What is pinned below a pin of some levels is not safe with that one alone: it may lack what is
-// further down.
+// A depth-limited pin does not protect a pin below it, whose blocks may be deeper than the limit.
 func TestPreviewBelowSomeLevels(t *testing.T) {
 	w := newLevelsWorld(t, 1)
 	node := &family{links: map[cid.Cid][]cid.Cid{inner(0).Cid: {inner(1).Cid}, inner(1).Cid: nil}}
@@ -101,8 +100,8 @@ func TestPreviewBelowSomeLevels(t *testing.T) {
 	}
 }
 
-// A holder that is behind the log has pinned what was wanted before. That is no copy of a pin that
-// keeps more by now, however one asks, and no reason to let go of one.
+// A lagging holder has pinned an earlier, shallower mode. No query counts that as a copy, and no
+// other copy is released for it.
 func TestHolderKnowsEarlierMode(t *testing.T) {
 	for _, test := range []struct {
 		knows, wanted api.PinMode
@@ -115,7 +114,7 @@ func TestHolderKnowsEarlierMode(t *testing.T) {
 		{"recursive-2", api.ModeRecursive, false},
 		{"recursive-5", "recursive-2", true},
 		{api.ModeRecursive, api.ModeDirect, true},
-		{"", api.ModeRecursive, true}, // an older peer does not tell
+		{"", api.ModeRecursive, true}, // an older peer reports no mode
 	} {
 		t.Run(string(test.knows)+" to "+string(test.wanted), func(t *testing.T) {
 			w := newLevelsWorld(t, 3)
@@ -166,8 +165,8 @@ func TestHolderKnowsEarlierMode(t *testing.T) {
 	}
 }
 
-// Nor is it a copy when the other holder is lost. Who is behind the log, or has not looked at all
-// pins yet, tells nothing of it, and is waited for (INV-LAST).
+// Nor is it a copy when the other holder is lost. Removal waits for a peer that lags or has not
+// checked all its pins yet (INV-LAST).
 func TestRemovalBesideWhoIsBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newLevelsWorld(t, 3)

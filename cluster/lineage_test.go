@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/asking"
 )
 
-// family is an IPFS node that knows only what leads to what.
+// dagNode is an IPFS node that knows only the links between CIDs.
 type family struct {
 	fakeNode
 	links map[cid.Cid][]cid.Cid
-	roots []cid.Cid // that were looked below
+	roots []cid.Cid // the roots that were traversed
 }
 
 func (f *family) Has(_ context.Context, cids []cid.Cid) ([]bool, error) {
@@ -45,7 +45,7 @@ func (f *family) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vis
 	return nil
 }
 
-// relatives are the nodes of other peers.
+// dagRemote serves the dagNodes of other peers.
 type relatives struct {
 	remote
 	of map[peer.ID]*family
@@ -57,8 +57,7 @@ func (r relatives) Below(ctx context.Context, to peer.ID, q api.BelowQuery) iter
 
 func inner(i int) api.Cid { return api.NewCid(cid.NewCidV1(cid.DagProtobuf, testCid(i).Hash())) }
 
-// TestLineage has a pin on the peer itself, one on two others, one for its single
-// block, and one below another.
+// TestLineage uses a local pin, a pin on two other peers, a direct pin, and a pin below another.
 func TestLineage(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	own, others := &family{links: map[cid.Cid][]cid.Cid{}}, map[peer.ID]*family{testPeer(1): {links: map[cid.Cid][]cid.Cid{}}, testPeer(2): {links: map[cid.Cid][]cid.Cid{}}}
@@ -109,7 +108,7 @@ func TestLineage(t *testing.T) {
 		t.Errorf("below pins are %v; want %v", below, want)
 	}
 
-	// One holder tells of a pin, and the other when that is down.
+	// One holder is queried per pin, and the other if that one is down.
 	if a, b := others[testPeer(1)].roots, others[testPeer(2)].roots; len(a)+len(b) == 0 {
 		t.Error("nobody looked")
 	}
@@ -118,7 +117,7 @@ func TestLineage(t *testing.T) {
 		t.Errorf("with a peer down: %v, %v", through, err)
 	}
 
-	// Who asks for one file of a folder asks for the next.
+	// A lookup of one file in a directory is usually followed by the next.
 	if _, err := w.cluster.Above(t.Context(), []api.Cid{testCid(30)}); err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What a condition on the pinset selects is what it selects of the merged
-// list, for any distribution of statuses, any filter, and a peer that is
-// silent.
+// A filtered listing equals the filtered merged listing, for any statuses and filter, and with an
+// unresponsive peer.
 func TestSelectedStatusesEqualTheMergedOnes(t *testing.T) {
 	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -55,7 +54,7 @@ func TestSelectedStatusesEqualTheMergedOnes(t *testing.T) {
 func TestSelectedStatusesInPages(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	var all []api.Cid
-	const batch = 256 // pins that the peers are asked about at once
+	const batch = 256 // pins per status query
 	for i := range 2*batch + 10 {
 		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(i), api.PinOptions{Name: "x", UserAllocations: []peer.ID{testPeer(0)}})); err != nil {
 			t.Fatal(err)

@@ -36,8 +36,8 @@ func (f *fetching) on(pin, holder int) bool {
 	return slices.Contains(f.get(testCid(pin)).Allocations, testPeer(holder))
 }
 
-// The pins of a peer in maintenance wait for it, those below their minimum, too. What
-// another peer held, which is lost meanwhile, does not.
+// The pins of a peer in maintenance stay, even below their minimum. Those of another peer that is
+// lost meanwhile are repaired.
 func TestMaintenanceOfAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 5, 0, nil)
@@ -78,7 +78,7 @@ func TestMaintenanceOfAPeer(t *testing.T) {
 	})
 }
 
-// While all peers are in maintenance only pins below their minimum move.
+// During cluster-wide maintenance only pins below their minimum move.
 func TestMaintenanceOfAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 4, 0, nil)
@@ -107,7 +107,7 @@ func TestMaintenanceOfAll(t *testing.T) {
 	})
 }
 
-// New pins go past a peer that may soon be away, as far as the others are enough.
+// New pins avoid a peer in maintenance if there are enough others.
 func TestNewPinsDuringMaintenance(t *testing.T) {
 	w := newFetching(t, 3, 0, nil)
 	w.maintain(api.MaintenanceRequest{Begin: true, Peer: testPeer(1)})

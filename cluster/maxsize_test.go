@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A pin that is larger than it may be stays with the holders that refuse it, for others would
-// refuse it, too, and a peer can be drained that has it.
+// A pin that exceeds its max-size stays on its holders, because others would refuse it too. It does
+// not block a drain.
 func TestPinsThatExceedTheirSizeStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 5, 0, nil)
@@ -22,7 +22,7 @@ func TestPinsThatExceedTheirSizeStay(t *testing.T) {
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(1), options)); err != nil {
 			t.Fatal(err)
 		}
-		for i := range 5 { // each stops when it has had as much; who comes later had less luck with the blocks
+		for i := range 5 { // each stops at the limit; later ones happened to get fewer blocks
 			tracker := f.tracker
 			if i > 0 {
 				tracker = f.others[testPeer(i)]
@@ -53,15 +53,15 @@ func TestPinsThatExceedTheirSizeStay(t *testing.T) {
 		if got := f.get(testCid(1)).Allocations; slices.Contains(got, testPeer(1)) || len(got) != 2 {
 			t.Errorf("it is on %v", got)
 		}
-		// Who refuses it for another reason than its own size gives it to others.
+		// A holder that refuses it for another reason than its max-size passes it on.
 		if got := decline(2, 999); slices.Contains(got, testPeer(2)) {
 			t.Errorf("it stayed on %v", got)
 		}
 	})
 }
 
-// Of two users who ask for the same the larger size counts, and none is the largest. Who replaces
-// a pin can lower it, but not below what is held.
+// Of two requests for a pin the larger max-size wins, and no limit is the largest. A replacing
+// request can lower it, but not below the stored size.
 func TestSizeOfPinnedAgain(t *testing.T) {
 	for _, test := range []struct {
 		first, again, kept, replaced api.Bytes
@@ -87,7 +87,7 @@ func TestSizeOfPinnedAgain(t *testing.T) {
 	}
 }
 
-// An update names no size for a pin that is there, nor does an export: it may have as much as before.
+// An update or import sets no max-size for an existing pin, which keeps its own.
 func TestSizeThatNobodyLowers(t *testing.T) {
 	direct := api.PinOptions{Mode: api.ModeDirect}
 	for _, test := range []struct {
@@ -119,7 +119,7 @@ func TestSizeThatNobodyLowers(t *testing.T) {
 	}
 }
 
-// However many pins get a smaller size, their holders are asked once how large they are.
+// Lowering the max-size of many pins queries their holders once.
 func TestSizesAreAskedForTogether(t *testing.T) {
 	f := newFetching(t, 3, 0, nil)
 	var lines []api.BulkLine
@@ -129,7 +129,7 @@ func TestSizesAreAskedForTogether(t *testing.T) {
 	}
 	asked := &f.others[testPeer(1)].signed
 	before := asked.Load()
-	results, err := f.cluster.BulkChunk(t.Context(), lines) // Bulk has as many of them in one as have come
+	results, err := f.cluster.BulkChunk(t.Context(), lines) // Bulk would chunk them by arrival time
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,9 +32,8 @@ func collect(t *testing.T, w *world, q api.StatusQuery) []string {
 	return out
 }
 
-// The merged list says of every pin and peer what the peers' own lists and the
-// pinset say together, for any distribution of both, any filter and a peer
-// that stops answering anywhere.
+// The merged listing equals a model built from the peers' listings and the pinset, for any contents
+// and filter, and wherever a peer stops answering.
 func TestMergeEqualsModel(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -63,7 +62,7 @@ func TestMergeEqualsModel(t *testing.T) {
 				}
 			}
 		}
-		dead := rng.IntN(3) // 0: nobody
+		dead := rng.IntN(3) // 0: none
 		after := -1
 		if dead > 0 {
 			after = rng.IntN(len(trackers[dead].infos) + 1)
@@ -81,7 +80,7 @@ func TestMergeEqualsModel(t *testing.T) {
 
 func mergeModel(w *world, pins map[int]api.Pin, known map[[2]int]api.TrackerStatus, trackers []*fakeTracker, dead int, filter api.TrackerStatus) []string {
 	var out []string
-	// What the dead peer said last before it fell silent bounds what is known of it.
+	// The dead peer's last answer bounds what is known of it.
 	var lastSaid []byte
 	if dead > 0 {
 		for _, info := range trackers[dead].infos[:trackers[dead].after] {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Who refuses a pin for its largest size takes that away only if another peer has more of it than
-// that, as a whole. Else a user's limit would hold nobody back.
+// A decline because of max-size lifts that limit only if another peer has a larger complete copy.
+// Otherwise the limit would have no effect.
 func TestLargestSizeGivesWayToACopyAlone(t *testing.T) {
 	const most = 1000
 	refused := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Bytes: most}
@@ -30,7 +30,7 @@ func TestLargestSizeGivesWayToACopyAlone(t *testing.T) {
 				f.others[testPeer(1)].tell = func(api.Cid) (api.PinInfoShort, bool) { return refused, true }
 				f.others[testPeer(2)].tell = func(api.Cid) (api.PinInfoShort, bool) { return test.other, true }
 				before := f.get(testCid(1))
-				for range 3 { // it is told again and again
+				for range 3 { // declines are repeated
 					if err := f.cluster.Decline(t.Context(), api.DeclineRequest{Cid: testCid(1), Peer: testPeer(1), Reason: "too large", Bytes: most}); err != nil {
 						t.Fatal(err)
 					}
@@ -39,7 +39,7 @@ func TestLargestSizeGivesWayToACopyAlone(t *testing.T) {
 						t.Fatalf("%+v became %+v", before, after)
 					}
 					if test.want == 0 {
-						break // a further one moves it
+						break // another decline would move it
 					}
 				}
 			})

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// defaults starts the peer under test anew, with other settings.
+// defaults restarts the peer under test with other replication defaults.
 func (f *fetching) defaults(lo, hi int) {
 	f.t.Helper()
 	f.cfg.DefaultMin, f.cfg.DefaultMax = lo, hi
@@ -29,8 +29,8 @@ func (f *fetching) policy(req api.PolicyRequest) api.PolicyChange {
 	return out
 }
 
-// adopt applies the defaults, each round in another term as if the last leader fell, and
-// fails when one of so many pins has fewer whole copies than it shall always have.
+// applyPolicy applies the defaults, each round in a new term as if the leader had failed. It fails
+// if a pin ever has too few complete copies.
 func (f *fetching) adopt(req api.PolicyRequest, pins, least int) {
 	f.t.Helper()
 	req.Begin = true
@@ -50,8 +50,8 @@ func (f *fetching) adopt(req api.PolicyRequest, pins, least int) {
 	}
 }
 
-// What nobody named follows the defaults, as the comparison said, each pin once. What
-// somebody named stays, unless the operator says otherwise.
+// Options that no request set follow the new defaults, once per pin and as previewed. Explicit
+// options stay unless the operator includes them.
 func TestNewDefaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 30
@@ -61,7 +61,7 @@ func TestNewDefaults(t *testing.T) {
 		}
 		w.have(100, factors(1, 2))
 		w.have(101, factors(-1, -1))
-		files := factors(1, 3) // a peer's tree of files belongs to that peer, and cannot be taken along
+		files := factors(1, 3) // an MFS root belongs to its peer and is never included
 		files.Metadata = map[string]string{api.MetaFilesOf: testPeer(1).String()}
 		tree, err := cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.IDENTITY}.Sum([]byte("\x0a\x02\x08\x01"))
 		if err != nil {
@@ -111,8 +111,7 @@ func TestNewDefaults(t *testing.T) {
 	})
 }
 
-// When there are to be fewer replicas, those stay that are whole, also of pins that were
-// on every peer.
+// Lowering the replication keeps the complete copies, also of former everywhere pins.
 func TestFewerReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
@@ -120,7 +119,7 @@ func TestFewerReplicas(t *testing.T) {
 		for i := range pins {
 			w.have(i, api.PinOptions{})
 			w.mu.Lock()
-			for _, holder := range []int{i % 5, (i + 1) % 5, (i + 3) % 5} { // these need long
+			for _, holder := range []int{i % 5, (i + 1) % 5, (i + 3) % 5} { // these are slow
 				delete(w.since[testPeer(holder)], testCid(i).KeyString())
 			}
 			w.mu.Unlock()
@@ -138,7 +137,7 @@ func TestFewerReplicas(t *testing.T) {
 	})
 }
 
-// Replicas are spread as the defaults say now, and none goes before the new one is whole.
+// Replicas are spread by the new defaults, and none is released before its replacement is complete.
 func TestSpreadAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
@@ -165,7 +164,7 @@ func TestSpreadAnew(t *testing.T) {
 	})
 }
 
-// What cannot be is refused or told, and an operator can end it.
+// An impossible change is refused or reported, and an operator can cancel it.
 func TestPolicyHeldUpAndCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 4, time.Second, func(c *Config) { c.DefaultMin, c.DefaultMax = 1, 1 })
@@ -178,7 +177,7 @@ func TestPolicyHeldUpAndCancelled(t *testing.T) {
 		}
 		w.defaults(4, 4)
 		w.policy(api.PolicyRequest{Begin: true})
-		w.change(3, func(v *api.PeerView) { v.Report.NodeError = "broken" }) // it gets nothing
+		w.change(3, func(v *api.PeerView) { v.Report.NodeError = "broken" }) // it cannot take replicas
 		ctx, stop := context.WithCancel(t.Context())
 		var moving sync.WaitGroup
 		moving.Go(func() { w.cluster.duties.Mover().Run(ctx) })
@@ -201,8 +200,7 @@ func TestPolicyHeldUpAndCancelled(t *testing.T) {
 	})
 }
 
-// While those that may have a pin whole do not answer, none of them loses it: it may have
-// the last copy (INV-LAST).
+// An unresponsive holder keeps its pin, because it may have the last copy (INV-LAST).
 func TestFewerReplicasOfALastCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 10
@@ -210,7 +208,7 @@ func TestFewerReplicasOfALastCopy(t *testing.T) {
 		for i := range pins {
 			w.have(i, api.PinOptions{})
 			w.mu.Lock()
-			for _, holder := range []int{0, 1, 2, 3 + i%2} { // these have only begun
+			for _, holder := range []int{0, 1, 2, 3 + i%2} { // these have only started to fetch
 				delete(w.since[testPeer(holder)], testCid(i).KeyString())
 			}
 			w.mu.Unlock()
@@ -244,8 +242,7 @@ func TestFewerReplicasOfALastCopy(t *testing.T) {
 	})
 }
 
-// Pins whose time ends while they are being changed go when it does, also in the middle of
-// a move, and hold up none of the others.
+// Pins expire on time during a policy change, even in the middle of a move, and block no others.
 func TestPinsExpireWhileTheyFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 60

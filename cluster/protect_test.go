@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// agreeOn2 lets a cluster use options that came with version 2.
+// useVersion2 raises the cluster to command version 2.
 func (w *world) agreeOn2() {
 	for i := range w.members {
 		w.propose(state.PutMemberCommand{Member: api.Member{ID: testPeer(i), CommandVersion: 2}}.Encode())
@@ -18,7 +18,7 @@ func (w *world) agreeOn2() {
 	w.propose(state.RaiseVersionCommand{Version: 2}.Encode())
 }
 
-// An unpin may name the only revision at which the pin goes.
+// An unpin can be conditional on a revision.
 func TestUnpinAtRevision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
@@ -35,7 +35,7 @@ func TestUnpinAtRevision(t *testing.T) {
 			t.Errorf("at an earlier revision: %v", err)
 		}
 		unpin.Revision = second.Pin.Revision
-		for range 2 { // the answer may be lost
+		for range 2 { // the response may be lost
 			if result, err := w.cluster.Unpin(t.Context(), unpin); err != nil || result.Pin.Name != "again" || w.get(testCid(1)).Revision != 0 {
 				t.Errorf("at its revision: %+v, %v", result, err)
 			}
@@ -43,8 +43,8 @@ func TestUnpinAtRevision(t *testing.T) {
 	})
 }
 
-// A protected pin goes when somebody insists, or when the time is over that was
-// given with it, and not by accident: not in a bulk, nor by being pinned again.
+// A protected pin is removed only by force or by its own expiry, not by a bulk write or by pinning it
+// again.
 func TestProtect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
@@ -83,8 +83,7 @@ func TestProtect(t *testing.T) {
 	})
 }
 
-// Pinning takes the protection off only when that is forced, and ends the pin earlier
-// in the same way.
+// Pinning again removes the protection or shortens the expiry only with force.
 func TestForcedPinLetsGo(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	w.agreeOn2()
@@ -109,8 +108,7 @@ func TestForcedPinLetsGo(t *testing.T) {
 	}
 }
 
-// Nor does it go by being pinned again with an end that is earlier than its own:
-// that is refused, and an import leaves it the later one.
+// Pinning a protected pin with an earlier expiry is refused, and an import keeps the later one.
 func TestProtectedPinEndsNoEarlier(t *testing.T) {
 	soon := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
 	for _, test := range []struct {

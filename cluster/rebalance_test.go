@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// uneven is a cluster whose first peer holds all of some pins, each on another one, too,
-// and whose last peer is empty.
+// uneven returns a cluster whose first peer holds every pin, each with a second replica, and whose
+// last peer is empty.
 func uneven(t *testing.T, pins int, change func(*Config)) *fetching {
 	t.Helper()
 	w := newFetching(t, 4, 3*time.Second, change)
@@ -24,7 +24,7 @@ func uneven(t *testing.T, pins int, change func(*Config)) *fetching {
 	return w
 }
 
-// weigh has each peer report what its pins take. Capacity is 100,000 bytes.
+// reportUsage makes each peer report the size of its pins. The capacity is 100,000 bytes.
 func (f *fetching) weigh() {
 	pins := f.state.Stats().Peers
 	for i := range f.members {
@@ -42,7 +42,7 @@ func (f *fetching) rebalance(req api.RebalanceRequest) api.Rebalance {
 	return out
 }
 
-// held counts the pins of each peer, and fails if one has other than two holders.
+// held counts the pins of each peer, and fails unless every pin has two holders.
 func (f *fetching) held(pins int) map[peer.ID]int {
 	f.t.Helper()
 	out := map[peer.ID]int{}
@@ -58,8 +58,8 @@ func (f *fetching) held(pins int) map[peer.ID]int {
 	return out
 }
 
-// What a plan says is what moves: as much as makes the peers equally full, each copy once,
-// and none goes before the new one is whole.
+// A rebalance moves what its plan said, each copy once, and releases none before its replacement is
+// complete.
 func TestRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 60
@@ -79,7 +79,7 @@ func TestRebalance(t *testing.T) {
 			if time.Since(begun) > 10*time.Minute {
 				t.Fatalf("it does not end: %+v", w.rebalance(api.RebalanceRequest{}))
 			}
-			// Each round is another term: the last leader fell.
+			// Each round is a new term, as after a leader failure.
 			w.cluster.duties.Mover().Round(t.Context())
 			for i := range pins {
 				if w.whole(i) < 2 {
@@ -105,13 +105,13 @@ func TestRebalance(t *testing.T) {
 	})
 }
 
-// A rebalance that is cancelled leaves no copy too many, and maintenance holds it up.
+// Maintenance blocks a rebalance, and cancelling it leaves no excess replicas.
 func TestRebalanceHeldUpAndCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 40
 		w := uneven(t, pins, nil)
 		r := w.cluster.duties.Mover()
-		r.Round(t.Context()) // it looks whether one is due by itself
+		r.Round(t.Context()) // checks whether an automatic rebalance is due
 		w.rebalance(api.RebalanceRequest{Begin: true})
 		w.maintain(api.MaintenanceRequest{Begin: true, For: time.Minute})
 		r.Round(t.Context())
@@ -140,7 +140,7 @@ func TestRebalanceHeldUpAndCancelled(t *testing.T) {
 	})
 }
 
-// By itself it begins only if the settings say so, and when a peer is too full by more.
+// A rebalance starts automatically only if a threshold is set and exceeded.
 func TestRebalanceByItself(t *testing.T) {
 	for above, want := range map[float64]bool{0: false, 0.2: true, 0.5: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// A peer that is removed between a decision and its place in the log is given
-// nothing any more, though it takes a moment to leave the agreement.
+// A peer removed between a decision and its commit gets no pin, although it leaves Raft a moment later.
 func TestPinDecidedBeforeRemoval(t *testing.T) {
 	wish := api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 4} // every peer
 	for name, pin := range map[string]func(*world) error{
@@ -49,8 +48,8 @@ func TestPinDecidedBeforeRemoval(t *testing.T) {
 	}
 }
 
-// A peer is not removed with the only whole copies of pins, unless it is
-// forced. Who is still fetching has none yet, be the pin its own or one that moved.
+// A peer with the only complete copy of a pin is removed only by force. A peer that is still
+// fetching is no copy.
 func TestRemovalKeepsLastCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 5, time.Minute, nil)
@@ -63,7 +62,7 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 		}
 		for i := 1; i < 8; i++ {
 			f.have(i, factors(1, 2), 1, 3)
-			delete(f.since[testPeer(3)], testCid(i).KeyString()) // it begins now
+			delete(f.since[testPeer(3)], testCid(i).KeyString()) // it starts to fetch now
 		}
 		f.have(8, factors(1, 1), 1)
 		f.dead[testCid(8).KeyString()] = true // the peer itself has nothing of it
@@ -94,7 +93,7 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 		if err := remove(4, false); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "copy of 2 of its pins: ") {
 			t.Errorf("while it is down: %v", err)
 		}
-		f.setState(4, api.PeerUp) // nobody knows yet
+		f.setState(4, api.PeerUp) // its failure is not detected yet
 		f.others[testPeer(4)].tell, f.others[testPeer(4)].held = nil, nil
 		f.others[testPeer(4)].err = api.Errorf(api.CodeUnavailable, "connection refused")
 		if err := remove(4, false); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), testCid(11).String()) {
@@ -106,8 +105,8 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 	})
 }
 
-// The peer that is asked to remove another one works without its IPFS node, when that runs
-// elsewhere. What that node has is no copy that remains (INV-LAST).
+// The peer that handles the removal has lost its external node. That node's data does not count as
+// a remaining copy (INV-LAST).
 func TestRemovalWithoutOwnNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 3, 0, nil)
@@ -125,7 +124,7 @@ func TestRemovalWithoutOwnNode(t *testing.T) {
 		}
 		removed := make(chan error, 1)
 		go func() { removed <- remove() }()
-		time.Sleep(8 * time.Second) // within which it is back, or lost: that is waited for
+		time.Sleep(8 * time.Second) // removal waits this long for the node to return or be declared lost
 		away(api.PeerNodeDown)
 		if err := <-removed; !strings.Contains(fmt.Sprint(err), testCid(1).String()) {
 			t.Errorf("when its node turns out to be down: %v", err)
@@ -142,8 +141,8 @@ func TestRemovalWithoutOwnNode(t *testing.T) {
 	})
 }
 
-// A peer that has just begun with a pin may have blocks of it that nobody else has: they
-// were added there before, or its records were lost.
+// A peer that has just started on a pin may have unique blocks: they were added there earlier, or
+// its records were lost.
 func TestRemovalWaitsUntilThePeerHasLooked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 4, time.Minute, nil)

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Repair says what waits, what was moved, and what holds it up.
+// Repair reports what is left, what has moved, and what blocks the rest.
 func TestRepairStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20

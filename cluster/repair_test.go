@@ -16,12 +16,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// parallel is how many pins repair decides about at a time.
+// parallel is how many pins repair reallocates at once.
 const parallel = 64
 
 func TestRepair(t *testing.T) { testRepair(t, api.PeerDown) }
 
-// The pins of a peer whose IPFS node runs elsewhere, and is away, are as lost.
+// A peer whose external node is down is repaired like a lost peer.
 func TestRepairWithoutNode(t *testing.T) { testRepair(t, api.PeerNodeDown) }
 
 func testRepair(t *testing.T, lost api.PeerState) {
@@ -70,8 +70,8 @@ func testRepair(t *testing.T, lost api.PeerState) {
 	})
 }
 
-// A pin that falls below its minimum after its lost peer was repaired, because somebody
-// raised that or an import names the peer, does not wait for the long grace period.
+// A pin that falls below its minimum after the first repair, through a higher minimum or an import,
+// does not wait for the long grace period.
 func TestRepairLooksAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 4, 0, nil)
@@ -125,8 +125,7 @@ func TestRepairAfterRemovalAndTopUp(t *testing.T) {
 	}
 }
 
-// A pin that got too few replicas, because a peer was away when it was made,
-// gets the others though there are not more peers than ever.
+// A pin written while a peer was away is topped up, although the number of peers has not grown.
 func TestTopUpFromTimeToTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -148,8 +147,7 @@ func TestTopUpFromTimeToTime(t *testing.T) {
 	})
 }
 
-// A peer that returns while its pins are being moved keeps those that were not
-// moved yet, and they are moved at the set pace.
+// Pins move at the configured rate, and a returning peer keeps those not yet moved.
 func TestRepairEndsWhenThePeerReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetching(t, 3, 0, func(c *Config) { c.RepairRate = 100 })
@@ -190,8 +188,7 @@ func TestRepairEndsWhenThePeerReturns(t *testing.T) {
 	})
 }
 
-// Several lost peers are one queue, and the pins with the fewest live replicas
-// come first, whoever held them.
+// The pins of all lost peers form one queue, fewest live replicas first.
 func TestRepairBeginsWithTheFewestReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
@@ -231,7 +228,7 @@ func TestRepairBeginsWithTheFewestReplicas(t *testing.T) {
 	})
 }
 
-// A second loss in the middle of a repair is considered at once.
+// A second loss during a repair takes effect at once.
 func TestRepairSeesAnotherLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4, func(c *Config) { c.RepairRate = 10 })
@@ -268,8 +265,8 @@ func TestRepairSeesAnotherLoss(t *testing.T) {
 	})
 }
 
-// Everybody is told that pins have too few copies for want of peers, until they have
-// enough, also of pins that never had.
+// An alert lasts while pins are below their minimum for lack of peers, including pins that never reached
+// it.
 func TestShortageIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
@@ -300,8 +297,7 @@ func TestShortageIsTold(t *testing.T) {
 	})
 }
 
-// A pin that got some of the copies that it lacks, for want of peers for all, is as short
-// as before.
+// A partly repaired pin that is still below its minimum keeps the alert.
 func TestHalfARepairIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
@@ -327,8 +323,7 @@ func TestHalfARepairIsTold(t *testing.T) {
 	})
 }
 
-// The loss of a peer with thousands of pins is one entry of the log for each of them, and
-// nothing for any other pin.
+// Losing a peer with thousands of pins costs one log entry for each of them, and none for other pins.
 func TestLossOfManyPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins, batch = 3000, 1000

@@ -10,12 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 )
 
-// TestAskedForWhileReplaced: whoever asks for a pin that another replaces changes it,
-// even by asking for it exactly as it is. So it is seen, and the pin stays.
+// Any request for a pin that is being replaced changes it, even an identical one. So the update
+// notices, and the pin stays.
 func TestAskedForWhileReplaced(t *testing.T) {
 	options := api.PinOptions{Name: "n", Metadata: map[string]string{"k": "v"}}
 	bulk := func(w *world, line api.BulkLine) { bulkAll(t, w.cluster, []api.BulkLine{line}) }
-	pin := func(w *world, request api.PinRequest) { _, _ = w.cluster.Pin(t.Context(), request) } // the pin is looked at
+	pin := func(w *world, request api.PinRequest) { _, _ = w.cluster.Pin(t.Context(), request) } // the test checks the pin instead
 	for name, again := range map[string]func(*world, api.Pin){
 		"bulk":                        func(w *world, _ api.Pin) { bulk(w, bulkPin(1, 1, options)) },
 		"bulk with all that is there": func(w *world, now api.Pin) { now.PinUpdate = api.Cid{}; bulk(w, bulkPin(1, 1, now.PinOptions)) },

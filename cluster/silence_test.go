@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// stopped answers as a world's peers do, but for one that keeps everybody
-// waiting, as a process that was stopped does.
+// stopped is a remote in which one peer hangs, like a stopped process.
 type stopped struct {
 	remote
 	who   peer.ID
@@ -45,7 +44,7 @@ func (s *stopped) RepoStat(ctx context.Context, to peer.ID) (api.RepoStat, error
 	return api.RepoStat{RepoSize: 1}, s.hang(ctx, to)
 }
 
-// StatusAll gives up as the real one does, when nothing has come for a while.
+// StatusAll times out like the real one when nothing arrives.
 func (s *stopped) StatusAll(ctx context.Context, to peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -58,9 +57,8 @@ func (s *stopped) StatusAll(ctx context.Context, to peer.ID, q api.StatusQuery) 
 	}
 }
 
-// However many pins are asked about, and however: a peer that does not answer
-// costs its time once, its status is an error that says so, and all others'
-// statuses are there.
+// A hung peer costs one timeout, for any query and number of pins. Its status is an error, and the
+// other peers' statuses are returned.
 func TestStoppedPeerIsWaitedForOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4, nil)
@@ -128,7 +126,7 @@ func TestStoppedPeerIsWaitedForOnce(t *testing.T) {
 	})
 }
 
-// A caller who loses patience has not found anybody silent.
+// A call that the caller cancels does not mark the peer as timed out.
 func TestImpatientCallerBlamesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A peer is told whether it is a member by what a majority knows, and nothing
-// when there is none.
+// A peer learns whether it is a member only from a quorum.
 func TestStanding(t *testing.T) {
 	recovered := time.Unix(7, 0)
 	w := newWorld(t, 3, func(c *Config) { c.Recovered, c.LeaderWait = recovered, time.Nanosecond })

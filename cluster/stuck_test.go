@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// nobodyHas makes every holder search for some pins in vain. As in a real tracker, a change of such
+// makeUnfetchable makes every holder fail to find some pins. As in a real tracker, a change of such
 // a pin queues it again, and a long queue keeps it there.
 func (f *fetching) nobodyHas(pins ...int) {
 	revisions := map[api.Cid]uint64{}
@@ -137,7 +137,7 @@ func TestStuckAlert(t *testing.T) {
 
 func TestStuckFilter(t *testing.T) {
 	f := newFetching(t, 5, time.Hour, nil)
-	f.have(1, factors(1, 2), 0, 1) // nobody has it
+	f.have(1, factors(1, 2), 0, 1) // no peer has it
 	f.have(2, factors(1, 1), 2)    // its holder is down
 	f.have(3, factors(1, 1), 3)    // its holder was removed, as by a quorum recovery
 	f.have(4, factors(1, 2), 1, 2) // one complete copy is left

@@ -11,12 +11,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Many writers of one pin queue: none is refused because of the others, whether
-// they come one by one or in bulk.
+// Concurrent writers of one pin, single or bulk, are serialized and none is refused.
 func TestWritersOfOnePinQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
-		w.pace = time.Millisecond // between a decision and its place in the log
+		w.pace = time.Millisecond // between a decision and its commit
 		const writers = 50
 		var writing sync.WaitGroup
 		for i := range writers {
@@ -37,8 +36,7 @@ func TestWritersOfOnePinQueue(t *testing.T) {
 	})
 }
 
-// A bulk write proposes a few lines at a time while somebody pins or unpins one by
-// one, and all that it has otherwise.
+// A bulk write proposes small batches while there are single writes, and full ones otherwise.
 func TestBulkLeavesGaps(t *testing.T) {
 	for name, single := range map[string]func(context.Context, *world) error{
 		"pin": func(ctx context.Context, w *world) error {
@@ -53,7 +51,7 @@ func TestBulkLeavesGaps(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 3, nil)
-			w.pace = time.Millisecond // between a decision and its place in the log
+			w.pace = time.Millisecond // between a decision and its commit
 			done := make(chan struct{})
 			var writing sync.WaitGroup
 			writing.Go(func() {

@@ -25,7 +25,7 @@ func (w *world) pinMany(ctx context.Context, from, to int) {
 	}
 }
 
-// unpinSome unpins CIDs from..to-1, and returns how many went before the first refusal.
+// unpinSome unpins CIDs from..to-1, and returns how many succeeded before the first refusal.
 func (w *world) unpinSome(ctx context.Context, from, to int, confirm string) (int, *api.Error) {
 	w.t.Helper()
 	for i := from; i < to; i++ {
@@ -44,8 +44,8 @@ func asUser(t *testing.T, user string) context.Context {
 	return api.WithAsker(t.Context(), api.Asker{User: user, From: "10.0.0.7"})
 }
 
-// A script that unpins all is stopped at a quarter, told with its name, and goes on
-// when somebody says that it is meant. Others are not disturbed.
+// A script that unpins everything is stopped at a quarter, is named in an alert, and continues
+// after confirmation. Other users are unaffected.
 func TestManyUnpinsAreConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *Config) { c.Unpins.Free = 10 })
@@ -70,7 +70,7 @@ func TestManyUnpinsAreConfirmed(t *testing.T) {
 			}
 		}
 
-		// What is confirmed goes, and shows that what went before was meant as well.
+		// A confirmation also covers the earlier unpins.
 		if n, refused := w.unpinSome(script, 50, 110, refusal.Confirm); refused != nil {
 			t.Errorf("with its token it was stopped after %d: %v", n, refused)
 		}
@@ -92,8 +92,7 @@ func (w *world) alert(name string) api.Alert {
 	return api.Alert{}
 }
 
-// Who cannot send a token goes on when an operator says so, and a question that nobody
-// answers ends by itself.
+// An operator can confirm for a client that cannot send a token. An unconfirmed block expires.
 func TestUnpinsAreConfirmedForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *Config) { c.Unpins.Free = 10 })
@@ -125,8 +124,8 @@ func TestUnpinsAreConfirmedForOthers(t *testing.T) {
 	})
 }
 
-// Services that unpin all day are not asked: neither those that replace their pins many
-// times over, nor those that let go of a little at a time.
+// Services that unpin all day need no confirmation, whether they replace their pins often or remove
+// a few at a time.
 func TestUnpinningAllDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *Config) { c.Unpins.Free = 10 })
@@ -138,13 +137,13 @@ func TestUnpinningAllDay(t *testing.T) {
 				t.Fatalf("replacing pin %d: %v", i, refused)
 			}
 		}
-		for i := range 60 { // a fifth of what is left in an hour, or fewer than are free
+		for i := range 60 { // a fifth of the rest per hour, or fewer than the free allowance
 			if _, refused := w.unpinSome(t.Context(), 300+i, 301+i, ""); refused != nil {
 				t.Fatalf("pin %d of a few: %v", i, refused)
 			}
 			time.Sleep(7 * time.Minute)
 		}
-		// An import that was wrong is undone at once.
+		// A mistaken import can be undone at once.
 		w.pinMany(t.Context(), 1000, 1200)
 		if n, refused := w.unpinSome(t.Context(), 1000, 1200, ""); refused != nil {
 			t.Errorf("undone up to %d: %v", n, refused)
@@ -152,7 +151,7 @@ func TestUnpinningAllDay(t *testing.T) {
 	})
 }
 
-// The lines of one bulk write are counted one by one, though they are decided together.
+// The lines of a bulk write count individually, although they are decided together.
 func TestBulkUnpinsAreConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *Config) { c.Unpins.Free = 10 })
@@ -186,7 +185,7 @@ func TestBulkUnpinsAreConfirmed(t *testing.T) {
 	})
 }
 
-// The next leader goes on with what the last one told.
+// A new leader continues from the counts that its predecessor reported.
 func TestUnpinsOutliveTheirLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, func(c *Config) { c.Unpins.Free = 10 })
@@ -197,7 +196,7 @@ func TestUnpinsOutliveTheirLeader(t *testing.T) {
 		if len(report.Unpins) != 1 {
 			t.Fatalf("the leader reports %+v", report.Unpins)
 		}
-		w.restart(func(*Deps) {}) // as another peer, which knows only what was told
+		w.restart(func(*Deps) {}) // like another peer, which knows only the reports
 		w.change(1, func(view *api.PeerView) { view.Report.Unpins = report.Unpins })
 		w.cluster.leader.TakeOver()
 		if n, refused := w.unpinSome(asUser(t, "script"), 25, 100, ""); n != 0 || refused == nil || refused.Confirm != refusal.Confirm {
@@ -209,7 +208,7 @@ func TestUnpinsOutliveTheirLeader(t *testing.T) {
 	})
 }
 
-// A preview says what would go, and changes nothing.
+// A preview lists what would be unpinned and changes nothing.
 func TestPreviewUnpins(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	w.agreeOn2()

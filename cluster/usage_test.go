@@ -17,8 +17,7 @@ func amount(pins uint64) api.Amount {
 	return api.Amount{Pins: pins, Blocks: 2 * pins, Bytes: 10 * pins}
 }
 
-// Content counts each pin once, whoever holds it, and what every peer holds too. Who does
-// not tell is named.
+// The total counts each pin once, including everywhere pins. Peers that report no usage are named.
 func TestUsageOfAll(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	for i := range 10 {
@@ -55,7 +54,7 @@ func TestUsageOfAll(t *testing.T) {
 	}
 }
 
-// Of some pins the peers are asked.
+// The usage of selected pins is queried from the peers.
 func TestUsageOfSome(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	for i, name := range []string{"backups/a", "backups/b", "else", "backups/c"} {
@@ -114,7 +113,7 @@ func TestUsageOfSome(t *testing.T) {
 	}
 }
 
-// Who is asked about many pins says once who it is.
+// A peer sends its identity once per query, not with every pin.
 func TestSizesAreSignedOnce(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	other := w.others[testPeer(1)]
@@ -139,7 +138,7 @@ func TestSizesAreSignedOnce(t *testing.T) {
 	}
 }
 
-// A list of sizes that was given up does not say that nobody has the pins.
+// A cancelled size listing does not report the pins as missing.
 func TestSizesGivenUp(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{})); err != nil {
@@ -161,8 +160,8 @@ func TestSizesGivenUp(t *testing.T) {
 	}
 }
 
-// A scrub is started on one peer or on all; who cannot be asked is named, or is the error
-// if it was the only one.
+// A scrub starts on one peer or on all. An unreachable peer is named, or is the error if it was the only
+// one.
 func TestScrubOfPeers(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	second := w.others[testPeer(1)]

@@ -13,8 +13,8 @@ type newerCommand struct{ state.RemoveMemberCommand }
 
 func (newerCommand) Version() uint32 { return state.CommandVersion + 1 }
 
-// A command that a peer may not know is not proposed, and nothing is raised
-// while a member does not know it.
+// A command that some peer may not support is not proposed, and the version is not raised until all
+// members support it.
 func TestNewerCommandIsHeldBack(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	before := w.index

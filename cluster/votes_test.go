@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// A leader fell after the pinset had forgotten a peer and before raft had.
+// A leader failed after it removed a peer from the pinset, but before it removed it from Raft.
 func TestHalfARemovalIsFinished(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	w.propose(state.RemoveMemberCommand{ID: testPeer(3)}.Encode())
@@ -61,8 +61,8 @@ func TestRolesAndForce(t *testing.T) {
 	}
 }
 
-// A leader that has just begun has not judged the others yet. That does not keep a peer
-// that leaves, as the leader before did.
+// A new leader does not know the others' states yet. That does not block the removal of a leaving
+// peer, such as the previous leader.
 func TestRemovalAtOnce(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	w.mu.Lock()
@@ -73,9 +73,8 @@ func TestRemovalAtOnce(t *testing.T) {
 	}
 }
 
-// A learner that has yet to receive the pinset gets no vote, however few the
-// entries are that it lacks: as a voter it would hold up every write that needs
-// it. One that keeps up under load gets its vote although it is never level.
+// A learner without the pinset is not promoted, however few entries it lacks, because it would
+// delay writes. One that keeps up under load is, although it is never fully current.
 func TestLearnerCatchesUpFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)
@@ -108,8 +107,8 @@ func TestLearnerCatchesUpFirst(t *testing.T) {
 	})
 }
 
-// Who cannot take over is refused at once, with the reason, and nothing is
-// tried; so is what was tried in vain.
+// A transfer to an unsuitable peer is refused at once with the reason. A failed attempt gives its reason
+// too.
 func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
@@ -128,7 +127,7 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{})); err != nil {
 			t.Fatal(err)
 		}
-		// The leader looks how far everybody is.
+		// The leader checks every peer's progress.
 		if err := w.cluster.SetRole(t.Context(), api.RoleRequest{Peer: testPeer(4), Role: api.RoleVoter}); err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +146,7 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 		if err := w.cluster.TransferLeadership(t.Context(), testPeer(3)); err != nil {
 			t.Error(err)
 		}
-		// The leader that is to go finds one that takes over. It has the pin alone.
+		// A leader that is being removed finds a successor. It is the pin's only holder.
 		asked = nil
 		w.members[3], w.members[4] = w.members[4], w.members[3]
 		if err := w.cluster.leader.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(0), Force: true}); api.CodeOf(err) != api.CodeNoLeader || len(asked) != 2 || asked[1] != testPeer(3) {
@@ -156,7 +155,8 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 	})
 }
 
-// A leader that is to go asks again whom a stalled disk has kept from taking over, but not for ever.
+// A leader that is being removed retries, a limited number of times, a transfer that a stalled disk made
+// fail.
 func TestLeaderThatGoesAsksAgain(t *testing.T) {
 	for stalls, want := range map[int]api.Code{3: api.CodeNoLeader, 1000: api.CodeConflict} {
 		synctest.Test(t, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestLeaderThatGoesAsksAgain(t *testing.T) {
 				}
 				return nil
 			}
-			time.Sleep(time.Minute) // it is no new leader
+			time.Sleep(time.Minute) // it is not a new leader
 			if err := w.cluster.leader.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(0)}); api.CodeOf(err) != want || asked > 6 {
 				t.Errorf("with %d stalls: %v, after %d were asked", stalls, err, asked)
 			}
@@ -176,8 +176,8 @@ func TestLeaderThatGoesAsksAgain(t *testing.T) {
 	}
 }
 
-// The first reports that a new leader gets lack the entry with which it began. It waits for the
-// next ones before it calls anybody behind, and no longer.
+// The first reports to a new leader predate its first entry. It waits for one more round before it
+// considers a peer to lag.
 func TestNewLeaderWaitsForReports(t *testing.T) {
 	for name, ask := range map[string]func(*world) error{
 		"transfer": func(w *world) error { return w.cluster.TransferLeadership(w.t.Context(), testPeer(1)) },

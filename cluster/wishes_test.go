@@ -14,15 +14,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// tag gives each peer a value of the tag disk.
+// tag sets the tag "disk" of each peer.
 func (f *fetching) tag(values ...string) {
 	for i, value := range values {
 		f.change(i, func(v *api.PeerView) { v.Report.Version, v.Report.Tags = "1", map[string]string{"disk": value} })
 	}
 }
 
-// What a pin wishes of its holders is met as far as can be within its minimum, told
-// where it is not, and met later: holders go when others have the pin, not before.
+// A pin's constraints are met as far as its minimum allows, raise an alert where they are not, and
+// are met later. No holder is released before the others have the pin.
 func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 5, time.Minute, nil)
@@ -82,7 +82,7 @@ func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
 	})
 }
 
-// Like any other pin, a local add takes a peer that lacks what it requires where it has too few without.
+// Like any pin, a local add uses a peer without the required tags to reach its minimum.
 func TestLocalAddReachesItsMinimum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetching(t, 2, time.Minute, nil)

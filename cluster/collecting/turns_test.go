@@ -44,7 +44,7 @@ func TestWhoIsWaitedFor(t *testing.T) {
 	}
 }
 
-// board is what the leader knows, and each peer is told with its own report.
+// fakeLeader holds the leader's view, which each peer receives in reply to its report.
 type board struct {
 	mu   sync.Mutex
 	view map[peer.ID]api.PeerView
@@ -61,7 +61,7 @@ func (s *seat) Report(context.Context) error {
 	if s.lost {
 		return api.ErrNoLeader
 	}
-	time.Sleep(time.Millisecond) // on its way
+	time.Sleep(time.Millisecond) // network delay
 	report := api.PeerReport{Peer: s.self.deps.Self, Collecting: s.self.Collecting()}
 	s.board.mu.Lock()
 	s.board.view[report.Peer] = api.PeerView{State: api.PeerUp, Report: report}
@@ -73,7 +73,7 @@ func (s *seat) Report(context.Context) error {
 }
 
 func (s *seat) View() []api.PeerView {
-	if told := s.told.Load(); told != nil && !s.lost { // then nobody's state is known
+	if told := s.told.Load(); told != nil && !s.lost { // without a leader no peer's state is known
 		return *told
 	}
 	return nil
@@ -85,7 +85,7 @@ func newSeat(b *board, id int) (*seat, *Collector) {
 	return s, s.self
 }
 
-// Peers whose garbage is due at the same moment collect it one after the other.
+// Peers whose GC is due at the same moment run it one at a time.
 func TestOneCollectsAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &board{view: map[peer.ID]api.PeerView{}}
@@ -116,7 +116,7 @@ func TestOneCollectsAtATime(t *testing.T) {
 	})
 }
 
-// Who has no space left waits for no other collection, but for a leader.
+// A full peer does not wait for another's GC, but does wait for a leader.
 func TestWhoDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &board{view: map[peer.ID]api.PeerView{}}

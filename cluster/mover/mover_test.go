@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 )
 
-// reason is a source of pins with some live copies each, until all were tried.
+// fakeSource offers pins with given numbers of live copies until all were tried.
 type reason struct {
 	why  string
 	pins []api.Pin
@@ -28,7 +28,7 @@ type reason struct {
 
 	mu     sync.Mutex
 	asked  int
-	off    bool // it does not stand any more
+	off    bool // the work is obsolete
 	done   bool
 	failed int
 	moved  []Task
@@ -90,7 +90,7 @@ func (r *reason) count() int {
 	return len(r.moved)
 }
 
-// testPins returns so many pins with so many live copies.
+// testPins returns n pins with the given number of live copies.
 func testPins(n, copies int) []api.Pin {
 	pins := make([]api.Pin, n)
 	for i := range pins {
@@ -110,8 +110,7 @@ func testMover(b Budget, sources ...Source) *Mover {
 	return New(b, slog.New(slog.DiscardHandler), sources...)
 }
 
-// All sources are one queue: whoever wants it, the pin with the fewest live
-// copies is the next.
+// All sources share one queue, in which the pin with the fewest live copies is next.
 func TestFewestCopiesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -132,7 +131,7 @@ func TestFewestCopiesFirst(t *testing.T) {
 		if took := time.Since(begun); took < 5*time.Second || took > 6*time.Second {
 			t.Errorf("600 pins at 100 in a second took %s", took)
 		}
-		// What goes at once at the beginning, and what is under way, may be out of order.
+		// The initial burst and the moves in progress may be out of order.
 		misplaced := 0
 		for i, copies := range order {
 			if copies != 1+i/150 {
@@ -145,7 +144,7 @@ func TestFewestCopiesFirst(t *testing.T) {
 	})
 }
 
-// Bytes are paid for after they went, so that no pin is too large.
+// Bytes are charged after a move starts, so that no pin is too large for the limit.
 func TestBytesInASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes := map[int]uint64{1: 1000, 2: 0, 3: 50}
@@ -159,8 +158,7 @@ func TestBytesInASecond(t *testing.T) {
 	})
 }
 
-// When the reason is gone nothing more is moved, tasks that wait are called off,
-// and that is no failure.
+// Obsolete work stops, and its waiting tasks are cancelled without counting as failures.
 func TestCalledOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		paced := &reason{pins: testPins(1000, 1)}
@@ -204,7 +202,7 @@ func TestOutcomes(t *testing.T) {
 	})
 }
 
-// A list that cannot be read is a failure, so that it is read again.
+// A listing error counts as a failure, so that the listing is retried.
 func TestUnreadable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unreadable := FewestFirst(func(context.Context) iter.Seq2[api.Pin, error] {
@@ -219,7 +217,7 @@ func TestUnreadable(t *testing.T) {
 	})
 }
 
-// once wants something a single time.
+// once offers its work a single time.
 type once struct{ work *Work }
 
 func (o *once) Due() *Work {
@@ -228,8 +226,7 @@ func (o *once) Due() *Work {
 	return work
 }
 
-// TestShortOfCopies: pins below their minimum do not wait for hours because large
-// ones went before them.
+// Pins below their minimum are not delayed by the bytes of large, non-urgent pins.
 func TestShortOfCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		large := &reason{why: "drained", pins: testPins(100, 2), move: func(context.Context, Task) (uint64, error) { return 1 << 40, nil }}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Pins in no danger move at an eighth of the rate while users write, and as fast as they may
-// after that. Those below their minimum always do.
+// Non-urgent pins move at an eighth of the rate while users write. Pins below their minimum always
+// move at the full rate.
 func TestGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()

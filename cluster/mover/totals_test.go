@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A rate is right from the first second on, and falls when nothing moves any more.
+// A rate is accurate from the first second, and decays when moves stop.
 func TestRates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var totals Totals

@@ -25,27 +25,27 @@ func numbered(t *testing.T, i int) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, hash))
 }
 
-// pin is one that a disk is to take.
+// pin is a pin allocated to the fake disk.
 type pin struct {
-	needs  uint64 // bytes of the disk
-	shared uint64 // of these, which other pins keep there
-	size   uint64 // as a holder tells it; 0: none does
-	part   uint64 // that is there, without what is shared
+	needs  uint64 // disk space in bytes
+	shared uint64 // of those, the bytes shared with other pins
+	size   uint64 // as reported by a holder; 0 if unknown
+	part   uint64 // bytes fetched, without the shared ones
 	status api.PinInfo
 }
 
-// disk is that of a peer whose tracker and node do as the real ones.
+// disk simulates a peer's disk, tracker and node.
 type disk struct {
-	size, other, garbage uint64 // other: what is pinned besides
+	size, other, garbage uint64 // other: bytes of unrelated pins
 	pins                 []*pin
 	littered             bool
 	collections          uint64
-	external             bool // the node does not tell of collections
+	external             bool // the node does not report GC runs
 	fetched              int  // bytes
 
 	mu     sync.Mutex
 	told   []api.Cid
-	answer error // of the leader
+	answer error // the leader's response
 }
 
 func newDisk(t *testing.T, size, other, garbage uint64, pins ...*pin) (*disk, *Declines) {
@@ -102,8 +102,7 @@ func (k *disk) free() uint64 {
 	return k.size - taken
 }
 
-// run lets time pass: all that is due is fetched side by side, and a full disk is collected when
-// there may be garbage.
+// run advances time. Due pins are fetched concurrently, and a full disk runs GC if there may be garbage.
 func (k *disk) run(t *testing.T, d *Declines, minutes int) {
 	for minute := range minutes {
 		var due []*pin
@@ -152,13 +151,13 @@ func (k *disk) pinned() (out []bool) {
 	return out
 }
 
-// A pin that finds no space waits for a collection with all that it has. When that does not help
-// it is given up, and its part is garbage; and it is taken up when there is room.
+// A pin that runs out of space keeps its blocks until after a GC. If that does not help it is
+// abandoned, and it is retried when there is enough space.
 func TestWhatFindsNoSpace(t *testing.T) {
 	for name, test := range map[string]struct {
 		pins           []*pin
 		other, garbage uint64
-		hour, later    []bool // what is pinned after an hour, and when all other pins are gone
+		hour, later    []bool // what is pinned after an hour, and after the unrelated pins are gone
 	}{
 		"garbage was in its way":                 {pins: []*pin{{needs: 70}}, other: 20, garbage: 20, hour: []bool{true}, later: []bool{true}},
 		"it fits when another pin is gone":       {pins: []*pin{{needs: 70}}, other: 40, hour: []bool{false}, later: []bool{true}},
@@ -201,7 +200,7 @@ func TestWhatFindsNoSpace(t *testing.T) {
 	}
 }
 
-// same compares how many are pinned: which of two alike is first does not matter.
+// same compares only the number pinned, because the order of equal pins does not matter.
 func same(a, b []bool) bool {
 	count := func(all []bool) (n int) {
 		for _, one := range all {
@@ -214,7 +213,7 @@ func same(a, b []bool) bool {
 	return count(a) == count(b)
 }
 
-// A peer that was restarted takes up what it gave up before, as soon as there is more room.
+// After a restart, abandoned pins are retried as soon as there is more free space.
 func TestRoomAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, d := newDisk(t, 100, 90, 0, &pin{needs: 95, shared: 80})
@@ -233,7 +232,7 @@ func TestRoomAfterARestart(t *testing.T) {
 	})
 }
 
-// The leader takes a peer's word, so it hears nothing of what is pinned since it failed.
+// The leader does not verify declines, so a pin that has completed since it failed is not declined.
 func TestWhatIsPinnedByNowIsNotDeclined(t *testing.T) {
 	k, d := newDisk(t, 100, 0, 0, &pin{})
 	large := k.pins[0].status
@@ -248,8 +247,8 @@ func TestWhatIsPinnedByNowIsNotDeclined(t *testing.T) {
 	}
 }
 
-// What is not tried again by itself the leader hears of until it is elsewhere: there may have
-// been no leader, or no room. It is asked about some at a time.
+// Abandoned pins are declined repeatedly, in limited batches, until they move: there may have been
+// no leader or no space.
 func TestDeclinesAreRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var pins []*pin

@@ -24,10 +24,10 @@ import (
 type pinset struct {
 	mu     sync.Mutex
 	pins   map[api.Cid]api.Pin
-	whole  map[api.Cid]int // copies
-	unable bool            // to mark a pin
-	refuse error           // of unpinning
-	asked  func()          // while the peers are asked for their status
+	whole  map[api.Cid]int // complete copies
+	unable bool            // marking a pin fails
+	refuse error           // the error of Unpin
+	asked  func()          // called during a status query
 }
 
 func (p *pinset) change(do func()) {
@@ -118,14 +118,14 @@ func numbered(t *testing.T, n byte) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, sum))
 }
 
-// pinned is a pin of two peers, made long ago.
+// pinned returns an old pin with two holders.
 func pinned(c api.Cid, revision uint64) api.Pin {
 	return api.Pin{Cid: c, Timestamp: time.Now().Add(-time.Hour), Revision: revision, Allocations: []peer.ID{"one", "two"},
 		PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2}}
 }
 
-// The old pin goes when the new one is as safe, over a restart, too; and it stays when
-// somebody wants it again, or does not want the new one any more.
+// The old pin is removed when the new one has enough copies, also after a restart. It stays if it
+// is requested again or the new one is unpinned.
 func TestOldPinGoes(t *testing.T) {
 	old, next := numbered(t, 1), numbered(t, 2)
 	for _, test := range []struct {
@@ -182,7 +182,7 @@ func TestOldPinGoes(t *testing.T) {
 					if why := l.Finish(t.Context(), l.Begin(t.Context(), p.pins[old], next), next, time.Second); why == "" {
 						t.Error("it is said to be gone")
 					}
-					for copies := range 2 { // one is enough for the new pin, but not for the old one to go
+					for copies := range 2 { // one copy satisfies the new pin, but is too few to replace the old one
 						p.change(func() { p.whole[next] = copies })
 						time.Sleep(time.Minute)
 						if !p.has(old) {
@@ -204,9 +204,8 @@ func TestOldPinGoes(t *testing.T) {
 	}
 }
 
-// TestReplacedTwice: the second version of something is replaced by a third before it is
-// whole, through the same peer or another. The first one goes, too, when that is whole,
-// which may be at once.
+// A third version replaces the second before that is complete, through the same peer or another.
+// The first is also removed when the third is complete, which may be at once.
 func TestReplacedTwice(t *testing.T) {
 	first, second, third := numbered(t, 1), numbered(t, 2), numbered(t, 3)
 	for _, test := range []struct {
@@ -255,7 +254,7 @@ func TestReplacedTwice(t *testing.T) {
 	}
 }
 
-// Where the old pin cannot be marked, any change of it may be somebody who asks for it.
+// If the old pin cannot be marked, any change of it counts as a new request.
 func TestUnmarkedPinStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, next := numbered(t, 1), numbered(t, 2)
@@ -271,7 +270,7 @@ func TestUnmarkedPinStays(t *testing.T) {
 	})
 }
 
-// Who gives a replacement up has the old pin as it was.
+// Cancelling a replacement restores the old pin.
 func TestCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, next := numbered(t, 1), numbered(t, 2)
@@ -287,7 +286,7 @@ func TestCancel(t *testing.T) {
 	})
 }
 
-// A damaged file makes nothing go.
+// A corrupt file causes no unpins.
 func TestDamagedFile(t *testing.T) {
 	for _, text := range []string{"", "null", `{"x":`, `{"x":{"next":"y"}}`} {
 		path := filepath.Join(t.TempDir(), "replacing.json")

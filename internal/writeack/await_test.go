@@ -16,7 +16,7 @@ import (
 
 const a, b, c = peer.ID("a"), peer.ID("b"), peer.ID("c")
 
-// member says what a peer reports as a holder, by the time since the write.
+// member returns a holder's status as a function of the time since the write.
 type member func(time.Duration) api.PinInfoShort
 
 func always(status api.TrackerStatus) member {
@@ -57,14 +57,14 @@ var (
 	stuck    = always(api.StatusPinning)
 )
 
-// fakeCluster has one pin. Its leader takes a dead peer for up for three seconds.
+// fakeCluster has one pin. Its leader considers a dead peer up for three seconds.
 type fakeCluster struct {
 	members map[peer.ID]member
 	pin     api.Pin
 	begun   time.Time
 
-	pinErr    error         // the answer of Pin
-	pinErrFor time.Duration // for so long
+	pinErr    error         // the error of Pin
+	pinErrFor time.Duration // how long Pin fails
 }
 
 func (f *fakeCluster) usable() (ids []peer.ID) {

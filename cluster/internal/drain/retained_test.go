@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 )
 
-// A drained peer may be the only one that has the whole of a pin that moved away from it, since
-// the others refuse it: that it is to let go of it says nothing else.
+// A draining peer may have the only complete copy of a reallocated pin that the new holders refuse,
+// even if its status says that it is about to unpin it.
 func TestCompareRetainedWithRefused(t *testing.T) {
 	holder := peer.ID("b")
 	pin := api.Pin{PinOptions: api.PinOptions{MaxSize: 1000}, Allocations: []peer.ID{holder}}

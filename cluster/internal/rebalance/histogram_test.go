@@ -2,7 +2,7 @@ package rebalance
 
 import "testing"
 
-// The larger pins go, as long as there are enough of them that are not too large.
+// The largest pins that fit are moved, if there are enough of them.
 func TestSmallest(t *testing.T) {
 	s := &sizeHistogram{}
 	for range 1000 {

@@ -15,7 +15,7 @@ func TestCompareCopies(t *testing.T) {
 	}
 	refused := large(1000)[0]
 	refused.Blocks = 5
-	lost := refused // it had all, and what is left of it is larger than it may be by now
+	lost := refused // it was complete, and the remainder exceeds the current max-size
 	lost.Reason = api.ReasonIncomplete
 	pin := api.Pin{PinOptions: api.PinOptions{MaxSize: 1000}}
 	pinned, failed, pinning := has(api.StatusPinned, 9), has(api.StatusPinError, 0), has(api.StatusPinning, 3)
@@ -50,8 +50,8 @@ func TestCompareCopies(t *testing.T) {
 	}
 }
 
-// What one could not fetch for want of room, and another refuses by a limit of its own, holds up no
-// drain when the other has as much of it.
+// A pin that the leaving peer had no space for, and that exceeds the new holder's size limit, does
+// not block a drain if the new holder has as many blocks.
 func TestCompareCopiesWithLimitsOfPeers(t *testing.T) {
 	full := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Blocks: 4}
 	refused := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Blocks: 5}
