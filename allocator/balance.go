@@ -90,22 +90,22 @@ func (b *Balance) Imbalance() float64 {
 // stays below the mean fill, meets the pin's constraints, and shares no more failure domains with
 // the other holders than from does. The least overlap wins, then the highest score.
 func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found bool) {
-	giver, known := b.peers.at[from]
+	source, known := b.peers.at[from]
 	if !known {
 		return "", false
 	}
 	r.Bytes = bytes
 	s := newPlacement(b.peers, r)
 	for i := range s.holders {
-		if i != giver {
+		if i != source {
 			s.choose(i, keptLive)
 		}
 	}
 	mean, size := b.mean(), float64(bytes)
-	best, minPenalty, top := -1, s.penalty(giver), 0.0
+	best, minPenalty, top := -1, s.penalty(source), 0.0
 	for i := range b.capacity {
 		gap := mean*b.capacity[i] - b.used[i]
-		if b.sourceOnly[i] || i == giver || gap < size || gap <= 0 || s.all[i].Resting || s.weights[i] == 0 || s.violates(i) || s.has(i) {
+		if b.sourceOnly[i] || i == source || gap < size || gap <= 0 || s.all[i].Resting || s.weights[i] == 0 || s.violates(i) || s.has(i) {
 			continue
 		}
 		penalty, score := s.penalty(i), score(gap, draw(s.key, s.hashes[i]))
@@ -116,7 +116,7 @@ func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found
 	if best < 0 {
 		return "", false
 	}
-	b.used[giver] -= size
+	b.used[source] -= size
 	b.used[best] += size
 	return s.all[best].ID, true
 }

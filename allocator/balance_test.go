@@ -19,8 +19,7 @@ func balanceCid(i int) cid.Cid {
 	return cid.NewCidV1(cid.Raw, digest)
 }
 
-// An empty peer joins two fuller ones in each of three zones: it is given replicas of
-// pins that have none in its zone.
+// An empty peer that joins a cluster of three zones gets only replicas of pins that have none in its zone.
 func TestBalanceKeepsReplicasApart(t *testing.T) {
 	const gib = 1 << 30
 	var candidates []Candidate
@@ -91,8 +90,8 @@ func TestBalanceEvensOut(t *testing.T) {
 	}
 }
 
-// A pin goes to no peer that would stop fetching it.
-func TestBalanceKnowsWhatPeersTake(t *testing.T) {
+// A pin does not move to a peer whose size limit it exceeds.
+func TestBalanceRespectsSizeLimits(t *testing.T) {
 	b := NewBalance(NewPeers([]Candidate{
 		{ID: "full", Used: 900, Free: 100, Usable: true, Live: true},
 		{ID: "empty", Used: 100, Free: 900, Usable: true, Live: true, Most: 10},
@@ -105,8 +104,8 @@ func TestBalanceKnowsWhatPeersTake(t *testing.T) {
 	}
 }
 
-// A peer that gives takes nothing in return, however empty it is by then.
-func TestWhoGivesTakesNothing(t *testing.T) {
+// A source receives nothing, however empty it becomes.
+func TestSourceReceivesNothing(t *testing.T) {
 	b := NewBalance(NewPeers([]Candidate{
 		{ID: "full", Used: 900, Free: 100, Usable: true, Live: true},
 		{ID: "gave", Used: 100, Free: 900, Usable: true, Live: true},

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestWishes(t *testing.T) {
+func TestConstraints(t *testing.T) {
 	for _, test := range []struct {
 		name                     string
 		min, max                 int
@@ -57,9 +57,9 @@ func list(text string) []string {
 	return strings.Split(text, ",")
 }
 
-// Whatever a pin wishes, it comes to rest: who asks again gets the same, and the
-// same without those that are misplaced when these are gone.
-func TestWishesComeToRest(t *testing.T) {
+// Placement converges for any constraints: repeating it changes nothing, also after the misplaced
+// holders are dropped.
+func TestConstraintsConverge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawRequest(t)
 		terms := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"zone=x", "zone=y", "rack=x", "rack=y"}), 0, 2, rapid.ID[string])
@@ -97,8 +97,8 @@ func leaving(r request, ids []peer.ID) int {
 	return n
 }
 
-// A pin of some levels goes to no peer that cannot have it, also where nothing else is free.
-func TestLevelsNeedPeersThatKeepThem(t *testing.T) {
+// A depth-limited pin never goes to a peer that does not support it.
+func TestDepthLimitNeedsSupport(t *testing.T) {
 	var all []allocator.Candidate
 	for _, id := range []peer.ID{"a", "b", "c"} {
 		all = append(all, allocator.Candidate{ID: id, Free: 1 << 40, Usable: true, Live: true, NoLevels: id != "c"})

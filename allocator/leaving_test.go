@@ -6,13 +6,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 )
 
-// Who could not show a pin counts as if he had none of it, and keeps it.
+// A holder that failed storage proofs stays allocated but does not count.
 func TestDoubted(t *testing.T) {
 	for _, test := range []struct {
 		name              string
 		min, max          int
 		have, doubted     string
-		peers, want, also string // also: the peers that the user asks for
+		peers, want, also string // also: the preferred peers
 	}{
 		{name: "another comes beside it", min: 1, max: 2, have: "a b", doubted: "b", peers: "a b c", want: "a b c"},
 		{name: "when there are enough others nobody comes", min: 1, max: 2, have: "a b c", doubted: "b", peers: "a b c d", want: "a b c"},

@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 )
 
-// Where content comes in is one of its holders, and nevertheless a peer that takes all
-// adds of a cluster is not full before the others.
+// The peer that content is added through holds it, yet does not fill up first if it receives all adds.
 func TestNearKeepsPeersEven(t *testing.T) {
 	const capacity, size, adds = 10_000, 1, 6_000
 	all := candidates("a b c d")
@@ -42,9 +41,8 @@ func TestNearKeepsPeersEven(t *testing.T) {
 	}
 }
 
-// The peer at hand is no wish: what the user asks for goes first, and a peer that takes
-// nothing new is left out.
-func TestNearIsNoWish(t *testing.T) {
+// Prefer takes precedence over Near, and an ineligible Near peer is skipped.
+func TestPreferOverridesNear(t *testing.T) {
 	for _, test := range []struct {
 		peers  string
 		prefer []peer.ID

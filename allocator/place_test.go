@@ -36,10 +36,10 @@ func ids(names string) []peer.ID {
 	return out
 }
 
-// spread is over what the tests spread replicas.
+// spread lists the failure domain tags of the tests.
 var spread = []string{"zone", "rack"}
 
-// place decides about one pin.
+// place places one pin.
 func place(r allocator.Request, candidates []allocator.Candidate) (allocator.Decision, error) {
 	return allocator.NewPeers(candidates, spread).Place(r)
 }
@@ -51,9 +51,9 @@ func sameSet(a, b []peer.ID) bool {
 	return slices.Equal(a, b)
 }
 
-// candidates reads "name[:flags][@zone[/rack]]": d is down (neither usable nor live),
-// x is excluded but live, f is full, l is leaving, s fetches small pins only, n is nearly
-// full: it has 1000 bytes free. So is g, but for its garbage.
+// candidates parses "name[:flags][@zone[/rack]]". Flags: d down (neither usable nor live), x
+// excluded but live, f full, l leaving, s small pins only, n only 1000 bytes free, g like n but
+// with garbage.
 func candidates(text string) []allocator.Candidate {
 	var out []allocator.Candidate
 	for _, word := range strings.Fields(text) {
@@ -97,9 +97,9 @@ func TestPlace(t *testing.T) {
 		want         string // exact set, when given
 		count        int    // else only its size
 		contains     string
-		uncopied     bool // no live holder is known to have everything
+		uncopied     bool // no live holder is known to be complete
 		bytes        uint64
-		more         bool // it has more than these bytes
+		more         bool // bytes is a lower bound
 		code         api.Code
 	}{
 		{name: "everywhere", min: -1, max: -1, have: "a", peers: "a b c"},
@@ -195,14 +195,14 @@ func TestNotEnoughPeersSaysWhy(t *testing.T) {
 		testPeer("b").String() + " is not usable: down",
 		testPeer("c").String() + " is not usable: it has no free space",
 		testPeer("d").String() + " is not usable: it is not up, its IPFS node is broken, or it is excluded",
-		testPeer("gone").String() + " is not a peer of this cluster any more",
+		testPeer("gone").String() + " is no longer a peer of this cluster",
 	} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("error lacks %q: %v", part, err)
 		}
 	}
 	_, err = place(allocator.Request{Cid: testCid(1), Min: 1, Max: 1, Near: testPeer("b")}, candidates("b:d"))
-	if err == nil || !strings.HasPrefix(err.Error(), "what is added needs") || strings.Contains(err.Error(), testCid(1).String()) {
+	if err == nil || !strings.HasPrefix(err.Error(), "the added content needs") || strings.Contains(err.Error(), testCid(1).String()) {
 		t.Errorf("an add is told of a CID that nobody knows: %v", err)
 	}
 	var many string
@@ -215,18 +215,18 @@ func TestNotEnoughPeersSaysWhy(t *testing.T) {
 	}
 }
 
-// Who finds no place for a pin hears how much room there is, and how much it takes.
-func TestNoRoomSaysHowMuchThereIs(t *testing.T) {
+// The error for a pin that fits nowhere states the free and the needed space.
+func TestNoSpaceErrorStatesSizes(t *testing.T) {
 	for _, test := range []struct {
 		request allocator.Request
 		peers   string
 		parts   []string
 	}{
 		{allocator.Request{Bytes: 1 << 41, More: true}, "a b c:n", []string{
-			testPeer("c").String() + " is not usable: it has 1000 B free, and the pin has more than 2.0 TiB",
-			"it has more than 2.0 TiB, and is tried where 2.5 TiB are free; the emptiest of the others has 1.0 TiB free",
+			testPeer("c").String() + " is not usable: it has 1000 B free, and the pin's size is more than 2.0 TiB",
+			"its size is more than 2.0 TiB (needs at least 2.5 TiB free); the emptiest other peer has 1.0 TiB free",
 		}},
-		{allocator.Request{Bytes: 990}, "a c:n", []string{"it has 1000 B free, and the pin has 990 B, for which 1020 B must be free"}},
+		{allocator.Request{Bytes: 990}, "a c:n", []string{"it has 1000 B free, and the pin's size is 990 B (needs 1020 B free)"}},
 	} {
 		test.request.Cid, test.request.Min, test.request.Max, test.request.Have = testCid(1), 2, 2, ids("a")
 		_, err := place(test.request, candidates(test.peers))
@@ -238,7 +238,7 @@ func TestNoRoomSaysHowMuchThereIs(t *testing.T) {
 	}
 }
 
-// Nobody asks for the size of a pin while it fits anyway.
+// A pin that fits anyway is not marked Unsized.
 func TestUnsized(t *testing.T) {
 	for used, want := range map[uint64]bool{1000: false, 1001: true} {
 		peers := candidates("a b:n")
@@ -265,10 +265,10 @@ func TestReasons(t *testing.T) {
 		{Peer: testPeer("a"), Chosen: true, Text: "kept: it was chosen before, and is up"},
 		{Peer: testPeer("b"), Text: "not usable: down"},
 		{Peer: testPeer("c"), Chosen: true, Text: "chosen: the request prefers it"},
-		{Peer: testPeer("d"), Text: "not chosen: 3 replicas are enough, and others come before it; it shares zone x with another holder"},
+		{Peer: testPeer("d"), Text: "not chosen: 3 replicas are enough, and other peers rank higher; it shares zone x with another holder"},
 		{Peer: testPeer("e"), Chosen: true},
 		{Peer: testPeer("f"), Text: "not usable: it has no free space"},
-		{Peer: testPeer("g"), Text: "not usable: it fetches pins of 1000 B at most (pins.max_size), and this one is larger"},
+		{Peer: testPeer("g"), Text: "not usable: the pin exceeds its size limit of 1000 B (pins.max_size)"},
 		{Peer: testPeer("gone"), Text: "dropped: it is not a peer of this cluster"},
 		{Peer: testPeer("nobody"), Text: "not chosen: the request prefers it, but it is not a peer of this cluster"},
 	}
@@ -292,9 +292,8 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// When there are too many holders those stay that have the pin, or may have the last copy
-// (INV-LAST).
-func TestFewer(t *testing.T) {
+// With too many holders, those that are complete or may have the last copy stay (INV-LAST).
+func TestTooManyHolders(t *testing.T) {
 	const pinned, pinning, silent = api.StatusPinned, api.StatusPinning, api.StatusClusterError
 	for name, test := range map[string]struct {
 		most   int

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// request is a pin with the peers that it is placed on.
+// request is a pin with its candidates.
 type request struct {
 	allocator.Request
 	Candidates []allocator.Candidate
@@ -24,14 +24,13 @@ func (r request) place() (allocator.Decision, error) {
 	return allocator.NewPeers(r.Candidates, spread).Place(r.Request)
 }
 
-// drawRequest makes a request with any mixture of peers. A usable peer is live,
-// as it is for the one who asks in earnest.
+// drawRequest generates a request with arbitrary peers. As in production, every usable peer is live.
 func drawRequest(t *rapid.T) request {
 	r := request{Request: allocator.Request{Cid: testCid(rapid.IntRange(0, 50).Draw(t, "cid"))}}
 	r.Min = rapid.IntRange(1, 5).Draw(t, "min")
 	r.Max = r.Min + rapid.IntRange(0, 3).Draw(t, "more")
 	r.Copied = rapid.Bool().Draw(t, "copied")
-	r.Bytes = uint64(rapid.IntRange(0, 4).Draw(t, "bytes")) // 3 GiB and more are much for some
+	r.Bytes = uint64(rapid.IntRange(0, 4).Draw(t, "bytes")) // 3 GiB and more exceed some peers' space
 	if rapid.Bool().Draw(t, "large") {
 		r.Bytes <<= 30
 	}
@@ -60,7 +59,7 @@ func drawRequest(t *rapid.T) request {
 	return r
 }
 
-// takes says whether a peer fetches a pin of that size.
+// takes reports whether a peer accepts a pin of that size.
 func takes(r request, c allocator.Candidate) bool {
 	needs := r.Bytes + r.Bytes/32
 	if r.More {
@@ -77,8 +76,8 @@ func fetches(r request, c allocator.Candidate) bool {
 	return c.Most == 0 || minPenalty <= c.Most
 }
 
-// dumbScore is the score by its definition, written a second time.
-func dumbScore(r request, c allocator.Candidate) float64 {
+// referenceScore is an independent implementation of the score.
+func referenceScore(r request, c allocator.Candidate) float64 {
 	mix := func(x uint64) uint64 {
 		x += 0x9e3779b97f4a7c15
 		x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9
@@ -94,16 +93,16 @@ func dumbScore(r request, c allocator.Candidate) float64 {
 	return float64(c.Free) / -math.Log(u)
 }
 
-// dumb decides as DESIGN.md says, one replica at a time, by asking of every
-// pair of peers which comes first. It returns nil when there are not enough.
-func dumb(r request) []peer.ID {
+// referencePlace is a naive implementation of DESIGN.md that compares all pairs of peers. It
+// returns nil if there are too few.
+func referencePlace(r request) []peer.ID {
 	var chosen []allocator.Candidate
 	is := func(list []peer.ID, c allocator.Candidate) bool { return slices.Contains(list, c.ID) }
 	taken := func(c allocator.Candidate) bool {
 		return slices.ContainsFunc(chosen, func(o allocator.Candidate) bool { return o.ID == c.ID })
 	}
 	// crowd counts the replicas in the zone of c, then in its rack.
-	crowd := func(c allocator.Candidate) (n [2]int) {
+	overlap := func(c allocator.Candidate) (n [2]int) {
 		for _, o := range chosen {
 			if o.Tags["zone"] == c.Tags["zone"] {
 				n[0]++
@@ -115,7 +114,7 @@ func dumb(r request) []peer.ID {
 		return n
 	}
 	freer := func(a, b allocator.Candidate) int {
-		x, y := crowd(a), crowd(b)
+		x, y := overlap(a), overlap(b)
 		return slices.Compare(x[:], y[:])
 	}
 	rank := func(c allocator.Candidate) int {
@@ -128,7 +127,7 @@ func dumb(r request) []peer.ID {
 	gets := func(c allocator.Candidate) bool { return able(c) && takes(r, c) }
 	limit := r.Max
 	higher := func(a, b allocator.Candidate) bool {
-		x, y := dumbScore(r, a), dumbScore(r, b)
+		x, y := referenceScore(r, a), referenceScore(r, b)
 		return x > y || x == y && a.ID < b.ID
 	}
 	pick := func(fits func(allocator.Candidate) bool, before func(a, b allocator.Candidate) bool) bool {
@@ -176,7 +175,7 @@ func dumb(r request) []peer.ID {
 		return nil
 	}
 	if !r.Copied {
-		return append(identities(chosen), unheard(r, chosen)...)
+		return append(identities(chosen), absentHolders(r, chosen)...)
 	}
 	for pick(func(c allocator.Candidate) bool { return is(r.Have, c) && !c.Live }, func(a, b allocator.Candidate) bool {
 		return slices.Index(r.Have, a.ID) < slices.Index(r.Have, b.ID)
@@ -193,8 +192,8 @@ func identities(of []allocator.Candidate) []peer.ID {
 	return out
 }
 
-// unheard are the holders that are not live, or no peers any more.
-func unheard(r request, chosen []allocator.Candidate) (out []peer.ID) {
+// absentHolders returns the holders that are not live or were removed.
+func absentHolders(r request, chosen []allocator.Candidate) (out []peer.ID) {
 	for _, id := range r.Have {
 		live := slices.ContainsFunc(r.Candidates, func(c allocator.Candidate) bool { return c.ID == id && c.Live })
 		if !live && !slices.Contains(identities(chosen), id) {
@@ -204,10 +203,10 @@ func unheard(r request, chosen []allocator.Candidate) (out []peer.ID) {
 	return out
 }
 
-func TestPlaceAgreesWithTheDumbOne(t *testing.T) {
+func TestPlaceMatchesReference(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawRequest(t)
-		want := dumb(r)
+		want := referencePlace(r)
 		got, err := r.place()
 		if (err == nil) != (want != nil) || err != nil && api.CodeOf(err) != api.CodeNotEnoughPeers {
 			t.Fatalf("error %v, want allocations %v", err, want)
@@ -239,9 +238,9 @@ func TestPlaceProperties(t *testing.T) {
 				usable++
 			}
 		}
-		last := 0 // that may have the last copy, beside the others
+		last := 0 // extra holders that may have the last copy
 		if !r.Copied {
-			last = len(unheard(r, nil))
+			last = len(absentHolders(r, nil))
 		}
 		checkShape(t, r, got, known, leaving+last)
 		for _, id := range got.Dropped {
@@ -252,14 +251,14 @@ func TestPlaceProperties(t *testing.T) {
 		if n := len(got.Allocations) - leaving - last; n < r.Max && usable > n {
 			t.Fatalf("%d of %d replicas, though %d peers are usable", len(got.Allocations), r.Max, usable)
 		}
-		// The order of the candidates says nothing.
+		// The order of the candidates does not matter.
 		turned := r
 		turned.Candidates = slices.Clone(r.Candidates)
 		slices.Reverse(turned.Candidates)
 		if again, err := turned.place(); err != nil || !slices.Equal(again.Allocations, got.Allocations) {
 			t.Fatalf("candidates reversed: %v, %v, before %v", again.Allocations, err, got.Allocations)
 		}
-		// Who asks again gets the same.
+		// Placement is idempotent.
 		again := r
 		again.Have = got.Allocations
 		if second, err := again.place(); err != nil || !slices.Equal(second.Allocations, got.Allocations) || len(second.Added)+len(second.Dropped) > 0 {
@@ -268,7 +267,7 @@ func TestPlaceProperties(t *testing.T) {
 	})
 }
 
-// checkShape checks that the parts of a decision fit together.
+// checkShape checks that a decision is self-consistent.
 func checkShape(t *rapid.T, r request, got allocator.Decision, known map[peer.ID]allocator.Candidate, beside int) {
 	if n := len(got.Allocations); n < r.Min || n > r.Max+beside {
 		t.Fatalf("%d allocations for %d to %d, and %d beside them", n, r.Min, r.Max, beside)

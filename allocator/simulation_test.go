@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 )
 
-// weighted are peers of the given terabytes of free space.
+// weighted returns peers with the given terabytes of free space.
 func weighted(names []string, terabytes []float64) []allocator.Candidate {
 	var out []allocator.Candidate
 	for i, name := range names {
@@ -46,8 +46,8 @@ func counts(placed [][]peer.ID) map[peer.ID]int {
 	return out
 }
 
-// within checks a share of n draws against the ideal: four standard
-// deviations, which a fixed set of pins either keeps for ever or never.
+// within checks that a share of n draws is within four standard deviations of ideal. The pins are
+// fixed, so the check is deterministic.
 func within(t *testing.T, what string, got, n int, ideal float64) {
 	t.Helper()
 	share := float64(got) / float64(n)
@@ -134,7 +134,7 @@ func TestLostPeerMovesOnlyItsOwn(t *testing.T) {
 	}
 }
 
-// A restart of a peer, with Live kept by who asks, moves nothing.
+// A restart moves nothing, because the caller keeps the peer Live.
 func TestBriefAbsenceMovesNothing(t *testing.T) {
 	all := weighted(fiveNames, fiveWeights)
 	away := slices.Clone(all)

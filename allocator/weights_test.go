@@ -7,8 +7,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// A new peer gets more than its share, but never more than twice that, and of those that
-// are ahead of all together the emptier still get more than the fuller.
+// A new peer gets more than its share but at most twice that. Among the fuller peers, the emptier
+// ones still get more.
 func TestWeights(t *testing.T) {
 	const gib = 1 << 30
 	for name, test := range map[string]struct{ fill, want []float64 }{

@@ -41,14 +41,14 @@ func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport
 	if !m.isStale(m.peers[from], report, now) {
 		m.applyReport(m.peers[from], report, now)
 	}
-	return api.Digest{Leader: m.cfg.Self, Peers: m.views(everyone)}, nil
+	return api.Digest{Leader: m.cfg.Self, Peers: m.views(allPeers)}, nil
 }
 
 // View returns all known peers, ordered by ID. On a follower it is the leader's last reply, or
 // empty before the first. The reply's age is added to each peer's Silent, and all states become
 // unknown once it is older than SuspectAfter.
 func (m *Monitor) View() []api.PeerView {
-	return m.ViewOf(everyone)
+	return m.ViewOf(allPeers)
 }
 
 // ViewOf is View for the selected peers only, which avoids copying the others.
@@ -143,7 +143,7 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
 		}
 	default:
-		m.leading, m.digest, m.digestAt, m.peers = false, m.views(everyone), now, nil
+		m.leading, m.digest, m.digestAt, m.peers = false, m.views(allPeers), now, nil
 	}
 }
 
@@ -290,4 +290,4 @@ func (m *Monitor) emitEvents() {
 	m.emitting = false
 }
 
-func everyone(peer.ID) bool { return true }
+func allPeers(peer.ID) bool { return true }

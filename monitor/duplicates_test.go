@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// told says whether a peer was told that there are two of another.
-func (n *net) told(id, of peer.ID) bool {
+// seesDuplicate reports whether peer id's view flags peer of as a duplicate.
+func (n *net) seesDuplicate(id, of peer.ID) bool {
 	return slices.ContainsFunc(n.monitors[id].View(), func(v api.PeerView) bool { return v.Report.Peer == of && !v.Twin.IsZero() })
 }
 
-// Of two processes with one key everybody is told, within seconds, and both run on: nobody
-// can tell which of them is the copy.
-func TestTwins(t *testing.T) {
+// All peers learn of a duplicate identity within seconds. Both processes keep running, since
+// neither is known to be the copy.
+func TestDuplicateIdentity(t *testing.T) {
 	for _, cloned := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNet(t, "a", "b", "c")
@@ -30,7 +30,7 @@ func TestTwins(t *testing.T) {
 			original := n.monitors["b"]
 			n.add("b")
 			copied := n.monitors["b"]
-			if cloned { // with what the process had in its memory, some seconds ago
+			if cloned { // cloned with its memory a few seconds ago
 				copied.process = original.process
 				copied.seq.Store(original.seq.Load() - 3)
 			}
@@ -42,7 +42,7 @@ func TestTwins(t *testing.T) {
 			if len(ended) > 0 {
 				t.Fatal("the copy has ended")
 			}
-			if !n.told("b", "b") || !n.told("c", "b") || n.told("c", "a") {
+			if !n.seesDuplicate("b", "b") || !n.seesDuplicate("c", "b") || n.seesDuplicate("c", "a") {
 				t.Errorf("cloned %t: not all are told, or of others", cloned)
 			}
 			stop()
@@ -50,7 +50,7 @@ func TestTwins(t *testing.T) {
 				t.Error(err)
 			}
 			n.after(duplicateAlertTTL + time.Minute)
-			if n.told("c", "b") {
+			if n.seesDuplicate("c", "b") {
 				t.Error("they are told for ever")
 			}
 			n.expectStates("a up b up c up ")
@@ -58,9 +58,9 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-// A copy that the leader never speaks to sends no reports. It asks others where it stands,
-// and these tell. One that has lost its leader, and is alone, asks as well.
-func TestTwinWithoutLeader(t *testing.T) {
+// A duplicate that the leader never contacts sends no reports, but its membership queries reveal
+// it. A single peer that lost its leader also sends such queries.
+func TestDuplicateWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
 		n.do(func() { n.leader = "a" })
@@ -75,25 +75,25 @@ func TestTwinWithoutLeader(t *testing.T) {
 		ask("b", 10*time.Second)
 		n.after(time.Minute)
 		ask("b", 10*time.Second)
-		if n.told("a", "b") {
+		if n.seesDuplicate("a", "b") {
 			t.Error("a peer that was without a leader for a moment is taken for two")
 		}
 		n.do(func() { n.cut["b"] = true })
 		ask("b", time.Minute)
-		if n.told("a", "b") {
+		if n.seesDuplicate("a", "b") {
 			t.Error("a peer that is cut off is taken for two")
 		}
 		n.do(func() { n.cut["b"] = false })
 		n.after(time.Minute)
 		for _, id := range []peer.ID{"b", "a"} { // a leads
-			if ask(id, 30*time.Second); !n.told("a", id) || !n.told("b", id) {
+			if ask(id, 30*time.Second); !n.seesDuplicate("a", id) || !n.seesDuplicate("b", id) {
 				t.Errorf("nobody tells that there are two of %s", string(id))
 			}
 		}
 	})
 }
 
-func TestRestartIsNoTwin(t *testing.T) {
+func TestRestartIsNoDuplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New(Config{Self: "a"}, Deps{Leader: func() (peer.ID, bool) { return "a", true }, Members: func() []peer.ID { return []peer.ID{"a", "b"} }})
 		for _, r := range []api.PeerReport{{Process: 1, Seq: 500}, {Process: 2, Seq: 1}, {Process: 1, Seq: 501}, {Process: 2, Seq: 2}, {Process: 2, Seq: 3},

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// net is a cluster of monitors that reach one another unless cut off.
+// net is a cluster of monitors that can be partitioned.
 type net struct {
 	t        *testing.T
 	mu       sync.Mutex
@@ -23,8 +23,8 @@ type net struct {
 	monitors map[peer.ID]*Monitor
 	cut      map[peer.ID]bool
 	broken   map[peer.ID]string    // NodeError
-	gone     map[peer.ID]time.Time // since when there is no process
-	apart    bool                  // the nodes run elsewhere
+	gone     map[peer.ID]time.Time // when the process exited
+	external bool                  // the nodes are external
 	events   []string
 	failures int
 	began    time.Time
@@ -45,7 +45,7 @@ func (n *net) add(id peer.ID) {
 		Collect: func(context.Context) api.PeerReport {
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			return api.PeerReport{Name: "peer " + string(id), NodeError: n.broken[id], NodeAway: n.apart && n.broken[id] != ""}
+			return api.PeerReport{Name: "peer " + string(id), NodeError: n.broken[id], NodeAway: n.external && n.broken[id] != ""}
 		},
 		Leader: func() (peer.ID, bool) {
 			n.mu.Lock()
@@ -100,7 +100,7 @@ func (n *net) do(f func()) {
 	f()
 }
 
-// after waits and returns the events since the last time.
+// after waits for d and returns the new events.
 func (n *net) after(d time.Duration) []string {
 	time.Sleep(d)
 	synctest.Wait()
@@ -158,7 +158,7 @@ func TestStates(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
 		defer n.run()()
-		n.expect(5 * time.Second) // nobody leads: nothing happens
+		n.expect(5 * time.Second) // no leader, no events
 		n.do(func() { n.leader = "a" })
 		n.expect(500*time.Millisecond, "a: a >suspect", "a: a suspect>up", "a: b >suspect", "a: b suspect>up",
 			"a: c >suspect", "a: c suspect>up")
@@ -219,9 +219,9 @@ func TestBrokenNode(t *testing.T) {
 	})
 }
 
-// A peer's node opens a while after the peer has begun to report. The first time
-// that it works is enough; after it has worked once it has to prove itself.
-func TestOpeningNode(t *testing.T) {
+// A node starts some time after its peer's first report. One good report suffices the first time;
+// later recoveries need more.
+func TestStartingNode(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b")
 		n.leader, n.broken["a"], n.broken["b"] = "a", "not open", "not open"
@@ -258,7 +258,7 @@ func TestLeaderChange(t *testing.T) {
 		if got, want := n.states("c"), n.states("b"); got != want {
 			t.Fatalf("a follower sees %q, want %q", got, want)
 		}
-		// The old leader has the whole of DownAfter.
+		// The old leader gets all of DownAfter.
 		n.expect(7500 * time.Millisecond)
 		n.expect(500*time.Millisecond, "b: a up>down")
 		if _, err := n.monitors["a"].Receive(context.Background(), "b", api.PeerReport{Peer: "b"}); api.CodeOf(err) != api.CodeNoLeader {
@@ -270,7 +270,7 @@ func TestLeaderChange(t *testing.T) {
 	})
 }
 
-func TestNeverHeard(t *testing.T) {
+func TestPeerThatNeverReports(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b")
 		n.cut["b"], n.leader = true, "a"
@@ -327,8 +327,8 @@ func TestReceiveRefuses(t *testing.T) {
 	}
 }
 
-// A leader that stood still must not think that the others did.
-func TestSleepingLeader(t *testing.T) {
+// A suspended leader does not mistake its own pause for the others' silence.
+func TestSuspendedLeader(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b")
 		n.leader = "a"
@@ -362,8 +362,7 @@ func TestSleepingLeader(t *testing.T) {
 	})
 }
 
-// What the last leader said grows old: nobody is called up on its word for
-// ever, and the time of the last reports stands still.
+// Without a leader the cached view expires, and the times of the last reports do not advance.
 func TestNoLeaderAnyMore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
@@ -387,7 +386,7 @@ func TestNoLeaderAnyMore(t *testing.T) {
 			t.Errorf("soon after: %q, want %q", got, want)
 		}
 		n.after(6 * time.Second)
-		for _, id := range []peer.ID{"a", "c"} { // who led, and who did not
+		for _, id := range []peer.ID{"a", "c"} { // the former leader and a follower
 			if got, want := n.states(id), "a unknown b unknown c unknown "; got != want {
 				t.Errorf("%s sees %q, want %q", id, got, want)
 			}
@@ -398,7 +397,7 @@ func TestNoLeaderAnyMore(t *testing.T) {
 		if age, ever := n.monitors["c"].Confirmed(); !ever || age < 10*time.Second || age > 13*time.Second {
 			t.Errorf("a leader confirmed it %s ago, %v", age, ever)
 		}
-		// A new leader begins from what was known, not from "unknown".
+		// A new leader starts from the last view, not from "unknown".
 		n.do(func() { n.leader, n.cut["b"] = "c", false })
 		n.after(100 * time.Millisecond)
 		if got, want := n.states("c"), "a up b up c up "; got != want {
@@ -410,9 +409,8 @@ func TestNoLeaderAnyMore(t *testing.T) {
 	})
 }
 
-// A peer whose machine refuses connections in its place has no process, and is down
-// without a wait for the end of its silence. One that is silent and does not refuse, as
-// it is slow or cut off, has the whole of DownAfter.
+// A peer that refuses connections is down after RefusedAfter. One that is only silent gets all of
+// DownAfter.
 func TestRefusedPeer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
@@ -436,8 +434,8 @@ func TestRefusedPeer(t *testing.T) {
 	})
 }
 
-// A peer that has a process again is not down any more, and gets the time to report that
-// any other has. What was down for long is not called anything else by a new process alone.
+// A peer whose process is back gets the normal time to report. A peer that has long been down stays
+// down until it reports.
 func TestProcessIsBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b")
@@ -453,7 +451,7 @@ func TestProcessIsBack(t *testing.T) {
 		crash(4*time.Second, "a: b up>down")
 		n.expect(100*time.Millisecond, "a: b down>suspect")
 		n.expect(2*time.Second + 500*time.Millisecond)
-		n.expect(2*time.Second, "a: b suspect>down") // it is silent for eight seconds now
+		n.expect(2*time.Second, "a: b suspect>down") // silent for eight seconds now
 		n.do(func() { n.cut["b"] = false })
 		n.expect(5*time.Second, "a: b down>up")
 		crash(time.Minute, "a: b up>down")
@@ -461,8 +459,8 @@ func TestProcessIsBack(t *testing.T) {
 	})
 }
 
-// A peer that was told to end is most likely started again, and has the whole of
-// DownAfter for that. So has one that led: the next leader was told, too.
+// A peer that shut down cleanly gets all of DownAfter to restart. That includes the leader, which
+// notifies its successors.
 func TestStoppedPeer(t *testing.T) {
 	for _, leader := range []peer.ID{"a", "b"} {
 		bubble(t, func(t *testing.T) {
@@ -489,8 +487,7 @@ func TestStoppedPeer(t *testing.T) {
 	}
 }
 
-// What was known of a peer that was down stays so when another leads, with the time
-// since when, whatever the new leader finds out by itself.
+// A down peer keeps its state and Since across a leader change.
 func TestRefusedUnderNextLeader(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
@@ -500,24 +497,24 @@ func TestRefusedUnderNextLeader(t *testing.T) {
 		n.do(func() { n.cut["c"], n.gone["c"] = true, time.Now() })
 		n.expect(5*time.Second, "a: c up>down")
 		since := n.monitors["a"].View()[2].Since
-		n.do(func() { n.leader = "b"; delete(n.gone, "c") }) // it has not looked yet
+		n.do(func() { n.leader = "b"; delete(n.gone, "c") }) // the new leader has not probed it yet
 		n.expect(2 * time.Second)
 		n.do(func() { n.gone["c"] = time.Now() })
 		n.expect(4 * time.Second)
-		n.do(func() { delete(n.gone, "c") }) // one look fails
+		n.do(func() { delete(n.gone, "c") }) // one probe fails
 		n.expect(time.Minute)
 		if view := n.monitors["b"].View()[2]; view.State != api.PeerDown || !view.Since.Equal(since) {
 			t.Errorf("down since %s became %+v", since, view)
 		}
-		// The leader that died is found out as fast as any other.
+		// A dead leader is detected as fast as any other peer.
 		n.do(func() { n.leader, n.cut["b"], n.gone["b"] = "a", true, time.Now().Add(-time.Second) })
 		n.expect(2500*time.Millisecond, "a: b up>down")
 	})
 }
 
-// A peer whose node runs elsewhere is lost with it when that does not come back in time,
-// also for the next leader. One whose own node opens for long is not.
-func TestNodeElsewhereIsAway(t *testing.T) {
+// A peer whose external node stays away is lost, also under the next leader. A peer whose embedded
+// node starts slowly is not.
+func TestExternalNodeDown(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
 		n.leader = "a"
@@ -526,7 +523,7 @@ func TestNodeElsewhereIsAway(t *testing.T) {
 		n.after(10 * time.Second)
 		state := func(at peer.ID) api.PeerState { return n.monitors[at].View()[2].State }
 		for _, apart := range []bool{false, true} {
-			n.do(func() { n.apart, n.broken["c"] = apart, "no answer" })
+			n.do(func() { n.external, n.broken["c"] = apart, "no answer" })
 			n.after(5 * time.Second)
 			if got := state("a"); got != api.PeerSuspect {
 				t.Errorf("after five seconds it is %s", got)
@@ -553,8 +550,8 @@ func TestNodeElsewhereIsAway(t *testing.T) {
 	})
 }
 
-// Reports can overtake one another. A goodbye is the last word of a process, and the next
-// process is heard at once, though it counts its reports anew.
+// Reports can be reordered. A shutdown report is final for its process, and the next process is
+// accepted at once although its sequence restarts.
 func TestLateReports(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
@@ -580,7 +577,7 @@ func TestLateReports(t *testing.T) {
 		}
 		n.do(func() {
 			n.members = append(n.members, "d")
-			n.add("d") // it does not run: its reports are made here
+			n.add("d") // not running; the test sends its reports
 		})
 		first, second := process(7), process(3)
 		first(1, "one", false)
@@ -591,7 +588,7 @@ func TestLateReports(t *testing.T) {
 		first(4, "four", false)
 		first(6, "asked for meanwhile", false)
 		expect("a", "goodbye", true)
-		n.after(2500 * time.Millisecond) // c hears of it
+		n.after(2500 * time.Millisecond) // c receives the view
 		n.do(func() { n.leader = "c" })
 		n.after(200 * time.Millisecond)
 		expect("c", "goodbye", true)

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A report that is asked for reaches the leader before its time, from the
-// leader itself and from others.
+// Report reaches the leader immediately, from the leader itself and from followers.
 func TestReportAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNet(t, "a", "b")
@@ -36,9 +35,9 @@ func TestReportAtOnce(t *testing.T) {
 	})
 }
 
-// A peer decides from the moment of its election, before its next look at the clock. Who was
-// silent to the last leader may be about to speak to this one.
-func TestElectedBetweenTwoLooks(t *testing.T) {
+// A new leader decides before its next poll. Peers that were silent under the old leader get a
+// fresh timeout.
+func TestElectedBetweenPolls(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		n := newNet(t, "a", "b", "c")
 		n.leader, n.cut["c"] = "a", true

@@ -25,11 +25,11 @@ func uneven(peers, zones int) []forecast.Peer {
 	return out
 }
 
-// The figures that docs/reference/benchmarks.md names.
-func TestEvenAndStill(t *testing.T) {
+// Checks the figures in docs/reference/benchmarks.md.
+func TestEvenFillAndMinimalMovement(t *testing.T) {
 	for _, test := range []struct {
 		peers, zones, pins, large int
-		uneven                    bool // so few pins cannot be: the largest are as large as what a small peer gets
+		uneven                    bool // too few pins for an even fill: the largest equal a small peer's share
 	}{
 		{peers: 10, zones: 10, pins: 100_000, large: 100_000},
 		{peers: 100, zones: 10, pins: 20_000, large: 1_000_000, uneven: true},

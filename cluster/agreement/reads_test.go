@@ -13,9 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// One that was begun before a question came does not answer it, and one who gives
-// up takes nobody with it.
-func TestConfirmations(t *testing.T) {
+// A batch that started before a call does not answer it, and a cancelled caller does not fail the others.
+func TestReadIndexBatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var begun uint64
 		c := newReadIndexBatcher(func(ctx context.Context) (uint64, error) {
@@ -51,7 +50,7 @@ func TestConfirmations(t *testing.T) {
 				t.Errorf("who gave up got %v", err)
 			}
 		})
-		time.Sleep(minConfirmInterval / 2) // its turn, and it waits or asks
+		time.Sleep(minConfirmInterval / 2) // it now runs the batch
 		for range 10 {
 			asking.Go(get(t.Context(), 4))
 		}

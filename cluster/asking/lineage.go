@@ -208,7 +208,7 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 // are skipped: their content is kept but does not count as pinned.
 func (c *Lineage) roots(ctx context.Context, wanted func(api.Pin) bool) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
-		takes := func(pin api.Pin) bool {
+		eligible := func(pin api.Pin) bool {
 			return pin.Mode != api.ModeDirect && !pin.IsFiles() && pin.Cid.Type() != cid.Raw && pin.AllocatedTo(c.cfg.Self) && wanted(pin)
 		}
 		c.mu.Lock()
@@ -216,12 +216,12 @@ func (c *Lineage) roots(ctx context.Context, wanted func(api.Pin) bool) iter.Seq
 		c.mu.Unlock()
 		for _, root := range slices.Backward(found) {
 			pin, exists, err := c.state.Get(root)
-			if (err != nil || exists && takes(pin)) && !yield(pin, err) || err != nil {
+			if (err != nil || exists && eligible(pin)) && !yield(pin, err) || err != nil {
 				return
 			}
 		}
 		for pin, err := range c.state.Newest(ctx, api.PinFilter{Types: []api.PinType{api.TypeData}, Peer: c.cfg.Self}) {
-			if (err != nil || takes(pin)) && !yield(pin, err) || err != nil {
+			if (err != nil || eligible(pin)) && !yield(pin, err) || err != nil {
 				return
 			}
 		}

@@ -15,8 +15,8 @@ type namedNode struct{ Node }
 func (namedNode) ID() peer.ID                      { return "node" }
 func (namedNode) Addresses() []multiaddr.Multiaddr { return []multiaddr.Multiaddr{nil} }
 
-// However often a peer names itself, each of its statuses shows who told it.
-func TestStatusesAreSigned(t *testing.T) {
+// Every status names its peer, whether the peer sends its identity once or each time.
+func TestStatusesCarryPeerIdentity(t *testing.T) {
 	three := func(yield func(api.PinInfo, error) bool) {
 		for range 3 {
 			if !yield(api.PinInfo{}, nil) {

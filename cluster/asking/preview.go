@@ -39,11 +39,11 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 	return func(yield func(api.UnpinPreview) bool) {
 		c.agreement.CatchUp(ctx)
 		ctx, cancel := context.WithCancel(ctx)
-		var reading sync.WaitGroup
-		defer reading.Wait()
+		var wg sync.WaitGroup
+		defer wg.Wait()
 		defer cancel()
 		read := make(chan api.BulkLine)
-		reading.Go(func() {
+		wg.Go(func() {
 			defer close(read)
 			for line := range lines {
 				select {
@@ -55,8 +55,8 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 		})
 		searchCtx, end := context.WithTimeout(ctx, previewTimeout)
 		defer end()
-		for some := nextBatch(read); len(some) > 0; some = nextBatch(read) {
-			for _, preview := range c.preview(searchCtx, some) {
+		for batch := nextBatch(read); len(batch) > 0; batch = nextBatch(read) {
+			for _, preview := range c.preview(searchCtx, batch) {
 				if ctx.Err() != nil || !yield(preview) {
 					return
 				}
@@ -69,15 +69,15 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 // lines is closed.
 func nextBatch(lines <-chan api.BulkLine) (out []api.BulkLine) {
 	line, more := <-lines
-	enough := time.NewTimer(previewBatchDelay)
-	defer enough.Stop()
+	timeout := time.NewTimer(previewBatchDelay)
+	defer timeout.Stop()
 	for more {
 		if out = append(out, line); len(out) == api.MaxBulkChunk {
 			return out
 		}
 		select {
 		case line, more = <-lines:
-		case <-enough.C:
+		case <-timeout.C:
 			return out
 		}
 	}

@@ -84,7 +84,7 @@ func (b *bulk) read(ctx context.Context, lines iter.Seq[api.BulkLine]) {
 	defer close(b.lines)
 	var resolving sync.WaitGroup
 	defer resolving.Wait()
-	room := make(chan struct{}, maxResolves)
+	slots := make(chan struct{}, maxResolves)
 	for line := range lines {
 		item := &bulkLine{BulkLine: line}
 		if line.Err == nil {
@@ -93,9 +93,9 @@ func (b *bulk) read(ctx context.Context, lines iter.Seq[api.BulkLine]) {
 		}
 		if line.Err == nil && !line.Cid.Defined() {
 			item.ready = make(chan struct{})
-			room <- struct{}{}
+			slots <- struct{}{}
 			resolving.Go(func() {
-				defer func() { <-room }()
+				defer func() { <-slots }()
 				defer close(item.ready)
 				found, err := b.c.resolver.Resolve(ctx, item.Path)
 				item.Cid, item.Err = found, api.AsError(err)

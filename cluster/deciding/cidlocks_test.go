@@ -11,8 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Who gives up leaves the queue, and does not hold up those behind.
-func TestTurnsAreLeft(t *testing.T) {
+// A cancelled waiter leaves the queue and does not block later ones.
+func TestCidLockCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var all cidLocks
 		one, two := cid.NewCidV1(cid.Raw, []byte("one")), cid.NewCidV1(cid.Raw, []byte("two"))

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Pins that are decided at one moment get times of their own, all near the clock, wherever
-// that jumps to.
+// Pins decided at the same moment get distinct times that stay near the clock, even if it jumps.
 func TestMoments(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	var m creationClock
@@ -23,8 +22,8 @@ func TestMoments(t *testing.T) {
 	}
 }
 
-// A page of ten ends between two milliseconds, also after a bulk write.
-func TestMomentsOfABulkWrite(t *testing.T) {
+// A page of ten can end at a millisecond boundary, even after a bulk write.
+func TestCreationClockInBulkWrite(t *testing.T) {
 	var m creationClock
 	of := map[time.Time]int{}
 	for range 1024 {
@@ -37,8 +36,8 @@ func TestMomentsOfABulkWrite(t *testing.T) {
 	}
 }
 
-// Peers of earlier versions know whole seconds.
-func TestReadable(t *testing.T) {
+// Older peers support only second precision.
+func TestTruncateForVersion(t *testing.T) {
 	exact := time.Date(2030, 1, 1, 0, 0, 0, 123456789, time.UTC)
 	for version, want := range map[uint32]time.Time{4: exact.Truncate(time.Second), 5: exact.Truncate(time.Microsecond)} {
 		if got := truncateForVersion(version, exact); !got.Equal(want) {

@@ -53,11 +53,11 @@ func (d *declines) add(req api.DeclineRequest, limit uint64, now time.Time) map[
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	peers := d.attemptsFor(req.Cid, now)
-	room := uint64(0)
+	free := uint64(0)
 	if limit == 0 || req.Bytes < limit {
-		room = max(req.Bytes, min(peers[req.Peer].free, 2*req.Bytes))
+		free = max(req.Bytes, min(peers[req.Peer].free, 2*req.Bytes))
 	}
-	peers[req.Peer] = attempt{now, true, room}
+	peers[req.Peer] = attempt{now, true, free}
 	return maps.Clone(peers)
 }
 

@@ -88,7 +88,7 @@ func withoutReplacedBy(metadata map[string]string) map[string]string {
 
 // withoutKeys returns metadata without keys. It does not modify metadata, which may be shared.
 func withoutKeys(metadata map[string]string, keys ...string) map[string]string {
-	if !slices.ContainsFunc(keys, func(key string) bool { _, there := metadata[key]; return there }) {
+	if !slices.ContainsFunc(keys, func(key string) bool { _, ok := metadata[key]; return ok }) {
 		return metadata
 	}
 	metadata = maps.Clone(metadata)

@@ -74,11 +74,11 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResul
 // Decide proposes the command that next returns for a pin, and calls next again after a revision
 // conflict. The result is therefore exactly the pin that was decided (INV-ANSWER). Decisions for
 // the same CID are serialized.
-func (c *Decider) Decide(ctx context.Context, about api.Cid, next func(context.Context) (agreement.Command, error)) (api.PinResult, error) {
+func (c *Decider) Decide(ctx context.Context, id api.Cid, next func(context.Context) (agreement.Command, error)) (api.PinResult, error) {
 	if !c.deps.Log.IsLeader() {
 		return api.PinResult{}, agreement.NotLeader()
 	}
-	result, refusal, err := c.decideLocked(ctx, about, next)
+	result, refusal, err := c.decideLocked(ctx, id, next)
 	if refusal != nil {
 		return api.PinResult{}, c.deps.Agreement.Certain(ctx, refusal) // outside the CID lock
 	}
@@ -86,12 +86,12 @@ func (c *Decider) Decide(ctx context.Context, about api.Cid, next func(context.C
 }
 
 // decideLocked runs Decide's loop under the CID lock. refusal is the error returned by next.
-func (c *Decider) decideLocked(ctx context.Context, about api.Cid,
+func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 	next func(context.Context) (agreement.Command, error)) (_ api.PinResult, refusal, err error) {
-	done, err := c.locks.lock(ctx, about.Cid)
+	done, err := c.locks.lock(ctx, id.Cid)
 	if err != nil {
 		return api.PinResult{}, nil, api.Errorf(api.CodeUnavailable,
-			"%s was still queued behind other changes to the same pin; nothing was changed: %w", about, err)
+			"%s was still queued behind other changes to the same pin; nothing was changed: %w", id, err)
 	}
 	defer done()
 	for range maxRedecisions {
@@ -110,7 +110,7 @@ func (c *Decider) decideLocked(ctx context.Context, about api.Cid,
 		return api.PinResult{Pin: pin, Index: result.Index}, nil, err
 	}
 	return api.PinResult{}, nil, api.Errorf(api.CodeConflict, "%s conflicted with concurrent changes %d times; try again",
-		about, maxRedecisions)
+		id, maxRedecisions)
 }
 
 // plan builds the pin to store for a request.
@@ -207,8 +207,8 @@ func (m *creationClock) next(now time.Time) time.Time {
 	defer m.mu.Unlock()
 	now = now.UTC().Truncate(time.Microsecond)
 	if early := m.last.Sub(now); early >= 0 && early < maxClockLead {
-		room := float64(maxClockLead-early) / float64(maxClockLead)
-		now = m.last.Add(max(time.Duration(room*float64(creationSpacing)), time.Microsecond).Truncate(time.Microsecond))
+		slots := float64(maxClockLead-early) / float64(maxClockLead)
+		now = m.last.Add(max(time.Duration(slots*float64(creationSpacing)), time.Microsecond).Truncate(time.Microsecond))
 	}
 	if now.Nanosecond() == 0 {
 		now = now.Add(time.Microsecond)

@@ -139,11 +139,11 @@ func (c *Decider) holderStatuses(ctx context.Context, pin api.Pin) api.GlobalPin
 func (c *Decider) batchHolderStatuses(batch []api.Pin) func(context.Context, api.Pin) api.GlobalPinInfo {
 	known := map[string]api.GlobalPinInfo{}
 	return func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
-		if _, is := known[pin.Cid.KeyString()]; !is {
+		if _, ok := known[pin.Cid.KeyString()]; !ok {
 			one := len(pin.Allocations) == 1
-			alike := slices.DeleteFunc(slices.Clone(batch),
+			group := slices.DeleteFunc(slices.Clone(batch),
 				func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
-			for _, info := range c.deps.Statuses.StatusOf(ctx, alike, api.StatusQuery{}) {
+			for _, info := range c.deps.Statuses.StatusOf(ctx, group, api.StatusQuery{}) {
 				known[info.Cid.KeyString()] = info
 			}
 		}
@@ -170,17 +170,18 @@ func (c *Decider) Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]boo
 		candidates[i].Coming = 0
 	}
 	peers := allocator.NewPeers(candidates, c.cfg.SpreadBy)
-	for lowest := pin.ReplicationFactorMin; lowest > 0; lowest-- {
-		if some, failed := c.replace(ctx, pin, peers, copied && lowest == pin.ReplicationFactorMin, lowest); failed == nil {
+	for minReplicas := pin.ReplicationFactorMin; minReplicas > 0; minReplicas-- {
+		if some, failed := c.replace(ctx, pin, peers, copied && minReplicas == pin.ReplicationFactorMin, minReplicas); failed == nil {
 			return some, nil
 		}
 	}
 	return command, err
 }
 
-func (c *Decider) replace(ctx context.Context, pin api.Pin, peers *allocator.Peers, copied bool, lowest int) (agreement.Command, error) {
+func (c *Decider) replace(ctx context.Context, pin api.Pin, peers *allocator.Peers,
+	copied bool, minReplicas int) (agreement.Command, error) {
 	request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
-	request.Min, request.Copied = lowest, copied
+	request.Min, request.Copied = minReplicas, copied
 	request.Status = func(peer.ID) api.TrackerStatus { return api.StatusUndefined }
 	decision, err := c.placeWithSize(ctx, peers, request)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// What a peer was given after its last report waits for it, too.
+// Pins allocated after a peer's last report count as pending.
 func TestToFetch(t *testing.T) {
 	const id = peer.ID("a")
 	stats := state.Stats{Everywhere: 2, Peers: map[peer.ID]uint64{id: 10}}
@@ -30,8 +30,7 @@ func TestToFetch(t *testing.T) {
 	}
 }
 
-// What a peer has besides its pins, such as garbage or a repository that it took over, says
-// nothing of the size of those that it will fetch.
+// Data other than pins, such as garbage or an adopted repository, does not affect the mean size.
 func TestMeanSize(t *testing.T) {
 	const gib = 1 << 30
 	holds := func(pins, bytes, repo uint64) api.PeerView {

@@ -18,9 +18,8 @@ func numbered(t *testing.T, i int) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// Repair looks at all pins with too few copies, in one order, again and again. What it
-// asked about in one look it knows in the next, and of more than it can remember it still
-// knows many.
+// Repair scans under-replicated pins repeatedly in the same order. The cache keeps sizes between
+// scans, and still has many hits when there are more pins than it holds.
 func TestSizesOfManyPins(t *testing.T) {
 	for _, test := range []struct{ pins, known int }{{100_000, 100_000}, {maxCachedSizes * 5 / 4, maxCachedSizes / 2}} {
 		s := newSizeCache()
@@ -40,8 +39,8 @@ func TestSizesOfManyPins(t *testing.T) {
 	}
 }
 
-// Who has all of a pin knows its size; others only that it has more than they had.
-func TestWhatIsKnownOfASize(t *testing.T) {
+// A complete copy gives the exact size; an incomplete one gives a lower bound.
+func TestSizeImproves(t *testing.T) {
 	s, id := newSizeCache(), numbered(t, 1)
 	for i, step := range []struct{ told, known pinSize }{
 		{pinSize{}, pinSize{}},
@@ -51,7 +50,7 @@ func TestWhatIsKnownOfASize(t *testing.T) {
 		{pinSize{7, false}, pinSize{7, false}},
 		{pinSize{7, true}, pinSize{7, false}},
 		{pinSize{6, true}, pinSize{7, false}},
-		{pinSize{8, true}, pinSize{8, true}}, // it was pinned directly before, and had one block
+		{pinSize{8, true}, pinSize{8, true}}, // previously a direct pin of one block
 	} {
 		if s.update(id, step.told); s.get(id) != step.known {
 			t.Errorf("step %d: %+v is known, want %+v", i, s.get(id), step.known)

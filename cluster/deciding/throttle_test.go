@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// While somebody writes single pins, bulk writes take turns with few lines each, and
-// most of the time is nobody's turn.
-func TestGaps(t *testing.T) {
+// While single writes are active, bulk writes run in small parts with idle gaps in between.
+func TestBulkThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newBulkThrottle()
 		begun := time.Now()
@@ -25,7 +24,7 @@ func TestGaps(t *testing.T) {
 			return done
 		}
 		first := part(1000, 0)
-		part(1000, 0)() // beside the first
+		part(1000, 0)() // concurrently with the first
 		first()
 
 		ended := g.beginSingle()
@@ -42,7 +41,7 @@ func TestGaps(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		done()
-		done = part(throttledLines, time.Minute+160*time.Millisecond+maxGap) // nobody needs a minute
+		done = part(throttledLines, time.Minute+160*time.Millisecond+maxGap) // the gap is capped
 		done()
 
 		ended()
@@ -51,13 +50,12 @@ func TestGaps(t *testing.T) {
 	})
 }
 
-// However many chunks there are and however slow the peers, single writes hold none
-// of them up for long.
-func TestGapsEnd(t *testing.T) {
+// Throttling delays no chunk for long, however many chunks there are and however slow the peers.
+func TestBulkThrottleIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newBulkThrottle()
 		defer g.beginSingle()()
-		const slow = time.Second // for a part of any size
+		const slow = time.Second // per part, of any size
 		var chunks sync.WaitGroup
 		for range 4 * maxChunksInFlight {
 			chunks.Go(func() {
@@ -72,7 +70,7 @@ func TestGapsEnd(t *testing.T) {
 					done()
 					lines -= size
 				}
-				// It may have begun a part just before, and then does the rest.
+				// It may start a part just before the limit, and then does the rest.
 				if took := time.Since(begun); took > maxThrottleTime+2*slow {
 					t.Errorf("a chunk took %s", took)
 				}

@@ -18,25 +18,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// world is a node's tree and a pinset in one.
+// world fakes both the node's MFS and the cluster.
 type world struct {
-	mu      sync.Mutex // guards what follows
-	root    cid.Cid
-	changed chan struct{}
-	pins    []api.Pin
-	repo    string
-	holders []peer.ID             // of all pins; self has everything
-	down    peer.ID               // does not answer
-	whole   map[cid.Cid]bool      // fetched by all its holders
-	at      map[cid.Cid][]peer.ID // fetched by some
-	asked   []api.PinRequest
-	race    func() // is called before a pin is removed; may be nil
-	failing error
-	logged  uint64
+	mu       sync.Mutex // guards what follows
+	root     cid.Cid
+	changed  chan struct{}
+	pins     []api.Pin
+	repo     string
+	holders  []peer.ID             // holders of every pin; this peer is always complete
+	down     peer.ID               // does not answer
+	complete map[cid.Cid]bool      // complete on all holders
+	at       map[cid.Cid][]peer.ID // complete on these holders
+	requests []api.PinRequest
+	race     func() // called before a pin is removed; may be nil
+	failing  error
+	logged   uint64
 }
 
 func newWorld() *world {
-	return &world{changed: make(chan struct{}, 1), repo: "first", holders: []peer.ID{"self", "b", "c"}, whole: map[cid.Cid]bool{}, at: map[cid.Cid][]peer.ID{}}
+	return &world{changed: make(chan struct{}, 1), repo: "first", holders: []peer.ID{"self", "b", "c"}, complete: map[cid.Cid]bool{}, at: map[cid.Cid][]peer.ID{}}
 }
 
 func tree(n int) cid.Cid {
@@ -47,7 +47,7 @@ func tree(n int) cid.Cid {
 	return cid.NewCidV1(cid.DagProtobuf, hash)
 }
 
-// do changes the world while the keeper runs.
+// do changes the world under its lock.
 func (w *world) do(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -81,7 +81,7 @@ func (w *world) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) 
 		return api.PinResult{}, w.failing
 	}
 	w.logged++
-	w.asked = append(w.asked, r)
+	w.requests = append(w.requests, r)
 	pin := api.Pin{Cid: r.Cid, PinOptions: r.Options, Allocations: w.holders, Revision: w.logged}
 	w.pins = append(slices.DeleteFunc(slices.Clone(w.pins), func(p api.Pin) bool { return p.Cid.Equals(r.Cid.Cid) }), pin)
 	return api.PinResult{Pin: pin}, nil
@@ -124,7 +124,7 @@ func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo,
 		short := api.PinInfoShort{Status: api.StatusPinning}
 		if id == w.down {
 			short.Status = api.StatusClusterError
-		} else if id == "self" || w.whole[c.Cid] || slices.Contains(w.at[c.Cid], id) {
+		} else if id == "self" || w.complete[c.Cid] || slices.Contains(w.at[c.Cid], id) {
 			short.Status = api.StatusPinned
 		}
 		status.PeerMap[id.String()] = short
@@ -132,7 +132,7 @@ func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo,
 	return status, nil
 }
 
-// trees are those that are pinned.
+// trees returns the pinned roots.
 func (w *world) trees() []int {
 	synctest.Wait()
 	w.mu.Lock()
@@ -146,7 +146,7 @@ func (w *world) trees() []int {
 	return out
 }
 
-// expect compares them.
+// expect checks the pinned roots.
 func (w *world) expect(t *testing.T, what string, want ...int) {
 	t.Helper()
 	if got := w.trees(); !slices.Equal(got, want) {
@@ -183,15 +183,15 @@ func TestKeeper(t *testing.T) {
 		w.write(1)
 		time.Sleep(2 * quietPeriod)
 		expect("the first tree", 1, 90)
-		if r := w.asked[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.UserAllocations, []peer.ID{"self"}) {
+		if r := w.requests[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.UserAllocations, []peer.ID{"self"}) {
 			t.Errorf("pinned with %+v", r.Options)
 		}
-		w.do(func() { w.whole[tree(1)] = true })
+		w.do(func() { w.complete[tree(1)] = true })
 
 		w.write(2)
 		time.Sleep(2 * quietPeriod)
 		expect("the second, which nobody has yet", 1, 2, 90)
-		if r := w.asked[1]; !r.Options.PinUpdate.Equals(tree(1)) {
+		if r := w.requests[1]; !r.Options.PinUpdate.Equals(tree(1)) {
 			t.Errorf("pinned with %+v", r.Options)
 		}
 		w.write(3)
@@ -199,20 +199,20 @@ func TestKeeper(t *testing.T) {
 		w.write(4)
 		time.Sleep(2 * quietPeriod)
 		expect("while the holders are behind", 1, 3, 4, 90)
-		w.do(func() { w.whole[tree(4)] = true })
+		w.do(func() { w.complete[tree(4)] = true })
 		time.Sleep(idleRecheck)
 		expect("the holders have it", 4, 90)
 
-		for n := 10; n < 50; n++ { // it goes on changing
+		for n := 10; n < 50; n++ { // continuous changes
 			w.write(n)
 			time.Sleep(time.Second)
 		}
-		if n := len(w.asked); n != 4+2 {
+		if n := len(w.requests); n != 4+2 {
 			t.Errorf("%d trees were pinned", n)
 		}
-		stop() // in the middle of it
+		stop() // while a change is pending
 		w.write(50)
-		w.do(func() { w.whole[tree(50)] = true })
+		w.do(func() { w.complete[tree(50)] = true })
 		w.do(func() { w.failing = api.ErrNoLeader })
 		stop = w.run(t, Config{Self: "self"})
 		time.Sleep(time.Hour)
@@ -239,15 +239,15 @@ func TestKeeper(t *testing.T) {
 	})
 }
 
-// Somebody pins a former tree at the moment in which it is let go of. It is theirs then.
-func TestTreeThatSomebodyPinsMeanwhile(t *testing.T) {
+// A user pins an old root just as the keeper unpins it. The pin stays.
+func TestUserPinsOldRootConcurrently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
 		defer w.run(t, Config{Self: "self", Name: "peer0"})()
 		w.write(1)
 		time.Sleep(2 * quietPeriod)
 		w.do(func() {
-			w.whole[tree(2)] = true
+			w.complete[tree(2)] = true
 			w.race = func() {
 				w.pins[0].Metadata, w.pins[0].Revision = nil, 100
 			}

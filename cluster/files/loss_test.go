@@ -12,12 +12,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// TestLostRepository: an empty tree of a new repository does not mean that somebody
-// has deleted the files of the one before.
+// The empty MFS of a new repository does not mean that the old repository's files were deleted.
 func TestLostRepository(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
-		w.do(func() { w.whole[tree(1)], w.whole[tree(2)], w.whole[tree(3)] = true, true, true })
+		w.do(func() { w.complete[tree(1)], w.complete[tree(2)], w.complete[tree(3)] = true, true, true })
 		stop := w.run(t, Config{Self: "self"})
 		w.write(1)
 		time.Sleep(time.Minute)
@@ -65,12 +64,12 @@ func TestLostRepository(t *testing.T) {
 	})
 }
 
-// TestWriterIsNoCopy: a tree that its writer alone has replaces none that others have.
+// A root that only its own peer has does not supersede roots that other peers have.
 func TestWriterIsNoCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
 		defer w.run(t, Config{Self: "self"})()
-		w.do(func() { w.whole[tree(1)] = true })
+		w.do(func() { w.complete[tree(1)] = true })
 		w.write(1)
 		time.Sleep(time.Minute)
 		w.write(2)
@@ -84,7 +83,7 @@ func TestWriterIsNoCopy(t *testing.T) {
 		w.do(func() { w.at[tree(2)] = []peer.ID{"b"} })
 		time.Sleep(time.Hour)
 		w.expect(t, "one of two others has it", 1, 2)
-		w.do(func() { w.whole[tree(2)] = true })
+		w.do(func() { w.complete[tree(2)] = true })
 		time.Sleep(time.Hour)
 		w.expect(t, "all have it", 2)
 
@@ -93,7 +92,7 @@ func TestWriterIsNoCopy(t *testing.T) {
 		time.Sleep(time.Hour)
 		w.expect(t, "there is no other holder", 3)
 
-		w.do(func() { w.holders, w.whole[tree(4)] = []peer.ID{"self", "none"}, true })
+		w.do(func() { w.holders, w.complete[tree(4)] = []peer.ID{"self", "none"}, true })
 		w.write(4)
 		time.Sleep(time.Hour)
 		w.expect(t, "there is one again", 4)
@@ -104,13 +103,13 @@ func TestWriterIsNoCopy(t *testing.T) {
 	})
 }
 
-// TestHolderDown: a holder that does not answer may have the only other copy, and
-// however often the tree changes meanwhile, few former ones stay.
+// An unreachable holder may have the only other copy. Few old roots stay pinned meanwhile, however
+// often MFS changes.
 func TestHolderDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
 		defer w.run(t, Config{Self: "self"})()
-		w.do(func() { w.whole[tree(1)] = true })
+		w.do(func() { w.complete[tree(1)] = true })
 		w.write(1)
 		time.Sleep(time.Minute)
 		w.do(func() { w.down = "c" })
@@ -125,7 +124,7 @@ func TestHolderDown(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		w.expect(t, "the other has a later one", 1, 18, 28, 29)
-		w.do(func() { w.down, w.whole[tree(29)] = "", true })
+		w.do(func() { w.down, w.complete[tree(29)] = "", true })
 		time.Sleep(time.Hour)
 		w.expect(t, "all have the newest", 29)
 	})

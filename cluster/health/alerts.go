@@ -65,8 +65,8 @@ func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 		out = append(out, alert)
 	}
 	if view.State == api.PeerDown {
-		add(api.AlertPing, view.Since, "the peer is down: "+view.Absence().Text()+". Restart it. "+
-			"If it is permanently lost, remove it with 'cluster-ctl peers rm' and join a replacement", nil)
+		add(api.AlertPing, view.Since, "the peer is down: "+view.Absence().Text()+
+			". If it is permanently lost, remove it with 'cluster-ctl peers rm' and join a replacement", nil)
 	}
 	if !view.Twin.IsZero() {
 		add(api.AlertTwin, view.Twin, "duplicate identity: two processes are using this peer's key, or were in the last ten minutes, "+

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Leaders that change again and again are an alert until they rest; those of an
-// upgrade are not.
+// Frequent leader changes raise an alert until they stop. A rolling upgrade does not.
 func TestElections(t *testing.T) {
 	var e elections
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -20,7 +20,7 @@ func TestProgress(t *testing.T) {
 		index uint64
 		want  time.Duration
 	}{
-		{50, 0}, {51, 0}, // it can be ahead of the last sample
+		{50, 0}, {51, 0}, // a member can be ahead of the last sample
 		{49, 3 * time.Second}, {30, 3 * time.Second},
 		{29, 8 * time.Second}, {10, 8 * time.Second},
 		{9, unknownLag}, {0, unknownLag},

@@ -83,12 +83,12 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	default:
 		return err
 	}
-	some := strings.Join(atRisk[:min(len(atRisk), maxPinsInError)], ", ")
+	cids := strings.Join(atRisk[:min(len(atRisk), maxPinsInError)], ", ")
 	if len(atRisk) > maxPinsInError {
-		some += fmt.Sprintf(" and at least %d more", len(atRisk)-maxPinsInError)
+		cids += fmt.Sprintf(" and at least %d more", len(atRisk)-maxPinsInError)
 	}
 	return api.Errorf(api.CodeConflict, "no other live peer has a complete copy of these pins of %s: %s. "+
-		"Drain it first with 'cluster-ctl peers drain --wait %s', or lose them with 'cluster-ctl peers rm --force'", id, some, id)
+		"Drain it first with 'cluster-ctl peers drain --wait %s', or lose them with 'cluster-ctl peers rm --force'", id, cids, id)
 }
 
 // checkLastCopiesOffline rejects the removal of an unreachable peer that may have the last copy of some
@@ -96,7 +96,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, copyCheckTimeout)
 	defer cancel()
-	for other, is := c.flappingPeer(id); is; other, is = c.flappingPeer(id) {
+	for other, ok := c.flappingPeer(id); ok; other, ok = c.flappingPeer(id) {
 		if !backoff.Sleep(ctx, copyCheckPoll) {
 			return api.Errorf(api.CodeConflict,
 				"%s does not answer, and the IPFS node of %s is flapping, so the remaining copies cannot be checked. "+
@@ -113,7 +113,7 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		}
 		break
 	}
-	var some []string
+	var cids []string
 	pins, suffix := 0, ""
 	for pin, err := range c.deps.Statuses.LastCopies(ctx, []peer.ID{id}) {
 		switch {
@@ -128,25 +128,25 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 			suffix = " or more"
 			break
 		}
-		if pins++; len(some) < maxPinsInError {
-			some = append(some, pin.Cid.String())
+		if pins++; len(cids) < maxPinsInError {
+			cids = append(cids, pin.Cid.String())
 		}
 	}
 	if pins == 0 {
 		return nil
 	}
-	if pins > len(some) {
-		some = append(some, "…")
+	if pins > len(cids) {
+		cids = append(cids, "…")
 	}
 	return api.Errorf(api.CodeConflict, "%s does not answer, and no live peer has a complete copy of %d%s of its pins: %s. "+
 		"Restart it, on another machine if necessary, and keep it running until other peers have them, "+
 		"or lose them with 'cluster-ctl peers rm --force'",
-		c.deps.Peers.Called(id), pins, suffix, strings.Join(some, ", "))
+		c.deps.Peers.Called(id), pins, suffix, strings.Join(cids, ", "))
 }
 
 // flappingPeer returns a peer other than id whose IPFS node has just stopped answering. Within
 // seconds it either recovers or counts as lost.
-func (c *Seats) flappingPeer(id peer.ID) (other peer.ID, is bool) {
+func (c *Seats) flappingPeer(id peer.ID) (other peer.ID, ok bool) {
 	for _, member := range c.deps.Peers.Members() {
 		if view, known := c.deps.Peers.View(member); member != id && known && view.Report.NodeAway && !view.State.Lost() {
 			return member, true
@@ -165,8 +165,8 @@ func (c *Seats) awaitTrackers(ctx context.Context, id peer.ID, index uint64) err
 	ctx, cancel := context.WithTimeout(ctx, trackerSyncTimeout)
 	defer cancel()
 	for {
-		other, is := c.laggingPeer(id, index)
-		if !is {
+		other, ok := c.laggingPeer(id, index)
+		if !ok {
 			return nil
 		}
 		if !backoff.Sleep(ctx, copyCheckPoll) {
@@ -179,21 +179,21 @@ func (c *Seats) awaitTrackers(ctx context.Context, id peer.ID, index uint64) err
 }
 
 // laggingPeer returns a live peer other than id whose tracker has not reached index.
-func (c *Seats) laggingPeer(id peer.ID, index uint64) (other peer.ID, is bool) {
+func (c *Seats) laggingPeer(id peer.ID, index uint64) (other peer.ID, ok bool) {
 	for _, member := range c.deps.Peers.Members() {
 		view, _ := c.deps.Peers.View(member)
-		looked := view.Report.Applied
+		processed := view.Report.Applied
 		if view.Report.Looked != nil {
-			looked = min(looked, *view.Report.Looked)
+			processed = min(processed, *view.Report.Looked)
 		}
-		if member != id && !view.State.Lost() && looked < index {
+		if member != id && !view.State.Lost() && processed < index {
 			return member, true
 		}
 	}
 	return "", false
 }
 
-// inBatches calls fn with batches of pins until it returns false.
+// inBatches calls check with batches of pins until it returns false.
 func inBatches(pins iter.Seq2[api.Pin, error], check func([]api.Pin) bool) error {
 	var batch []api.Pin
 	for pin, err := range pins {

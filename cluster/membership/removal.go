@@ -83,13 +83,13 @@ type safeRemovals struct {
 	ids map[peer.ID]bool
 }
 
-func (u *safeRemovals) set(id peer.ID, is bool) {
+func (u *safeRemovals) set(id peer.ID, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.ids == nil {
 		u.ids = map[peer.ID]bool{}
 	}
-	u.ids[id] = is
+	u.ids[id] = ok
 }
 
 func (u *safeRemovals) reset() {

@@ -52,9 +52,9 @@ type voteChange struct {
 // write is then on two disks. A dead voter is demoted when a learner can replace it or when fewer
 // voters tolerate more failures: five with two dead tolerate none, three live ones tolerate one. A
 // healthy voter is replaced only at an operator's request.
-func decideVote(seats []memberState, policy votePolicy) (voteChange, bool) {
+func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
 	var voters, up int
-	for _, s := range seats {
+	for _, s := range members {
 		if s.Voter {
 			voters++
 			if s.Up {
@@ -62,13 +62,13 @@ func decideVote(seats []memberState, policy votePolicy) (voteChange, bool) {
 			}
 		}
 	}
-	target := targetVoters(seats, policy, voters)
-	if !worthwhile(seats, target, voters, up) {
+	target := targetVoters(members, policy, voters)
+	if !worthwhile(members, target, voters, up) {
 		return voteChange{}, false
 	}
 	var promote, demote *memberState
-	for i := range seats {
-		s := &seats[i]
+	for i := range members {
+		s := &members[i]
 		switch wanted := slices.Contains(target, s.ID); {
 		case wanted && !s.Voter:
 			promote = betterCandidate(promote, s)
@@ -103,9 +103,9 @@ func decideVote(seats []memberState, policy votePolicy) (voteChange, bool) {
 func quorum(n int) int { return n/2 + 1 }
 
 // targetVoters returns the members that should vote.
-func targetVoters(seats []memberState, policy votePolicy, voters int) []peer.ID {
+func targetVoters(members []memberState, policy votePolicy, voters int) []peer.ID {
 	var eligible []memberState
-	for _, s := range seats {
+	for _, s := range members {
 		settled := s.For >= policy.SettleTime || voters < 3
 		switch {
 		case s.Role == api.RoleLearner && !s.Self:
@@ -147,9 +147,9 @@ func compareBool(a, b bool) int {
 
 // worthwhile reports whether the target improves on the current voters. Every change is a risk, and
 // a dead voter may soon return, so changes without gain are skipped.
-func worthwhile(seats []memberState, target []peer.ID, voters, up int) bool {
+func worthwhile(members []memberState, target []peer.ID, voters, up int) bool {
 	targetUp := 0
-	for _, s := range seats {
+	for _, s := range members {
 		wanted := slices.Contains(target, s.ID)
 		if wanted && s.Up {
 			targetUp++

@@ -24,10 +24,10 @@ func testPeer(i int) peer.ID {
 	return peer.ID(digest)
 }
 
-// seatsOf reads a picture: V voter, l learner; lower-case marks follow: d down
-// for long, s suspect, n down or up since a moment only, b behind, + wishes to
-// vote, - wishes not to. The first one leads.
-func seatsOf(text string) []memberState {
+// parseMembers parses a list of members. V is a voter and l a learner, followed by flags: d long
+// down, s suspect, n state changed just now, b behind, + role voter, - role learner. The first
+// member leads.
+func parseMembers(text string) []memberState {
 	var out []memberState
 	for i, word := range strings.Fields(text) {
 		s := memberState{ID: testPeer(i), Voter: word[0] == 'V', Self: i == 0, Up: true, For: time.Hour}
@@ -52,11 +52,11 @@ func seatsOf(text string) []memberState {
 	return out
 }
 
-// settle decides until nothing is left to do.
-func settle(t *testing.T, seats []memberState, policy votePolicy) (steps []string, after []memberState) {
+// settle applies decisions until there are none.
+func settle(t *testing.T, members []memberState, policy votePolicy) (steps []string, after []memberState) {
 	t.Helper()
-	after = slices.Clone(seats)
-	for range 4 * len(seats) {
+	after = slices.Clone(members)
+	for range 4 * len(members) {
 		change, ok := decideVote(after, policy)
 		if !ok {
 			return steps, after
@@ -69,7 +69,7 @@ func settle(t *testing.T, seats []memberState, policy votePolicy) (steps []strin
 		sign := map[bool]string{true: "+", false: "-"}[change.Voter]
 		steps = append(steps, fmt.Sprint(sign, i))
 	}
-	t.Fatalf("it does not come to rest: %v from %+v", steps, seats)
+	t.Fatalf("it does not come to rest: %v from %+v", steps, members)
 	return nil, nil
 }
 
@@ -103,15 +103,15 @@ func TestDecideVote(t *testing.T) {
 		{"a wish not to vote would end the quorum", "V V- Vdn", ""},
 		{"the leader stays", "V- V V l", ""},
 	} {
-		steps, _ := settle(t, seatsOf(test.seats), patient)
+		steps, _ := settle(t, parseMembers(test.seats), patient)
 		if got := strings.Join(steps, " "); got != test.want {
 			t.Errorf("%s: %s: did %q, want %q", test.name, test.seats, got, test.want)
 		}
 	}
 }
 
-// Whatever the members do: no step costs the quorum, none makes it easier to
-// lose but by a wish, and what comes to rest is as good as it can be.
+// For any members: no step loses quorum, none reduces the failure margin unless an operator
+// requested it, and the final state is optimal.
 func TestDecideVoteAtRandom(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -119,9 +119,9 @@ func TestDecideVoteAtRandom(t *testing.T) {
 	for range 20_000 {
 		policy := patient
 		policy.Wanted = 1 + dice.IntN(7)
-		seats := make([]memberState, 1+dice.IntN(9))
-		for i := range seats {
-			s := &seats[i]
+		members := make([]memberState, 1+dice.IntN(9))
+		for i := range members {
+			s := &members[i]
 			*s = memberState{ID: testPeer(i), Self: i == 0, Voter: i == 0 || dice.IntN(2) == 0, Lag: time.Duration(dice.IntN(7)) * time.Second,
 				For: time.Duration(dice.IntN(30)) * time.Second, Up: i == 0 || dice.IntN(3) > 0}
 			s.Down = !s.Up && dice.IntN(3) > 0
@@ -129,20 +129,20 @@ func TestDecideVoteAtRandom(t *testing.T) {
 				s.Role = []api.Role{api.RoleVoter, api.RoleLearner}[dice.IntN(2)]
 			}
 		}
-		checkDecision(t, seats, policy)
+		checkDecision(t, members, policy)
 		if t.Failed() {
-			t.Fatalf("seats %+v, wanted %d", seats, policy.Wanted)
+			t.Fatalf("seats %+v, wanted %d", members, policy.Wanted)
 		}
 	}
 }
 
-func checkDecision(t *testing.T, seats []memberState, policy votePolicy) {
+func checkDecision(t *testing.T, members []memberState, policy votePolicy) {
 	t.Helper()
-	now := slices.Clone(seats)
-	for range 4 * len(seats) {
+	now := slices.Clone(members)
+	for range 4 * len(members) {
 		change, ok := decideVote(now, policy)
 		if !ok {
-			checkRest(t, now, policy)
+			checkOptimal(t, now, policy)
 			return
 		}
 		i := slices.IndexFunc(now, func(s memberState) bool { return s.ID == change.ID })
@@ -164,8 +164,8 @@ func checkDecision(t *testing.T, seats []memberState, policy votePolicy) {
 	t.Error("it does not come to rest")
 }
 
-func count(seats []memberState) (up, voters int) {
-	for _, s := range seats {
+func count(members []memberState) (up, voters int) {
+	for _, s := range members {
 		if s.Voter {
 			voters++
 			if s.Up {
@@ -176,16 +176,15 @@ func count(seats []memberState) (up, voters int) {
 	return up, voters
 }
 
-// checkRest compares what the decision leaves with the best that any choice of
-// living, fit members could do.
-func checkRest(t *testing.T, seats []memberState, policy votePolicy) {
+// checkOptimal compares the final state with the best choice among the eligible live members.
+func checkOptimal(t *testing.T, members []memberState, policy votePolicy) {
 	t.Helper()
-	up, voters := count(seats)
+	up, voters := count(members)
 	if up < quorum(voters) {
 		return // nothing can be done
 	}
 	best := 0
-	for _, s := range seats {
+	for _, s := range members {
 		if s.Voter && !s.Up && !(s.Down && s.For >= policy.LostTime) {
 			return // it is given time to come back
 		}

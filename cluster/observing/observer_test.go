@@ -16,11 +16,11 @@ import (
 
 var now = time.Unix(1000, 0)
 
-// world is a cluster of which everything is known.
+// world is a fake cluster.
 type world struct {
 	ids   []api.ID
 	views []api.PeerView
-	links map[peer.ID][]peer.ID // none: the peer does not answer
+	links map[peer.ID][]peer.ID // no entry: the peer does not answer
 	fail  error
 }
 

@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// chain has all members hold a pin of a chain of blocks, and returns their CIDs from the root
-// down.
+// chain pins a chain of blocks on all members and returns the CIDs, root first.
 func (w *world) chain(length int, mode api.PinMode) (pin api.Pin, down []cid.Cid) {
 	w.t.Helper()
 	a := w.members[0]
@@ -45,12 +44,12 @@ func (w *world) chain(length int, mode api.PinMode) (pin api.Pin, down []cid.Cid
 	return pin, down
 }
 
-// Who lacks the lowest block of a long chain is found out in time. Who shows the chain from
-// its root on, as earlier versions do wherever they are asked, is believed.
+// A missing block at the end of a long chain is eventually detected. A proof from the root, as
+// older versions send, is accepted.
 func TestProveDeep(t *testing.T) {
 	w := newWorld(t)
 	a, b, c := w.members[0], w.members[1], w.members[2]
-	c.overlooks = true
+	c.provesFromRoot = true
 	pin, down := w.chain(101, api.ModeRecursive)
 	for range 200 {
 		for _, m := range []*member{b, c} {
@@ -60,7 +59,7 @@ func TestProveDeep(t *testing.T) {
 		}
 	}
 	delete(b.blocks, down[100])
-	for range 200 { // each finds it with a chance of a third
+	for range 200 { // each challenge has a one in three chance
 		if result, _ := a.challengeOne(t.Context(), pin, b.id); result == failed {
 			return
 		}
@@ -68,9 +67,8 @@ func TestProveDeep(t *testing.T) {
 	t.Error("the lowest block is missing, and nobody asks for it")
 }
 
-// Nobody is asked for what is below the levels that a pin keeps, be it by a peer of an earlier
-// version.
-func TestProveSomeLevels(t *testing.T) {
+// No challenge goes below a pin's depth limit, even one from an older peer.
+func TestProveDepthLimited(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.members[0], w.members[1]
 	pin, down := w.chain(101, "recursive-4")
@@ -91,8 +89,7 @@ func TestProveSomeLevels(t *testing.T) {
 	}
 }
 
-// A peer that does not know yet that the mode of a pin was changed, or knows it before the one
-// that asks, fails nothing.
+// A peer does not fail for learning of a mode change before or after the challenger.
 func TestProveAnotherMode(t *testing.T) {
 	for _, modes := range [][2]api.PinMode{{api.ModeRecursive, api.ModeDirect}, {api.ModeDirect, api.ModeRecursive}, {"recursive-4", api.ModeRecursive}} {
 		w := newWorld(t)
@@ -111,12 +108,12 @@ func TestProveAnotherMode(t *testing.T) {
 	}
 }
 
-// Who knows the pin as it is, and shows it as it would be in another mode for all that, fails.
+// A peer that knows the current mode and answers for another one fails.
 func TestProveAnotherModeKnowingly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		a, b := w.members[0], w.members[1]
-		pin, _ := w.chain(101, api.ModeDirect) // which is what b shows
+		pin, _ := w.chain(101, api.ModeDirect) // the mode that b answers for
 		pin.Mode = api.ModeRecursive
 		for _, test := range []struct {
 			what              string
@@ -133,7 +130,7 @@ func TestProveAnotherModeKnowingly(t *testing.T) {
 	})
 }
 
-// slow takes its time for each block.
+// slow delays every block read.
 type slow struct{ *member }
 
 func (s slow) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
@@ -145,7 +142,7 @@ func (s slow) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	}
 }
 
-// A very long chain on a slow disk can be asked about, too.
+// A very long chain on a slow disk can still be challenged.
 func TestProveDeepSlowly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -158,7 +155,7 @@ func TestProveDeepSlowly(t *testing.T) {
 	})
 }
 
-// rootless cannot get the root of a pin from others in time.
+// rootless times out fetching a pin's root from other peers.
 type rootless struct {
 	*member
 	root cid.Cid
@@ -171,11 +168,11 @@ func (r rootless) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return r.member.Block(ctx, c)
 }
 
-// A peer of an earlier version whose statement cannot be compared fails nothing.
+// An older peer does not fail if its statement cannot be checked.
 func TestProveDeepUncompared(t *testing.T) {
 	w := newWorld(t)
 	a, c := w.members[0], w.members[2]
-	c.overlooks = true
+	c.provesFromRoot = true
 	pin, _ := w.chain(101, api.ModeRecursive)
 	a.deps.Node, a.status = rootless{a, pin.Cid.Cid}, api.StatusPinning
 	for range 50 {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// accuse has one peer say of others that they could not show some pins.
+// accuse makes a peer report failed challenges.
 func (w *world) accuse(by peer.ID, doubts ...api.Doubt) {
 	view := api.PeerView{State: api.PeerUp, Report: api.PeerReport{Peer: by}}
 	for _, doubt := range doubts {
@@ -25,7 +25,7 @@ func (w *world) accuse(by peer.ID, doubts ...api.Doubt) {
 	w.view = append(w.view, view)
 }
 
-// examine has a peer lead for the length of a test.
+// examine runs the leader's examiner on m.
 func (m *member) examine(t *testing.T) (end func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -36,8 +36,8 @@ func (m *member) examine(t *testing.T) (end func()) {
 	return func() { cancel(); <-done }
 }
 
-// The leader doubts a copy after it has asked about it itself, again and again. Who is away,
-// or says that it does not have the pin, fails nothing; who shows it is believed.
+// The leader distrusts a copy only after it fails the leader's own challenges repeatedly. A peer
+// that is unreachable or does not claim the pin does not fail, and passing restores trust.
 func TestExamine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -76,8 +76,8 @@ func TestExamine(t *testing.T) {
 	})
 }
 
-// The next leader asks about what the last one doubted, though nobody else accuses, and knows
-// from the first moment that this is open.
+// A new leader rechecks its predecessor's doubts without new reports, and lists them as suspects
+// from the start.
 func TestExamineInherited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -110,8 +110,7 @@ func TestExamineInherited(t *testing.T) {
 	})
 }
 
-// A peer that has nothing is asked about its other pins, too, some at a time, and what is
-// told and remembered of it has a limit.
+// A peer that lost everything is challenged for its other pins too, and the suspect list stays bounded.
 func TestExamineMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

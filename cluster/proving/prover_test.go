@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// world is three peers with one pin of a block.
+// world is a cluster of three peers with one single-block pin.
 type world struct {
 	t       *testing.T
 	pin     api.Pin
@@ -39,20 +39,20 @@ type member struct {
 	*Prover
 	world     *world
 	id        peer.ID
-	mu        sync.Mutex // guards what follows where peers ask by themselves
+	mu        sync.Mutex // guards the fields below while peers run challenges
 	blocks    map[cid.Cid][]byte
 	status    api.TrackerStatus
-	mode      api.PinMode // as which it has pinned it; "": it does not tell
-	recovered int         // how often the pin was looked at again
+	mode      api.PinMode // the mode it has pinned; "" if it does not report one
+	recovered int         // number of Recover calls
 
 	away  bool
 	older bool
-	lies  bool // it shows what is not there
+	lies  bool // signs proofs for blocks it lacks
 
-	floods    bool // it sends as much as it can
-	overlooks bool // it is of a version that shows a pin from its root on
+	floods         bool // sends an oversized statement
+	provesFromRoot bool // an older version that always proves from the root
 
-	evades bool // it calls the pin pinned, but not when it is to show it
+	evades bool // reports pinned, except in answers to challenges
 }
 
 func newWorld(t *testing.T) *world {
@@ -84,7 +84,7 @@ func newWorld(t *testing.T) *world {
 		w.members = append(w.members, m)
 		w.pin.Allocations = append(w.pin.Allocations, id)
 	}
-	slices.SortFunc(w.members, func(a, b *member) int { return strings.Compare(string(a.id), string(b.id)) }) // as reports have them
+	slices.SortFunc(w.members, func(a, b *member) int { return strings.Compare(string(a.id), string(b.id)) }) // the order of reports
 	if _, err := pinset.Apply(1, [][]byte{state.PinCommand{Pin: w.pin, At: time.Now()}.Encode()}); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func (w *world) Prove(ctx context.Context, to peer.ID, in api.Challenge) (api.Ch
 		signed, err := proof.Sign(m.deps.Key, proof.Statement{Cid: in.Cid, Mode: api.ModeRecursive, Nonce: in.Nonce}, nil)
 		return api.ChallengeAnswer{Status: api.StatusPinned, Statement: signed}, err
 	}
-	if m.overlooks {
+	if m.provesFromRoot {
 		in.From = api.Cid{}
 	}
 	return m.LocalProve(ctx, in)
@@ -141,10 +141,10 @@ func (w *world) Recover(_ context.Context, to peer.ID, c api.Cid) (api.PinInfo, 
 }
 
 func (w *world) Status(_ context.Context, to peer.ID, c api.Cid) (api.PinInfo, error) {
-	return w.of(to).told(c), nil
+	return w.of(to).statusOf(c), nil
 }
 
-// set gives the peer other blocks, and returns how often it has looked at the pin.
+// set replaces the peer's blocks and returns its number of Recover calls.
 func (m *member) set(blocks map[cid.Cid][]byte) (recovered int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -152,14 +152,14 @@ func (m *member) set(blocks map[cid.Cid][]byte) (recovered int) {
 	return m.recovered
 }
 
-func (m *member) told(c api.Cid) api.PinInfo {
+func (m *member) statusOf(c api.Cid) api.PinInfo {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return api.PinInfo{Cid: c, Peer: m.id, Mode: m.mode, PinInfoShort: api.PinInfoShort{Status: m.status, Blocks: 1, Bytes: 12}}
 }
 
 func (m *member) StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
-	return func(yield func(api.PinInfo, error) bool) { yield(m.told(q.Cids[0]), nil) }
+	return func(yield func(api.PinInfo, error) bool) { yield(m.statusOf(q.Cids[0]), nil) }
 }
 
 func (m *member) setAway(away bool) {
@@ -168,7 +168,7 @@ func (m *member) setAway(away bool) {
 	m.away = away
 }
 
-// Recover finds that the block is missing, if it is.
+// Recover detects a missing block.
 func (m *member) Recover(c cid.Cid) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -188,7 +188,7 @@ func (m *member) LocalBlock(_ context.Context, c cid.Cid) ([]byte, error) {
 	return nil, api.Errorf(api.CodeNotFound, "block %s is not here", c)
 }
 
-// Block asks the others as well.
+// Block also reads from the other members.
 func (m *member) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	for _, other := range append([]*member{m}, m.world.members...) {
 		if data, err := other.LocalBlock(ctx, c); err == nil {
@@ -198,8 +198,8 @@ func (m *member) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return nil, api.Errorf(api.CodeNotFound, "no node here has block %s", c)
 }
 
-// shown asks a peer for a proof, and returns what is true of the holders.
-func (w *world) shown(by *member) []api.Proven {
+// prove collects a proof through a peer and returns the verified results.
+func (w *world) prove(by *member) []api.Proven {
 	w.t.Helper()
 	report, err := by.Prove(w.t.Context(), api.Challenge{Cid: w.pin.Cid})
 	if err != nil {
@@ -215,41 +215,41 @@ func (w *world) shown(by *member) []api.Proven {
 func TestProve(t *testing.T) {
 	w := newWorld(t)
 	a, b, c := w.members[0], w.members[1], w.members[2]
-	for _, one := range w.shown(a) {
+	for _, one := range w.prove(a) {
 		if one.Error != "" || one.Bytes != 12 {
 			t.Errorf("all have it: %+v", one)
 		}
 	}
 
-	// Who has lost a block says so, and has it fetched again; then it tells the truth.
+	// A peer that lost a block reports it and refetches it; meanwhile it no longer claims the pin.
 	data := b.blocks
 	b.blocks = nil
-	if proven := w.shown(a); !strings.Contains(proven[1].Error, "is not there") || proven[0].Error+proven[2].Error != "" || b.recovered != 1 {
+	if proven := w.prove(a); !strings.Contains(proven[1].Error, "is missing") || proven[0].Error+proven[2].Error != "" || b.recovered != 1 {
 		t.Errorf("the second has lost it, and looked %d times: %+v", b.recovered, proven)
 	}
-	if told := a.Conditions(); len(told) != 1 || told[0].Name != api.AlertUnproven || !strings.Contains(told[0].Message, b.id.String()) || !strings.Contains(told[0].Message, w.pin.Cid.String()) {
-		t.Errorf("told of it: %+v", told)
+	if conditions := a.Conditions(); len(conditions) != 1 || conditions[0].Name != api.AlertUnproven || !strings.Contains(conditions[0].Message, b.id.String()) || !strings.Contains(conditions[0].Message, w.pin.Cid.String()) {
+		t.Errorf("told of it: %+v", conditions)
 	}
-	if proven := w.shown(a); !strings.Contains(proven[1].Error, "not have all of it yet") || len(a.Conditions()) != 0 {
+	if proven := w.prove(a); !strings.Contains(proven[1].Error, "no complete copy yet") || len(a.Conditions()) != 0 {
 		t.Errorf("while it is fetched: %+v, %+v", proven, a.Conditions())
 	}
 	b.blocks, b.status = data, api.StatusPinned
 
-	// A peer that signs without reading is found out, and has to look.
+	// A peer that signs without reading is detected and must verify its pin.
 	c.lies = true
-	if proven := w.shown(a); !strings.Contains(proven[2].Error, "hash is wrong") || c.recovered != 1 || len(a.Conditions()) != 1 {
+	if proven := w.prove(a); !strings.Contains(proven[2].Error, "digest mismatch") || c.recovered != 1 || len(a.Conditions()) != 1 {
 		t.Errorf("the third lies, and looked %d times: %+v, %+v", c.recovered, proven, a.Conditions())
 	}
 	c.lies, c.evades = false, true
-	if proven := w.shown(a); !strings.Contains(proven[2].Error, "tells others that it has the pin") || len(a.Conditions()) != 1 {
+	if proven := w.prove(a); !strings.Contains(proven[2].Error, "reports the pin as pinned but sends no proof") || len(a.Conditions()) != 1 {
 		t.Errorf("the third evades: %+v, %+v", proven, a.Conditions())
 	}
 	c.evades, c.floods = false, true
-	if proven := w.shown(a); !strings.Contains(proven[2].Error, "100 MiB") || len(a.Conditions()) != 1 {
+	if proven := w.prove(a); !strings.Contains(proven[2].Error, "100 MiB") || len(a.Conditions()) != 1 {
 		t.Errorf("the third sends very much: %+v, %+v", proven, a.Conditions())
 	}
 	c.floods, c.lies, c.away = false, false, true
-	if proven := w.shown(a); proven[2].Error != "the peer does not answer" || len(a.Conditions()) != 1 {
+	if proven := w.prove(a); proven[2].Error != "the peer does not answer" || len(a.Conditions()) != 1 {
 		t.Errorf("it is away: %+v, %+v", proven, a.Conditions())
 	}
 
@@ -258,7 +258,7 @@ func TestProve(t *testing.T) {
 			t.Errorf("%s is no error", what)
 		}
 	}
-	if c.away = false; len(w.shown(a)) != 3 || len(a.Conditions()) != 0 {
+	if c.away = false; len(w.prove(a)) != 3 || len(a.Conditions()) != 0 {
 		t.Errorf("all have it, and it says %+v", a.Conditions())
 	}
 	if _, err := a.LocalProve(t.Context(), api.Challenge{Cid: api.NewCid(cid.NewCidV1(cid.DagProtobuf, w.pin.Cid.Hash())), Nonce: "nobody knew"}); err == nil {
@@ -266,18 +266,17 @@ func TestProve(t *testing.T) {
 	}
 }
 
-// Who has pinned less than is wanted by now does not call the pin pinned, and fails nothing.
-func TestProveWhatWasLess(t *testing.T) {
+// A peer that has pinned less depth than is now required does not claim the pin, and does not fail.
+func TestProveAfterDepthIncrease(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.members[0], w.members[1]
 	b.mode = api.ModeDirect
-	if proven := w.shown(a); !strings.Contains(proven[1].Error, "not have all of it yet") || len(a.Conditions()) != 0 || b.recovered != 0 {
+	if proven := w.prove(a); !strings.Contains(proven[1].Error, "no complete copy yet") || len(a.Conditions()) != 0 || b.recovered != 0 {
 		t.Errorf("it was a direct pin: %+v, %+v", proven, a.Conditions())
 	}
 }
 
-// A pin that failed, and of which nobody has the blocks any more, keeps no other from being
-// asked about.
+// A failed pin whose blocks no peer has does not starve other challenges.
 func TestRoundWithoutBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -296,20 +295,19 @@ func TestRoundWithoutBlocks(t *testing.T) {
 	})
 }
 
-// Somebody who asks again and again about what nobody has does not keep a peer from
-// showing what it has.
-func TestProveBesideHopelessQuestions(t *testing.T) {
+// Repeated challenges for unavailable blocks do not stop a peer from answering others.
+func TestProveDuringStalledChallenges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		a := w.members[0]
-		a.deps.Node = hopeless{a}
+		a.deps.Node = stalled{a}
 		ctx, cancel := context.WithCancel(t.Context())
 		var asking sync.WaitGroup
 		for range 10 {
 			asking.Go(func() { _, _ = a.Prove(ctx, api.Challenge{Cid: w.pin.Cid}) })
 		}
 		synctest.Wait()
-		for _, one := range w.shown(w.members[1]) {
+		for _, one := range w.prove(w.members[1]) {
 			if one.Error != "" {
 				t.Errorf("%+v", one)
 			}
@@ -319,16 +317,15 @@ func TestProveBesideHopelessQuestions(t *testing.T) {
 	})
 }
 
-// hopeless waits for blocks of others that never come.
-type hopeless struct{ *member }
+// stalled waits forever for remote blocks.
+type stalled struct{ *member }
 
-func (h hopeless) Block(ctx context.Context, _ cid.Cid) ([]byte, error) {
+func (h stalled) Block(ctx context.Context, _ cid.Cid) ([]byte, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-// Peers ask one another by themselves: who lacks what it calls pinned is found, and asked
-// again until it has it. One of an earlier version is left alone.
+// Background rounds detect a missing copy and retry it until it passes. Older peers raise no alert.
 func TestRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -345,16 +342,16 @@ func TestRounds(t *testing.T) {
 			synctest.Wait()
 		}
 		later(time.Hour)
-		if told := a.Conditions(); len(told) != 0 || b.set(nil)+c.set(a.blocks) != 0 {
-			t.Errorf("all is well, and it says %+v", told)
+		if conditions := a.Conditions(); len(conditions) != 0 || b.set(nil)+c.set(a.blocks) != 0 {
+			t.Errorf("all is well, and it says %+v", conditions)
 		}
-		for range 1000 { // the next question, half a minute later at the soonest, is answered honestly
+		for range 1000 { // the next challenge, at least 30 s later, passes
 			if later(10 * time.Second); len(a.Conditions()) > 0 {
 				break
 			}
 		}
-		if told := a.Conditions(); len(told) != 1 || b.set(a.blocks) != 1 {
-			t.Errorf("what is gone was not found: %+v", told)
+		if conditions := a.Conditions(); len(conditions) != 1 || b.set(a.blocks) != 1 {
+			t.Errorf("what is gone was not found: %+v", conditions)
 		}
 		if later(3 * time.Minute); len(a.Conditions()) != 0 {
 			t.Errorf("it is there again, and it says %+v", a.Conditions())
@@ -364,7 +361,7 @@ func TestRounds(t *testing.T) {
 	})
 }
 
-// A peer with very many faults has one.
+// The list of failures is bounded.
 func TestFailuresAreBounded(t *testing.T) {
 	var f failures
 	for n := range 2 * maxFailures {

@@ -27,8 +27,8 @@ const (
 // a cheating peer could store only the likely pins.
 func (p *Prover) randomPin(of peer.ID) (pin api.Pin, found bool, err error) {
 	var after api.Cid
-	if behind, was := p.drawCursors.LoadAndDelete(of); was {
-		after = behind.(api.Cid)
+	if cursor, ok := p.drawCursors.LoadAndDelete(of); ok {
+		after = cursor.(api.Cid)
 	}
 	var all float64
 	for range maxPrefixes {
@@ -37,12 +37,12 @@ func (p *Prover) randomPin(of peer.ID) (pin api.Pin, found bool, err error) {
 			return pin, found, err
 		}
 		f := prefixOf(next[0].Cid.Cid)
-		some, count, err := f.sample(p.deps.State, of, f.leading(next))
+		window, count, err := f.sample(p.deps.State, of, f.leading(next))
 		if err != nil {
 			return pin, false, err
 		}
 		if all += count; mathrand.Float64()*all < count {
-			pin, found = some[mathrand.IntN(len(some))], true
+			pin, found = window[mathrand.IntN(len(window))], true
 		}
 		after = f.withDigest(bytes.Repeat([]byte{0xff}, f.length))
 	}
@@ -87,19 +87,19 @@ func (f cidPrefix) position(c api.Cid) uint64 {
 // sample returns a window of a peer's pins with this prefix, and estimates their total number from
 // the window's density. first holds the first such pins. The window starts at a random digest, so
 // deliberately clustered CIDs attract no extra challenges.
-func (f cidPrefix) sample(pinset *state.Pinset, of peer.ID, first []api.Pin) (some []api.Pin, count float64, err error) {
+func (f cidPrefix) sample(pinset *state.Pinset, of peer.ID, first []api.Pin) (window []api.Pin, count float64, err error) {
 	if len(first) < windowSize {
 		return first, float64(len(first)), nil
 	}
 	digest := make([]byte, f.length)
 	_, _ = rand.Read(digest) // never fails
 	from := f.withDigest(digest)
-	if some, err = readPins(pinset, api.PinFilter{Peer: of, After: from, Limit: windowSize}); err != nil {
+	if window, err = readPins(pinset, api.PinFilter{Peer: of, After: from, Limit: windowSize}); err != nil {
 		return nil, 0, err
 	}
-	some = append(f.leading(some), first...)[:windowSize]             // wrap around
-	span := f.position(some[windowSize-1].Cid) - f.position(from) - 1 // a distance of zero means a full circle
-	return some, windowSize * math.MaxUint64 / (float64(span) + 1), nil
+	window = append(f.leading(window), first...)[:windowSize]           // wrap around
+	span := f.position(window[windowSize-1].Cid) - f.position(from) - 1 // a distance of zero means a full circle
+	return window, windowSize * math.MaxUint64 / (float64(span) + 1), nil
 }
 
 // readPins returns the pins that filter selects.

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// TestEachPinIsDrawn: whatever CIDs a pinset has, none is asked about much more often than others.
-// The bounds are so wide that fair dice leave them less than once in a billion runs.
+// No pin is drawn much more often than others, for any mix of CIDs. A fair draw exceeds the bounds
+// less than once in a billion runs.
 func TestEachPinIsDrawn(t *testing.T) {
 	old, raw := cid.Prefix{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256, MhLength: -1}, v1(cid.Raw, multihash.SHA2_256)
 	rare, inline := v1(cid.DagJSON, multihash.SHA2_512), v1(cid.Raw, multihash.IDENTITY)
@@ -42,8 +42,8 @@ func TestEachPinIsDrawn(t *testing.T) {
 	}
 }
 
-// TestMadeUpCidsDrawNoMore: CIDs that lie close together do not look like a huge number of them.
-func TestMadeUpCidsDrawNoMore(t *testing.T) {
+// Clustered CIDs are not mistaken for a large number of pins.
+func TestClusteredCidsAreNotFavored(t *testing.T) {
 	near := cidsOf(t, v1(cid.Raw, multihash.IDENTITY), windowSize, "\x00\x00\x00\x00\x00\x00")
 	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 10, "")
 	drawn := draws(t, append(near, honest...), 100)
@@ -58,7 +58,7 @@ func v1(codec, hash uint64) cid.Prefix {
 	return cid.Prefix{Version: 1, Codec: codec, MhType: hash, MhLength: -1}
 }
 
-// cidsOf returns CIDs of a form, of contents that begin alike.
+// cidsOf returns n CIDs with the given prefix, for contents that start with lead.
 func cidsOf(t *testing.T, form cid.Prefix, n int, lead string) (cids []cid.Cid) {
 	for i := range n {
 		c, err := form.Sum(fmt.Appendf(nil, "%s%03d", lead, i))
@@ -70,7 +70,7 @@ func cidsOf(t *testing.T, form cid.Prefix, n int, lead string) (cids []cid.Cid) 
 	return cids
 }
 
-// holding is a world in which a peer has some pins.
+// holding returns a world in which one peer holds cids.
 func holding(t *testing.T, cids []cid.Cid) (*world, peer.ID) {
 	w, holder := newWorld(t), test.RandPeerIDFatal(t)
 	var commands [][]byte
@@ -85,7 +85,7 @@ func holding(t *testing.T, cids []cid.Cid) (*world, peer.ID) {
 	return w, holder
 }
 
-// draws draws so many times for each of a peer's pins, and counts.
+// draws makes each draws per pin and counts the results.
 func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
 	w, holder := holding(t, cids)
 	drawn := map[cid.Cid]int{}
@@ -104,11 +104,10 @@ func draws(t *testing.T, cids []cid.Cid, each int) map[cid.Cid]int {
 	return drawn
 }
 
-// TestMadeUpFormsHideNothing: forms that come first, be they many or filled to the last digest,
-// leave questions for the pins behind them.
-func TestMadeUpFormsHideNothing(t *testing.T) {
+// Crafted prefixes that sort first, however many or full, do not hide the pins after them.
+func TestCraftedPrefixesHideNothing(t *testing.T) {
 	honest := cidsOf(t, v1(cid.Raw, multihash.SHA2_256), 1, "")
-	w, holder := holding(t, slices.Concat(honest, madeUp(t, maxPrefixes, 1)))
+	w, holder := holding(t, slices.Concat(honest, craftedCids(t, maxPrefixes, 1)))
 	met := false
 	for range 2 {
 		pin, _, err := w.members[0].randomPin(holder)
@@ -117,7 +116,7 @@ func TestMadeUpFormsHideNothing(t *testing.T) {
 	if !met {
 		t.Errorf("the pin behind %d forms is not drawn", maxPrefixes)
 	}
-	w, holder = holding(t, madeUp(t, 1, windowSize))
+	w, holder = holding(t, craftedCids(t, 1, windowSize))
 	first, err := readPins(w.state, api.PinFilter{Peer: holder})
 	if err != nil {
 		t.Fatal(err)
@@ -129,8 +128,8 @@ func TestMadeUpFormsHideNothing(t *testing.T) {
 	}
 }
 
-// madeUp returns CIDs with digests of a byte, so many of each of some forms that come before raw ones.
-func madeUp(t *testing.T, forms, each int) (cids []cid.Cid) {
+// craftedCids returns CIDs with one-byte digests, under prefixes that sort before raw CIDs.
+func craftedCids(t *testing.T, forms, each int) (cids []cid.Cid) {
 	for n := range forms * each {
 		hash, err := multihash.Encode([]byte{byte(n % each)}, uint64(n/each))
 		if err != nil {

@@ -33,8 +33,8 @@ func lostAt(w *world) *member {
 func TestOwnProofUsesNoFetchedBlocks(t *testing.T) {
 	w := newWorld(t)
 	a := lostAt(w)
-	proven := w.shown(a)
-	if !strings.Contains(proven[0].Error, "is not there") || proven[1].Error+proven[2].Error != "" {
+	proven := w.prove(a)
+	if !strings.Contains(proven[0].Error, "is missing") || proven[1].Error+proven[2].Error != "" {
 		t.Errorf("only the first peer has lost the block: %+v", proven)
 	}
 	if a.recovered != 1 {

@@ -28,7 +28,7 @@ func decode(text string) peer.ID {
 	return id
 }
 
-// scene is a peer with what is wrong in its cluster.
+// scene is a History with controllable alerts.
 type scene struct {
 	alerts []api.Alert
 	path   string
@@ -49,8 +49,8 @@ func alert(name string, of peer.ID) api.Alert {
 	return api.Alert{Name: name, Peer: of, TriggeredAt: time.Now()}
 }
 
-// goOn lets time pass with other alerts than before.
-func (s *scene) goOn(d time.Duration, alerts ...api.Alert) {
+// advance sets the active alerts and lets time pass.
+func (s *scene) advance(d time.Duration, alerts ...api.Alert) {
 	s.alerts = alerts
 	for range d / pollInterval {
 		time.Sleep(pollInterval)
@@ -77,28 +77,27 @@ func (s *scene) expect(t *testing.T, want string) {
 	}
 }
 
-// An alert is one record from its beginning to its end, whatever restarts or leads
-// meanwhile.
+// An alert stays one record across restarts and leader changes.
 func TestHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScene(t)
-		s.goOn(time.Minute, alert(api.AlertPing, other))
-		s.goOn(10 * time.Second) // nobody tells of it for a moment
+		s.advance(time.Minute, alert(api.AlertPing, other))
+		s.advance(10 * time.Second) // the alert vanishes briefly
 		s.expect(t, "ping open")
-		s.goOn(50*time.Second, alert(api.AlertPing, other))
+		s.advance(50*time.Second, alert(api.AlertPing, other))
 		s.restart()
-		s.goOn(time.Minute, alert(api.AlertReplicas, self), alert(api.AlertPing, other))
+		s.advance(time.Minute, alert(api.AlertReplicas, self), alert(api.AlertPing, other))
 		s.expect(t, "replicas open, ping open")
-		s.goOn(time.Minute, alert(api.AlertReplicas, other)) // which leads now
+		s.advance(time.Minute, alert(api.AlertReplicas, other)) // raised by the new leader
 		s.expect(t, "replicas open, ping for 3m0s")
 		s.restart()
 		s.expect(t, "replicas open, ping for 3m0s")
-		s.goOn(time.Minute, alert(api.AlertPing, other))
+		s.advance(time.Minute, alert(api.AlertPing, other))
 		s.expect(t, "ping open, replicas for 2m0s, ping for 3m0s")
 	})
 }
 
-// An IPFS node that opens is no alert, unless it does not come to an end with that.
+// A starting IPFS node raises no alert unless it takes too long.
 func TestHistoryBeginsWithTheNode(t *testing.T) {
 	for _, opensAfter := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -124,12 +123,12 @@ func TestHistoryBeginsWithTheNode(t *testing.T) {
 	}
 }
 
-// A peer without a leader does not know that anything has ended elsewhere.
+// A peer without a leader does not end other peers' alerts.
 func TestHistoryWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScene(t)
-		s.goOn(time.Minute, alert(api.AlertDiskLow, self), alert(api.AlertPing, other))
-		s.goOn(time.Hour, alert(api.AlertNoLeader, self))
+		s.advance(time.Minute, alert(api.AlertDiskLow, self), alert(api.AlertPing, other))
+		s.advance(time.Hour, alert(api.AlertNoLeader, self))
 		s.expect(t, "no_leader open, disk_low for 1m0s, ping open")
 	})
 }
@@ -141,8 +140,8 @@ func TestHistoryIsBounded(t *testing.T) {
 		for i := range maxRecords + 10 {
 			many = append(many, api.Alert{Name: api.AlertDamage, Peer: other, Subject: fmt.Sprint(i)})
 		}
-		s.goOn(pollInterval, many...)
-		s.goOn(pollInterval, alert(api.AlertPing, other))
+		s.advance(pollInterval, many...)
+		s.advance(pollInterval, alert(api.AlertPing, other))
 		if got := s.Records(); len(got) != maxRecords || got[0].Name != api.AlertPing {
 			t.Errorf("%d records, the first %+v", len(got), got[0])
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// store has blocks by their CIDs, and counts how often they were read.
+// store holds blocks and counts their reads.
 type store struct {
 	blocks map[cid.Cid][]byte
 	reads  map[cid.Cid]int
@@ -39,7 +39,7 @@ func (s *store) put(codec multicodec.Code, data []byte) cid.Cid {
 	return c
 }
 
-// link makes a block of DAG-JSON that links to others.
+// link stores a DAG-JSON block with links.
 func (s *store) link(to ...cid.Cid) cid.Cid {
 	var links []string
 	for _, c := range to {
@@ -48,7 +48,7 @@ func (s *store) link(to ...cid.Cid) cid.Cid {
 	return s.put(multicodec.DagJson, []byte("["+strings.Join(links, ",")+"]"))
 }
 
-// tree is a root with branches of leaves.
+// tree stores a three-level DAG.
 func (s *store) tree(branches, leaves int) (root cid.Cid) {
 	var links []cid.Cid
 	for b := range branches {
@@ -72,7 +72,7 @@ func (s *store) read(_ context.Context, c cid.Cid) ([]byte, error) {
 	return data, nil
 }
 
-// newKey makes the same key for the same number.
+// newKey derives a key from n.
 func newKey(t testing.TB, n byte) (peer.ID, crypto.PrivKey) {
 	t.Helper()
 	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(bytes.Repeat([]byte{n}, ed25519.SeedSize)))
@@ -88,7 +88,7 @@ func newKey(t testing.TB, n byte) (peer.ID, crypto.PrivKey) {
 
 const nonce = "nobody knew this"
 
-// prove is what two peers show of a tree.
+// prove returns two peers' proof of a tree.
 func prove(t testing.TB) api.Proof {
 	t.Helper()
 	s := newStore()
@@ -108,7 +108,7 @@ func prove(t testing.TB) api.Proof {
 	return p
 }
 
-// What was shown is found true by who has the proof alone, also after it was written down.
+// A proof verifies offline, also after a JSON round trip.
 func TestVerify(t *testing.T) {
 	text, err := json.Marshal(prove(t))
 	if err != nil {
@@ -129,7 +129,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// Whatever is changed about a proof, nobody is believed who did not show what it says.
+// No modification of a proof makes a false claim verify.
 func TestForged(t *testing.T) {
 	other := newStore()
 	for what, change := range map[string]func(*api.Proof){
@@ -167,8 +167,8 @@ func TestForged(t *testing.T) {
 	}
 }
 
-// Who shows less than all that is below the CID is not taken for somebody who has it.
-func TestPartly(t *testing.T) {
+// A proof that covers only part of the DAG says so.
+func TestPartialCoverage(t *testing.T) {
 	s := newStore()
 	tree := s.tree(3, 3)
 	foreign := s.put(multicodec.EthBlock, []byte("nobody here can read its links"))
@@ -200,8 +200,8 @@ func TestPartly(t *testing.T) {
 	}
 }
 
-// Every block of a pin may be asked for, and who lacks some is found out.
-func TestSampleMeetsAll(t *testing.T) {
+// Any block can be sampled, so missing blocks are detected.
+func TestSampleCoversAllBlocks(t *testing.T) {
 	s := newStore()
 	root := s.tree(5, 5)
 	for n := range 200 {
@@ -230,12 +230,12 @@ func TestSampleMeetsAll(t *testing.T) {
 	}
 }
 
-// The check of a report ends soon, whoever made it.
+// Verification is fast, even for a crafted proof.
 func TestVerifyIsBounded(t *testing.T) {
 	s := newStore()
 	slow := s.put(multicodec.DagJson, []byte("["+strings.Repeat("[],", maxLinkedBlockSize/3)+"0]"))
 	p := api.Proof{Cid: api.NewCid(slow), Mode: api.ModeRecursive, Nonce: nonce, Blocks: []api.ProofBlock{{Cid: api.NewCid(slow), Data: s.blocks[slow]}}}
-	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "for links") {
+	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "limit for a block with links") {
 		t.Errorf("a block that takes long: %v", err)
 	}
 	large := s.put(multicodec.Raw, make([]byte, 2*maxLinkedBlockSize))
@@ -243,7 +243,7 @@ func TestVerifyIsBounded(t *testing.T) {
 	for n := range maxHashedBytes/(2*maxLinkedBlockSize) + 1 {
 		p.Peers = append(p.Peers, api.PeerProof{Peer: peer.ID(fmt.Sprint("peer ", n))})
 	}
-	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "names 1025 peers") {
+	if _, err := Verify(p); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "lists 1025 peers") {
 		t.Errorf("a thousand peers: %v", err)
 	}
 	p.Peers = p.Peers[1:]
@@ -252,7 +252,7 @@ func TestVerifyIsBounded(t *testing.T) {
 	}
 }
 
-// What a question costs has a limit, whatever the content is.
+// A sample has a bounded size for any content.
 func TestSampleIsBounded(t *testing.T) {
 	chain, large := newStore(), newStore()
 	end := chain.put(multicodec.Raw, []byte("end"))
@@ -289,8 +289,8 @@ func TestSampleIsBounded(t *testing.T) {
 	}
 }
 
-// In a DAG that is deeper than a sample goes every block is asked for, too.
-func TestLower(t *testing.T) {
+// RandomStart reaches every block of a DAG that is deeper than a sample.
+func TestRandomStart(t *testing.T) {
 	s := newStore()
 	end := s.put(multicodec.Raw, []byte("end"))
 	for range 2 * maxDepth {
@@ -314,7 +314,7 @@ func TestLower(t *testing.T) {
 	}
 }
 
-// A report comes from anywhere.
+// Proofs are untrusted input.
 func FuzzVerify(f *testing.F) {
 	text, err := json.Marshal(prove(f))
 	if err != nil {
@@ -332,8 +332,8 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-// Of a pin of some levels nobody is asked for what is below these, and a proof says how far it goes.
-func TestSomeLevels(t *testing.T) {
+// A sample stays within a pin's depth limit, and the proof states the limit.
+func TestDepthLimited(t *testing.T) {
 	s := newStore()
 	root := s.link(s.tree(5, 5), s.tree(3, 9)) // four levels
 	for mode, want := range map[api.PinMode]int{api.ModeDirect: 1, "recursive-1": 2, "recursive-2": 3, "recursive-3": 4, "recursive-9": 4, api.ModeRecursive: 4} {
