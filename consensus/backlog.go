@@ -10,32 +10,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// entryOverhead is what an entry costs beside its data, in the log and on the
-// way to a peer.
+// entryOverhead is the approximate size of an entry without its data, on disk and on the wire.
 const entryOverhead = 64
 
-// everyEntry is more entries than there will be.
-const everyEntry = 1 << 60
+// keepAllEntries is a TrailingLogs value that never truncates the log.
+const keepAllEntries = 1 << 60
 
-// backlog bounds the log by its bytes. Raft counts entries, of which one can hold
-// a pin or a thousand: with any number of them, ten million pins may lie in the
-// log, and a peer that joins would be sent all of them one after the other; or
-// next to nothing lies there, and by the time that a peer has received a large
-// snapshot the log behind that is gone, so it is sent the next one, for ever.
+// backlog bounds the log by bytes. Raft counts entries, but an entry holds between one and a
+// thousand pins, so no count fits. With too high a count, a new peer must replay millions of pins.
+// With too low a count, the log is truncated while a peer receives a large snapshot, and the peer
+// is sent snapshots forever.
 //
-// It knows nothing of the size of entries that were applied before the start;
-// they stay until as much has come since as should be kept.
+// The sizes of entries applied before this process started are unknown. Those entries are kept
+// until newer ones fill the budget.
 type backlog struct {
-	floor int64  // see Config.TrailingBytes
-	most  uint64 // see Config.TrailingLogs
+	minBytes   int64  // Config.TrailingBytes
+	maxEntries uint64 // Config.TrailingLogs
 
-	mu    sync.Mutex
-	total int64         // bytes of entries since the start
-	since int64         // total at the last snapshot
-	marks []backlogMark // the oldest first, at least 1/64 of floor apart
+	mu            sync.Mutex
+	total         int64         // bytes applied since the process started
+	snapshotTotal int64         // total at the last snapshot
+	marks         []backlogMark // oldest first, at least minBytes/64 apart
 }
 
-// backlogMark says how much had come with the entries up to index.
+// backlogMark is the value of backlog.total at a log index.
 type backlogMark struct {
 	index uint64
 	total int64
@@ -46,44 +44,42 @@ func (b *backlog) add(index uint64, bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.total += int64(bytes) + entryOverhead
-	if n := len(b.marks); n == 0 || b.total-b.marks[n-1].total >= b.floor/64 {
+	if n := len(b.marks); n == 0 || b.total-b.marks[n-1].total >= b.minBytes/64 {
 		b.marks = append(b.marks, backlogMark{index: index, total: b.total})
 	}
 }
 
-// budget is how much of the log may lie behind a snapshot: sending the log
-// should cost no more than sending the snapshot instead, and outlast it.
-func (b *backlog) budget(snapshotBytes int64) int64 { return max(b.floor, snapshotBytes/4) }
+// budget returns how many bytes of log to keep behind a snapshot. Sending them should cost less
+// than sending the snapshot, yet they should last through its transfer.
+func (b *backlog) budget(snapshotBytes int64) int64 { return max(b.minBytes, snapshotBytes/4) }
 
-// due says whether so much has come since the last snapshot that the next one
-// should be made.
+// due reports whether the log has grown enough for a new snapshot.
 func (b *backlog) due(snapshotBytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.total-b.since >= b.budget(snapshotBytes)
+	return b.total-b.snapshotTotal >= b.budget(snapshotBytes)
 }
 
-// bytes is what has come since the start, and since the last snapshot.
+// bytes returns the bytes applied since the process started and since the last snapshot.
 func (b *backlog) bytes() (total, since int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.total, b.total - b.since
+	return b.total, b.total - b.snapshotTotal
 }
 
-// stale says whether a new peer would be sent much beside the last snapshot.
+// stale reports whether a new peer would have to replay a lot of log after the last snapshot.
 func (b *backlog) stale() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.total-b.since >= b.floor/16
+	return b.total-b.snapshotTotal >= b.minBytes/16
 }
 
-// snapshot notes that a snapshot is made now, at index, and returns how many of
-// the entries up to there should be kept.
+// snapshot records a snapshot at index and returns how many trailing entries to keep.
 func (b *backlog) snapshot(index uint64, snapshotBytes int64) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.since = b.total
-	// What lies behind the last mark with enough after it is kept.
+	b.snapshotTotal = b.total
+	// Keep the entries after the last mark that has a full budget after it.
 	enough := -1
 	for i, mark := range b.marks {
 		if b.total-mark.total < b.budget(snapshotBytes) {
@@ -91,30 +87,29 @@ func (b *backlog) snapshot(index uint64, snapshotBytes int64) uint64 {
 		}
 		enough = i
 	}
-	keep := uint64(everyEntry)
+	keep := uint64(keepAllEntries)
 	if enough >= 0 {
 		b.marks = append([]backlogMark(nil), b.marks[enough:]...)
 		keep = max(1, index-min(index, b.marks[0].index))
 	}
-	if b.most > 0 {
-		keep = min(keep, b.most)
+	if b.maxEntries > 0 {
+		keep = min(keep, b.maxEntries)
 	}
 	return keep
 }
 
-// compaction makes a snapshot of the log when it is time, and has the log cut off
-// behind it.
-type compaction struct {
-	door     *door
+// compactor triggers snapshots by log size and controls how far the log is truncated.
+type compactor struct {
+	handle   *raftHandle
 	store    *snapshots.Store
 	logger   *slog.Logger
 	backlog  *backlog
-	grown    chan struct{}   // has room for one: entries were applied
-	stopping <-chan struct{} // closed when Run begins to end
+	grown    chan struct{}   // capacity 1; signalled when entries are applied
+	stopping <-chan struct{} // closed when Run starts to shut down
 }
 
-// wrote counts an applied entry.
-func (c *compaction) wrote(index uint64, bytes int) {
+// onApply counts an applied entry.
+func (c *compactor) onApply(index uint64, bytes int) {
 	c.backlog.add(index, bytes)
 	select {
 	case c.grown <- struct{}{}:
@@ -122,29 +117,28 @@ func (c *compaction) wrote(index uint64, bytes int) {
 	}
 }
 
-// trail tells raft how many entries to keep behind the snapshot that is being
-// made.
-func (c *compaction) trail(index uint64) {
-	r := c.door.raft.Load()
+// onSnapshot sets how many entries Raft keeps behind the snapshot being taken.
+func (c *compactor) onSnapshot(index uint64) {
+	r := c.handle.raft.Load()
 	if r == nil {
-		return // raft makes none before it has started
+		return // Raft takes no snapshots before it has started
 	}
 	keep := c.backlog.snapshot(index, c.store.Size())
 	config := r.ReloadableConfig()
 	config.TrailingLogs = keep
 	if err := r.ReloadConfig(config); err != nil {
-		c.logger.Warn("the log cannot be cut as short as it should be", "entries", keep, "error", err)
+		c.logger.Warn("cannot set the number of Raft log entries to keep", "entries", keep, "error", err)
 	}
 }
 
-// run makes snapshots when the log has grown by bytes, or when the newest
-// is damaged; raft makes others by the number of entries.
-func (c *compaction) run(r *raft.Raft) {
+// run takes a snapshot when the log has outgrown its byte budget or the newest snapshot is corrupt.
+// Raft also takes snapshots by entry count.
+func (c *compactor) run(r *raft.Raft) {
 	for {
 		select {
 		case <-c.grown:
-		case <-c.store.Spoilt():
-			c.snapshot(r, "the last one is damaged")
+		case <-c.store.NeedsSnapshot():
+			c.snapshot(r, "the latest snapshot is corrupt")
 			continue
 		case <-c.stopping:
 			return
@@ -156,18 +150,17 @@ func (c *compaction) run(r *raft.Raft) {
 	}
 }
 
-// freshen makes a snapshot for a peer that is about to join: entries that lie
-// behind the last one have to be applied there one by one.
-func (c *compaction) freshen() {
-	if r := c.door.raft.Load(); r != nil && c.backlog.stale() {
-		c.snapshot(r, "a peer joins")
+// snapshotForJoin takes a snapshot for a joining peer, which would otherwise have to replay many entries.
+func (c *compactor) snapshotForJoin() {
+	if r := c.handle.raft.Load(); r != nil && c.backlog.stale() {
+		c.snapshot(r, "a peer is joining")
 	}
 }
 
-// snapshot makes one. That it fails is no reason to stop: the log is longer then.
-func (c *compaction) snapshot(r *raft.Raft, why string) {
+// snapshot takes a snapshot. A failure only leaves the log longer, so it is logged and ignored.
+func (c *compactor) snapshot(r *raft.Raft, why string) {
 	err := r.Snapshot().Error()
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
-		c.logger.Warn("no snapshot was made", "why", why, "error", err)
+		c.logger.Warn("cannot take a snapshot", "why", why, "error", err)
 	}
 }

@@ -7,11 +7,11 @@ import (
 )
 
 func TestBacklog(t *testing.T) {
-	b := &backlog{floor: 1000}
+	b := &backlog{minBytes: 1000}
 	if b.due(0) {
 		t.Error("a snapshot of nothing is due")
 	}
-	if got := b.snapshot(7, 0); got != everyEntry {
+	if got := b.snapshot(7, 0); got != keepAllEntries {
 		t.Errorf("nothing is known, and only %d are kept", got)
 	}
 	const data = 100 - entryOverhead
@@ -34,7 +34,7 @@ func TestBacklog(t *testing.T) {
 	if b.due(0) {
 		t.Error("another is due at once")
 	}
-	b.most = 5
+	b.maxEntries = 5
 	if got := b.snapshot(30, 0); got != 5 {
 		t.Errorf("%d are kept, 5 at most were asked for", got)
 	}

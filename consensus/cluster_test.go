@@ -421,7 +421,7 @@ func TestThreePeers(t *testing.T) {
 			t.Errorf("without a snapshot the leader has stats %+v", stats)
 		}
 		made := time.Now()
-		leader.log.compaction.snapshot(leader.log.door.raft.Load(), "a test")
+		leader.log.compactor.snapshot(leader.log.handle.raft.Load(), "a test")
 		if stats := leader.log.Stats(); stats.LoggedBytes == 0 || stats.UnkeptBytes != 0 || stats.SnapshotBytes == 0 || !leader.log.SnapshotTime().Equal(made) {
 			t.Errorf("with a snapshot of %s the leader has stats %+v", made, stats)
 		}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -9,85 +10,71 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Config says how a peer takes part. Zero fields take their defaults.
+// Config configures a Log. Zero fields take the defaults given in parentheses.
 type Config struct {
-	ID  peer.ID // of this peer; its text is both raft's server id and its address
-	Dir string  // folder for snapshots, in Deps.FS; created when missing
+	ID  peer.ID // this peer; its string form is both the Raft server ID and the address
+	Dir string  // directory for snapshots in Deps.FS; created if missing
 
-	// HeartbeatTimeout is how long a follower hears nothing before it stands
-	// for election (300 ms). Raft's timer fires between one and three times
-	// this after the last word of a dead leader, of three peers both survivors
-	// must have noticed before one can win, and when only the first of them has
-	// the whole log, it tries again within two ElectionTimeouts: in 300 trials
-	// the first write was accepted after 0.6 s (median), 0.8 s (95 %) and 1.2 s
-	// (worst; 1.5 s is the bound), plus two round trips. Lower values elect
-	// needlessly: heartbeats wait behind the follower's fsync (see
-	// fencedTransport), and on a busy machine with two cores those take 100 to
-	// 200 ms at times. A single follower that stalls longer disturbs nobody,
-	// for the others refuse its pre-vote.
+	// HeartbeatTimeout is how long a follower waits for the leader before it starts an election (300
+	// ms). Raft's timer fires after one to three times this value, and a failed round takes up to two
+	// ElectionTimeouts, so failover takes at most 1.5 s plus two round trips with the defaults.
+	//
+	// Lower values cause needless elections: heartbeats queue behind the follower's fsync (see
+	// fencedTransport), which can take 200 ms on a busy machine. A single stalled follower is harmless,
+	// because the others reject its pre-vote.
 	HeartbeatTimeout time.Duration
-	// ElectionTimeout is how long a candidate waits for votes (as
-	// HeartbeatTimeout); at least HeartbeatTimeout.
+	// ElectionTimeout is how long a candidate waits for votes (HeartbeatTimeout). It must be at least
+	// HeartbeatTimeout.
 	ElectionTimeout time.Duration
-	// LeaderLease is how long a leader goes on without hearing from a majority
-	// (as HeartbeatTimeout); at most HeartbeatTimeout.
+	// LeaderLease is how long a leader stays leader without contact to a quorum (HeartbeatTimeout). It
+	// must be at most HeartbeatTimeout.
 	LeaderLease time.Duration
-	// CommitTimeout bounds how long followers of an otherwise idle leader wait
-	// to learn of a commit (50 ms, spread up to twice that), where no entry tells
-	// them before. It costs one message per peer each time.
+	// CommitTimeout is how often an idle leader sends its commit index to each follower (50 ms, with
+	// jitter of up to 100%).
 	CommitTimeout time.Duration
 
-	SnapshotThreshold uint64        // entries after which a snapshot is due (8,192)
-	SnapshotInterval  time.Duration // how often that is looked at (30 s, spread up to twice that)
-	// TrailingBytes is how much of the log is kept behind a snapshot, so that a
-	// peer that was away briefly, or is receiving a snapshot, needs no other; and
-	// after so much the next snapshot is due (16 MiB, or a quarter of the last
-	// snapshot if that is more).
+	SnapshotThreshold uint64        // entries between snapshots (8,192)
+	SnapshotInterval  time.Duration // how often the threshold is checked (30 s, with jitter of up to 100%)
+	// TrailingBytes is how much log is kept behind a snapshot, so that a peer that was briefly offline
+	// or is receiving a snapshot does not need another. It is also the log growth that triggers a
+	// snapshot (16 MiB). A quarter of the last snapshot's size is used if that is larger.
 	TrailingBytes int64
-	// TrailingLogs bounds what is kept by the number of entries as well; 0: it
-	// does not.
+	// TrailingLogs additionally limits the number of entries kept. Zero means no limit.
 	TrailingLogs uint64
 
-	// Resync makes Run discard the log and the snapshots, and replace the machine's state by
-	// the first snapshot from the leader (see Log.OfferSnapshot). The peer neither votes nor
-	// stands for election until Log.EndResync. After a crash before that, set it again.
+	// Resync makes Run discard the log and the snapshots, and replace the machine's state with the
+	// first snapshot from the leader (see Log.OfferSnapshot). The peer neither votes nor starts
+	// elections until Log.EndResync. After a crash before that, set it again.
 	Resync bool
 
-	MaxBatchCommands int // commands in one entry (1,024)
-	MaxBatchBytes    int // bytes of commands in one entry, and of one command (512 KiB)
+	MaxBatchCommands int // maximum commands per entry (1,024)
+	MaxBatchBytes    int // maximum bytes per entry, and thus per command (512 KiB)
 }
 
 const (
-	queueLength     = 4096 // proposals that wait before Propose blocks
-	entriesInFlight = 4    // entries that wait for their commit before the next is made
-	// busyFrom is how many proposals in an entry show that many come at a time. Then the next
-	// entry waits for the commit of the last one, but for no more than companyTime.
-	busyFrom        = 8
-	companyTime     = 10 * time.Millisecond
-	quietTime       = 5 * time.Millisecond // without a proposal: then followers are told of the last commit
-	entriesCached   = 16                   // entries kept in memory, up to 8 MiB: each is read for every follower and once to be applied
+	queueLength     = 4096 // queued proposals before Propose blocks
+	entriesInFlight = 4    // maximum uncommitted entries
+	// After an entry with at least busyBatchSize proposals, the next entry waits up to busyBatchDelay
+	// for the entries in flight to commit.
+	busyBatchSize   = 8
+	busyBatchDelay  = 10 * time.Millisecond
+	announceDelay   = 5 * time.Millisecond // idle time before the last commit is announced to followers
+	entriesCached   = 16                   // up to 8 MiB; each entry is read for every follower and once to be applied
 	transferTimeout = time.Second
-	failureGrace    = 2 * time.Second // after a failure, for raft's main goroutine to show that it lives
+	failureGrace    = 2 * time.Second // after a failure, how long to wait for Raft's main goroutine, which may have exited
 )
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.HeartbeatTimeout, 300*time.Millisecond)
-	setDefault(&c.ElectionTimeout, c.HeartbeatTimeout)
-	setDefault(&c.LeaderLease, c.HeartbeatTimeout)
-	setDefault(&c.CommitTimeout, 50*time.Millisecond)
-	setDefault(&c.SnapshotThreshold, 8192)
-	setDefault(&c.SnapshotInterval, 30*time.Second)
-	setDefault(&c.TrailingBytes, 16<<20)
-	setDefault(&c.MaxBatchCommands, 1024)
-	setDefault(&c.MaxBatchBytes, 512<<10)
+	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 300*time.Millisecond)
+	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, c.HeartbeatTimeout)
+	c.LeaderLease = cmp.Or(c.LeaderLease, c.HeartbeatTimeout)
+	c.CommitTimeout = cmp.Or(c.CommitTimeout, 50*time.Millisecond)
+	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, 8192)
+	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)
+	c.TrailingBytes = cmp.Or(c.TrailingBytes, 16<<20)
+	c.MaxBatchCommands = cmp.Or(c.MaxBatchCommands, 1024)
+	c.MaxBatchBytes = cmp.Or(c.MaxBatchBytes, 512<<10)
 	return c
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // validate reports every problem at once.
@@ -124,13 +111,11 @@ func (c Config) raftConfig() *raft.Config {
 		CommitTimeout:      c.CommitTimeout,
 		SnapshotThreshold:  c.SnapshotThreshold,
 		SnapshotInterval:   c.SnapshotInterval,
-		TrailingLogs:       everyEntry, // until the first snapshot: see backlog
+		TrailingLogs:       keepAllEntries, // until the first snapshot; see backlog
 		MaxAppendEntries:   64,
-		// The machine keeps its own state; recover restores it when a snapshot
-		// is ahead of it.
+		// The machine persists its own state. recover restores it only if a snapshot is newer.
 		NoSnapshotRestoreOnStart: true,
-		// A removed peer goes on as a follower that nobody calls; the daemon
-		// decides what becomes of it.
+		// A removed peer stays an idle follower; the daemon decides when it stops.
 		ShutdownOnRemove:  false,
 		NoLegacyTelemetry: true,
 	}

@@ -17,59 +17,56 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// Causes of the context that Deps.Lead is given.
+// Cancellation causes of the context passed to Deps.Lead.
 var (
 	ErrLeadershipEnded = errors.New("this peer is no longer the leader")
 	ErrStopped         = errors.New("this peer is stopping")
 )
 
-// Deps are what a Log works with.
+// Deps holds the dependencies of a Log.
 type Deps struct {
 	Machine   Machine
-	Transport raft.Transport // Run closes it
+	Transport raft.Transport // closed by Run
 	Logs      raft.LogStore
 	Stable    raft.StableStore
-	FS        vfs.FS // for snapshots
-	// Lead does what only the leader does; it may be nil. It is called once
-	// this peer has become leader and the machine contains all that was
-	// committed before. Its context ends when leadership does, with
-	// ErrLeadershipEnded or ErrStopped as cause. The next call, and the end of
-	// Run, wait for its return.
+	FS        vfs.FS // holds the snapshots
+	// Lead, if not nil, runs the leader's work. It is called once this peer is the leader and has
+	// applied all earlier commits. Its context is cancelled when leadership ends, with
+	// ErrLeadershipEnded or ErrStopped as the cause. The next call and the end of Run wait for it to return.
 	Lead   func(ctx context.Context)
 	Logger *slog.Logger
 }
 
-// Log is one peer's part in the agreement. It starts and ends its parts, which
-// DESIGN.md lists.
+// Log is one peer's replica of the Raft log. It is safe for concurrent use. DESIGN.md describes its
+// components.
 type Log struct {
-	*proposals
+	*batcher
 	*membership
-	*leading
+	*leaderLoop
 	*disk
 
-	door       *door
-	failure    *failure
-	compaction *compaction
-	transport  closableTransport
-	logger     *slog.Logger
+	handle    *raftHandle
+	failure   *failure
+	compactor *compactor
+	transport closableTransport
+	logger    *slog.Logger
 
-	met       atomic.Uint64 // leaders, see Stats.LeaderChanges
-	started   atomic.Bool
-	resyncing atomic.Bool   // see Config.Resync
-	ready     chan struct{} // closed when raft has started
-	stopping  chan struct{} // closed when Run begins to end
-	done      chan struct{} // closed when Run has ended
+	leaderChanges atomic.Uint64 // see Stats.LeaderChanges
+	started       atomic.Bool
+	resyncing     atomic.Bool   // see Config.Resync
+	ready         chan struct{} // closed when Raft has started
+	stopping      chan struct{} // closed when Run starts to shut down
+	done          chan struct{} // closed when Run returns
 }
 
-// New checks the configuration. Nothing runs and no file is touched before
-// Run, HasState or Bootstrap.
+// New validates the configuration and returns a Log. It starts nothing and does not access the disk.
 func New(config Config, deps Deps) (*Log, error) {
 	config = config.withDefaults()
 	if err := config.validate(); err != nil {
 		return nil, fmt.Errorf("configure consensus: %w", err)
 	}
 	if deps.Machine == nil || deps.Transport == nil || deps.Logs == nil || deps.Stable == nil || deps.FS == nil {
-		return nil, errors.New("configure consensus: a machine, a transport, two stores and a file system are needed")
+		return nil, errors.New("configure consensus: Machine, Transport, Logs, Stable and FS are required")
 	}
 	recent, err := raft.NewLogCache(entriesCached, deps.Logs)
 	if err != nil {
@@ -77,7 +74,7 @@ func New(config Config, deps Deps) (*Log, error) {
 	}
 	logger := orDiscard(deps.Logger)
 	l := &Log{
-		door:      &door{self: config.ID},
+		handle:    &raftHandle{self: config.ID},
 		failure:   newFailure(logger),
 		transport: fenceTransport(deps.Transport),
 		logger:    logger,
@@ -91,27 +88,26 @@ func New(config Config, deps Deps) (*Log, error) {
 		store.Verify = v.Verify
 	}
 	l.disk = &disk{config: config, machine: deps.Machine, logs: deps.Logs, fenced: &fencedLogs{LogStore: recent, failure: l.failure},
-		stable: deps.Stable, store: store, mark: newWatermark(), transport: l.transport, logger: logger}
-	l.compaction = &compaction{door: l.door, store: store, logger: logger, stopping: l.stopping, grown: make(chan struct{}, 1),
-		backlog: &backlog{floor: config.TrailingBytes, most: config.TrailingLogs}}
-	l.proposals = &proposals{door: l.door, maxCommands: config.MaxBatchCommands, maxBytes: config.MaxBatchBytes,
-		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight), settled: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
-	l.membership = &membership{door: l.door, logger: logger, freshen: l.compaction.freshen}
-	l.leading = &leading{door: l.door, members: l.membership, failure: l.failure, logger: logger, lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
+		stable: deps.Stable, store: store, applied: newWatermark(), transport: l.transport, logger: logger}
+	l.compactor = &compactor{handle: l.handle, store: store, logger: logger, stopping: l.stopping, grown: make(chan struct{}, 1),
+		backlog: &backlog{minBytes: config.TrailingBytes, maxEntries: config.TrailingLogs}}
+	l.batcher = &batcher{handle: l.handle, maxCommands: config.MaxBatchCommands, maxBytes: config.MaxBatchBytes,
+		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight), idle: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
+	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin}
+	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger, lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
 	return l, nil
 }
 
-// Ready is closed when raft has started. There need not be a leader yet.
+// Ready returns a channel that is closed when Raft has started. There may be no leader yet.
 func (l *Log) Ready() <-chan struct{} { return l.ready }
 
-// Leader returns the leader that this peer knows.
-func (l *Log) Leader() (peer.ID, bool) { return l.door.leader() }
+// Leader returns the current leader, if this peer knows one.
+func (l *Log) Leader() (peer.ID, bool) { return l.handle.leader() }
 
-// WaitApplied returns once the machine contains everything up to an index that
-// Propose or ReadIndex returned here or on another peer.
+// WaitApplied blocks until the machine has applied an index that Propose or ReadIndex returned on any peer.
 func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 	for {
-		have, changed := l.mark.get()
+		have, changed := l.applied.get()
 		if have >= index {
 			return nil
 		}
@@ -125,52 +121,52 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// Reach is how far the log goes, committed or not, but for the entries at its end that change
-// nothing: those of elections, of consistent reads, and behind a burst of writes
-// (docs/internals/decisions/raft-log.md). A machine that lacks them lacks nothing.
+// Reach returns the index of the last entry that may change the machine, committed or not. It skips
+// unapplied no-ops at the end of the log, which come from elections, consistent reads and commit
+// announcements (docs/internals/decisions/raft-log.md).
 func (l *Log) Reach() uint64 {
 	stats := l.Stats()
 	for last := stats.LastIndex; ; last-- {
 		var entry raft.Log
-		if last <= stats.AppliedIndex || l.disk.logs.GetLog(last, &entry) != nil || !changesNothing(&entry) {
+		if last <= stats.AppliedIndex || l.disk.logs.GetLog(last, &entry) != nil || !isNoop(&entry) {
 			return last
 		}
 	}
 }
 
-func changesNothing(entry *raft.Log) bool {
+func isNoop(entry *raft.Log) bool {
 	return entry.Type == raft.LogNoop || entry.Type == raft.LogBarrier || entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil))
 }
 
-// Stats tell how the log stands on this peer. All are zero before Ready.
+// Stats describes the log on this peer. All fields are zero before Ready.
 type Stats struct {
 	State         string // Follower, Candidate, Leader or Shutdown
 	Term          uint64
-	LeaderChanges uint64 // how often this peer came to know a leader since it started, be it the same again
-	LastIndex     uint64 // of the log, committed or not
+	LeaderChanges uint64 // times this peer learned of a leader since it started, including the same one again
+	LastIndex     uint64 // last log index, committed or not
 	CommitIndex   uint64
-	AppliedIndex  uint64 // that the machine contains
-	SnapshotIndex uint64 // of the newest snapshot on disk; 0: none
+	AppliedIndex  uint64 // last index that the machine has applied
+	SnapshotIndex uint64 // index of the newest snapshot on disk, or 0
 	SnapshotBytes int64
-	LoggedBytes   int64 // of the entries that were applied since the start
-	UnkeptBytes   int64 // of those among them that came after the last snapshot
+	LoggedBytes   int64 // size of the entries applied since the start
+	UnkeptBytes   int64 // the part of LoggedBytes after the last snapshot
 	Leader        peer.ID
-	LastContact   time.Duration // since the leader was heard; 0 on the leader, -1: never
-	Queue         int           // proposals that wait to become part of an entry
+	LastContact   time.Duration // time since contact with the leader; 0 on the leader, -1 if never
+	Queue         int           // proposals waiting to be batched
 }
 
-// Stats returns a picture of now, without disk access.
+// Stats returns the current statistics without disk access.
 func (l *Log) Stats() Stats {
-	r := l.door.raft.Load()
+	r := l.handle.raft.Load()
 	if r == nil {
 		return Stats{}
 	}
 	out := Stats{State: r.State().String(), Term: r.CurrentTerm(), LastIndex: r.LastIndex(), CommitIndex: r.CommitIndex(),
-		LeaderChanges: l.met.Load(), LastContact: -1, Queue: len(l.queue)}
-	out.AppliedIndex, _ = l.mark.get()
+		LeaderChanges: l.leaderChanges.Load(), LastContact: -1, Queue: len(l.queue)}
+	out.AppliedIndex, _ = l.applied.get()
 	out.SnapshotIndex = l.store.Last()
 	out.SnapshotBytes = l.store.Size()
-	out.LoggedBytes, out.UnkeptBytes = l.compaction.backlog.bytes()
+	out.LoggedBytes, out.UnkeptBytes = l.compactor.backlog.bytes()
 	out.Leader, _ = l.Leader()
 	if last := r.LastContact(); r.State() == raft.Leader {
 		out.LastContact = 0

@@ -14,22 +14,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
-// disk is what this peer keeps between two runs: log, term and vote, snapshots, and
-// the machine that they build. Its methods are for before Run, unless they say else.
+// disk holds the persistent state: the log, the term and vote, the snapshots and the machine.
+// Unless noted otherwise, its methods must be called before Run.
 type disk struct {
 	config    Config
 	machine   Machine
-	logs      raft.LogStore // as it is; fenced is what raft is given
+	logs      raft.LogStore // the raw store; Raft gets fenced instead
 	fenced    *fencedLogs
 	stable    raft.StableStore
 	store     *snapshots.Store
-	mark      *watermark     // what the machine contains
-	transport raft.Transport // raft wants to know its address from it
+	applied   *watermark     // index that the machine has applied
+	transport raft.Transport // gives Raft the local address
 	logger    *slog.Logger
 }
 
-// HasState says whether this peer was ever part of a cluster. It is for before
-// Run.
+// HasState reports whether this peer has ever been part of a cluster. Call it before Run.
 func (d *disk) HasState() (bool, error) {
 	last, err := d.logs.LastIndex()
 	if err != nil {
@@ -38,13 +37,12 @@ func (d *disk) HasState() (bool, error) {
 	if last > 0 {
 		return true, nil
 	}
-	// A snapshot that cannot be read is one all the same: who has it must not begin
-	// another cluster.
+	// An unreadable snapshot counts too: its owner must not bootstrap a second cluster.
 	return d.store.Any()
 }
 
-// Bootstrap makes this peer the founder of a cluster whose voters are ids,
-// itself among them. It is for before Run, and conflicts with existing state.
+// Bootstrap creates a new cluster whose voters are ids, which must include this peer. Call it
+// before Run. It fails with conflict if the peer already has state.
 func (d *disk) Bootstrap(ids []peer.ID) error {
 	has, err := d.HasState()
 	if err != nil {
@@ -55,17 +53,17 @@ func (d *disk) Bootstrap(ids []peer.ID) error {
 		return fmt.Errorf("read current term: %w", err)
 	}
 	if has || term > 1 {
-		return api.Errorf(api.CodeConflict, "this peer already belongs to a cluster; remove its consensus folder %s to found another", d.config.Dir)
+		return api.Errorf(api.CodeConflict, "this peer already belongs to a cluster; "+
+			"to bootstrap a new one, remove its consensus directory %s", d.config.Dir)
 	}
-	// A crash in mid-bootstrap leaves term 1 and no log; raft would take that
-	// for a member.
+	// A crash during bootstrap leaves term 1 and no log, which Raft would treat as existing state.
 	if term == 1 {
 		if err := d.stable.SetUint64([]byte(keyCurrentTerm), 0); err != nil {
 			return fmt.Errorf("reset current term: %w", err)
 		}
 	}
 	if err := raft.BootstrapCluster(d.raftConfig(), d.logs, d.stable, d.store, d.transport, votersOf(ids)); err != nil {
-		return fmt.Errorf("found a cluster: %w", err)
+		return fmt.Errorf("bootstrap cluster: %w", err)
 	}
 	return nil
 }
@@ -76,110 +74,112 @@ func (d *disk) raftConfig() *raft.Config {
 	return config
 }
 
-// recover makes the machine contain what the newest snapshot does, and checks
-// that the log goes on from there. Raft itself takes both for granted. A peer
-// that is not sure of its log does not vote with it (INV-LEADER).
+// recover brings the machine up to the newest snapshot and checks that the log continues from
+// there. Raft assumes both without checking. A peer whose log may be incomplete must not start,
+// because it would vote with it (INV-LEADER).
 func (d *disk) recover(machine *fsm) error {
-	newest, passed, damage, err := d.restoreNewest(machine)
+	newest, skipped, corruption, err := d.restoreNewest(machine)
 	if err != nil {
 		return err
 	}
 	applied := machine.machine.Applied()
-	d.mark.advance(applied)
+	d.applied.advance(applied)
 	first, last, err := d.fenced.bounds()
 	if err != nil {
 		return err
 	}
 	if first > newest.Index+1 {
-		return errors.Join(fmt.Errorf("the log in %s begins at %d, but the newest whole snapshot ends at %d: entries between are missing; %s",
-			d.config.Dir, first, newest.Index, joinAgain), damage)
+		return errors.Join(fmt.Errorf("the Raft log in %s starts at entry %d, but the newest intact snapshot "+
+			"ends at %d, so entries are missing; %s",
+			d.config.Dir, first, newest.Index, rejoinAdvice), corruption)
 	}
-	if last = max(last, newest.Index); passed > last {
-		return errors.Join(fmt.Errorf("a snapshot in %s up to entry %d is damaged, and log and other snapshots end at %d: this peer has forgotten what it knew; %s",
-			d.config.Dir, passed, last, joinAgain), damage)
+	if last = max(last, newest.Index); skipped > last {
+		return errors.Join(fmt.Errorf("the snapshot in %s up to entry %d is corrupt, and the log and the "+
+			"other snapshots end at %d, so entries are lost; %s",
+			d.config.Dir, skipped, last, rejoinAdvice), corruption)
 	}
 	if applied > last {
-		return errors.Join(fmt.Errorf("the state contains entry %d, but log and snapshots in %s end at %d: they do not belong together; %s",
-			applied, d.config.Dir, last, joinAgain), damage)
+		return errors.Join(fmt.Errorf("the pinset has applied entry %d, but the Raft log and snapshots in %s "+
+			"end at %d, so they do not belong together; %s",
+			applied, d.config.Dir, last, rejoinAdvice), corruption)
 	}
 	return nil
 }
 
-// restoreNewest brings the machine to the newest snapshot that is whole. The
-// machine is behind it after a crash between the receipt of a snapshot and its
-// restore, when the disk lost what the machine had not synced, or when the
-// machine was damaged and begins anew. Snapshots that turn out to be damaged are
-// passed over; damage says so, and passed is how far they reached.
-func (d *disk) restoreNewest(machine *fsm) (newest snapshots.Meta, passed uint64, damage, err error) {
+// restoreNewest brings the machine up to the newest intact snapshot. The machine can be behind
+// after a crash between receiving and restoring a snapshot, after losing unsynced writes, or after
+// being reset because of corruption.
+//
+// Corrupt snapshots are skipped: corruption holds their errors and skipped their highest index.
+func (d *disk) restoreNewest(machine *fsm) (newest snapshots.Meta, skipped uint64, corruption, err error) {
 	for {
 		newest, found, err := d.store.Newest()
 		if err != nil || !found {
-			return newest, passed, damage, err
+			return newest, skipped, corruption, err
 		}
-		err = machine.restore(newest, d.store.State(newest.ID))
+		err = machine.restore(newest, d.store.StateDir(newest.ID))
 		if err == nil {
-			return newest, passed, damage, nil
+			return newest, skipped, corruption, nil
 		}
 		if !errors.Is(err, errRestore) || reserve.Full(err) {
-			return newest, passed, damage, err
+			return newest, skipped, corruption, err
 		}
-		d.logger.Error("a snapshot cannot be restored, and is passed over", "id", newest.ID, "error", err)
-		damage = errors.Join(damage, err)
-		passed = max(passed, newest.Index)
-		d.store.PassOver(newest.ID, err)
-		d.store.Forget() // raft has not seen it yet
+		d.logger.Error("skipping a snapshot that cannot be restored", "id", newest.ID, "error", err)
+		corruption = errors.Join(corruption, err)
+		skipped = max(skipped, newest.Index)
+		d.store.MarkCorrupt(newest.ID, err)
+		d.store.ResetLast() // safe, because Raft has not seen it yet
 	}
 }
 
-// Damaged are the folders of this peer's snapshots that are not what they were,
-// and what was found. They are passed over, and removed once there are two newer
-// ones that are whole.
-func (d *disk) Damaged() map[string]error { return d.store.Damaged() }
+// Damaged returns the errors of this peer's corrupt snapshots by directory. They are skipped, and
+// removed once two newer intact snapshots exist. It may be called at any time.
+func (d *disk) Damaged() map[string]error { return d.store.Corrupt() }
 
-// SnapshotTime asks the disk when the newest snapshot was made or came; zero:
-// there is none, or it does not say.
-func (d *disk) SnapshotTime() time.Time { return d.store.Made() }
+// SnapshotTime returns when the newest snapshot was written, or the zero time if that is unknown.
+// It reads the disk and may be called at any time.
+func (d *disk) SnapshotTime() time.Time { return d.store.ModTime() }
 
-// ForceMembers rewrites the membership on the disk of a peer that does not
-// run: ids become the voters. It is for a cluster that has lost its majority
-// for good. Every entry in this peer's log counts as committed, also those that
-// never were, and no other former member may go on with its own state: it has
-// to join again. Commands, if any, become the last entry: they are applied with
-// the change, or not at all. Errors: conflict, this peer never belonged to a
-// cluster.
+// ForceMembers rewrites the membership of a stopped peer so that ids are the only voters. It
+// recovers a cluster that has permanently lost quorum.
+//
+// Every entry in this peer's log becomes committed, even if it never was. All other former members
+// must discard their state and join again. The commands, if any, become the last entry and are
+// applied atomically with the change. ForceMembers fails with conflict if this peer never belonged
+// to a cluster.
 func (d *disk) ForceMembers(ids []peer.ID, commands [][]byte) error {
 	has, err := d.HasState()
 	if err != nil {
 		return err
 	}
 	if !has {
-		return api.Errorf(api.CodeConflict, "this peer has no state in %s to go on from", d.config.Dir)
+		return api.Errorf(api.CodeConflict, "this peer has no cluster state in %s to recover from", d.config.Dir)
 	}
 	if err := d.store.Prepare(); err != nil {
 		return err
 	}
-	machine := &fsm{machine: d.machine, store: d.store, logs: d.fenced, mark: d.mark, logger: d.logger,
-		failure: newFailure(slog.New(slog.DiscardHandler))} // it is returned
+	machine := &fsm{machine: d.machine, store: d.store, logs: d.fenced, applied: d.applied, logger: d.logger,
+		failure: newFailure(slog.New(slog.DiscardHandler))} // the cause is returned, not logged
 	if err := d.recover(machine); err != nil {
-		return fmt.Errorf("force the membership: %w", err)
+		return fmt.Errorf("force membership: %w", err)
 	}
 	if len(commands) > 0 {
 		if err := d.appendForced(commands); err != nil {
-			return fmt.Errorf("force the membership: %w", err)
+			return fmt.Errorf("force membership: %w", err)
 		}
 	}
-	// The log is read without its fence: here raft takes errors well.
+	// Use the raw log store: RecoverCluster handles read errors.
 	err = raft.RecoverCluster(d.raftConfig(), machine, d.logs, d.stable, d.store, d.transport, votersOf(ids))
-	if machine.failure.has() {
-		err = machine.failure.cause // what raft makes of it says less
+	if machine.failure.failed() {
+		err = machine.failure.cause // more specific than Raft's error
 	}
 	if err != nil {
-		return fmt.Errorf("force the membership: %w", err)
+		return fmt.Errorf("force membership: %w", err)
 	}
 	return nil
 }
 
-// appendForced adds an entry to the log, as a leader of the present term.
+// appendForced appends an entry to the log in the current term.
 func (d *disk) appendForced(commands [][]byte) error {
 	newest, _, err := d.store.Newest()
 	if err != nil {

@@ -6,18 +6,18 @@ import (
 	"fmt"
 )
 
-// A log entry is a version byte, the number of commands as a uvarint, and each
-// command as its length (uvarint) and its bytes. Entries are kept for ever by
-// peers that lag, so a version's layout never changes.
+// A log entry is a version byte, the number of commands (uvarint), and each command as its length
+// (uvarint) and bytes. Lagging peers may keep entries indefinitely, so the layout of a version
+// never changes.
 const (
 	entryVersion     = 1
 	maxEntryCommands = 1 << 16
 )
 
-var errEntryTruncated = errors.New("entry ends early")
+var errEntryTruncated = errors.New("entry is truncated")
 
-// encodeEntry frames commands. No commands at all is a barrier: it takes a
-// place in the log and changes nothing.
+// encodeEntry encodes commands as a log entry. An entry without commands is a barrier: it takes an
+// index and changes nothing.
 func encodeEntry(commands [][]byte) []byte {
 	size := 1 + binary.MaxVarintLen32
 	for _, command := range commands {
@@ -32,21 +32,21 @@ func encodeEntry(commands [][]byte) []byte {
 	return out
 }
 
-// decodeEntry reads what encodeEntry wrote. The commands share data's memory.
+// decodeEntry is the inverse of encodeEntry. The commands alias data.
 func decodeEntry(data []byte) ([][]byte, error) {
 	if len(data) == 0 {
 		return nil, errEntryTruncated
 	}
 	if data[0] != entryVersion {
-		return nil, fmt.Errorf("entry has version %d, this program knows version %d; install the version that the other peers run", data[0], entryVersion)
+		return nil, fmt.Errorf("entry has version %d, but this release supports version %d; "+
+			"install the release that the other peers run", data[0], entryVersion)
 	}
 	data = data[1:]
 	count, data, err := takeUvarint(data)
 	if err != nil {
 		return nil, fmt.Errorf("read number of commands: %w", err)
 	}
-	// Every command takes a byte at least, which bounds what a broken count
-	// can make us allocate.
+	// Each command takes at least one byte, which bounds the allocation if count is corrupt.
 	if count > maxEntryCommands || count > uint64(len(data)) {
 		return nil, fmt.Errorf("entry of %d bytes claims %d commands", len(data), count)
 	}
@@ -62,7 +62,7 @@ func decodeEntry(data []byte) ([][]byte, error) {
 		commands[i], data = data[:length:length], data[length:]
 	}
 	if len(data) != 0 {
-		return nil, fmt.Errorf("%d bytes follow the last command", len(data))
+		return nil, fmt.Errorf("%d unexpected bytes after the last command", len(data))
 	}
 	return commands, nil
 }

@@ -11,59 +11,54 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// Machine is the state that the log builds. Raft calls it from one goroutine
-// at a time.
+// Machine is the replicated state machine. It is called from one goroutine at a time.
 type Machine interface {
-	// Apply carries out the commands of one log entry and returns one result
-	// for each. It is never called with an index at or below Applied(). An
-	// error ends the peer.
+	// Apply executes the commands of one log entry and returns one result for each. index is always
+	// above Applied. An error stops the peer.
 	Apply(index uint64, commands [][]byte) ([]any, error)
-	// Applied returns the index of the last Apply that the state contains.
-	// After a crash it may be lower than before, but the state is that of the
-	// index.
+	// Applied returns the index of the last Apply that the state reflects. A crash may lower it, but
+	// the state must match the index.
 	Applied() uint64
-	// Checkpoint writes the state, durably, into a folder that does not exist
-	// yet. Entries wait for it, so it takes milliseconds.
+	// Checkpoint durably writes the state to dir, which does not exist yet. It blocks Apply, so it
+	// should take only milliseconds.
 	Checkpoint(dir string) error
-	// Restore replaces the whole state by a checkpoint, atomically. It leaves
-	// the folder as it is: that is our snapshot, which other peers may need.
+	// Restore atomically replaces the state with a checkpoint. It must not modify dir, which is a
+	// snapshot that may be sent to other peers.
 	Restore(dir string) error
 }
 
-// verifier is a Machine that can look at a checkpoint: up to which entry it would
-// be restored, and with whole, whether each byte is what was written.
+// verifier is an optional Machine method that checks a checkpoint and returns its applied index. If
+// full is set, it verifies every checksum.
 type verifier interface {
-	Verify(dir string, whole bool) (applied uint64, err error)
+	Verify(dir string, full bool) (applied uint64, err error)
 }
 
 var errRestore = errors.New("restore snapshot")
 
-// applied is what the machine made of an entry, as raft hands it to the
-// proposer.
-type applied struct {
+// applyResult is the response that Raft passes from the FSM to the proposer.
+type applyResult struct {
 	results []any
 	err     error
 }
 
-// fsm is the machine as raft sees it. Raft calls it from its FSM goroutine.
+// fsm adapts a Machine to raft.FSM. Raft calls it from its FSM goroutine.
 type fsm struct {
-	machine Machine
-	store   *snapshots.Store
-	logs    *fencedLogs
-	mark    *watermark
-	failure *failure
-	logger  *slog.Logger
-	wrote   func(index uint64, bytes int) // an entry was applied; nil: nobody wants to know
-	trail   func(index uint64)            // a snapshot up to index is made; nil likewise
+	machine    Machine
+	store      *snapshots.Store
+	logs       *fencedLogs
+	applied    *watermark
+	failure    *failure
+	logger     *slog.Logger
+	onApply    func(index uint64, bytes int) // called after each applied entry; may be nil
+	onSnapshot func(index uint64)            // called when a snapshot up to index is taken; may be nil
 
-	seen uint64 // the last index that raft showed us since the start
-	// diverged says that the next snapshot replaces the machine's state, whatever its index.
+	lastSeen uint64 // last index received from Raft since the start
+	// diverged makes the next snapshot replace the machine's state, whatever its index.
 	diverged bool
 }
 
-// BatchingFSM, not for the batches, but because raft shows only such an FSM
-// the entries that change the membership; without them WaitApplied could wait
-// for an index that never comes.
+// Raft passes membership entries only to a BatchingFSM. Without them WaitApplied could wait for an
+// index that never arrives.
 var _ raft.BatchingFSM = (*fsm)(nil)
 
 // ApplyBatch applies committed entries.
@@ -75,13 +70,13 @@ func (f *fsm) ApplyBatch(entries []*raft.Log) []any {
 	return out
 }
 
-// Apply applies one committed entry. After a failure nothing is applied any
-// more, whatever raft still sends before it has shut down.
+// Apply applies one committed entry. After a failure it ignores the entries that Raft still
+// delivers during shutdown.
 func (f *fsm) Apply(entry *raft.Log) any {
-	if f.failure.has() {
-		return applied{err: errStopped}
+	if f.failure.failed() {
+		return applyResult{err: errFailed}
 	}
-	var out applied
+	var out applyResult
 	if entry.Type == raft.LogCommand {
 		out = f.applyCommands(entry)
 		if out.err != nil {
@@ -89,67 +84,66 @@ func (f *fsm) Apply(entry *raft.Log) any {
 			return out
 		}
 	}
-	f.seen = entry.Index
-	f.mark.advance(entry.Index)
-	if f.wrote != nil {
-		f.wrote(entry.Index, len(entry.Data))
+	f.lastSeen = entry.Index
+	f.applied.advance(entry.Index)
+	if f.onApply != nil {
+		f.onApply(entry.Index, len(entry.Data))
 	}
 	return out
 }
 
-func (f *fsm) applyCommands(entry *raft.Log) applied {
+func (f *fsm) applyCommands(entry *raft.Log) applyResult {
 	commands, err := decodeEntry(entry.Data)
 	if err != nil {
-		return applied{err: fmt.Errorf("decode log entry %d: %w", entry.Index, err)}
+		return applyResult{err: fmt.Errorf("decode log entry %d: %w", entry.Index, err)}
 	}
-	// After a restart raft repeats what follows its last snapshot. The machine
-	// keeps its own state, and knows most of that already.
+	// After a restart Raft replays the log from its last snapshot. Skip what the machine has already persisted.
 	if len(commands) == 0 || entry.Index <= f.machine.Applied() {
-		return applied{}
+		return applyResult{}
 	}
 	results, err := f.machine.Apply(entry.Index, commands)
 	if err != nil {
-		return applied{err: fmt.Errorf("apply log entry %d: %w", entry.Index, err)}
+		return applyResult{err: fmt.Errorf("apply log entry %d: %w", entry.Index, err)}
 	}
 	if len(results) != len(commands) {
-		return applied{err: fmt.Errorf("apply log entry %d: %d results for %d commands", entry.Index, len(results), len(commands))}
+		return applyResult{err: fmt.Errorf("apply log entry %d: %d results for %d commands", entry.Index, len(results), len(commands))}
 	}
-	return applied{results: results}
+	return applyResult{results: results}
 }
 
 // Snapshot takes a checkpoint.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
-	if f.failure.has() {
-		return nil, errStopped
+	if f.failure.failed() {
+		return nil, errFailed
 	}
 	machineIndex := f.machine.Applied()
-	if f.seen < machineIndex {
-		// Raft would label the checkpoint with an index that the machine has
-		// left behind; a peer that got it would seem to have lost its log.
-		return nil, fmt.Errorf("take checkpoint: entries up to %d are being replayed, %d has come", machineIndex, f.seen)
+	if f.lastSeen < machineIndex {
+		// Raft would label the checkpoint with an index older than its content, and a peer that received it
+		// would appear to have lost log entries.
+		return nil, fmt.Errorf("take checkpoint: still replaying the log up to entry %d, now at %d", machineIndex, f.lastSeen)
 	}
 	snapshot, err := f.store.Take(machineIndex, f.machine.Checkpoint)
 	if err != nil {
 		return nil, fmt.Errorf("take checkpoint: %w", err)
 	}
-	if f.trail != nil {
-		f.trail(f.seen)
+	if f.onSnapshot != nil {
+		f.onSnapshot(f.lastSeen)
 	}
 	return snapshot, nil
 }
 
-// Restore makes the machine what a snapshot says. The snapshot was written to
-// our own store before, so its folder is used as it is.
+// Restore restores the machine from a snapshot. Raft has already written the snapshot to our store,
+// so its directory is used and source is not read.
 func (f *fsm) Restore(source io.ReadCloser) error {
-	if f.failure.has() {
-		return errStopped
+	if f.failure.failed() {
+		return errFailed
 	}
 	if wrapper, ok := source.(raft.ReadCloserWrapper); ok {
 		source = wrapper.WrappedReadCloser()
 	}
-	meta, dir, ok := snapshots.Held(source)
+	meta, dir, ok := snapshots.FromReader(source)
 	if !ok {
-		return fmt.Errorf("restore snapshot: it comes from a %T instead of our store", source)
+		return fmt.Errorf("restore snapshot: unexpected source type %T", source)
 	}
 	if err := f.restore(meta, dir); err != nil {
 		f.failure.fail(err)
@@ -172,7 +166,7 @@ func (f *fsm) restore(meta snapshots.Meta, dir string) error {
 	if err := f.logs.reconcile(meta.Index, meta.Term); err != nil {
 		return fmt.Errorf("restore snapshot %s: %w", meta.ID, err)
 	}
-	f.seen = max(f.seen, meta.Index)
-	f.mark.advance(meta.Index)
+	f.lastSeen = max(f.lastSeen, meta.Index)
+	f.applied.advance(meta.Index)
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger gives raft's words to a slog.Logger.
+// raftLogger adapts a slog.Logger to hclog.Logger.
 type raftLogger struct {
 	out  *slog.Logger
 	name string
@@ -24,7 +24,7 @@ func (l raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	if !l.out.Enabled(ctx, slogLevel(level)) {
 		return
 	}
-	// Raft hands over lazily formatted values.
+	// Expand Raft's lazily formatted values.
 	for i, arg := range args {
 		if format, ok := arg.(hclog.Format); ok && len(format) > 0 {
 			if verb, ok := format[0].(string); ok {

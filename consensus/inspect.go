@@ -10,19 +10,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// Inspection is what Inspect found on the disk of a peer.
+// Inspection is the result of Inspect.
 type Inspection struct {
-	First, Last uint64 // of the log; 0: it is empty
-	Snapshot    uint64 // index of the newest whole snapshot; 0: none
-	// Unapplied are the entries with commands that the machine does not contain.
-	// Whether they are committed only the cluster knows.
+	First, Last uint64 // bounds of the log; 0 if it is empty
+	Snapshot    uint64 // index of the newest intact snapshot, or 0
+	// Unapplied counts the entries with commands that the machine has not applied. They may or may not
+	// be committed.
 	Unapplied uint64
 }
 
-// Inspect reads the log and the snapshots of a peer that does not run and says
-// what is wrong with them. Each entry is decoded, and the files of the
-// snapshots must have the sizes that they are known to have; applied is the index of the machine. dir is
-// that of Config. It changes nothing.
+// Inspect checks the log and the snapshots of a stopped peer without modifying them, and calls
+// report for each problem. It decodes every entry and checks the sizes of the snapshot files. dir
+// is Config.Dir, and applied is the machine's index.
 func Inspect(fs vfs.FS, dir string, logs raft.LogStore, applied uint64, report func(problem string)) (Inspection, error) {
 	store := snapshots.New(fs, fs.PathJoin(dir, "snapshots"), slog.New(slog.DiscardHandler))
 	out := Inspection{}
@@ -37,10 +36,10 @@ func Inspect(fs vfs.FS, dir string, logs raft.LogStore, applied uint64, report f
 		return out, fmt.Errorf("read last index of the log: %w", err)
 	}
 	if out.First > out.Snapshot+1 {
-		report(fmt.Sprintf("the log begins at %d, but the newest whole snapshot ends at %d", out.First, out.Snapshot))
+		report(fmt.Sprintf("the log starts at entry %d, but the newest intact snapshot ends at %d", out.First, out.Snapshot))
 	}
 	if end := max(out.Last, out.Snapshot); applied > end {
-		report(fmt.Sprintf("the pinset contains entry %d, but log and snapshots end at %d", applied, end))
+		report(fmt.Sprintf("the pinset has applied entry %d, but the log and snapshots end at %d", applied, end))
 	}
 	for index := max(out.First, 1); index <= out.Last; index++ {
 		var entry raft.Log

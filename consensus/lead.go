@@ -15,34 +15,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// leadership is one time of leading.
-type leadership struct {
+// leaderTerm is one uninterrupted period as leader.
+type leaderTerm struct {
 	ended <-chan struct{}
-	// decides: the machine contains all that earlier leaders committed.
-	decides atomic.Bool
+	// caughtUp is set once the machine has applied all commits of earlier leaders.
+	caughtUp atomic.Bool
 }
 
 const barrierRetry = 20 * time.Millisecond
 
-// leading is what this peer does as leader, and how it ceases to be one.
-type leading struct {
-	door     *door
+// leaderLoop tracks this peer's leadership, runs Deps.Lead and transfers leadership.
+type leaderLoop struct {
+	handle   *raftHandle
 	members  *membership
 	failure  *failure
 	logger   *slog.Logger
 	lead     func(ctx context.Context)                           // see Deps.Lead
 	barrier  func(ctx context.Context) (index uint64, err error) // Log.ReadIndex
-	stopping <-chan struct{}                                     // closed when Run begins to end
+	stopping <-chan struct{}                                     // closed when Run starts to shut down
 
-	last atomic.Pointer[leadership] // nil: it never led
+	last atomic.Pointer[leaderTerm] // nil if this peer was never the leader
 }
 
-// IsLeader says whether this peer may decide: it thinks that it leads, and its
-// machine contains all that earlier leaders committed. Only a commit proves
-// that it still leads: see ReadIndex.
-func (l *leading) IsLeader() bool {
+// IsLeader reports whether this peer believes it is the leader and has applied all commits of
+// earlier leaders. Only a commit proves that it still leads; see ReadIndex.
+func (l *leaderLoop) IsLeader() bool {
 	current := l.last.Load()
-	if current == nil || !current.decides.Load() || !l.door.elected() {
+	if current == nil || !current.caughtUp.Load() || !l.handle.elected() {
 		return false
 	}
 	select {
@@ -53,10 +52,10 @@ func (l *leading) IsLeader() bool {
 	}
 }
 
-// run turns raft's notices into calls of Deps.Lead, one after the
-// other. It takes every notice until stopped, for raft blocks until it does.
-func (l *leading) run(base context.Context, notify <-chan bool, stopped <-chan struct{}) {
-	end := func(error) {} // of the current leadership
+// run turns Raft's leadership notifications into sequential calls of Deps.Lead. It receives until
+// stopped is closed, because Raft blocks on the send.
+func (l *leaderLoop) run(base context.Context, notify <-chan bool, stopped <-chan struct{}) {
+	end := func(error) {} // cancels the current leaderTerm
 	last := make(chan struct{})
 	close(last)
 	stopping := l.stopping
@@ -70,7 +69,7 @@ func (l *leading) run(base context.Context, notify <-chan bool, stopped <-chan s
 			ctx, cancel := context.WithCancelCause(base)
 			before, finished := last, make(chan struct{})
 			end, last = cancel, finished
-			current := &leadership{ended: ctx.Done()}
+			current := &leaderTerm{ended: ctx.Done()}
 			l.last.Store(current)
 			go func() {
 				defer close(finished)
@@ -91,52 +90,51 @@ func (l *leading) run(base context.Context, notify <-chan bool, stopped <-chan s
 	}
 }
 
-// reachBarrier lets this leadership decide, once the machine contains all that
-// earlier leaders committed. Its barrier is an entry of our own, because raft
-// shows its own barriers to no machine, and WaitApplied counts what the machine
-// is shown.
-func (l *leading) reachBarrier(ctx context.Context, current *leadership) {
+// reachBarrier waits until the machine has applied all earlier commits, then marks current as
+// caught up. The barrier is an empty entry, because raft.Barrier bypasses the FSM and so does not
+// advance WaitApplied.
+func (l *leaderLoop) reachBarrier(ctx context.Context, current *leaderTerm) {
 	for {
 		if _, err := l.barrier(ctx); err == nil {
-			current.decides.Store(true)
+			current.caughtUp.Store(true)
 			return
 		}
-		// While leadership is being handed over, raft refuses; the transfer may
-		// fail and leave it here.
+		// Raft rejects entries during a leadership transfer, which may still fail.
 		if !backoff.Sleep(ctx, barrierRetry) {
 			return
 		}
 	}
 }
 
-// TransferLeadership makes another voter the leader, after it has caught up. It
-// is a conflict, too, when that one does not take over; this peer leads on then.
-func (l *leading) TransferLeadership(ctx context.Context, id peer.ID) error {
-	if id == l.door.self {
+// TransferLeadership makes another voter the leader once it has caught up. It fails with conflict
+// if id is not a voter or does not take over; this peer then remains the leader.
+func (l *leaderLoop) TransferLeadership(ctx context.Context, id peer.ID) error {
+	if id == l.handle.self {
 		if !l.IsLeader() {
-			return l.door.noLeader()
+			return l.handle.noLeader()
 		}
 		return nil
 	}
-	// Raft would ask a learner too: it cannot win, but this peer would step down.
+	// Raft would also try a learner, which cannot win, and this peer would step down.
 	if !slices.Contains(l.members.Members(), api.RaftMember{ID: id, Voter: true}) {
-		return api.Errorf(api.CodeConflict, "%s has no vote; make it a voter first ('cluster-ctl peers promote')", id)
+		return api.Errorf(api.CodeConflict, "%s is not a voter; promote it first with 'cluster-ctl peers promote'", id)
 	}
-	err := l.door.change(ctx, func(r *raft.Raft) raft.Future {
+	err := l.handle.change(ctx, func(r *raft.Raft) raft.Future {
 		return r.LeadershipTransferToServer(serverID(id), serverAddress(id))
 	})
 	if api.CodeOf(err) == api.CodeUnknownOutcome && ctx.Err() == nil {
-		return api.Errorf(api.CodeConflict, "%s did not take over the leadership; see whether it is well ('cluster-ctl peers ls') and try again, or choose another: %w", id, err)
+		return api.Errorf(api.CodeConflict, "%s did not take over as leader; "+
+			"check its health with 'cluster-ctl peers ls' and retry, or choose another peer: %w", id, err)
 	}
 	return err
 }
 
-// handOver gives leadership to another voter, so that the others need not
-// notice first that this peer is gone. It returns after a second at most; the
-// channel is closed when raft is done with it.
-func (l *leading) handOver(r *raft.Raft) <-chan struct{} {
+// handOver transfers leadership on shutdown, so that the other voters need not wait for an election
+// timeout. It returns within transferTimeout. The returned channel is closed when Raft has finished
+// the transfer.
+func (l *leaderLoop) handOver(r *raft.Raft) <-chan struct{} {
 	finished := make(chan struct{})
-	if r.State() != raft.Leader || l.failure.has() {
+	if r.State() != raft.Leader || l.failure.failed() {
 		close(finished)
 		return finished
 	}
@@ -156,11 +154,10 @@ func (l *leading) handOver(r *raft.Raft) <-chan struct{} {
 	return finished
 }
 
-// offerLeadership asks the voters one after the other. Raft's own choice is
-// the one that is furthest, but may be dead: it does not look.
-func (l *leading) offerLeadership(r *raft.Raft, giveUp <-chan struct{}) {
+// offerLeadership tries each voter in turn. Raft would pick the most up-to-date one even if it is down.
+func (l *leaderLoop) offerLeadership(r *raft.Raft, giveUp <-chan struct{}) {
 	for _, member := range l.members.Members() {
-		if !member.Voter || member.ID == l.door.self {
+		if !member.Voter || member.ID == l.handle.self {
 			continue
 		}
 		select {
@@ -172,14 +169,13 @@ func (l *leading) offerLeadership(r *raft.Raft, giveUp <-chan struct{}) {
 		if err == nil {
 			return
 		}
-		l.logger.Info("a peer did not take the leadership over", "peer", member.ID, "error", err)
+		l.logger.Info("leadership transfer failed", "peer", member.ID, "error", err)
 	}
 }
 
-// untilFailure makes a future end when this peer has failed, for raft's main
-// goroutine is gone then. Other futures of raft watch a channel for its end;
-// that of a transfer has the same field, and raft leaves it empty.
-func (l *leading) untilFailure(future raft.Future) raft.Future {
+// untilFailure makes a future resolve when this peer fails, because Raft's main goroutine may have
+// exited by then. It sets the future's ShutdownCh, which Raft leaves nil for leadership transfers.
+func (l *leaderLoop) untilFailure(future raft.Future) raft.Future {
 	if of := reflect.Indirect(reflect.ValueOf(future)); of.Kind() == reflect.Struct {
 		if end := of.FieldByName("ShutdownCh"); end.CanSet() && end.Type() == reflect.TypeOf(l.failure.happened) {
 			end.Set(reflect.ValueOf(l.failure.happened))

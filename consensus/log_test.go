@@ -40,7 +40,7 @@ func (c *testCluster) others(of *testPeer) []*testPeer {
 // compact takes a snapshot and cuts the log behind it.
 func (c *testCluster) compact(p *testPeer) {
 	c.t.Helper()
-	if err := p.log.door.raft.Load().Snapshot().Error(); err != nil {
+	if err := p.log.handle.raft.Load().Snapshot().Error(); err != nil {
 		c.t.Fatalf("snapshot: %v", err)
 	}
 }
@@ -183,7 +183,7 @@ func TestFollowersHearOfTheLastCommit(t *testing.T) {
 				for _, p := range c.others(leader) {
 					c.wait(p, index)
 				}
-				if took := time.Since(begun); took > quietTime {
+				if took := time.Since(begun); took > announceDelay {
 					t.Errorf("followers had the last of %d writes after %s", writes, took)
 				}
 				<-time.After(time.Second)
@@ -293,7 +293,7 @@ func TestProposeAll(t *testing.T) {
 			}
 		}
 		// How many entries the others take is a matter of chance.
-		proposals, err := leader.log.cut(commands)
+		proposals, err := leader.log.split(commands)
 		if err != nil || len(bulk) > len(proposals) {
 			t.Errorf("%d commands took %d entries, %d would do: %v", len(commands), len(bulk), len(proposals), err)
 		}
@@ -392,7 +392,7 @@ func TestNewLeaderDecidesAfterItsBarrier(t *testing.T) {
 		if err := old.log.TransferLeadership(t.Context(), next.id); err != nil {
 			t.Fatal(err)
 		}
-		for next.log.door.raft.Load().State() != raft.Leader {
+		for next.log.handle.raft.Load().State() != raft.Leader {
 			tick()
 		}
 		<-time.After(time.Second)
@@ -532,7 +532,7 @@ func TestReadIndexCountsVotersOnly(t *testing.T) {
 			}
 		}
 		c.connect()
-		if err := old.log.door.raft.Load().VerifyLeader().Error(); err != nil {
+		if err := old.log.handle.raft.Load().VerifyLeader().Error(); err != nil {
 			t.Logf("raft.VerifyLeader has learned to count voters: %v", err)
 		}
 		if _, err := old.log.ReadIndex(t.Context()); err == nil {
@@ -580,7 +580,7 @@ func TestApplyErrorEndsThePeer(t *testing.T) {
 func TestUnknownEntryEndsThePeer(t *testing.T) {
 	simulate(t, 1, 1, nil, func(t *testing.T, c *testCluster) {
 		p := c.leader()
-		_ = p.log.door.raft.Load().Apply([]byte{entryVersion + 1, 0}, 0).Error()
+		_ = p.log.handle.raft.Load().Apply([]byte{entryVersion + 1, 0}, 0).Error()
 		if err := <-p.done; err == nil {
 			t.Fatal("run returned nil")
 		}

@@ -9,11 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fencedLogs stands between raft and its log store. It does not offer
-// raft.MonotonicLogStore: for such stores raft drops the whole log after a
-// snapshot was installed, yet goes on believing in the entries behind the
-// snapshot's index (hashicorp/raft#697 has the same cause). Instead reconcile
-// leaves a log that agrees with the snapshot and has no gap.
+// fencedLogs wraps the log store that Raft uses. It hides raft.MonotonicLogStore: with such a store
+// Raft drops the entire log after installing a snapshot but still assumes that the entries after
+// the snapshot exist (the cause of hashicorp/raft#697). Instead, reconcile leaves a log that agrees
+// with the snapshot and has no gap.
 type fencedLogs struct {
 	raft.LogStore
 	failure *failure
@@ -22,18 +21,17 @@ type fencedLogs struct {
 	boundary raft.Log // index and term of the newest installed snapshot
 }
 
-// GetLog also knows the entry that a snapshot ends with, when the log does not:
-// the leader's next message asks for its term.
+// GetLog reads an entry. It also serves the last entry of the newest snapshot if the log lacks it,
+// because the leader's next message checks its term.
 //
-// An entry that cannot be read ends the peer. Raft takes such an error well on some of
-// its ways here, and panics on others, so it is given an entry that says nothing in
-// the place of the other. Nothing comes of it: the failure is known before raft has
-// it, and from then on no entry is applied, written or sent.
+// An unreadable entry stops the peer. Raft panics on read errors in some code paths, so it gets a
+// no-op entry instead. That is safe: the failure is recorded first, and from then on no entry is
+// applied, written or sent.
 func (f *fencedLogs) GetLog(index uint64, out *raft.Log) error {
 	first, last, err := f.bounds()
 	if err == nil {
 		err = raft.ErrLogNotFound
-		// raft-wal still finds what was cut off the beginning of a segment.
+		// raft-wal still returns entries truncated from the start of a segment.
 		if first <= index && index <= last {
 			err = f.LogStore.GetLog(index, out)
 		}
@@ -45,14 +43,14 @@ func (f *fencedLogs) GetLog(index uint64, out *raft.Log) error {
 		f.mu.Lock()
 		boundary := f.boundary
 		f.mu.Unlock()
-		// Entry 1 has no term before it, so nobody needs its term alone.
+		// Entry 1 has no predecessor, so its term alone is never needed.
 		if index == boundary.Index && index > 1 {
 			*out = boundary
 			return nil
 		}
-		return raft.ErrLogNotFound // raft compares with ==
+		return raft.ErrLogNotFound // unwrapped, because Raft compares with ==
 	}
-	f.failure.fail(fmt.Errorf("log entry %d cannot be read: %w; %s", index, err, joinAgain))
+	f.failure.fail(fmt.Errorf("log entry %d cannot be read: %w; %s", index, err, rejoinAdvice))
 	*out = raft.Log{Index: index, Type: raft.LogNoop}
 	return nil
 }
@@ -62,16 +60,16 @@ func (f *fencedLogs) StoreLog(entry *raft.Log) error { return f.StoreLogs([]*raf
 
 // StoreLogs stores entries, unless this peer has failed.
 func (f *fencedLogs) StoreLogs(entries []*raft.Log) error {
-	if f.failure.has() {
-		return errStopped
+	if f.failure.failed() {
+		return errFailed
 	}
 	return f.LogStore.StoreLogs(entries)
 }
 
-// DeleteRange deletes what there is of an inclusive range, unless this peer has failed.
+// DeleteRange deletes the existing entries in an inclusive range, unless this peer has failed.
 func (f *fencedLogs) DeleteRange(low, high uint64) error {
-	if f.failure.has() {
-		return errStopped
+	if f.failure.failed() {
+		return errFailed
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -93,7 +91,7 @@ func (f *fencedLogs) deleteRange(low, high uint64) error {
 	return nil
 }
 
-// bounds returns the first and last index, 0 and 0 for an empty log.
+// bounds returns the first and last index, both 0 for an empty log.
 func (f *fencedLogs) bounds() (first, last uint64, err error) {
 	if first, err = f.FirstIndex(); err != nil {
 		return 0, 0, fmt.Errorf("read first index of the log: %w", err)
@@ -104,8 +102,8 @@ func (f *fencedLogs) bounds() (first, last uint64, err error) {
 	return first, last, nil
 }
 
-// has says whether the log holds the entry with this index and term. What
-// cannot be read is not there; raft finds out by itself.
+// has reports whether the log holds an entry with this index and term. It returns false on a read
+// error, which Raft's own read will report.
 func (f *fencedLogs) has(index, term uint64) bool {
 	first, last, err := f.bounds()
 	if err != nil || index < first || index > last {
@@ -115,17 +113,15 @@ func (f *fencedLogs) has(index, term uint64) bool {
 	return f.LogStore.GetLog(index, &entry) == nil && entry.Term == term
 }
 
-// reconcile makes the log agree with a snapshot that ends at (index, term) and
-// stands for everything up to there. Raft must not be writing: it is called
-// before raft starts, and while raft waits for the machine to be restored.
+// reconcile makes the log consistent with a snapshot that ends at (index, term). Raft must not be
+// writing, so it is called before Raft starts or while Raft waits for a restore.
 //
-//   - A log that ends before the snapshot is dropped: raft appends behind the
-//     snapshot, and our store takes no gaps.
-//   - A log that has the snapshot's last entry agrees with it, and stays.
-//   - Otherwise the entries up to index conflict with what was committed, and
-//     go. Those behind stay for now: raft still knows of them, and replaces
-//     them when the leader sends its own. Without that, leader and follower
-//     exchange the same snapshot for ever (hashicorp/raft#697).
+//   - A log that ends before the snapshot is dropped, because Raft appends after the snapshot and
+//     the store does not allow gaps.
+//   - A log that contains the snapshot's last entry is kept.
+//   - Otherwise the entries up to index conflict with committed ones and are deleted. Later entries
+//     are kept, because Raft still tracks them and overwrites them when the leader sends its own.
+//     Without this the leader resends the same snapshot forever (hashicorp/raft#697).
 func (f *fencedLogs) reconcile(index, term uint64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -150,8 +146,8 @@ func (f *fencedLogs) reconcile(index, term uint64) error {
 	return f.deleteRange(first, index)
 }
 
-// fencedStable ends the peer when the term cannot be written. Raft panics
-// then, and a full disk would take the whole process along.
+// fencedStable stops the peer if the term cannot be written. Raft would panic, so a full disk would
+// crash the process.
 type fencedStable struct {
 	raft.StableStore
 	failure *failure
@@ -164,6 +160,6 @@ func (f fencedStable) SetUint64(key []byte, value uint64) error {
 		return err
 	}
 	f.failure.fail(fmt.Errorf("write current term: %w", err))
-	runtime.Goexit() // raft's main goroutine; its deferred calls run
+	runtime.Goexit() // ends Raft's main goroutine and runs its deferred calls
 	return nil
 }

@@ -79,7 +79,7 @@ func TestReconcile(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if f.failure.has() {
+				if f.failure.failed() {
 					t.Error(f.failure.cause)
 				}
 			})

@@ -10,24 +10,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// membership is who takes part in the agreement, and whose vote counts.
+// membership reads and changes the set of voters and learners.
 type membership struct {
-	door    *door
-	logger  *slog.Logger
-	freshen func() // makes a snapshot for a peer that is about to join
+	handle          *raftHandle
+	logger          *slog.Logger
+	snapshotForJoin func()
 }
 
-// Members returns the latest membership that this peer knows, committed or not.
+// Members returns the latest membership known to this peer, committed or not.
 func (m *membership) Members() []api.RaftMember {
-	r := m.door.raft.Load()
+	r := m.handle.raft.Load()
 	if r == nil {
 		return nil
 	}
 	var out []api.RaftMember
 	for _, server := range r.GetConfiguration().Configuration().Servers {
-		id, err := m.door.names.decode(server.ID)
+		id, err := m.handle.peerIDs.decode(server.ID)
 		if err != nil {
-			m.logger.Warn("a member has no peer ID", "server", server.ID, "error", err)
+			m.logger.Warn("Raft member has an invalid peer ID", "server", server.ID, "error", err)
 			continue
 		}
 		out = append(out, api.RaftMember{ID: id, Voter: server.Suffrage == raft.Voter})
@@ -35,40 +35,38 @@ func (m *membership) Members() []api.RaftMember {
 	return out
 }
 
-// The calls that change the membership work on the leader only. They return
-// when the change is committed; repeating one is harmless. Errors: no_leader,
-// nothing was changed; unknown_outcome; conflict, the last voter must stay.
-
-// AddLearner makes a peer replicate without a vote. A voter stays a voter.
+// AddLearner adds a peer that replicates the log but does not vote. A voter stays a voter.
+//
+// Like all membership changes, it works only on the leader, is idempotent, and returns once the
+// change is committed. It fails with no_leader if nothing was changed, or with unknown_outcome.
 func (m *membership) AddLearner(ctx context.Context, id peer.ID) error {
-	m.freshen()
-	return m.door.change(ctx, func(r *raft.Raft) raft.Future { return r.AddNonvoter(serverID(id), serverAddress(id), 0, 0) })
+	m.snapshotForJoin()
+	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.AddNonvoter(serverID(id), serverAddress(id), 0, 0) })
 }
 
-// AddVoter gives a peer a vote, be it a learner or new.
+// AddVoter adds a voter or promotes a learner.
 func (m *membership) AddVoter(ctx context.Context, id peer.ID) error {
-	return m.door.change(ctx, func(r *raft.Raft) raft.Future { return r.AddVoter(serverID(id), serverAddress(id), 0, 0) })
+	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.AddVoter(serverID(id), serverAddress(id), 0, 0) })
 }
 
-// Demote makes a voter a learner.
+// Demote makes a voter a learner. It fails with conflict for the last voter.
 func (m *membership) Demote(ctx context.Context, id peer.ID) error {
-	if err := m.keepVoter(id); err != nil {
+	if err := m.checkNotLastVoter(id); err != nil {
 		return err
 	}
-	return m.door.change(ctx, func(r *raft.Raft) raft.Future { return r.DemoteVoter(serverID(id), 0, 0) })
+	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.DemoteVoter(serverID(id), 0, 0) })
 }
 
-// Remove ends a peer's part in the agreement. A leader may remove itself.
+// Remove removes a member, which may be the leader. It fails with conflict for the last voter.
 func (m *membership) Remove(ctx context.Context, id peer.ID) error {
-	if err := m.keepVoter(id); err != nil {
+	if err := m.checkNotLastVoter(id); err != nil {
 		return err
 	}
-	return m.door.change(ctx, func(r *raft.Raft) raft.Future { return r.RemoveServer(serverID(id), 0, 0) })
+	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.RemoveServer(serverID(id), 0, 0) })
 }
 
-// keepVoter refuses to let the last voter go; raft refuses too, but its error
-// has no type.
-func (m *membership) keepVoter(id peer.ID) error {
+// checkNotLastVoter fails if id is the only voter. Raft checks this too, but returns an untyped error.
+func (m *membership) checkNotLastVoter(id peer.ID) error {
 	voters, isVoter := 0, false
 	for _, member := range m.Members() {
 		if member.Voter {

@@ -39,7 +39,7 @@ func TestPipelineIsGivenUp(t *testing.T) {
 			return nil
 		}
 		begun := time.Now()
-		if err := stuck(); !errors.Is(err, raft.ErrPipelineShutdown) || time.Since(begun) > 2*pipelinePatience {
+		if err := stuck(); !errors.Is(err, raft.ErrPipelineShutdown) || time.Since(begun) > 2*pipelineSendTimeout {
 			t.Errorf("after %v: %v", time.Since(begun), err)
 		}
 		result := make(chan error)

@@ -10,13 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// proposal is one command, or several, on their way into one entry of the log;
-// a barrier has none.
+// proposal is a group of commands that go into the same log entry. A read barrier has none.
 type proposal struct {
 	commands [][]byte
-	size     int          // bytes of the commands
-	state    atomic.Int32 // 0: waiting, then taken or withdrawn
-	done     chan outcome // holds one
+	size     int          // total bytes of the commands
+	state    atomic.Int32 // 0 while queued, then proposalTaken or proposalWithdrawn
+	done     chan outcome // capacity 1
 }
 
 func newProposal(commands ...[]byte) *proposal {
@@ -34,40 +33,38 @@ const (
 
 type outcome struct {
 	index   uint64
-	results []any // one for each command
+	results []any // one per command
 	err     error
 }
 
-// take claims a proposal for an entry; false when its caller has gone.
+// take claims a proposal for an entry. It returns false if the caller has withdrawn it.
 func (p *proposal) take() bool { return p.state.CompareAndSwap(0, proposalTaken) }
 
-// withdraw takes a proposal back; false when it is part of an entry already.
+// withdraw cancels a proposal. It returns false if it is already part of an entry.
 func (p *proposal) withdraw() bool { return p.state.CompareAndSwap(0, proposalWithdrawn) }
 
-// proposals are the commands on their way into the log, and the reads that wait for
-// a place in it.
-type proposals struct {
-	door        *door
-	maxCommands int // in one entry
-	maxBytes    int // of the commands of one entry
+// batcher queues proposals and combines them into log entries.
+type batcher struct {
+	handle      *raftHandle
+	maxCommands int // per entry
+	maxBytes    int // per entry
 
 	queue    chan *proposal
-	slots    chan struct{}   // one for each entry in flight
-	settled  chan struct{}   // has room for one, and gets it when the last of them has ended
-	stopping <-chan struct{} // closed when Run begins to end
-	done     <-chan struct{} // closed when Run has ended
+	slots    chan struct{}   // semaphore for the entries in flight
+	idle     chan struct{}   // capacity 1; signalled when no entry is in flight anymore
+	stopping <-chan struct{} // closed when Run starts to shut down
+	done     <-chan struct{} // closed when Run returns
 }
 
-// Propose logs a command. It returns the index of its entry and the machine's
-// result once a majority has the entry on disk and this peer has applied it
-// (INV-ACK).
+// Propose appends a command to the log. It returns the entry's index and the machine's result once
+// a quorum has the entry on disk and this peer has applied it (INV-ACK). It blocks while 4,096
+// proposals are queued.
 //
-// Errors: no_leader and unavailable, nothing was logged and nothing will be;
-// unknown_outcome, the command may or may not take effect; too_large.
-// It blocks while more than 4,096 proposals wait.
-func (q *proposals) Propose(ctx context.Context, command []byte) (index uint64, result any, err error) {
+// The error codes no_leader, unavailable and too_large mean that the command will never take
+// effect. After unknown_outcome it may or may not.
+func (q *batcher) Propose(ctx context.Context, command []byte) (index uint64, result any, err error) {
 	if len(command) > q.maxBytes {
-		return 0, nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes; at most %d fit into the log", len(command), q.maxBytes)
+		return 0, nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes, which exceeds the log entry limit of %d", len(command), q.maxBytes)
 	}
 	out := q.submit(ctx, newProposal(command))
 	if out.err != nil {
@@ -76,19 +73,18 @@ func (q *proposals) Propose(ctx context.Context, command []byte) (index uint64, 
 	return out.index, out.results[0], nil
 }
 
-// ProposeAll logs commands in as few entries as they fit into, in their order
-// and several entries at a time, and returns the machine's results in the same
-// order. An error, as of Propose, says that some of them have no result: any
-// of them may or may not take effect. Commands of others may come between.
-func (q *proposals) ProposeAll(ctx context.Context, commands [][]byte) ([]any, error) {
-	proposals, err := q.cut(commands)
+// ProposeAll appends commands in order, in as few entries as possible and with several entries in
+// flight, and returns their results in the same order. Other callers' commands may be interleaved.
+// The errors are those of Propose; after unknown_outcome any of the commands may take effect.
+func (q *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, error) {
+	proposals, err := q.split(commands)
 	if err != nil {
 		return nil, err
 	}
 	for i, p := range proposals {
 		if err := q.enqueue(ctx, p); err != nil {
 			if i > 0 {
-				err = api.Errorf(api.CodeUnknownOutcome, "some of the commands were logged, others were not: %w", err)
+				err = api.Errorf(api.CodeUnknownOutcome, "only some of the commands were submitted: %w", err)
 			}
 			return nil, err
 		}
@@ -107,13 +103,13 @@ func (q *proposals) ProposeAll(ctx context.Context, commands [][]byte) ([]any, e
 	return results, nil
 }
 
-// cut makes proposals of commands, each as large as an entry may be.
-func (q *proposals) cut(commands [][]byte) ([]*proposal, error) {
+// split groups commands into proposals that each fit into one entry.
+func (q *batcher) split(commands [][]byte) ([]*proposal, error) {
 	var out []*proposal
 	start, size := 0, 0
 	for i, command := range commands {
 		if len(command) > q.maxBytes {
-			return nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes; at most %d fit into the log", len(command), q.maxBytes)
+			return nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes, which exceeds the log entry limit of %d", len(command), q.maxBytes)
 		}
 		if size+len(command) > q.maxBytes || i-start == q.maxCommands {
 			out = append(out, newProposal(commands[start:i]...))
@@ -124,79 +120,75 @@ func (q *proposals) cut(commands [][]byte) ([]*proposal, error) {
 	return append(out, newProposal(commands[start:]...)), nil
 }
 
-// ReadIndex returns an index that this peer's machine must contain for a read
-// to see every write that was acknowledged before the call, on any peer
-// (INV-LINEAR). Only the leader knows it; elsewhere the error is no_leader.
+// ReadIndex returns an index that the machine must reach for a read to see every write acknowledged
+// before the call on any peer (INV-LINEAR). It fails with no_leader except on the leader.
 //
-// It commits an entry without commands, which shares its fsync with whatever
-// is being proposed. raft.VerifyLeader would be cheaper, but counts the voices
-// of learners: a leader with enough of them would pass when the voters have
-// long elected another.
-func (q *proposals) ReadIndex(ctx context.Context) (uint64, error) {
+// It commits an empty entry, which shares its fsync with concurrent proposals. raft.VerifyLeader
+// would be cheaper but counts learners, so a deposed leader with enough learners would pass.
+func (q *batcher) ReadIndex(ctx context.Context) (uint64, error) {
 	out := q.submit(ctx, newProposal())
 	return out.index, out.err
 }
 
-func (q *proposals) submit(ctx context.Context, p *proposal) outcome {
+func (q *batcher) submit(ctx context.Context, p *proposal) outcome {
 	if err := q.enqueue(ctx, p); err != nil {
 		return outcome{err: err}
 	}
 	return q.await(ctx, p)
 }
 
-// enqueue gives a proposal to the batcher; after an error it is not there.
-func (q *proposals) enqueue(ctx context.Context, p *proposal) error {
-	if !q.door.elected() {
-		return q.door.noLeader()
+// enqueue queues a proposal. After an error it is not queued.
+func (q *batcher) enqueue(ctx context.Context, p *proposal) error {
+	if !q.handle.elected() {
+		return q.handle.noLeader()
 	}
 	select {
 	case q.queue <- p:
 		return nil
 	case <-q.stopping:
-		return q.door.noLeader()
+		return q.handle.noLeader()
 	case <-ctx.Done():
-		return api.Errorf(api.CodeUnavailable, "%d proposals are waiting, and nothing was logged: %w", queueLength, context.Cause(ctx))
+		return api.Errorf(api.CodeUnavailable, "the write queue is full (%d proposals); nothing was changed: %w", queueLength, context.Cause(ctx))
 	}
 }
 
-// await returns what came of a proposal that was enqueued.
-func (q *proposals) await(ctx context.Context, p *proposal) outcome {
+// await waits for the outcome of a queued proposal.
+func (q *batcher) await(ctx context.Context, p *proposal) outcome {
 	select {
 	case out := <-p.done:
 		return out
 	case <-q.done:
 		if p.withdraw() {
-			return outcome{err: q.door.noLeader()}
+			return outcome{err: q.handle.noLeader()}
 		}
-		return <-p.done // settled before Run ended
+		return <-p.done // completed before Run returned
 	case <-ctx.Done():
 		if p.withdraw() {
-			return outcome{err: api.Errorf(api.CodeUnavailable, "waiting for the log ended, and nothing was logged: %w", context.Cause(ctx))}
+			return outcome{err: api.Errorf(api.CodeUnavailable, "stopped waiting in the write queue; nothing was changed: %w", context.Cause(ctx))}
 		}
-		return outcome{err: api.Errorf(api.CodeUnknownOutcome, "waiting for the commit ended, the change may yet take effect: %w", context.Cause(ctx))}
+		return outcome{err: api.Errorf(api.CodeUnknownOutcome, "stopped waiting for the commit; the change may still take effect: %w", context.Cause(ctx))}
 	}
 }
 
-// run makes entries of what is proposed: each takes what waits at that
-// instant, so that an idle cluster waits for nothing and a busy one pays one
-// fsync for many commands.
-func (q *proposals) run(r *raft.Raft) {
-	defer q.refuseQueue()
-	var next *proposal // did not fit into the last entry
-	together := 0      // proposals in the last entry
+// run batches proposals into entries. Each entry takes what is queued at that moment, so an idle
+// cluster adds no delay and a busy one shares one fsync among many commands.
+func (q *batcher) run(r *raft.Raft) {
+	defer q.rejectQueued()
+	var next *proposal // did not fit into the previous entry
+	lastBatchSize := 0 // proposals in the previous entry
 	for {
 		if next == nil {
-			if next = q.next(r, together > 0); next == nil {
+			if next = q.next(r, lastBatchSize > 0); next == nil {
 				return
 			}
-			if together >= busyFrom {
-				q.awaitCompany()
+			if lastBatchSize >= busyBatchSize {
+				q.waitForBatch()
 			}
 		}
 		select {
 		case q.slots <- struct{}{}:
 		case <-q.stopping:
-			q.refuse(next)
+			q.reject(next)
 			return
 		}
 		var batch []*proposal
@@ -205,18 +197,18 @@ func (q *proposals) run(r *raft.Raft) {
 			<-q.slots
 			continue
 		}
-		together = len(batch)
+		lastBatchSize = len(batch)
 		q.dispatch(r, batch)
 	}
 }
 
-// next waits for a proposal; nil: Run ends. untold says that an entry was made since it was
-// called last.
+// next waits for a proposal, or returns nil on shutdown. unannounced reports that an entry was
+// dispatched since the last call.
 //
-// Followers hear that an entry is committed with the next one, or else after CommitTimeout; a
-// read through one of them, and its fetch of a new pin, wait for that. So where the last entry has
-// ended and nothing comes for a moment, one without commands follows it (docs/internals/decisions/raft-log.md).
-func (q *proposals) next(r *raft.Raft, untold bool) *proposal {
+// Followers learn of a commit with the next entry or after CommitTimeout, which delays their reads
+// and fetches. So when the log goes idle, next appends an empty entry to announce the commit
+// (docs/internals/decisions/raft-log.md).
+func (q *batcher) next(r *raft.Raft, unannounced bool) *proposal {
 	var quiet <-chan time.Time
 	for {
 		select {
@@ -224,43 +216,41 @@ func (q *proposals) next(r *raft.Raft, untold bool) *proposal {
 			return p
 		case <-q.stopping:
 			return nil
-		case <-q.settled:
-			if untold && len(q.slots) == 0 { // else it is of an earlier time
-				quiet = time.After(quietTime)
+		case <-q.idle:
+			if unannounced && len(q.slots) == 0 { // otherwise the signal is stale
+				quiet = time.After(announceDelay)
 			}
 		case <-quiet:
-			untold = false
-			if q.door.elected() && len(r.GetConfiguration().Configuration().Servers) > 1 {
-				q.slots <- struct{}{} // all are free
+			unannounced = false
+			if q.handle.elected() && len(r.GetConfiguration().Configuration().Servers) > 1 {
+				q.slots <- struct{}{} // does not block: nothing is in flight
 				q.dispatch(r, nil)
 			}
 		}
 	}
 }
 
-// awaitCompany returns when no entry waits for its commit, or after a moment. Where
-// many propose at a time, entries that follow one another at once have little in each,
-// and cost the processor and the disk as much as full ones.
-func (q *proposals) awaitCompany() {
+// waitForBatch waits until no entry is in flight, for at most busyBatchDelay. Under load this lets
+// a batch fill up; a small entry costs as much CPU and disk time as a full one.
+func (q *batcher) waitForBatch() {
 	select {
-	case <-q.settled: // of an earlier time
+	case <-q.idle: // drain a stale signal
 	default:
 	}
 	if len(q.slots) == 0 {
 		return
 	}
-	moment := time.NewTimer(companyTime)
-	defer moment.Stop()
+	timer := time.NewTimer(busyBatchDelay)
+	defer timer.Stop()
 	select {
-	case <-q.settled:
-	case <-moment.C:
+	case <-q.idle:
+	case <-timer.C:
 	case <-q.stopping:
 	}
 }
 
-// gather returns a batch that begins with first, and the proposal that no
-// longer fitted, if any.
-func (q *proposals) gather(first *proposal) (batch []*proposal, rest *proposal) {
+// gather returns a batch that starts with first, and the proposal that did not fit, if any.
+func (q *batcher) gather(first *proposal) (batch []*proposal, rest *proposal) {
 	size, count := 0, 0
 	for p := first; ; {
 		if len(batch) > 0 && (size+p.size > q.maxBytes || count+len(p.commands) > q.maxCommands) {
@@ -282,38 +272,38 @@ func (q *proposals) gather(first *proposal) (batch []*proposal, rest *proposal) 
 	}
 }
 
-// dispatch hands an entry to raft, and returns when raft has taken it.
-func (q *proposals) dispatch(r *raft.Raft, batch []*proposal) {
+// dispatch submits a batch as one entry and returns once Raft has accepted it.
+func (q *batcher) dispatch(r *raft.Raft, batch []*proposal) {
 	var commands [][]byte
 	for _, p := range batch {
 		commands = append(commands, p.commands...)
 	}
 	future := r.Apply(encodeEntry(commands), 0)
-	q.door.inFlight.add()
+	q.handle.inFlight.add()
 	go func() {
-		defer q.door.inFlight.done()
-		q.settle(batch, future)
+		defer q.handle.inFlight.done()
+		q.complete(batch, future)
 		<-q.slots
 		if len(q.slots) == 0 {
 			select {
-			case q.settled <- struct{}{}:
+			case q.idle <- struct{}{}:
 			default:
 			}
 		}
 	}()
 }
 
-// settle waits for what came of an entry, and tells the callers.
-func (q *proposals) settle(batch []*proposal, future raft.ApplyFuture) {
+// complete waits for an entry's future and delivers the outcome to each proposal.
+func (q *batcher) complete(batch []*proposal, future raft.ApplyFuture) {
 	err := future.Error()
-	var answer applied
+	var answer applyResult
 	if err == nil {
-		answer, _ = future.Response().(applied)
+		answer, _ = future.Response().(applyResult)
 		if err = answer.err; err != nil {
 			err = api.Errorf(api.CodeUnknownOutcome, "the entry was committed, but this peer could not apply it: %w", err)
 		}
 	} else {
-		err = q.door.translate(err)
+		err = q.handle.translate(err)
 	}
 	for _, p := range batch {
 		out := outcome{err: err}
@@ -326,18 +316,18 @@ func (q *proposals) settle(batch []*proposal, future raft.ApplyFuture) {
 	}
 }
 
-func (q *proposals) refuse(p *proposal) {
+func (q *batcher) reject(p *proposal) {
 	if p.take() {
-		p.done <- outcome{err: q.door.noLeader()}
+		p.done <- outcome{err: q.handle.noLeader()}
 	}
 }
 
-// refuseQueue answers those who came too late.
-func (q *proposals) refuseQueue() {
+// rejectQueued fails the proposals that are still queued at shutdown.
+func (q *batcher) rejectQueued() {
 	for {
 		select {
 		case p := <-q.queue:
-			q.refuse(p)
+			q.reject(p)
 		default:
 			return
 		}

@@ -101,15 +101,15 @@ func TestDamagedLogFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	whole := make([]byte, 4096)
-	if _, err := file.ReadAt(whole, 0); err != nil {
+	full := make([]byte, 4096)
+	if _, err := file.ReadAt(full, 0); err != nil {
 		t.Fatal(err)
 	}
-	used := len(bytes.TrimRight(whole, "\x00"))
+	used := len(bytes.TrimRight(full, "\x00"))
 	dice := rand.New(rand.NewPCG(4, 4))
 	found := 0
 	for at := 0; at < used; at += 1 + dice.IntN(12) {
-		wrong := bytes.Clone(whole)
+		wrong := bytes.Clone(full)
 		wrong[at] ^= 1 << dice.IntN(8)
 		if _, err := file.WriteAt(wrong, 0); err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func TestSealedLogs(t *testing.T) {
 	if err := inner.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("old")}); err != nil {
 		t.Fatal(err)
 	}
-	logs := sealedLogs{inner}
+	logs := checksumLogs{inner}
 	mine := &raft.Log{Index: 2, Term: 1, Data: []byte("new"), Extensions: []byte("hfc1----")}
 	if err := logs.StoreLog(mine); err != nil {
 		t.Fatal(err)
@@ -228,7 +228,7 @@ func TestDamagedSnapshotFromLeader(t *testing.T) {
 				plan.Match = func(path string) bool { return strings.Contains(path, damaged) && strings.HasSuffix(path, "commands") }
 				// It is right when the leader looks at it, and wrong when it is sent.
 				disk.Set(faultfs.Plan{Match: plan.Match, After: 1 << 30})
-				if _, err := leader.machine.Verify(leader.log.store.State(damaged), true); err != nil {
+				if _, err := leader.machine.Verify(leader.log.store.StateDir(damaged), true); err != nil {
 					t.Fatal(err)
 				}
 				plan.After, _ = disk.Counts()
@@ -274,7 +274,7 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 			if err != nil || !found {
 				t.Fatal(err)
 			}
-			state := p.log.store.State(newest.ID)
+			state := p.log.store.StateDir(newest.ID)
 			if err := atomicfile.Create(p.fs, p.fs.PathJoin(state, "sub", "padding"), make([]byte, 70_000)[:69_999]); err != nil {
 				t.Fatal(err)
 			}

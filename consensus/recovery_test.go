@@ -110,7 +110,7 @@ func disturb(c *testCluster, w *writer, rng *rand.Rand) {
 	case 5:
 		if p.done != nil {
 			<-p.log.Ready()
-			_ = p.log.door.raft.Load().Snapshot().Error() // refused while entries are replayed
+			_ = p.log.handle.raft.Load().Snapshot().Error() // refused while entries are replayed
 		}
 	}
 }
@@ -359,7 +359,7 @@ func TestConflictAtSnapshotIndex(t *testing.T) {
 				c.agree()
 				c.isolate(old, true)
 				for i := range test.tail {
-					old.log.door.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
+					old.log.handle.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
 				}
 				next := c.leader(c.others(old)...)
 				for i := range test.new {

@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// errResyncing answers the messages that a peer refuses while it resyncs.
-var errResyncing = errors.New("this peer is resyncing: it takes a snapshot before any entry, and does not vote until it has caught up")
+// errResyncing is the response to messages that a resyncing peer rejects.
+var errResyncing = errors.New("this peer is resyncing: it needs a snapshot before any log entry " +
+	"and does not vote until it has caught up")
 
 // discard removes the snapshots and the log. The term and the vote stay, so the peer cannot vote
 // twice in a term (INV-TERM). The machine keeps its state until a snapshot replaces it.
@@ -33,7 +34,7 @@ func (l *Log) EndResync() { l.resyncing.Store(false) }
 // OfferSnapshot makes the leader send a new snapshot to peers whose log is empty. Raft sends a
 // snapshot only when it lacks an entry, so the first entry of the log is deleted.
 func (l *Log) OfferSnapshot() error {
-	r := l.door.raft.Load()
+	r := l.handle.raft.Load()
 	if r == nil {
 		return api.Errorf(api.CodeUnavailable, "take a snapshot: raft has not started")
 	}
@@ -43,9 +44,10 @@ func (l *Log) OfferSnapshot() error {
 	return l.fenced.DeleteRange(1, 1)
 }
 
-// refuses answers a message with an error if a resyncing peer must not process it. Entries are
-// refused until a snapshot has replaced the machine's state; raft backs off after each error.
-func (f *snapshotFence) refuses(rpc raft.RPC) bool {
+// rejectIfResyncing responds with an error to a message that a resyncing peer must not process, and
+// reports whether it did. Entries are rejected until a snapshot has replaced the machine's state;
+// Raft backs off after each error.
+func (f *snapshotFence) rejectIfResyncing(rpc raft.RPC) bool {
 	if !f.resyncing.Load() {
 		return false
 	}
@@ -57,7 +59,7 @@ func (f *snapshotFence) refuses(rpc raft.RPC) bool {
 	case *raft.TimeoutNowRequest:
 		rpc.Respond(&raft.TimeoutNowResponse{}, errResyncing)
 	case *raft.AppendEntriesRequest:
-		// Raft rejects entries with a predecessor by itself, which tells the leader that the log is empty.
+		// Let Raft reject entries that have a predecessor; the leader then learns that the log is empty.
 		if f.newest() > 0 || len(request.Entries) == 0 || request.PrevLogEntry > 0 {
 			return false
 		}

@@ -11,62 +11,60 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Run takes part in the cluster until ctx ends, or until something happens
-// after which this peer must not go on: an entry that cannot be applied, a
-// term that cannot be written, a log that cannot be read. That is the error it
-// returns. It can be called once.
+// Run runs Raft until ctx is done or a fatal error occurs, such as an entry that cannot be applied
+// or read, or a term that cannot be written. It returns that error. Run can be called only once.
 func (l *Log) Run(ctx context.Context) error {
 	if !l.started.CompareAndSwap(false, true) {
-		return errors.New("run consensus: it was run before")
+		return errors.New("run consensus: Run was already called")
 	}
 	defer close(l.done)
 	notify := make(chan bool)
-	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.mark, l.failure, &l.resyncing)
+	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.applied, l.failure, &l.resyncing)
 	r, err := l.start(notify, fence.transport())
 	if err != nil {
 		close(l.stopping)
-		l.refuseQueue()
-		_ = l.transport.Close() // the error that matters is err
+		l.rejectQueued()
+		_ = l.transport.Close() // err is the more useful error
 		return fmt.Errorf("start consensus: %w", err)
 	}
-	r.RegisterObserver(raft.NewObserver(nil, false, l.meet))
-	l.door.raft.Store(r)
+	r.RegisterObserver(raft.NewObserver(nil, false, l.countLeaderChange))
+	l.handle.raft.Store(r)
 	close(l.ready)
 
-	var fencing, batcher, leadership, compacting sync.WaitGroup
+	var fencing, batching, leadership, compacting sync.WaitGroup
 	fencing.Go(fence.run)
-	batcher.Go(func() { l.proposals.run(r) })
-	compacting.Go(func() { l.compaction.run(r) })
+	batching.Go(func() { l.batcher.run(r) })
+	compacting.Go(func() { l.compactor.run(r) })
 	stopped := make(chan struct{})
-	leadership.Go(func() { l.leading.run(context.WithoutCancel(ctx), notify, stopped) })
+	leadership.Go(func() { l.leaderLoop.run(context.WithoutCancel(ctx), notify, stopped) })
 
 	select {
 	case <-ctx.Done():
 	case <-l.failure.happened:
 	}
 	close(l.stopping)
-	l.stop(r, &batcher)
+	l.stop(r, &batching)
 	close(stopped)
 	close(fence.quit)
 	fencing.Wait()
 	compacting.Wait()
 	leadership.Wait()
-	if l.failure.has() {
+	if l.failure.failed() {
 		return fmt.Errorf("run consensus: %w", l.failure.cause)
 	}
 	return nil
 }
 
-// meet counts leaders. As the filter of an observer it is called by raft's own
-// goroutine, and asks for nothing to be sent.
-func (l *Log) meet(o *raft.Observation) bool {
+// countLeaderChange is an observer filter that counts leader changes. Raft calls it synchronously.
+// It returns false so that no observation is sent.
+func (l *Log) countLeaderChange(o *raft.Observation) bool {
 	if seen, ok := o.Data.(raft.LeaderObservation); ok && seen.LeaderID != "" {
-		l.met.Add(1)
+		l.leaderChanges.Add(1)
 	}
 	return false
 }
 
-// start brings disk and machine together, then starts raft.
+// start recovers the persistent state and starts Raft.
 func (l *Log) start(notify chan<- bool, transport raft.Transport) (*raft.Raft, error) {
 	if l.config.Resync {
 		if err := l.discard(); err != nil {
@@ -76,8 +74,8 @@ func (l *Log) start(notify chan<- bool, transport raft.Transport) (*raft.Raft, e
 	if err := l.store.Prepare(); err != nil {
 		return nil, err
 	}
-	machine := &fsm{machine: l.machine, store: l.store, logs: l.fenced, mark: l.mark, failure: l.failure, logger: l.logger,
-		wrote: l.compaction.wrote, trail: l.compaction.trail, diverged: l.config.Resync}
+	machine := &fsm{machine: l.machine, store: l.store, logs: l.fenced, applied: l.applied, failure: l.failure, logger: l.logger,
+		onApply: l.compactor.onApply, onSnapshot: l.compactor.onSnapshot, diverged: l.config.Resync}
 	if !machine.diverged {
 		if err := l.recover(machine); err != nil {
 			return nil, err
@@ -88,8 +86,8 @@ func (l *Log) start(notify chan<- bool, transport raft.Transport) (*raft.Raft, e
 	return l.newRaft(config, machine, transport)
 }
 
-// newRaft runs raft.NewRaft on a goroutine of its own, because a term that cannot be
-// written ends the goroutine on which raft writes it (see fencedStable).
+// newRaft calls raft.NewRaft in its own goroutine, because fencedStable exits the calling goroutine
+// if the term cannot be written.
 func (l *Log) newRaft(config *raft.Config, machine raft.FSM, transport raft.Transport) (r *raft.Raft, err error) {
 	finished := make(chan struct{})
 	go func() {
@@ -97,27 +95,26 @@ func (l *Log) newRaft(config *raft.Config, machine raft.FSM, transport raft.Tran
 		r, err = raft.NewRaft(config, machine, l.fenced, fencedStable{StableStore: l.stable, failure: l.failure}, l.store, transport)
 	}()
 	<-finished
-	if !l.failure.has() {
+	if !l.failure.failed() {
 		return r, err
 	}
-	if r != nil { // it was given something in the place of an entry
+	if r != nil { // it started on a placeholder for an unreadable entry
 		_ = r.Shutdown().Error() // always nil
 	}
 	return nil, l.failure.cause
 }
 
-// stop hands leadership over and shuts raft down. The order matters: futures
-// that raft has taken are answered only while it runs.
-func (l *Log) stop(r *raft.Raft, batcher *sync.WaitGroup) {
-	l.door.close()
+// stop transfers leadership and shuts Raft down. It first drains all calls, because Raft does not
+// resolve futures after shutdown.
+func (l *Log) stop(r *raft.Raft, batching *sync.WaitGroup) {
+	l.handle.close()
 	transferred := l.handOver(r)
 
-	// Raft takes what waits at its door within a moment, as leader or not,
-	// unless a failure has ended its main goroutine.
+	// Raft accepts pending calls promptly in any state, unless a failure has ended its main goroutine.
 	taken := make(chan struct{})
 	go func() {
-		batcher.Wait()
-		l.door.handing.wait()
+		batching.Wait()
+		l.handle.submitting.wait()
 		close(taken)
 	}()
 	select {
@@ -128,31 +125,29 @@ func (l *Log) stop(r *raft.Raft, batcher *sync.WaitGroup) {
 		case <-time.After(failureGrace):
 		}
 	}
-	// What it has taken is answered when it is committed and applied, or when
-	// leadership ends, which the lease bounds.
-	l.door.inFlight.wait()
-	// Raft forgets an offer of leadership that it has not looked at when it is
-	// shut down, and a slow disk can keep it from looking for seconds.
+	// Accepted calls resolve when they are applied or when leadership ends, which the lease bounds.
+	l.handle.inFlight.wait()
+	// Raft drops an unprocessed transfer request at shutdown without resolving it, and a slow disk can
+	// delay processing for seconds.
 	select {
 	case <-transferred:
-	case <-l.failure.happened: // then nobody will
+	case <-l.failure.happened: // the transfer will never finish
 	}
 	shutdown := r.Shutdown()
-	// Cut the connections now: raft waits for messages under way.
+	// Close the connections now, because Raft waits for messages in transit.
 	if err := l.transport.Close(); err != nil {
-		l.logger.Warn("cannot close the transport", "error", err)
+		l.logger.Warn("cannot close the Raft transport", "error", err)
 	}
 	_ = shutdown.Error() // always nil
 	<-taken
-	l.door.inFlight.wait()
+	l.handle.inFlight.wait()
 }
 
-// errStopped is what is said of all that a peer does not do any more.
-var errStopped = errors.New("the peer has failed")
+// errFailed is returned by operations that are refused after a fatal error.
+var errFailed = errors.New("consensus has stopped after a fatal error")
 
-// failure is the reason why this peer must not go on, once there is one. From that
-// moment it is as if it had crashed: it applies no entry, writes none and sends none,
-// whatever raft still asks for before it has shut down.
+// failure records the first fatal error. From then on the peer acts as if it had crashed: it does
+// not apply, write or send entries, even while Raft is still shutting down.
 type failure struct {
 	logger   *slog.Logger
 	once     sync.Once
@@ -164,16 +159,16 @@ func newFailure(logger *slog.Logger) *failure {
 	return &failure{logger: logger, happened: make(chan struct{})}
 }
 
-// fail ends Run with err. The first error counts.
+// fail makes Run return err. Only the first call has an effect.
 func (f *failure) fail(err error) {
 	f.once.Do(func() {
-		f.logger.Error("consensus stops: this peer must not go on", "error", err)
+		f.logger.Error("stopping consensus after a fatal error", "error", err)
 		f.cause = err
 		close(f.happened)
 	})
 }
 
-func (f *failure) has() bool {
+func (f *failure) failed() bool {
 	select {
 	case <-f.happened:
 		return true

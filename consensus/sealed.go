@@ -8,47 +8,47 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sealedLogs gives every entry a checksum, in its extensions, and looks at it with
-// every read: raft-wal has sums of what was written last, and asks for them only
-// when it is opened. Entries of earlier versions have none.
-type sealedLogs struct{ raft.LogStore }
+// checksumLogs stores a checksum in the extensions of each entry and verifies it on every read.
+// raft-wal checksums only its last write, and verifies that only on open. Entries written by older
+// releases have no checksum.
+type checksumLogs struct{ raft.LogStore }
 
-const entrySeal = "hfc1" // begins the extensions of an entry with a checksum
+const checksumPrefix = "hfc1" // precedes the checksum in an entry's extensions
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func sumOf(entry *raft.Log) uint32 {
+func entryChecksum(entry *raft.Log) uint32 {
 	head := binary.LittleEndian.AppendUint64(nil, entry.Index)
 	head = append(binary.LittleEndian.AppendUint64(head, entry.Term), byte(entry.Type))
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, entry.Data)
 }
 
 // StoreLog stores an entry.
-func (s sealedLogs) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
+func (s checksumLogs) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs stores entries. Those of raft are not changed.
-func (s sealedLogs) StoreLogs(entries []*raft.Log) error {
-	sealed := make([]*raft.Log, len(entries))
+// StoreLogs stores checksummed copies of the entries.
+func (s checksumLogs) StoreLogs(entries []*raft.Log) error {
+	copies := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
-		with := *entry
-		with.Extensions = binary.LittleEndian.AppendUint32([]byte(entrySeal), sumOf(entry))
-		sealed[i] = &with
+		withSum := *entry
+		withSum.Extensions = binary.LittleEndian.AppendUint32([]byte(checksumPrefix), entryChecksum(entry))
+		copies[i] = &withSum
 	}
-	return s.LogStore.StoreLogs(sealed)
+	return s.LogStore.StoreLogs(copies)
 }
 
-var errEntryDamaged = errors.New("it is damaged: its checksum does not match its content")
+var errEntryCorrupt = errors.New("corrupt data: checksum mismatch")
 
-// GetLog reads an entry.
-func (s sealedLogs) GetLog(index uint64, out *raft.Log) error {
+// GetLog reads an entry and verifies its checksum.
+func (s checksumLogs) GetLog(index uint64, out *raft.Log) error {
 	if err := s.LogStore.GetLog(index, out); err != nil {
 		return err
 	}
 	if len(out.Extensions) == 0 && out.Index == index {
 		return nil
 	}
-	if out.Index != index || string(out.Extensions) != string(binary.LittleEndian.AppendUint32([]byte(entrySeal), sumOf(out))) {
-		return errEntryDamaged
+	if out.Index != index || string(out.Extensions) != string(binary.LittleEndian.AppendUint32([]byte(checksumPrefix), entryChecksum(out))) {
+		return errEntryCorrupt
 	}
 	out.Extensions = nil
 	return nil

@@ -10,43 +10,41 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// snapshotFence stands between the transport and raft, and mends what a leader
-// sends that has lost sight of how far this peer is, for instance because the
-// peer's answers were lost.
+// snapshotFence filters messages between the transport and Raft. It corrects those of a leader with
+// a stale view of this peer's progress, for example after lost responses.
 //
-//   - A snapshot that this peer's log or snapshots cover already is not
-//     installed. Raft would believe in the older index and in the older
-//     membership, and panic when it next needs an entry that was cut off.
-//   - Entries up to the newest snapshot are taken off a message. Raft would
-//     look for them in the log, not find them, and refuse for ever.
-//   - The commit index of a message goes as far as what the message proves.
-//     Raft takes it for the whole log, whose end may be a deposed leader's.
+//   - A snapshot that the local log or snapshots already cover is not installed. Raft would revert
+//     to the older index and membership, then panic on a truncated entry.
+//   - Entries up to the newest snapshot are removed from a message. Raft would fail to find their
+//     predecessor in the log and reject them forever.
+//   - The commit index is capped at the last entry that the message verifies. Raft applies it to
+//     its entire log, whose tail may be from a deposed leader.
 //
-// Terms are raft's business in all cases: a snapshot that is not installed
-// reaches it as a heartbeat, whose answer is the snapshot's.
+// Raft still checks the term: a skipped snapshot is passed on as a heartbeat, and the response to
+// that answers the snapshot.
 type snapshotFence struct {
 	closableTransport
 	store     *snapshots.Store
 	logs      *fencedLogs
-	mark      *watermark // what the machine contains
+	applied   *watermark // index that the machine has applied
 	failure   *failure
 	resyncing *atomic.Bool // see Config.Resync
 	rpcs      chan raft.RPC
-	quit      chan struct{} // closed when nobody waits for answers any more
+	quit      chan struct{} // closed to stop run
 }
 
 func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark, failure *failure, resyncing *atomic.Bool) *snapshotFence {
-	return &snapshotFence{closableTransport: transport, store: store, logs: logs, mark: mark, failure: failure, resyncing: resyncing,
+	return &snapshotFence{closableTransport: transport, store: store, logs: logs, applied: mark, failure: failure, resyncing: resyncing,
 		rpcs: make(chan raft.RPC), quit: make(chan struct{})}
 }
 
-// preVoteFence is a snapshotFence whose transport has pre-votes.
+// preVoteFence is a snapshotFence over a transport that supports pre-votes.
 type preVoteFence struct {
 	*snapshotFence
 	raft.WithPreVote
 }
 
-// transport is what raft is given.
+// transport returns the transport to pass to Raft.
 func (f *snapshotFence) transport() raft.Transport {
 	if preVote, ok := f.closableTransport.(raft.WithPreVote); ok {
 		return preVoteFence{f, preVote}
@@ -54,19 +52,19 @@ func (f *snapshotFence) transport() raft.Transport {
 	return f
 }
 
-// Consumer returns what has passed the fence.
+// Consumer returns the filtered messages.
 func (f *snapshotFence) Consumer() <-chan raft.RPC { return f.rpcs }
 
-// AppendEntries sends entries to a follower, unless this peer has failed: one of them
-// may stand in the place of another (see fencedLogs.GetLog).
+// AppendEntries sends entries unless this peer has failed, in which case one of them may be a
+// placeholder (see fencedLogs.GetLog).
 func (f *snapshotFence) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if f.failure.has() {
-		return errStopped
+	if f.failure.failed() {
+		return errFailed
 	}
 	return f.closableTransport.AppendEntries(id, target, args, resp)
 }
 
-// AppendEntriesPipeline opens a pipeline that does the same.
+// AppendEntriesPipeline opens a pipeline with the same check as AppendEntries.
 func (f *snapshotFence) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	pipeline, err := f.closableTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
@@ -82,14 +80,14 @@ type fencedPipeline struct {
 
 // AppendEntries sends entries, unless this peer has failed.
 func (p fencedPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if p.failure.has() {
-		return nil, errStopped
+	if p.failure.failed() {
+		return nil, errFailed
 	}
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// run passes messages on until quit is closed. The transport has to be closed
-// by then, for that ends the streams which are still being read.
+// run forwards messages until quit is closed. The transport must be closed first, to end the
+// streams that are still being read.
 func (f *snapshotFence) run() {
 	var answering sync.WaitGroup
 	defer answering.Wait()
@@ -100,7 +98,7 @@ func (f *snapshotFence) run() {
 		case <-f.quit:
 			return
 		}
-		if f.refuses(rpc) {
+		if f.rejectIfResyncing(rpc) {
 			continue
 		}
 		switch request := rpc.Command.(type) {
@@ -124,23 +122,22 @@ func (f *snapshotFence) run() {
 	}
 }
 
-// newest is how far snapshots reach that raft knows of. One that was received, and
-// then could not be read, lies in the store and was not installed: raft needs
-// the entries that it stands for.
+// newest returns the index of the newest installed snapshot. The store may hold a newer one that
+// was received but failed to restore; Raft still needs its entries.
 func (f *snapshotFence) newest() uint64 {
-	applied, _ := f.mark.get()
+	applied, _ := f.applied.get()
 	return min(f.store.Last(), applied)
 }
 
-// covers says whether this peer has, durably, all that a snapshot stands for.
-// What one snapshot contains was committed, so a later one contains it too; and
-// logs that agree in an entry agree in all before it.
+// covers reports whether this peer durably has everything in a snapshot that ends at (index, term).
+// Snapshots hold only committed entries, so a later one covers an earlier one, and logs that agree
+// on an entry agree on all earlier ones.
 func (f *snapshotFence) covers(index, term uint64) bool {
 	return index <= f.newest() || f.logs.has(index, term)
 }
 
-// trim returns what raft shall see of a message with entries. The request
-// itself may be shared with its sender, and stays as it is.
+// trim returns the corrected form of a request. It does not modify the original, which may be
+// shared with the sender.
 func (f *snapshotFence) trim(request *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	newest := f.newest()
 	proven := request.PrevLogEntry
@@ -152,21 +149,21 @@ func (f *snapshotFence) trim(request *raft.AppendEntriesRequest) *raft.AppendEnt
 	if !old && request.LeaderCommitIndex <= proven {
 		return request
 	}
-	mended := *request
-	mended.LeaderCommitIndex = min(request.LeaderCommitIndex, proven)
+	fixed := *request
+	fixed.LeaderCommitIndex = min(request.LeaderCommitIndex, proven)
 	if old {
-		// The leader has what this snapshot ends with, for that was committed.
-		// So there is nothing to compare: with 0 raft does not.
-		mended.PrevLogEntry, mended.PrevLogTerm = 0, 0
-		for len(mended.Entries) > 0 && mended.Entries[0].Index <= newest {
-			mended.Entries = mended.Entries[1:]
+		// The snapshot's last entry is committed, so the leader has it. Index 0 makes Raft skip the
+		// consistency check.
+		fixed.PrevLogEntry, fixed.PrevLogTerm = 0, 0
+		for len(fixed.Entries) > 0 && fixed.Entries[0].Index <= newest {
+			fixed.Entries = fixed.Entries[1:]
 		}
 	}
-	return &mended
+	return &fixed
 }
 
-// answer gives the answer to a heartbeat as that to a snapshot. The stream has
-// to be read to its end: the next message follows on the same connection.
+// answer responds to a skipped snapshot with the response to the substitute heartbeat. It drains
+// the stream, because the next message follows on the same connection.
 func (f *snapshotFence) answer(snapshot raft.RPC, answer <-chan raft.RPCResponse) {
 	select {
 	case got := <-answer:

@@ -172,7 +172,7 @@ func TestCommitGoesAsFarAsTheProof(t *testing.T) {
 		common := old.log.Stats()
 		c.isolate(old, true)
 		for i := range 5 {
-			old.log.door.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
+			old.log.handle.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
 		}
 		next := c.leader(c.others(old)...)
 		for i := range 10 {

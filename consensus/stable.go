@@ -17,29 +17,29 @@ import (
 
 const (
 	stableVersion = 1
-	// The names that raft gives to the two halves of a vote.
+	// Raft's keys in the stable store. A vote consists of the first two.
 	keyVoteTerm      = "LastVoteTerm"
 	keyVoteCandidate = "LastVoteCand"
 	keyCurrentTerm   = "CurrentTerm"
 )
 
-// Stable keeps raft's term and vote in one small file that is replaced
-// atomically. Raft writes a vote in two steps, first its term and then the
-// candidate; a crash in between would pair the new term with the old
-// candidate, and the peer might vote twice (hashicorp/raft#661). So the term
-// is held back until the candidate comes, and both reach the disk as one.
+// Stable stores Raft's term and vote in one small file that is replaced atomically.
+//
+// Raft writes a vote in two steps, the term and then the candidate. A crash in between would pair
+// the new term with the old candidate, and the peer could vote twice (hashicorp/raft#661). Stable
+// buffers the term and writes both together.
 type Stable struct {
 	fs   vfs.FS
 	path string
 
 	mu       sync.Mutex
 	state    stableState
-	voteTerm *uint64 // of a vote whose candidate has not come yet
+	voteTerm *uint64 // buffered until the candidate is set
 }
 
-// joinAgain is what to do with a peer that cannot be sure of what it promised.
-const joinAgain = "start it again in case the disk could not be read for a moment; if that does not help, " +
-	"remove this peer with 'cluster-ctl peers rm' on another one, and let it join again with a new folder"
+// rejoinAdvice is the fix for a peer whose log or vote may be lost.
+const rejoinAdvice = "restart the peer in case the read error was temporary; if that does not help, " +
+	"run 'cluster-ctl peers rm' on another peer to remove this one, and join again with a new data directory"
 
 type stableState struct {
 	Version int               `json:"version"`
@@ -49,8 +49,8 @@ type stableState struct {
 
 var _ raft.StableStore = (*Stable)(nil)
 
-// NewStable opens the file, or makes an empty store when there is none. The
-// folder of path must exist.
+// NewStable opens the file at path, or returns an empty store if it does not exist. The parent
+// directory must exist.
 func NewStable(fs vfs.FS, path string) (*Stable, error) {
 	s := &Stable{fs: fs, path: path, state: stableState{
 		Version: stableVersion, Numbers: map[string]uint64{}, Bytes: map[string][]byte{}}}
@@ -61,25 +61,24 @@ func NewStable(fs vfs.FS, path string) (*Stable, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read term and vote: %w", err)
 	}
-	// What cannot be read must never look like a peer that has not voted (INV-TERM).
+	// A corrupt file must never be mistaken for a peer that has not voted (INV-TERM).
 	if err := seal.Check(data); err != nil {
-		return nil, fmt.Errorf("read term and vote in %s: %w; %s", path, err, joinAgain)
+		return nil, fmt.Errorf("read term and vote in %s: %w; %s", path, err, rejoinAdvice)
 	}
 	s.state = stableState{}
 	if err := json.Unmarshal(data, &s.state); err != nil {
-		return nil, fmt.Errorf("read term and vote in %s: it is damaged: %w; %s", path, err, joinAgain)
+		return nil, fmt.Errorf("read term and vote in %s: corrupt file: %w; %s", path, err, rejoinAdvice)
 	}
 	if s.state.Version != stableVersion {
-		return nil, fmt.Errorf("read term and vote in %s: it has version %d, this program knows version %d", path, s.state.Version, stableVersion)
+		return nil, fmt.Errorf("read term and vote in %s: the file has version %d, but this release supports version %d", path, s.state.Version, stableVersion)
 	}
 	if s.state.Numbers == nil || s.state.Bytes == nil {
-		return nil, fmt.Errorf("read term and vote in %s: it is damaged: fields are missing; %s", path, joinAgain)
+		return nil, fmt.Errorf("read term and vote in %s: corrupt file: fields are missing; %s", path, rejoinAdvice)
 	}
 	return s, nil
 }
 
-// Set stores bytes durably; a vote's candidate together with its term
-// (INV-TERM).
+// Set durably stores a value. A vote's candidate is written together with its term (INV-TERM).
 func (s *Stable) Set(key, value []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,13 +86,12 @@ func (s *Stable) Set(key, value []byte) error {
 	next.Bytes[string(key)] = bytes.Clone(value)
 	if string(key) == keyVoteCandidate && s.voteTerm != nil {
 		next.Numbers[keyVoteTerm] = *s.voteTerm
-		s.voteTerm = nil // on failure raft votes anew, with the term first
+		s.voteTerm = nil // after a failure Raft sets the term again
 	}
 	return s.replace(next)
 }
 
-// SetUint64 stores a number durably, except the term of a vote: that waits for
-// the candidate.
+// SetUint64 durably stores a number. The term of a vote is only buffered until Set stores the candidate.
 func (s *Stable) SetUint64(key []byte, value uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,22 +100,21 @@ func (s *Stable) SetUint64(key []byte, value uint64) error {
 		return nil
 	}
 	if old, ok := s.state.Numbers[string(key)]; ok && old == value {
-		return nil // raft writes the term again at every start
+		return nil // Raft rewrites the term at every start
 	}
 	next := s.state.clone()
 	next.Numbers[string(key)] = value
 	return s.replace(next)
 }
 
-// Get returns the bytes, or nil when there are none.
+// Get returns the value of a key, or nil if it is not set.
 func (s *Stable) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return bytes.Clone(s.state.Bytes[string(key)]), nil
 }
 
-// GetUint64 returns the number, or 0 when there is none. A term that waits for
-// its candidate does not show.
+// GetUint64 returns the value of a key, or 0 if it is not set. It does not see a buffered vote term.
 func (s *Stable) GetUint64(key []byte) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,27 +19,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
-// OpenStores opens the log and the term-and-vote file below dir, which is
-// created when missing. The caller closes them once Run has returned; a second
-// process that opens them waits until they are closed. When the disk is full, the
-// reserve gives what they need; it may be nil.
-func OpenStores(dir string, aside *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore, closeStores func() error, err error) {
+// OpenStores opens the log and the term-and-vote file in dir, creating them if needed. The caller
+// must call closeStores after Run returns; until then, other processes block when they open the
+// stores. If the disk is full, writes release diskReserve, which may be nil.
+func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore, closeStores func() error, err error) {
 	logDir := filepath.Join(dir, "log")
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
-		return nil, nil, nil, fmt.Errorf("create folder of the log: %w", err)
+		return nil, nil, nil, fmt.Errorf("create Raft log directory: %w", err)
 	}
-	vote, err := NewStable(aside.On(vfs.Default), filepath.Join(dir, "vote.json"))
+	vote, err := NewStable(diskReserve.On(vfs.Default), filepath.Join(dir, "vote.json"))
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	// The log does not close its list of segments by itself, and a process that
-	// opened it again would wait for its own lock.
+	// raft-wal does not close its segment index, so reopening the log in the same process would
+	// deadlock on the file lock.
 	segments := &metadb.BoltMetaDB{}
-	w, err := openLog(logDir, segments, aside)
+	w, err := openLog(logDir, segments, diskReserve)
 	if err != nil {
-		return nil, nil, nil, errors.Join(fmt.Errorf("open log in %s: %w; %s", logDir, err, remedy(err)), segments.Close())
+		return nil, nil, nil, errors.Join(fmt.Errorf("open Raft log in %s: %w; %s", logDir, err, remedy(err)), segments.Close())
 	}
-	if err := votedBefore(dir, w); err != nil {
+	if err := checkVoteFile(dir, w); err != nil {
 		return nil, nil, nil, errors.Join(err, w.Close(), segments.Close())
 	}
 	closeStores = func() error {
@@ -48,41 +47,40 @@ func OpenStores(dir string, aside *reserve.Reserve) (logs raft.LogStore, stable 
 		}
 		return nil
 	}
-	return sealedLogs{w}, vote, closeStores, nil
+	return checksumLogs{w}, vote, closeStores, nil
 }
 
-// remedy is what to do with a peer whose files cannot be opened. A full disk has harmed none of
-// them, and whoever removed the peer for it could lose the last copies of some pins.
+// remedy returns the advice for a log that cannot be opened. A full disk corrupts nothing, and
+// removing the peer because of it could lose the last copies of some pins.
 func remedy(err error) string {
 	if reserve.Full(err) {
-		return "free some space on that disk, or give the peer a larger one, and start it again; a new piece of the log takes 64 MiB"
+		return "free some space on that disk or move the peer to a larger one, then restart it; a new log segment needs 64 MiB"
 	}
-	return joinAgain
+	return rejoinAdvice
 }
 
-// openLog opens the log. The database with the list of its segments believes its
-// file, which is mapped into memory, and panics when it is damaged or cut.
-func openLog(dir string, segments *metadb.BoltMetaDB, aside *reserve.Reserve) (w *wal.WAL, err error) {
+// openLog opens the log. It recovers from panics, because bbolt memory-maps the segment index and
+// panics if the file is corrupt or truncated.
+func openLog(dir string, segments *metadb.BoltMetaDB, diskReserve *reserve.Reserve) (w *wal.WAL, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("the list of its segments is damaged: %v", r)
+			err = fmt.Errorf("the segment index is corrupt: %v", r)
 		}
 	}()
-	// Without that list it would begin anew and remove the segments.
+	// Without the index, raft-wal would start an empty log and delete the segments.
 	if _, err := os.Stat(filepath.Join(dir, metadb.FileName)); errors.Is(err, os.ErrNotExist) {
-		if remains, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(remains) > 0 {
-			return nil, errors.Join(fmt.Errorf("the list of its segments, %s, is gone", metadb.FileName), err)
+		if segmentFiles, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(segmentFiles) > 0 {
+			return nil, errors.Join(fmt.Errorf("the segment index %s is missing", metadb.FileName), err)
 		}
 	}
-	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}), wal.WithMetaStore(roomyList{segments, aside}),
-		wal.WithSegmentFiler(segment.NewFiler(dir, roomyFiles{walfs.New(), aside})))
+	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}), wal.WithMetaStore(reserveMetaDB{segments, diskReserve}),
+		wal.WithSegmentFiler(segment.NewFiler(dir, reserveVFS{walfs.New(), diskReserve})))
 }
 
-// votedBefore refuses a log whose term and vote are gone: the term is on the disk
-// before the first entry is, and a peer that has forgotten its vote could vote
-// twice (INV-TERM).
-func votedBefore(dir string, logs raft.LogStore) error {
+// checkVoteFile fails if a log or snapshot exists but the term-and-vote file does not. The term is
+// written before the first entry, so the file was lost, and the peer could vote twice (INV-TERM).
+func checkVoteFile(dir string, logs raft.LogStore) error {
 	path := filepath.Join(dir, "vote.json")
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -93,37 +91,38 @@ func votedBefore(dir string, logs raft.LogStore) error {
 	}
 	snapshots, err := os.ReadDir(filepath.Join(dir, "snapshots"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("look for snapshots: %w", err)
+		return fmt.Errorf("list snapshots: %w", err)
 	}
 	if last == 0 && len(snapshots) == 0 {
 		return nil
 	}
-	return fmt.Errorf("term and vote in %s are gone, and the log is there: this peer may have voted and must not vote again; %s", path, joinAgain)
+	return fmt.Errorf("the vote file %s is missing although the Raft log exists; "+
+		"this peer cannot start, because it could vote twice in one term; %s", path, rejoinAdvice)
 }
 
-// roomyFiles are the log's segments. Each takes its whole space when it is made, so that
-// an entry always has room, and only that can meet a full disk.
-type roomyFiles struct {
+// reserveVFS creates log segments, releasing the reserve if the disk is full. Segments are
+// preallocated, so only their creation can run out of space.
+type reserveVFS struct {
 	types.VFS
-	aside *reserve.Reserve
+	diskReserve *reserve.Reserve
 }
 
-func (f roomyFiles) Create(dir, name string, size uint64) (file types.WritableFile, err error) {
-	err = reserve.Again(f.aside.Give, func() error {
+func (f reserveVFS) Create(dir, name string, size uint64) (file types.WritableFile, err error) {
+	err = reserve.Again(f.diskReserve.Give, func() error {
 		if file, err = f.VFS.Create(dir, name, size); reserve.Full(err) {
-			return errors.Join(err, os.Remove(filepath.Join(dir, name))) // what it had got so far
+			return errors.Join(err, os.Remove(filepath.Join(dir, name))) // free the partial allocation
 		}
 		return err
 	})
 	return file, err
 }
 
-// roomyList is the list of the segments.
-type roomyList struct {
+// reserveMetaDB writes the segment index, releasing the reserve if the disk is full.
+type reserveMetaDB struct {
 	*metadb.BoltMetaDB
-	aside *reserve.Reserve
+	diskReserve *reserve.Reserve
 }
 
-func (l roomyList) CommitState(s types.PersistentState) error {
-	return reserve.Again(l.aside.Give, func() error { return l.BoltMetaDB.CommitState(s) })
+func (l reserveMetaDB) CommitState(s types.PersistentState) error {
+	return reserve.Again(l.diskReserve.Give, func() error { return l.BoltMetaDB.CommitState(s) })
 }

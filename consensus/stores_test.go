@@ -103,7 +103,7 @@ func TestDiskPeersAfterConflict(t *testing.T) {
 		c.agree()
 		c.isolate(old, true)
 		for i := range 30 {
-			old.log.door.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
+			old.log.handle.raft.Load().Apply(encodeEntry([][]byte{fmt.Appendf(nil, "lost %d", i)}), 0)
 		}
 		next := c.leader(c.others(old)...)
 		for i := range 10 {
@@ -182,7 +182,7 @@ func TestLogWithoutVoteOrSegments(t *testing.T) {
 		if err := os.Rename(filepath.Join(dir, name), lost); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, _, err := OpenStores(dir, nil); err == nil || !strings.Contains(err.Error(), filepath.Base(name)) || !strings.Contains(err.Error(), joinAgain) {
+		if _, _, _, err := OpenStores(dir, nil); err == nil || !strings.Contains(err.Error(), filepath.Base(name)) || !strings.Contains(err.Error(), rejoinAdvice) {
 			t.Errorf("without %s: %v", name, err)
 		}
 		if err := os.Rename(lost, filepath.Join(dir, name)); err != nil {
@@ -209,9 +209,9 @@ func TestRemedy(t *testing.T) {
 	}{
 		{syscall.ENOSPC, "free some space"},
 		{syscall.EDQUOT, "free some space"},
-		{syscall.EIO, joinAgain},
+		{syscall.EIO, rejoinAdvice},
 	} {
-		if got := remedy(fmt.Errorf("make a segment: %w", c.err)); !strings.Contains(got, c.says) || c.says != joinAgain && strings.Contains(got, "remove") {
+		if got := remedy(fmt.Errorf("make a segment: %w", c.err)); !strings.Contains(got, c.says) || c.says != rejoinAdvice && strings.Contains(got, "remove") {
 			t.Errorf("%v: %s", c.err, got)
 		}
 	}

@@ -16,7 +16,7 @@ func TestTransferEndsWithFailure(t *testing.T) {
 		}
 		leader.log.failure.fail(errors.New("the disk is gone"))
 		for range 20 { // raft takes it or refuses it, by chance
-			future := leader.log.door.raft.Load().LeadershipTransferToServer(serverID(other.id), serverAddress(other.id))
+			future := leader.log.handle.raft.Load().LeadershipTransferToServer(serverID(other.id), serverAddress(other.id))
 			if err := leader.log.untilFailure(future).Error(); err == nil {
 				t.Fatal("a peer that has stopped handed leadership over")
 			}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net"
@@ -14,22 +15,22 @@ import (
 const (
 	minTransportTimeout     = time.Second
 	defaultTransportTimeout = 2 * time.Second
-	connectionPool          = 3 // per peer: log entries, heartbeats, votes
+	connectionPool          = 3 // per peer: one each for entries, heartbeats and votes
 )
 
-// TransportConfig says how raft's messages travel.
+// TransportConfig configures NewTransport.
 type TransportConfig struct {
-	Layer raft.StreamLayer // its address is the peer ID's text; closed with the transport
-	// Timeout of one message (2 s, at least 1 s: a follower answers after its
-	// fsync). A snapshot has this long for every 256 KiB.
+	Layer raft.StreamLayer // addressed by peer ID; closed with the transport
+	// Timeout limits one message, or each 256 KiB of a snapshot. The default is 2 s and the minimum 1
+	// s, because a follower responds only after its fsync.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
 
-// NewTransport carries raft's messages over streams, keeping connections
-// open between them. It listens until Log.Run, which it is handed to, closes it.
+// NewTransport returns a Raft transport that pools connections over config.Layer. It listens until
+// Log.Run closes it.
 func NewTransport(config TransportConfig) raft.Transport {
-	setDefault(&config.Timeout, defaultTransportTimeout)
+	config.Timeout = cmp.Or(config.Timeout, defaultTransportTimeout)
 	logger := orDiscard(config.Logger)
 	layer := &closingLayer{StreamLayer: config.Layer, open: map[*closingConn]struct{}{}}
 	return fenceTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -41,10 +42,9 @@ func NewTransport(config TransportConfig) raft.Transport {
 	}))
 }
 
-// fencedTransport keeps heartbeats on raft's main goroutine. With a heartbeat
-// handler a transport calls into raft from its own goroutines, which change
-// term and state under the main loop's feet (hashicorp/raft#695: logs diverge).
-// The price is that a heartbeat waits behind the follower's fsync.
+// fencedTransport disables Raft's heartbeat fast path, which changes the term and state from
+// transport goroutines and races with the main loop (hashicorp/raft#695: logs diverge). The cost is
+// that a heartbeat waits behind the follower's fsync.
 type fencedTransport struct {
 	raft.Transport
 	pipelines *pipelines
@@ -67,8 +67,7 @@ func (t fencedTransport) Close() error {
 	return nil
 }
 
-// preVoteTransport is a fencedTransport whose transport has pre-votes; raft
-// finds that out by a type assertion.
+// preVoteTransport is a fencedTransport that supports pre-votes, which Raft detects with a type assertion.
 type preVoteTransport struct {
 	fencedTransport
 	raft.WithPreVote
@@ -79,7 +78,7 @@ type closableTransport interface {
 	raft.WithClose
 }
 
-// fenceTransport wraps a transport once.
+// fenceTransport wraps t in a fencedTransport unless it already is one.
 func fenceTransport(t raft.Transport) closableTransport {
 	switch t := t.(type) {
 	case fencedTransport:
@@ -93,8 +92,8 @@ func fenceTransport(t raft.Transport) closableTransport {
 	return fencedTransport{t, newPipelines()}
 }
 
-// closingLayer closes its connections when it is closed. Raft closes only the
-// listener, and a shutdown in the middle of a snapshot would wait for hours.
+// closingLayer closes its open connections on Close. Raft closes only the listener, so a shutdown
+// during a snapshot transfer could block for hours.
 type closingLayer struct {
 	raft.StreamLayer
 
@@ -147,8 +146,7 @@ func (c *closingConn) Close() error {
 	return c.Conn.Close()
 }
 
-// abort ends the connection at once. Close of a libp2p stream is polite: it
-// still delivers what was written.
+// abort ends the connection immediately. Close on a libp2p stream would first deliver the buffered data.
 func (c *closingConn) abort() error {
 	if stream, ok := c.Conn.(interface{ Reset() error }); ok {
 		return stream.Reset()
@@ -163,31 +161,29 @@ func orDiscard(logger *slog.Logger) *slog.Logger {
 	return logger
 }
 
-// Alone is the transport of a peer that speaks to nobody. Raft learns its
-// address from it.
+// Alone returns a transport that is connected to no other peer, for operations that need only the
+// local address.
 func Alone(self peer.ID) raft.Transport {
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(self.String()))
 	return transport
 }
 
-// pipelinePatience is how long a pipeline may take to accept a message. A
-// follower has the transport's timeout for each answer, which is less.
-const pipelinePatience = 5 * time.Second
+// pipelineSendTimeout limits how long a pipeline may take to accept a message. It is longer than
+// the transport's timeout for one response.
+const pipelineSendTimeout = 5 * time.Second
 
-// pipelines closes pipelines that are stuck. Raft stops taking the answers of a
-// pipeline when one of them shows a newer term, while its sender may be waiting
-// for room in the same pipeline, and that comes only when answers are taken: a
-// leader that was deposed kept the goroutine and the connection for ever, and
-// its shutdown waited for them.
+// pipelines tracks open pipelines so that stuck ones can be closed. Raft stops reading a pipeline's
+// responses when one shows a newer term, while its sender may be blocked on the full pipeline. The
+// deposed leader would then leak the goroutine and connection, and hang at shutdown.
 type pipelines struct {
 	mu     sync.Mutex
 	closed bool
-	open   map[*patientPipeline]struct{}
+	open   map[*timeoutPipeline]struct{}
 }
 
-func newPipelines() *pipelines { return &pipelines{open: map[*patientPipeline]struct{}{}} }
+func newPipelines() *pipelines { return &pipelines{open: map[*timeoutPipeline]struct{}{}} }
 
-// add takes charge of a new pipeline.
+// add tracks a new pipeline.
 func (p *pipelines) add(inner raft.AppendPipeline, err error) (raft.AppendPipeline, error) {
 	if err != nil {
 		return nil, err
@@ -195,40 +191,40 @@ func (p *pipelines) add(inner raft.AppendPipeline, err error) (raft.AppendPipeli
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		_ = inner.Close() // what matters is that it is gone
+		_ = inner.Close() // best effort
 		return nil, raft.ErrTransportShutdown
 	}
-	patient := &patientPipeline{AppendPipeline: inner, all: p}
-	p.open[patient] = struct{}{}
-	return patient, nil
+	pipeline := &timeoutPipeline{AppendPipeline: inner, all: p}
+	p.open[pipeline] = struct{}{}
+	return pipeline, nil
 }
 
-// close closes all pipelines, and each that is still to come.
+// close closes all pipelines and rejects new ones.
 func (p *pipelines) close() {
 	p.mu.Lock()
 	open := p.open
-	p.open, p.closed = map[*patientPipeline]struct{}{}, true
+	p.open, p.closed = map[*timeoutPipeline]struct{}{}, true
 	p.mu.Unlock()
 	for pipeline := range open {
-		_ = pipeline.AppendPipeline.Close() // their connections are closed with the transport
+		_ = pipeline.AppendPipeline.Close() // the transport closes their connections
 	}
 }
 
-// patientPipeline is a pipeline that ends when it takes no message any more.
-type patientPipeline struct {
+// timeoutPipeline is a pipeline that closes itself when a send blocks too long.
+type timeoutPipeline struct {
 	raft.AppendPipeline
 	all *pipelines
 }
 
-// AppendEntries sends a message, or fails after pipelinePatience.
-func (p *patientPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	timer := time.AfterFunc(pipelinePatience, func() { _ = p.Close() }) // AppendEntries says that it is closed
+// AppendEntries sends a message, or fails after pipelineSendTimeout.
+func (p *timeoutPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	timer := time.AfterFunc(pipelineSendTimeout, func() { _ = p.Close() }) // makes AppendEntries return an error
 	defer timer.Stop()
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// Close ends the pipeline; it may be repeated.
-func (p *patientPipeline) Close() error {
+// Close closes the pipeline. It is idempotent.
+func (p *timeoutPipeline) Close() error {
 	p.all.mu.Lock()
 	delete(p.all.open, p)
 	p.all.mu.Unlock()

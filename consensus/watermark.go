@@ -2,7 +2,7 @@ package consensus
 
 import "sync"
 
-// watermark is an index that only grows, with a way to wait for it.
+// watermark is a monotonically increasing index that can be waited on.
 type watermark struct {
 	mu      sync.Mutex
 	index   uint64
@@ -22,19 +22,19 @@ func (w *watermark) advance(index uint64) {
 	w.changed = make(chan struct{})
 }
 
-// get returns the index, and a channel that is closed when it has grown.
+// get returns the index and a channel that is closed when it advances.
 func (w *watermark) get() (uint64, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.index, w.changed
 }
 
-// counter counts what is under way. Unlike a sync.WaitGroup it may grow from
-// zero while somebody waits.
+// counter counts running operations. Unlike a sync.WaitGroup, it may be incremented from zero
+// during a wait.
 type counter struct {
 	mu   sync.Mutex
 	n    int
-	zero chan struct{} // closed when n falls to 0; nil when nobody waits
+	zero chan struct{} // closed when n reaches 0; nil without waiters
 }
 
 func (c *counter) add() {
@@ -52,7 +52,7 @@ func (c *counter) done() {
 	}
 }
 
-// wait returns when the count is zero at some instant.
+// wait blocks until the count has been zero.
 func (c *counter) wait() {
 	c.mu.Lock()
 	if c.n == 0 {

@@ -17,32 +17,29 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// limits bound the memories that are part of the state. They are the same for
-// every peer: changing one changes what old log entries do, and needs a new
-// CommandVersion.
+// limits bounds the replicated tables. All peers must use the same values: changing one changes the
+// effect of old log entries and requires a new CommandVersion.
 type limits struct {
-	requests uint64 // remembered request ids, at least
+	requests uint64 // minimum number of request IDs kept
 	changes  uint64 // CIDs in the change feed
 	indexes  uint64 // log indexes in the change feed
 	tokens   int    // join tokens
 }
 
-// theLimits take some 15 MB for requests and 10 MB for changes.
-var theLimits = limits{requests: 100_000, changes: 250_000, indexes: 100_000, tokens: 1_000}
+// defaultLimits allows about 15 MB for requests and 10 MB for changes.
+var defaultLimits = limits{requests: 100_000, changes: 250_000, indexes: 100_000, tokens: 1_000}
 
-// Apply carries out the commands of one log entry and returns one *Result each,
-// in their order; later commands see what earlier ones did. An index that was
-// applied before is skipped, with empty results: that is the log being
-// replayed after a start.
+// Apply executes the commands of one log entry in order and returns one *Result for each. Later
+// commands see the effects of earlier ones. An index that was already applied, as when the log is
+// replayed after a restart, is skipped with empty results.
 //
-// An error is fatal: nothing of the entry was applied and nothing further will
-// be, because this peer would no longer agree with the others. The results do
-// not depend on anything but the entries so far (INV-HASH).
+// An error is fatal: none of the entry is applied, and later entries are rejected because this
+// replica would diverge from the others. The results depend only on the entries applied so far (INV-HASH).
 func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 	p.writer.Lock()
 	defer p.writer.Unlock()
-	if p.broken != nil {
-		return nil, p.broken
+	if p.failed != nil {
+		return nil, p.failed
 	}
 	g, err := p.acquire()
 	if err != nil {
@@ -58,13 +55,13 @@ func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 		return results, nil
 	}
 	if err := p.apply(g, index, commands, all); err != nil {
-		// After a failed write of Pebble's background the fence lets it believe
-		// that all is well, and what was read meanwhile may not be there.
+		// A failed background write is the likely cause: the fence hides it from Pebble, which may then
+		// look for data that was never written.
 		if failed := g.fence.Err(); failed != nil {
 			err = failed
 		}
-		p.broken = fmt.Errorf("apply log entry %d: %w", index, err)
-		return nil, p.broken
+		p.failed = fmt.Errorf("apply log entry %d: %w", index, err)
+		return nil, p.failed
 	}
 	p.notify()
 	return results, nil
@@ -74,39 +71,39 @@ func (p *Pinset) apply(g *generation, index uint64, commands [][]byte, results [
 	if err := g.fence.Err(); err != nil {
 		return err
 	}
-	t := newTx(g, index, p.limits, p.known)
+	t := newTx(g, index, p.limits, p.maxVersion)
 	defer t.batch.Close()
-	if err := t.carryOut(commands, results); err != nil {
+	if err := t.execute(commands, results); err != nil {
 		return err
 	}
-	if err := t.write(); err != nil {
+	if err := t.commit(); err != nil {
 		return err
 	}
-	t.show()
-	p.formers.note(t.gone)
-	p.lookedUp(g, t.pins.missed)
-	if g.present.stale(t.meta.Pins) {
-		p.surveyor.wake()
+	t.publish()
+	p.formerHolders.record(t.departures)
+	p.recordMisses(g, t.pins.missed)
+	if g.filter.stale(t.meta.Pins) {
+		p.filterBuilder.wake()
 	}
 	return nil
 }
 
-// carryOut gathers in the batch what the commands come to.
-func (t *tx) carryOut(commands [][]byte, results []Result) error {
+// execute decodes and runs the commands, collecting their writes in the batch.
+func (t *tx) execute(commands [][]byte, results []Result) error {
 	decoded := make([]statepb.Command, len(commands))
 	for i, data := range commands {
-		if err := decodeCommand(&decoded[i], data, t.known); err != nil {
+		if err := decodeCommand(&decoded[i], data, t.maxVersion); err != nil {
 			return fmt.Errorf("command %d: %w", i, err)
 		}
 	}
-	subjects, err := t.pins.find(decoded)
+	pins, err := t.pins.resolve(decoded)
 	if err != nil {
 		return err
 	}
-	t.requests.expect(len(commands))
+	t.requests.reserve(len(commands))
 	t.digest.sample(t.meta.Applied, t.index)
 	for i := range decoded {
-		result, err := t.run(&decoded[i], subjects[i])
+		result, err := t.run(&decoded[i], pins[i])
 		if err != nil {
 			return fmt.Errorf("command %d: %w", i, err)
 		}
@@ -115,53 +112,53 @@ func (t *tx) carryOut(commands [][]byte, results []Result) error {
 		}
 		results[i] = result
 	}
-	if slices.Contains(subjects, nil) { // a command that is not about a pin
-		t.digest.cluster = clusterSum(layout.Agreed(t.meta), t.members.all, t.tokens.all)
+	if slices.Contains(pins, nil) { // some command is not a pin or unpin
+		t.digest.cluster = clusterSum(layout.EnabledVersion(t.meta), t.members.all, t.tokens.all)
 	}
 	return t.finish()
 }
 
-// tx is one Apply: its writes gathered in a batch. Each part has one thing that the
-// commands of an entry change, as those before left it for those that follow.
+// tx is the transaction of one Apply. It collects the writes in a batch, and its tables show each
+// command the effects of the earlier commands in the entry.
 type tx struct {
-	g       *generation
-	index   uint64
-	limits  limits
-	known   uint32 // version of commands
-	batch   *pebble.Batch
-	meta    *statepb.Meta // a copy of the generation's
-	cluster string
+	g          *generation
+	index      uint64
+	limits     limits
+	maxVersion uint32 // highest supported command version
+	batch      *pebble.Batch
+	meta       *statepb.Meta // a copy of g.meta
+	cluster    string
 
-	pins     subjects
+	pins     txPins
 	peers    peerTable
-	members  roster
-	orders   orders
-	tokens   tokenBook
-	requests requestMemory
+	members  memberTable
+	ops      clusterOps
+	tokens   tokenTable
+	requests requestTable
 	digest   digest
 	hasher   audit.PinHasher
 
-	before, now layout.IndexKeys // of one pin; kept for their memory
-	indexes     pebbledb.Runs
-	gone        []departure
+	oldKeys, newKeys layout.IndexKeys // buffers reused for each pin
+	indexes          pebbledb.Runs
+	departures       []departure
 }
 
 func newTx(g *generation, index uint64, limits limits, known uint32) *tx {
 	batch, meta := g.db.NewBatch(), proto.Clone(g.meta).(*statepb.Meta)
-	return &tx{g: g, index: index, limits: limits, known: known, batch: batch, meta: meta, cluster: g.cluster, digest: g.digest,
-		pins:     subjects{g: g, batch: batch},
+	return &tx{g: g, index: index, limits: limits, maxVersion: known, batch: batch, meta: meta, cluster: g.cluster, digest: g.digest,
+		pins:     txPins{g: g, batch: batch},
 		peers:    peerTable{g: g, batch: batch, meta: meta, ids: *g.peers.Load(), pins: map[uint32]uint64{}},
-		members:  roster{g: g, batch: batch, meta: meta, all: g.members},
-		orders:   g.orders,
-		tokens:   tokenBook{batch: batch, limit: limits.tokens, all: g.tokens},
-		requests: requestMemory{g: g, batch: batch, meta: meta, index: index, limit: limits.requests},
+		members:  memberTable{g: g, batch: batch, meta: meta, all: g.members},
+		ops:      g.ops,
+		tokens:   tokenTable{batch: batch, limit: limits.tokens, all: g.tokens},
+		requests: requestTable{g: g, batch: batch, meta: meta, index: index, limit: limits.requests},
 		indexes:  pebbledb.NewRuns(g.db, batch),
 	}
 }
 
-func (t *tx) run(c *statepb.Command, s *subject) (Result, error) {
-	if allowed := layout.Agreed(t.meta); c.Version > allowed {
-		return Result{}, fmt.Errorf("command has version %d, this cluster has agreed on versions up to %d", c.Version, allowed)
+func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
+	if allowed := layout.EnabledVersion(t.meta); c.Version > allowed {
+		return Result{}, fmt.Errorf("command has version %d, but the cluster has only enabled versions up to %d", c.Version, allowed)
 	}
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
@@ -191,10 +188,10 @@ func (t *tx) run(c *statepb.Command, s *subject) (Result, error) {
 	case *statepb.Command_SetPolicy:
 		return t.setPolicy(op.SetPolicy)
 	}
-	return Result{}, fmt.Errorf("command has no operation that this program knows")
+	return Result{}, fmt.Errorf("command has an unknown operation")
 }
 
-// finish writes what is written once per entry.
+// finish adds the once-per-entry writes to the batch.
 func (t *tx) finish() error {
 	if err := t.peers.writeCounts(); err != nil {
 		return err
@@ -215,7 +212,7 @@ func (t *tx) finish() error {
 	return t.batch.Set(layout.KeyMeta, marshal(t.meta), nil)
 }
 
-// writeChanges adds what this entry changed to the change feed.
+// writeChanges appends the CIDs that this entry changed to the change feed.
 func (t *tx) writeChanges() error {
 	changed := t.pins.changes
 	if len(changed) == 0 {
@@ -223,7 +220,7 @@ func (t *tx) writeChanges() error {
 	}
 	changes := &statepb.Changes{Cids: make([][]byte, len(changed))}
 	for i, s := range changed {
-		changes.Cids[i] = s.bytes()
+		changes.Cids[i] = s.cidBytes()
 	}
 	if err := t.batch.Set(layout.LogKey(layout.PrefixChange, t.index), marshal(changes), nil); err != nil {
 		return err
@@ -233,8 +230,8 @@ func (t *tx) writeChanges() error {
 	return t.trimChanges()
 }
 
-// trimChanges drops the oldest indexes of the change feed while it is too
-// large. What this entry brought stays in any case.
+// trimChanges drops the oldest entries of the change feed if it exceeds its limits. The current
+// entry is always kept.
 func (t *tx) trimChanges() error {
 	by := func(slack uint64) bool {
 		return t.meta.Changes > t.limits.changes+slack*t.limits.changes/trimSlack ||
@@ -258,15 +255,14 @@ func (t *tx) trimChanges() error {
 	})
 }
 
-// trimSlack is the part of a limit by which it may be exceeded before what is
-// too much is dropped: all at once is cheaper than a little with every Apply.
+// trimSlack lets a table exceed its limit by 1/trimSlack before it is trimmed. Trimming in bulk is
+// cheaper than trimming in every Apply.
 const trimSlack = 64
 
-// trim deletes the keys of a prefix and a log index above floor, from the
-// oldest, as long as fn says so. The lower bound keeps it from wading through
-// what was deleted before.
+// trim deletes the log keys with the given prefix and an index above floor, oldest first, until fn
+// returns false. Starting at floor avoids scanning the tombstones of earlier trims.
 func trim(db *pebble.DB, batch *pebble.Batch, prefix byte, floor uint64, fn func(index uint64, value []byte) (bool, error)) error {
-	it, err := db.NewIter(&pebble.IterOptions{LowerBound: layout.LogKey(prefix, floor+1), UpperBound: layout.After([]byte{prefix})})
+	it, err := db.NewIter(&pebble.IterOptions{LowerBound: layout.LogKey(prefix, floor+1), UpperBound: layout.PrefixEnd([]byte{prefix})})
 	if err != nil {
 		return fmt.Errorf("trim %q: %w", prefix, err)
 	}
@@ -286,29 +282,29 @@ func trim(db *pebble.DB, batch *pebble.Batch, prefix byte, floor uint64, fn func
 	return errors.Join(it.Error(), it.Close())
 }
 
-// write writes the batch, with the applied index in it. It is not synced, because the
-// log is the durable copy, unless members changed: a peer that lost those in a crash
-// could not dial anybody who would tell it how far the log is committed.
-func (t *tx) write() error {
+// commit writes the batch, which includes the applied index. The Raft log is the durable copy, so
+// the batch is synced only if members changed: a peer that lost them in a crash could not dial any
+// peer to learn the commit index.
+func (t *tx) commit() error {
 	g := t.g
-	// Readers may meet a new peer number as soon as the batch is in.
-	if ids := t.peers.ids; len(t.peers.given) > 0 {
+	// Publish new peer numbers first: readers can see them as soon as the batch is committed.
+	if ids := t.peers.ids; len(t.peers.assigned) > 0 {
 		g.peers.Store(&ids)
-		maps.Copy(g.numbers, t.peers.given)
+		maps.Copy(g.numbers, t.peers.assigned)
 	}
 	sync := pebble.NoSync
-	if t.members.own {
+	if t.members.cloned {
 		sync = pebble.Sync
 	}
-	g.present.add(t.pins.changes)
+	g.filter.add(t.pins.changes)
 	if err := t.batch.Commit(sync); err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
 	return g.fence.Err()
 }
 
-// show makes what was written what the pinset is.
-func (t *tx) show() {
+// publish updates the in-memory state to match the committed batch.
+func (t *tx) publish() {
 	g := t.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -316,13 +312,13 @@ func (t *tx) show() {
 	for _, s := range t.pins.changes {
 		g.recent.put(s.c.KeyString(), s.value)
 	}
-	g.meta, g.cluster, g.members, g.orders, g.tokens = t.meta, t.cluster, t.members.all, t.orders, t.tokens.all
+	g.meta, g.cluster, g.members, g.ops, g.tokens = t.meta, t.cluster, t.members.all, t.ops, t.tokens.all
 	g.digest = t.digest
-	if t.members.own {
-		g.changed = t.meta.Applied
+	if t.members.cloned {
+		g.membersChanged = t.meta.Applied
 	}
 }
 
-func refuse(code api.Code, format string, args ...any) Result {
+func reject(code api.Code, format string, args ...any) Result {
 	return Result{Err: api.Errorf(code, format, args...)}
 }

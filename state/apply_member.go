@@ -14,38 +14,38 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// roster is the members, with what operators wish of them.
-type roster struct {
-	g         *generation
-	batch     *pebble.Batch
-	meta      *statepb.Meta
-	all       map[peer.ID]api.Member
-	own       bool               // all is a copy already
-	announced map[peer.ID][]byte // written by this entry, as they are stored
+// memberTable is a transaction's copy-on-write view of the members.
+type memberTable struct {
+	g       *generation
+	batch   *pebble.Batch
+	meta    *statepb.Meta
+	all     map[peer.ID]api.Member
+	cloned  bool               // all is private to this transaction
+	written map[peer.ID][]byte // encoded members written by this entry
 }
 
-func (r *roster) put(in *statepb.Member) (Result, error) {
+func (r *memberTable) put(in *statepb.Member) (Result, error) {
 	member, err := layout.MemberFromProto(in)
 	if err != nil {
-		return noMember(err), nil
+		return invalidMember(err), nil
 	}
-	// A peer that announces itself may race its own removal.
+	// A peer's update of its own record can race with its removal.
 	if _, ok := r.all[member.ID]; !ok {
-		return refuse(api.CodeNotFound, "%s is not a member of this cluster; it has to join", member.ID), nil
+		return reject(api.CodeNotFound, "%s is not a member of this cluster; it must join first", member.ID), nil
 	}
-	if err := r.tooOld(member); err != nil {
+	if err := r.checkVersion(member); err != nil {
 		return Result{Err: err}, nil
 	}
 	return Result{}, r.write(member, in)
 }
 
-func noMember(err error) Result {
-	return refuse(api.CodeInvalid, "this can be no member: %w", err)
+func invalidMember(err error) Result {
+	return reject(api.CodeInvalid, "invalid member: %w", err)
 }
 
-// write stores a member in the form in which it came, which may hold
-// addresses that this version cannot read.
-func (r *roster) write(member api.Member, in *statepb.Member) error {
+// write stores a member, keeping its existing role, drain and maintenance state. It encodes in
+// rather than member, because in may hold addresses that this release cannot parse.
+func (r *memberTable) write(member api.Member, in *statepb.Member) error {
 	known, ok := r.all[member.ID]
 	if ok && in.JoinedAt == nil {
 		member.JoinedAt = known.JoinedAt
@@ -54,87 +54,87 @@ func (r *roster) write(member api.Member, in *statepb.Member) error {
 	member.Role, in.Role = known.Role, layout.RoleNumbers[known.Role]
 	member.Draining, in.Draining = known.Draining, known.Draining
 	member.Maintenance, in.Maintenance = known.Maintenance, layout.SpanToProto(known.Maintenance)
-	r.copy()
+	r.ensureCloned()
 	r.all[member.ID] = member
 	return r.set(member.ID, marshal(in))
 }
 
-// set writes a member as it is stored.
-func (r *roster) set(id peer.ID, value []byte) error {
-	if r.announced == nil {
-		r.announced = map[peer.ID][]byte{}
+// set writes an encoded member.
+func (r *memberTable) set(id peer.ID, value []byte) error {
+	if r.written == nil {
+		r.written = map[peer.ID][]byte{}
 	}
-	r.announced[id] = value
+	r.written[id] = value
 	return r.batch.Set(layout.MemberKey(id), value, nil)
 }
 
-// copy makes the map of members this entry's own: readers may be looking
-// at the other.
-func (r *roster) copy() {
-	if !r.own {
-		r.all, r.own = maps.Clone(r.all), true
+// ensureCloned clones the map before the first write, because readers share the original.
+func (r *memberTable) ensureCloned() {
+	if !r.cloned {
+		r.all, r.cloned = maps.Clone(r.all), true
 	}
 }
 
-func (r *roster) remove(op *statepb.RemoveMemberOp) (Result, error) {
+func (r *memberTable) remove(op *statepb.RemoveMemberOp) (Result, error) {
 	id, err := peer.IDFromBytes(op.Id)
 	if err != nil {
-		return noMember(err), nil
+		return invalidMember(err), nil
 	}
 	if _, ok := r.all[id]; !ok {
-		return refuse(api.CodeNotFound, "%s is not a member of this cluster", id), nil
+		return reject(api.CodeNotFound, "%s is not a member of this cluster", id), nil
 	}
-	r.copy()
+	r.ensureCloned()
 	delete(r.all, id)
-	delete(r.announced, id)
+	delete(r.written, id)
 	return Result{}, r.batch.Delete(layout.MemberKey(id), nil)
 }
 
-// knows is the highest version of commands that a member's program knows.
-func knows(member api.Member) uint32 { return max(firstVersion, member.CommandVersion) }
+// supportedVersion returns the highest command version that a member supports.
+func supportedVersion(member api.Member) uint32 { return max(firstVersion, member.CommandVersion) }
 
-// tooOld refuses a member whose program would not understand the log.
-func (r *roster) tooOld(member api.Member) *api.Error {
-	if knows(member) >= layout.Agreed(r.meta) {
+// checkVersion rejects a member that does not support the cluster's command version.
+func (r *memberTable) checkVersion(member api.Member) *api.Error {
+	if supportedVersion(member) >= layout.EnabledVersion(r.meta) {
 		return nil
 	}
-	return api.Errorf(api.CodeInvalid, "this cluster uses commands of version %d, and the program of %s knows them up to version %d only; install the version that the other peers run",
-		layout.Agreed(r.meta), member.ID, knows(member))
+	return api.Errorf(api.CodeInvalid, "the cluster uses command version %d, but peer %s only supports versions up to %d; "+
+		"install the release that the other peers run",
+		layout.EnabledVersion(r.meta), member.ID, supportedVersion(member))
 }
 
-// oldest is the version that all members know.
-func (r *roster) oldest() uint32 {
+// commonVersion returns the highest command version that all members support.
+func (r *memberTable) commonVersion() uint32 {
 	low := uint32(math.MaxUint32)
 	for _, member := range r.all {
-		low = min(low, knows(member))
+		low = min(low, supportedVersion(member))
 	}
 	return low
 }
 
-func (r *roster) setRole(op *statepb.SetRoleOp) (Result, error) {
-	return r.wish(op.Id, func(member *api.Member, stored *statepb.Member) {
+func (r *memberTable) setRole(op *statepb.SetRoleOp) (Result, error) {
+	return r.update(op.Id, func(member *api.Member, stored *statepb.Member) {
 		member.Role, stored.Role = layout.RoleOf(op.Role), op.Role
 	})
 }
 
-func (r *roster) setDraining(op *statepb.SetDrainingOp) (Result, error) {
-	return r.wish(op.Id, func(member *api.Member, stored *statepb.Member) {
+func (r *memberTable) setDraining(op *statepb.SetDrainingOp) (Result, error) {
+	return r.update(op.Id, func(member *api.Member, stored *statepb.Member) {
 		member.Draining, stored.Draining = op.Draining, op.Draining
 	})
 }
 
-// wish changes what an operator wishes for a member, in both of its forms.
-func (r *roster) wish(data []byte, change func(*api.Member, *statepb.Member)) (Result, error) {
+// update applies change to both the decoded and the stored form of the member with the binary peer ID data.
+func (r *memberTable) update(data []byte, change func(*api.Member, *statepb.Member)) (Result, error) {
 	id, err := peer.IDFromBytes(data)
 	if err != nil {
-		return noMember(err), nil
+		return invalidMember(err), nil
 	}
 	member, ok := r.all[id]
 	if !ok {
-		return refuse(api.CodeNotFound, "%s is not a member of this cluster", id), nil
+		return reject(api.CodeNotFound, "%s is not a member of this cluster", id), nil
 	}
-	// The stored form may hold what this version cannot read; it stays.
-	value, written := r.announced[id]
+	// Start from the stored form to preserve fields that this release cannot parse.
+	value, written := r.written[id]
 	if !written {
 		if value, _, err = layout.Get(r.g.db, layout.MemberKey(id)); err != nil {
 			return Result{}, err
@@ -145,7 +145,7 @@ func (r *roster) wish(data []byte, change func(*api.Member, *statepb.Member)) (R
 		return Result{}, fmt.Errorf("decode member: %w", err)
 	}
 	change(&member, stored)
-	r.copy()
+	r.ensureCloned()
 	r.all[id] = member
 	return Result{}, r.set(id, marshal(stored))
 }

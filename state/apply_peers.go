@@ -11,37 +11,37 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// peerTable gives peers their numbers, and counts the pins of each.
+// peerTable assigns numbers to peers and counts the pins allocated to each.
 type peerTable struct {
 	g     *generation
 	batch *pebble.Batch
 	meta  *statepb.Meta
 
-	ids   []peer.ID          // all that have a number, in their order
-	given map[peer.ID]uint32 // numbers that this entry brought
-	pins  map[uint32]uint64  // counts that this entry changed, by number
+	ids      []peer.ID          // peer number n is at index n-1
+	assigned map[peer.ID]uint32 // numbers assigned by this entry
+	pins     map[uint32]uint64  // pin counts changed by this entry, by peer number
 }
 
-// number returns the number of a peer, giving it the next one if it has none.
+// number returns a peer's number, assigning the next one if it has none.
 func (t *peerTable) number(data []byte) (uint32, error) {
 	if n, ok := t.g.numbers[peer.ID(data)]; ok {
 		return n, nil
 	}
-	if n, ok := t.given[peer.ID(data)]; ok {
+	if n, ok := t.assigned[peer.ID(data)]; ok {
 		return n, nil
 	}
 	id := peer.ID(data)
-	if t.given == nil {
-		t.given = map[peer.ID]uint32{}
-		t.ids = slices.Clone(t.ids) // readers may be looking at the other
+	if t.assigned == nil {
+		t.assigned = map[peer.ID]uint32{}
+		t.ids = slices.Clone(t.ids) // readers share the original
 	}
 	t.meta.Peers++
-	t.given[id] = t.meta.Peers
+	t.assigned[id] = t.meta.Peers
 	t.ids = append(t.ids, id)
 	return t.meta.Peers, t.batch.Set(layout.PeerKey(layout.PrefixPeer, t.meta.Peers), []byte(id), nil)
 }
 
-// count counts a pin for a peer, or for everywhere.
+// count adjusts the pin count of a peer, or of the pins allocated everywhere.
 func (t *peerTable) count(number uint32, by int) {
 	if number == layout.EveryPeer {
 		t.meta.Everywhere += uint64(by)
@@ -54,7 +54,6 @@ func (t *peerTable) count(number uint32, by int) {
 	t.pins[number] = n + uint64(by)
 }
 
-// writeCounts writes the counts that changed.
 func (t *peerTable) writeCounts() error {
 	for number, pins := range t.pins {
 		value := binary.BigEndian.AppendUint64(nil, pins)

@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// pin stores a pin. Nothing of the options is checked against limits here:
-// limits may change between versions, and then peers would disagree.
-func (t *tx) pin(op *statepb.PinOp, s *subject) (Result, error) {
+// pin stores a pin. It does not check options against limits: those may differ between releases,
+// and replicas would diverge.
+func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	if s.invalid != nil {
-		return refuse(api.CodeInvalid, "cannot pin what has no valid CID: %w", s.invalid), nil
+		return reject(api.CodeInvalid, "cannot pin an invalid CID: %w", s.invalid), nil
 	}
 	c := s.c
-	if first, repeated, err := t.repeat(op.Request, c, false); repeated || err != nil {
+	if first, repeated, err := t.previousResult(op.Request, c, false); repeated || err != nil {
 		return first, err
 	}
 	old, err := t.pins.stored(s)
@@ -29,39 +29,38 @@ func (t *tx) pin(op *statepb.PinOp, s *subject) (Result, error) {
 	if old.GetRevision() != op.Expect {
 		return conflict(c, op.Expect, old.GetRevision()), nil
 	}
-	if err := t.checkForms(op.Pin); err != nil {
-		return refuse(api.CodeInvalid, "pin %s: %w", c, err), nil
+	if err := t.validatePin(op.Pin); err != nil {
+		return reject(api.CodeInvalid, "pin %s: %w", c, err), nil
 	}
-	// Entries of a cluster of version 1 mean what they meant.
-	if id, gone := stranger(op.Pin, old, t.members.all, t.g.numbers); gone && layout.Agreed(t.meta) >= 2 {
-		return refuse(api.CodeConflict, "pin %s was to be given to %s, which is no member of the cluster now", c, id), nil
+	// Version 1 did not have this check, and old entries must keep their effect.
+	if id, gone := findNonMember(op.Pin, old, t.members.all, t.g.numbers); gone && layout.EnabledVersion(t.meta) >= 2 {
+		return reject(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id), nil
 	}
 	next, err := t.storedForm(op)
 	if err != nil {
 		return Result{}, err
 	}
 	if len(next.Holders) == 0 && next.ReplicationMin != api.Everywhere {
-		return refuse(api.CodeInvalid, "pin %s is allocated to no peer", c), nil
+		return reject(api.CodeInvalid, "pin %s has no allocations", c), nil
 	}
-	if err := checkKinds(next); err != nil {
+	if err := checkEnums(next); err != nil {
 		return Result{}, fmt.Errorf("pin %s: %w", c, err)
 	}
-	if err := t.replace(s, old, next); err != nil {
+	if err := t.updateDerived(s, old, next); err != nil {
 		return Result{}, err
 	}
-	t.leave(c, old, next, op.At)
+	t.noteDepartures(c, old, next, op.At)
 	value := marshal(next)
-	t.requests.remember(op.Request, s, value, false)
+	t.requests.record(op.Request, s, value, false)
 	return t.success(c, next), t.pins.set(s, value)
 }
 
-// unpin removes a pin.
-func (t *tx) unpin(op *statepb.UnpinOp, s *subject) (Result, error) {
+func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 	if s.invalid != nil {
-		return refuse(api.CodeInvalid, "cannot unpin what has no valid CID: %w", s.invalid), nil
+		return reject(api.CodeInvalid, "cannot unpin an invalid CID: %w", s.invalid), nil
 	}
 	c := s.c
-	if first, repeated, err := t.repeat(op.Request, c, true); repeated || err != nil {
+	if first, repeated, err := t.previousResult(op.Request, c, true); repeated || err != nil {
 		return first, err
 	}
 	old, err := t.pins.stored(s)
@@ -69,33 +68,33 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *subject) (Result, error) {
 		return Result{}, err
 	}
 	if old == nil {
-		t.requests.remember(op.Request, s, nil, true)
+		t.requests.record(op.Request, s, nil, true)
 		return notPinned(c), nil
 	}
 	if old.Revision != op.Expect {
 		return conflict(c, op.Expect, old.Revision), nil
 	}
-	if err := t.replace(s, old, nil); err != nil {
+	if err := t.updateDerived(s, old, nil); err != nil {
 		return Result{}, err
 	}
-	t.requests.remember(op.Request, s, s.value, true)
-	return t.success(c, old), t.pins.drop(s)
+	t.requests.record(op.Request, s, s.value, true)
+	return t.success(c, old), t.pins.remove(s)
 }
 
 func notPinned(c cid.Cid) Result {
-	return refuse(api.CodeNotFound, "%s is not pinned", c)
+	return reject(api.CodeNotFound, "%s is not pinned", c)
 }
 
 func conflict(c cid.Cid, expect, got uint64) Result {
-	return refuse(api.CodeConflict, "pin %s was changed meanwhile: it is at revision %d, the decision was made on %d", c, got, expect)
+	return reject(api.CodeConflict, "pin %s was modified concurrently: it is at revision %d, expected %d", c, got, expect)
 }
 
-// success is the result of a command that stored or removed a pin.
+// success returns the result of a command that stored or removed a pin.
 func (t *tx) success(c cid.Cid, pin *statepb.Pin) Result {
 	return Result{cid: c, pin: pin, peers: t.peers.ids}
 }
 
-// decodeStored reads a pin; it shares the memory of value.
+// decodeStored decodes a stored pin. The result aliases value.
 func decodeStored(c, value []byte) (*statepb.Pin, error) {
 	pin := &statepb.Pin{}
 	if err := pin.UnmarshalVTUnsafe(value); err != nil {
@@ -104,8 +103,8 @@ func decodeStored(c, value []byte) (*statepb.Pin, error) {
 	return pin, nil
 }
 
-// checkKinds fails for what a newer program may have meant.
-func checkKinds(pin *statepb.Pin) error {
+// checkEnums fails on enum values that only a newer release could have written.
+func checkEnums(pin *statepb.Pin) error {
 	if _, known := layout.TypeNames[pin.Type]; !known {
 		return fmt.Errorf("unknown type %d", pin.Type)
 	}
@@ -118,35 +117,34 @@ func checkKinds(pin *statepb.Pin) error {
 	return nil
 }
 
-// checkForms checks what must be readable later. It refuses, because a fatal
-// error would stop every peer for a fault of the one that proposed. These two
-// forms are fixed; addresses are not looked at, because newer versions know
-// more kinds of them.
-func (t *tx) checkForms(pin *statepb.Pin) error {
+// validatePin checks the fields that readers must be able to parse later. Its error rejects the
+// command and is not fatal, so a faulty proposer cannot stop every peer. It does not check
+// addresses, because newer releases support more address types.
+func (t *tx) validatePin(pin *statepb.Pin) error {
 	for _, data := range pin.Allocations {
 		if t.g.numbers[peer.ID(data)] != 0 {
-			continue // it was checked before it got its number
+			continue // validated before it was numbered
 		}
 		if _, err := peer.IDFromBytes(data); err != nil {
 			return fmt.Errorf("allocation: %w", err)
 		}
 	}
 	if pin.Micros >= 1e6 {
-		return fmt.Errorf("its creation time has %d microseconds beyond the second", pin.Micros)
+		return fmt.Errorf("creation time has an invalid fraction of %d microseconds", pin.Micros)
 	}
 	if len(pin.PinUpdate) > 0 {
 		if _, err := cid.Cast(pin.PinUpdate); err != nil {
-			return fmt.Errorf("updated from: %w", err)
+			return fmt.Errorf("pin-update CID: %w", err)
 		}
 	}
 	return nil
 }
 
-// stranger is a peer that a pin would be given to and that is no member, such as
-// one that was removed after the decision. Who holds the pin already may have
-// left: repair moves it, and other changes need not wait for that. A pinset without
-// members is that of a peer which has never run, and takes pins in.
-func stranger(pin, old *statepb.Pin, members map[peer.ID]api.Member, numbers map[peer.ID]uint32) (id peer.ID, gone bool) {
+// findNonMember returns a newly allocated peer that is not a member, for example one removed after
+// the leader chose it. Existing holders are exempt: repair replaces them, and other changes need
+// not wait for that. A pinset without members belongs to a peer that has never run and is importing
+// pins, so it accepts any allocation.
+func findNonMember(pin, old *statepb.Pin, members map[peer.ID]api.Member, numbers map[peer.ID]uint32) (id peer.ID, gone bool) {
 	if pin.ReplicationMin == api.Everywhere || len(members) == 0 {
 		return "", false
 	}
@@ -158,8 +156,8 @@ func stranger(pin, old *statepb.Pin, members map[peer.ID]api.Member, numbers map
 	return "", false
 }
 
-// storedForm turns the pin of a command into the value: the CID is the key,
-// the peers have numbers.
+// storedForm converts a command's pin, in place, to the stored value: the CID moves to the key and
+// peer IDs become numbers.
 func (t *tx) storedForm(op *statepb.PinOp) (*statepb.Pin, error) {
 	pin := op.Pin
 	pin.Holders = nil
@@ -182,15 +180,15 @@ func (t *tx) storedForm(op *statepb.PinOp) (*statepb.Pin, error) {
 	return pin, nil
 }
 
-// replace brings indexes, counters and the digest from the old value of a pin to the next;
-// nil stands for none.
-func (t *tx) replace(s *subject, old, next *statepb.Pin) error {
-	t.pins.changed(s)
-	removed, err := t.hasher.Sum(s.bytes(), old, t.peers.ids)
+// updateDerived updates the indexes, counters and digest for a pin that changes from old to next.
+// Either may be nil.
+func (t *tx) updateDerived(s *txPin, old, next *statepb.Pin) error {
+	t.pins.markChanged(s)
+	removed, err := t.hasher.Sum(s.cidBytes(), old, t.peers.ids)
 	if err != nil {
 		return err
 	}
-	added, err := t.hasher.Sum(s.bytes(), next, t.peers.ids)
+	added, err := t.hasher.Sum(s.cidBytes(), next, t.peers.ids)
 	if err != nil {
 		return err
 	}
@@ -209,7 +207,7 @@ func (t *tx) replace(s *subject, old, next *statepb.Pin) error {
 		t.meta.Pins++
 		t.meta.Types[next.Type]++
 	}
-	t.before.Fill(s.bytes(), old)
-	t.now.Fill(s.bytes(), next)
-	return t.before.ReplaceBy(&t.now, t.indexes.For)
+	t.oldKeys.Fill(s.cidBytes(), old)
+	t.newKeys.Fill(s.cidBytes(), next)
+	return t.oldKeys.WriteDiff(&t.newKeys, t.indexes.For)
 }

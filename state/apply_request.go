@@ -13,46 +13,44 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// request is the id of a request as the log has it.
-type request [layout.RequestIDBytes]byte
+// requestKey is the truncated hash of a request ID, as stored in the log.
+type requestKey [layout.RequestIDBytes]byte
 
-// seenAt is where the outcome of a request stands: at a position among the
-// outcomes of a log index.
-type seenAt struct {
+// outcomeRef locates a request's outcome among the outcomes of a log entry.
+type outcomeRef struct {
 	index    uint64
 	position int
 }
 
-// requestMemory is what became of requests that are repeated.
-type requestMemory struct {
+// requestTable records the outcomes of recent requests to make retries idempotent.
+type requestTable struct {
 	g     *generation
 	batch *pebble.Batch
 	meta  *statepb.Meta
-	index uint64 // of this entry
-	limit uint64 // requests that are remembered, at least
+	index uint64 // log index of this entry
+	limit uint64 // minimum number of requests kept
 
-	ids      []byte            // seen first in this entry
-	outcomes statepb.Outcomes  // of these, in their order
-	earlier  earlier           // read last
-	kept     []statepb.Outcome // where they stand: one piece, with room for one of each command
+	ids      []byte            // concatenated keys of the requests first seen in this entry
+	outcomes statepb.Outcomes  // their outcomes, in the same order
+	cached   entryOutcomes     // the older entry that was read last
+	buf      []statepb.Outcome // backing array of outcomes, with capacity for every command
 }
 
-// repeat looks a request up in the memory of requests, and returns the result
-// that it had when it was seen before (INV-ONCE). Conflicts are not remembered:
-// who gets one decides again under the same id.
-func (t *tx) repeat(id []byte, c cid.Cid, unpin bool) (Result, bool, error) {
+// previousResult returns the original result of a request that was already applied (INV-ONCE).
+// Conflicts are not recorded, because the leader retries them under the same ID.
+func (t *tx) previousResult(id []byte, c cid.Cid, unpin bool) (Result, bool, error) {
 	if len(id) == 0 {
 		return Result{}, false, nil
 	}
 	if len(id) != layout.RequestIDBytes {
-		return Result{}, false, fmt.Errorf("request id has %d bytes, want %d", len(id), layout.RequestIDBytes)
+		return Result{}, false, fmt.Errorf("request ID has %d bytes, want %d", len(id), layout.RequestIDBytes)
 	}
-	first, index, err := t.requests.outcome(request(id))
+	first, index, err := t.requests.outcome(requestKey(id))
 	if first == nil || err != nil {
 		return Result{}, false, err
 	}
 	if string(first.Cid) != c.KeyString() || first.Unpin != unpin {
-		return refuse(api.CodeInvalid, "the request id was used before, for another request; use a new one"), true, nil
+		return reject(api.CodeInvalid, "the request ID was already used for a different request; use a new one"), true, nil
 	}
 	result := notPinned(c)
 	if !first.NotFound {
@@ -66,11 +64,11 @@ func (t *tx) repeat(id []byte, c cid.Cid, unpin bool) (Result, bool, error) {
 	return result, true, nil
 }
 
-// expect makes room for the outcomes of so many commands.
-func (m *requestMemory) expect(commands int) { m.kept = make([]statepb.Outcome, 0, commands) }
+// reserve preallocates an outcome for each command.
+func (m *requestTable) reserve(commands int) { m.buf = make([]statepb.Outcome, 0, commands) }
 
-// outcome returns what became of a request and when, or nil.
-func (m *requestMemory) outcome(id request) (*statepb.Outcome, uint64, error) {
+// outcome returns the outcome of a request and its log index, or nil if the request is unknown.
+func (m *requestTable) outcome(id requestKey) (*statepb.Outcome, uint64, error) {
 	at, ok := m.g.requests[id]
 	if !ok {
 		return nil, 0, nil
@@ -83,22 +81,22 @@ func (m *requestMemory) outcome(id request) (*statepb.Outcome, uint64, error) {
 		return nil, 0, err
 	}
 	if at.position >= len(outcomes.Outcomes) {
-		return nil, 0, fmt.Errorf("outcome %d of %d is missing", at.position, at.index)
+		return nil, 0, fmt.Errorf("outcome %d of log entry %d is missing", at.position, at.index)
 	}
 	return outcomes.Outcomes[at.position], at.index, nil
 }
 
-// earlier holds the outcomes of an earlier entry.
-type earlier struct {
-	index    uint64 // 0: none
+// entryOutcomes holds the outcomes of one log entry.
+type entryOutcomes struct {
+	index    uint64 // 0 if unset
 	outcomes *statepb.Outcomes
 }
 
-// outcomesOf reads the outcomes of an entry. The last ones are kept: those of a
-// bulk write can take megabytes, and it is repeated as a whole.
-func (m *requestMemory) outcomesOf(index uint64) (*statepb.Outcomes, error) {
-	if m.earlier.index == index {
-		return m.earlier.outcomes, nil
+// outcomesOf reads the outcomes of a log entry. It caches the last result, because the outcomes of
+// a bulk write can take megabytes and a retry looks up all of them.
+func (m *requestTable) outcomesOf(index uint64) (*statepb.Outcomes, error) {
+	if m.cached.index == index {
+		return m.cached.outcomes, nil
 	}
 	value, _, err := layout.Get(m.g.db, layout.LogKey(layout.PrefixOutcomes, index))
 	if err != nil {
@@ -106,32 +104,32 @@ func (m *requestMemory) outcomesOf(index uint64) (*statepb.Outcomes, error) {
 	}
 	outcomes := &statepb.Outcomes{}
 	if err := outcomes.UnmarshalVTUnsafe(value); err != nil {
-		return nil, fmt.Errorf("decode outcomes of %d: %w", index, err)
+		return nil, fmt.Errorf("decode outcomes of log entry %d: %w", index, err)
 	}
-	m.earlier = earlier{index, outcomes}
+	m.cached = entryOutcomes{index, outcomes}
 	return outcomes, nil
 }
 
-// remember keeps the outcome of a request, if it has an id. The generation knows
-// it at once: should the entry fail, nothing further is applied to it.
+// record stores the outcome of a request, if it has an ID. pin is the stored or removed value, or
+// nil if the CID was not pinned.
 //
-// pin is as it was stored, or as it was when it was removed; nil: not found.
-func (m *requestMemory) remember(id []byte, s *subject, pin []byte, unpin bool) {
+// It updates the generation before the commit. That is safe because no entry is applied after one fails.
+func (m *requestTable) record(id []byte, s *txPin, pin []byte, unpin bool) {
 	if len(id) == 0 {
 		return
 	}
-	n := len(m.kept)
-	m.g.requests[request(id)] = seenAt{index: m.index, position: n}
+	n := len(m.buf)
+	m.g.requests[requestKey(id)] = outcomeRef{index: m.index, position: n}
 	m.ids = append(m.ids, id...)
-	m.kept = m.kept[:n+1]
-	o := &m.kept[n]
-	o.Cid, o.Pin, o.Unpin, o.NotFound = s.bytes(), pin, unpin, pin == nil
+	m.buf = m.buf[:n+1]
+	o := &m.buf[n]
+	o.Cid, o.Pin, o.Unpin, o.NotFound = s.cidBytes(), pin, unpin, pin == nil
 	m.outcomes.Outcomes = append(m.outcomes.Outcomes, o)
 }
 
-// write writes what was remembered, under one key for all ids and one
-// for all outcomes, and forgets the oldest entries when there are too many.
-func (m *requestMemory) write() error {
+// write stores this entry's request IDs under one key and their outcomes under another, and trims
+// the oldest entries if the table exceeds its limit.
+func (m *requestTable) write() error {
 	if len(m.outcomes.Outcomes) == 0 {
 		return nil
 	}
@@ -148,10 +146,10 @@ func (m *requestMemory) write() error {
 	err := trim(m.g.db, m.batch, layout.PrefixRequests, m.meta.RequestFloor, func(index uint64, value []byte) (bool, error) {
 		count := uint64(len(value) / layout.RequestIDBytes)
 		if m.meta.Requests-count < m.limit {
-			return false, nil // the last so many are kept, whatever came with them
+			return false, nil // never keep fewer than the limit
 		}
 		for id := range slices.Chunk(value, layout.RequestIDBytes) {
-			delete(m.g.requests, request(id))
+			delete(m.g.requests, requestKey(id))
 		}
 		m.meta.Requests -= count
 		m.meta.RequestFloor = index
@@ -160,18 +158,17 @@ func (m *requestMemory) write() error {
 	return err
 }
 
-// loadRequests reads the ids that are remembered, at most some more than
-// the limit, as they are looked up with every command.
-func loadRequests(r pebble.Reader) (map[request]seenAt, error) {
-	out := map[request]seenAt{}
+// loadRequests reads all recorded request IDs. They are kept in memory because every command looks one up.
+func loadRequests(r pebble.Reader) (map[requestKey]outcomeRef, error) {
+	out := map[requestKey]outcomeRef{}
 	err := layout.ScanFixed(r, layout.PrefixRequests, 8, func(key, value []byte) error {
 		index := binary.BigEndian.Uint64(key)
 		if len(value)%layout.RequestIDBytes != 0 {
-			return fmt.Errorf("request ids of %d take %d bytes", index, len(value))
+			return fmt.Errorf("request IDs of log entry %d have an invalid length of %d bytes", index, len(value))
 		}
 		position := 0
 		for id := range slices.Chunk(value, layout.RequestIDBytes) {
-			out[request(id)] = seenAt{index: index, position: position}
+			out[requestKey(id)] = outcomeRef{index: index, position: position}
 			position++
 		}
 		return nil

@@ -14,43 +14,42 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// subject is a pin that commands of an entry speak of, as those before left it.
-// (An indexed batch would sort every key, also those that nobody reads.)
-type subject struct {
+// txPin is the current value of a pin within a transaction. An indexed Pebble batch could serve the
+// same purpose, but would sort every key, including those that are never read.
+type txPin struct {
 	c       cid.Cid
-	invalid error // why it is no CID
+	invalid error // set if the CID cannot be parsed
 	key     []byte
-	value   []byte // nil: there is none
-	read    bool   // value is known
-	changed bool   // by this entry
+	value   []byte // nil if not pinned
+	loaded  bool   // value is valid
+	changed bool   // written or removed by this entry
 }
 
-// bytes is the CID in its bytes.
-func (s *subject) bytes() []byte { return s.key[1:] }
+// commandCID returns the binary CID.
+func (s *txPin) cidBytes() []byte { return s.key[1:] }
 
-// subjects are the pins that the commands of an entry speak of.
-type subjects struct {
+// txPins holds the pins that an entry's commands refer to.
+type txPins struct {
 	g       *generation
 	batch   *pebble.Batch
-	changes []*subject // written or removed, in the order of their first change
-	missed  int        // pins that were looked up and not found
+	changes []*txPin // written or removed, in order of first change
+	missed  int      // database lookups that found nothing
 }
 
-// find returns the pin that each command speaks of, nil for those that speak
-// of none. Of many, the pins are read ahead in the order of their keys: one
-// iterator that only moves forward finds them in a fraction of the time of single
-// reads.
-func (t *subjects) find(commands []statepb.Command) ([]*subject, error) {
-	of := make([]*subject, len(commands))
+// resolve returns the pin that each command refers to, or nil for other commands. Commands with the
+// same CID share one txPin. For large entries it prefetches the pins in key order, because one
+// forward iterator is several times faster than point reads.
+func (t *txPins) resolve(commands []statepb.Command) ([]*txPin, error) {
+	of := make([]*txPin, len(commands))
 	size := 0
 	for i := range commands {
-		data, _ := cidBytes(&commands[i])
+		data, _ := commandCID(&commands[i])
 		size += 1 + len(data)
 	}
-	all, keys := make([]subject, len(commands)), make([]byte, 0, size)
+	all, keys := make([]txPin, len(commands)), make([]byte, 0, size)
 	order := make([]int, 0, len(commands))
 	for i := range commands {
-		data, ok := cidBytes(&commands[i])
+		data, ok := commandCID(&commands[i])
 		if !ok {
 			continue
 		}
@@ -69,32 +68,32 @@ func (t *subjects) find(commands []statepb.Command) ([]*subject, error) {
 			distinct = append(distinct, i)
 		}
 	}
-	may := distinct[:0]
+	candidates := distinct[:0]
 	for _, i := range distinct {
-		if all[i].read = t.g.present.lacks(all[i].c.KeyString()); !all[i].read {
-			may = append(may, i)
+		if all[i].loaded = t.g.filter.absent(all[i].c.KeyString()); !all[i].loaded {
+			candidates = append(candidates, i)
 		}
 	}
-	t.g.bursts.Wrote(len(distinct)-len(may), len(distinct))
-	if len(may) < readAheadFrom {
+	t.g.bursts.Wrote(len(distinct)-len(candidates), len(distinct))
+	if len(candidates) < prefetchThreshold {
 		return of, nil
 	}
-	return of, t.readAhead(all, may)
+	return of, t.prefetch(all, candidates)
 }
 
-// readAheadFrom is the number of pins from which an iterator is worth its making.
-const readAheadFrom = 32
+// prefetchThreshold is the number of pins at which an iterator beats point reads.
+const prefetchThreshold = 32
 
-func (t *subjects) readAhead(all []subject, order []int) error {
+func (t *txPins) prefetch(all []txPin, order []int) error {
 	it, err := t.g.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return fmt.Errorf("read pins: %w", err)
 	}
 	for _, i := range order {
 		s := &all[i]
-		s.read = true
+		s.loaded = true
 		if !it.SeekPrefixGE(s.key) || !bytes.Equal(it.Key(), s.key) {
-			if err := it.Error(); err != nil { // the next seek forgets it
+			if err := it.Error(); err != nil { // the next seek clears the error
 				return errors.Join(fmt.Errorf("read pins: %w", err), it.Close())
 			}
 			t.missed++
@@ -109,13 +108,13 @@ func (t *subjects) readAhead(all []subject, order []int) error {
 	return it.Close()
 }
 
-// stored reads a pin as earlier commands of the entry left it; nil: there is none.
-func (t *subjects) stored(s *subject) (pin *statepb.Pin, err error) {
-	if !s.read {
+// stored returns a pin as earlier commands of the entry left it, or nil if there is none.
+func (t *txPins) stored(s *txPin) (pin *statepb.Pin, err error) {
+	if !s.loaded {
 		if s.value, _, err = layout.Get(t.g.db, s.key); err != nil {
 			return nil, err
 		}
-		s.read = true
+		s.loaded = true
 		if s.value == nil {
 			t.missed++
 		}
@@ -123,31 +122,29 @@ func (t *subjects) stored(s *subject) (pin *statepb.Pin, err error) {
 	if s.value == nil {
 		return nil, nil
 	}
-	return decodeStored(s.bytes(), s.value)
+	return decodeStored(s.cidBytes(), s.value)
 }
 
-// changed notes that a pin is written or removed.
-func (t *subjects) changed(s *subject) {
+// markChanged records that a pin is written or removed.
+func (t *txPins) markChanged(s *txPin) {
 	if !s.changed {
 		s.changed = true
 		t.changes = append(t.changes, s)
 	}
 }
 
-// set writes a pin.
-func (t *subjects) set(s *subject, value []byte) error {
-	s.value, s.read = value, true
+func (t *txPins) set(s *txPin, value []byte) error {
+	s.value, s.loaded = value, true
 	return t.batch.Set(s.key, value, nil)
 }
 
-// drop removes a pin.
-func (t *subjects) drop(s *subject) error {
-	s.value, s.read = nil, true
+func (t *txPins) remove(s *txPin) error {
+	s.value, s.loaded = nil, true
 	return t.batch.Delete(s.key, nil)
 }
 
-// cidBytes is the CID of the pin that a command speaks of, if it speaks of one.
-func cidBytes(c *statepb.Command) (data []byte, ok bool) {
+// commandCID returns the binary CID of a pin or unpin command.
+func commandCID(c *statepb.Command) (data []byte, ok bool) {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
 		return op.Pin.Pin.Cid, true

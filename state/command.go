@@ -14,33 +14,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// CommandVersion is the highest version of commands that this program knows. A
-// change of what Apply makes of an old command needs a new version, because old
-// entries must mean for ever what they meant. A cluster accepts a version once
-// RaiseVersionCommand has said so.
+// CommandVersion is the highest command version that this release supports. Old log entries must
+// keep their effect forever, so any change to what Apply does with an existing command needs a new
+// version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
 const CommandVersion uint32 = 7
 
-// firstVersion needs nobody's consent. What it can say is written in it for
-// ever, byte by byte, so that programs of all versions share one log.
+// firstVersion is always enabled. A command that it can express is always encoded in it, with the
+// same bytes, so that all releases can share one log.
 const firstVersion = layout.FirstVersion
 
-// PinCommand stores a pin as it is: its allocations are final, nothing is
-// looked up or decided when it is applied.
+// The command versions that introduced a feature.
+const (
+	policySince  = 4 // policies and inherited options
+	microsSince  = 5 // creation times with microseconds
+	depthSince   = 6 // depth-limited pins
+	maxSizeSince = 7 // max-size
+)
+
+// PinCommand stores a pin as given. Its allocations are final: Apply makes no placement decisions.
 type PinCommand struct {
 	Pin    api.Pin
-	Expect uint64 // revision of the pin that the decision was made on; 0: there was none
-	// RequestID, when set, makes a repeat return the first result.
+	Expect uint64 // revision that the pin must currently have; 0 if it must not exist
+	// RequestID, if set, makes the command idempotent: a retry returns the first result.
 	RequestID string
-	At        time.Time // becomes the pin's Timestamp when that is zero
+	At        time.Time // used as the pin's Timestamp if that is zero
 }
 
-// Version of commands that has all its options.
+// Version returns the lowest command version that can express the pin's options.
 func (c PinCommand) Version() uint32 {
 	switch {
 	case c.Pin.MaxSize > 0:
 		return maxSizeSince
 	case c.Pin.Mode.MaxDepth() > 0:
-		return levelsSince
+		return depthSince
 	case c.Pin.Timestamp.Nanosecond() > 0:
 		return microsSince
 	}
@@ -53,128 +59,112 @@ func (c PinCommand) Version() uint32 {
 // UnpinCommand removes a pin.
 type UnpinCommand struct {
 	Cid       cid.Cid
-	Expect    uint64 // revision of the pin that the decision was made on
+	Expect    uint64 // revision that the pin must currently have
 	RequestID string
 	At        time.Time
 }
 
-// PutMemberCommand replaces what is known of a member. Time of joining and
-// role stay. Who is no member, or not any more, has to join: not_found.
+// PutMemberCommand replaces the record of a member, keeping its join time and role. It fails with
+// not_found if the peer is not a member.
 type PutMemberCommand struct {
 	Member api.Member
 }
 
-// RemoveMemberCommand takes a member out; not_found when it is none.
+// RemoveMemberCommand removes a member. It fails with not_found if the peer is not a member.
 type RemoveMemberCommand struct {
 	ID peer.ID
 }
 
-// CreateTokenCommand makes a join token valid, once, until ExpiresAt; a reusable
-// one admits any number of members. Only the hash of its credential is ever
-// known here.
+// CreateTokenCommand registers a join token that is valid until ExpiresAt. The token admits one
+// member, or any number if Reusable is set. Only the hash of its secret is stored.
 type CreateTokenCommand struct {
 	Hash      [32]byte
 	ExpiresAt time.Time
 	Reusable  bool
 }
 
-// JoinCommand uses a token and admits the member. An unknown, used or expired
-// token is forbidden; the same member may repeat its own.
+// JoinCommand redeems a join token and adds the member. It fails with forbidden if the token is
+// unknown, expired or used, except that a member may retry with the token that admitted it.
 type JoinCommand struct {
 	Hash   [32]byte
 	At     time.Time
 	Member api.Member
 }
 
-// InitClusterCommand is the first command of a new cluster; a second one is a
-// conflict.
+// InitClusterCommand is the first command of a new cluster. A second one fails with conflict.
 type InitClusterCommand struct {
 	ClusterID string
 	Member    api.Member
 }
 
-// SetRoleCommand stores what an operator wishes a member to be; not_found when
-// it is none.
+// SetRoleCommand sets the role that an operator requested for a member. It fails with not_found if
+// the peer is not a member.
 type SetRoleCommand struct {
 	ID   peer.ID
 	Role api.Role
 }
 
-// SetDrainingCommand says whether the pins of a member shall go to others;
-// not_found when it is none.
+// SetDrainingCommand starts or stops draining a member. It fails with not_found if the peer is not a
+// member.
 type SetDrainingCommand struct {
 	ID       peer.ID
 	Draining bool
 }
 
-// Version of commands that has this one.
+// Version returns the command version that introduced this command.
 func (c SetDrainingCommand) Version() uint32 { return 2 }
 
-// SetMaintenanceCommand says for how long nothing is moved away from a member, or from
-// any if it names none; a zero Span ends it. not_found when it is no member.
+// SetMaintenanceCommand sets the period during which no pins are moved off a member, or off any
+// member if ID is empty. A zero Span ends maintenance. It fails with not_found if the peer is not a member.
 type SetMaintenanceCommand struct {
 	ID   peer.ID
 	Span api.Span
 }
 
-// Version of commands that has this one.
+// Version returns the command version that introduced this command.
 func (c SetMaintenanceCommand) Version() uint32 { return 3 }
 
-// SetRebalanceCommand begins to make the peers equally full, or ends that. It is a
-// conflict when it does not follow the one that it expects.
+// SetRebalanceCommand starts or ends a rebalance. It fails with conflict if Expect does not match
+// the latest rebalance.
 type SetRebalanceCommand struct {
 	Rebalance api.RebalanceOrder
-	Expect    time.Time // when the last one began; zero: there was none
+	Expect    time.Time // start time of the latest one; zero if there was none
 }
 
-// Version of commands that has this one.
+// Version returns the command version that introduced this command.
 func (c SetRebalanceCommand) Version() uint32 { return 3 }
 
-// policySince is the version of commands that brought policies.
-const policySince = 4
-
-// microsSince is the version of commands that brought creation times with microseconds.
-const microsSince = 5
-
-// levelsSince is the version of commands that brought pins of some levels of a DAG.
-const levelsSince = 6
-
-// maxSizeSince is the version of commands that brought pins that may have so many bytes at most.
-const maxSizeSince = 7
-
-// SetPolicyCommand begins to make the pins that there are follow a policy, or ends that.
-// It is a conflict when it does not follow the one that it expects.
+// SetPolicyCommand starts or stops applying a policy to existing pins. It fails with conflict if
+// Expect does not match the latest policy.
 type SetPolicyCommand struct {
 	Policy api.PolicyOrder
-	Expect time.Time // when the last one began; zero: there was none
+	Expect time.Time // start time of the latest one; zero if there was none
 }
 
-// Version of commands that has this one.
+// Version returns the command version that introduced this command.
 func (c SetPolicyCommand) Version() uint32 { return policySince }
 
-// RaiseVersionCommand allows commands up to a version, for ever. It is a
-// conflict while a member does not know them.
+// RaiseVersionCommand permanently enables command versions up to Version. It fails with conflict if
+// a member does not support that version.
 type RaiseVersionCommand struct {
 	Version uint32
 }
 
-// Result is what became of one command.
+// Result is the outcome of one command.
 type Result struct {
-	Index uint64     // log index of the command, of a repeat: of the first
-	Err   *api.Error // why nothing was changed, or nil
-	// Repeat says that the request had been seen before, and that this is the
-	// result it had then.
+	Index uint64     // log index of the command; for a retry, that of the first attempt
+	Err   *api.Error // why the command was rejected, or nil
+	// Repeat reports that the request was already applied and this is its original result.
 	Repeat bool
 
-	// The stored pin, of an unpin the pin as it was. It is made an api.Pin for
-	// those who ask: one peer of all that apply a command.
+	// The pin is kept in stored form and converted by Pin, because only the proposing peer reads the result.
 	cid   cid.Cid
 	pin   *statepb.Pin
 	peers []peer.ID
 }
 
-// Pin is the stored pin, or of an unpin the pin as it was; the zero pin when the
-// command was refused or is about no pin.
+// Pin returns the stored pin or, for an unpin, the removed pin. It returns the zero pin if the
+// command was rejected or does not refer to a pin.
 func (r *Result) Pin() (api.Pin, error) {
 	if r.pin == nil {
 		return api.Pin{}, nil
@@ -182,67 +172,67 @@ func (r *Result) Pin() (api.Pin, error) {
 	return layout.PinFromProto(r.cid, r.pin, r.peers)
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c PinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Pin{Pin: &statepb.PinOp{
 		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID), At: c.At.Unix()}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c UnpinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Unpin{Unpin: &statepb.UnpinOp{
 		Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID), At: c.At.Unix()}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c PutMemberCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_PutMember{PutMember: layout.MemberToProto(c.Member)}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c RemoveMemberCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_RemoveMember{RemoveMember: &statepb.RemoveMemberOp{Id: []byte(c.ID)}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c CreateTokenCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_CreateToken{CreateToken: &statepb.CreateTokenOp{
 		Hash: c.Hash[:], ExpiresAt: c.ExpiresAt.Unix(), Reusable: c.Reusable}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c JoinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Join{Join: &statepb.JoinOp{
 		Hash: c.Hash[:], At: c.At.Unix(), Member: layout.MemberToProto(c.Member)}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c InitClusterCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_InitCluster{InitCluster: &statepb.InitClusterOp{
 		ClusterId: []byte(c.ClusterID), Member: layout.MemberToProto(c.Member)}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c SetRoleCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_SetRole{SetRole: &statepb.SetRoleOp{Id: []byte(c.ID), Role: layout.RoleNumbers[c.Role]}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c RaiseVersionCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_RaiseVersion{RaiseVersion: &statepb.RaiseVersionOp{Version: c.Version}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c SetDrainingCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_SetDraining{SetDraining: &statepb.SetDrainingOp{Id: []byte(c.ID), Draining: c.Draining}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c SetMaintenanceCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_SetMaintenance{SetMaintenance: &statepb.SetMaintenanceOp{Id: []byte(c.ID), Span: layout.SpanToProto(c.Span)}}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c SetRebalanceCommand) Encode() []byte {
 	op := &statepb.SetRebalanceOp{Rebalance: layout.RebalanceToProto(c.Rebalance)}
 	if !c.Expect.IsZero() {
@@ -251,7 +241,7 @@ func (c SetRebalanceCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_SetRebalance{SetRebalance: op}})
 }
 
-// Encode returns the log entry.
+// Encode returns the command as stored in the log.
 func (c SetPolicyCommand) Encode() []byte {
 	op := &statepb.SetPolicyOp{Policy: layout.PolicyToProto(c.Policy)}
 	if !c.Expect.IsZero() {
@@ -261,12 +251,12 @@ func (c SetPolicyCommand) Encode() []byte {
 }
 
 func encode(c *statepb.Command) []byte {
-	c.Version = needs(c)
+	c.Version = requiredVersion(c)
 	return marshal(c)
 }
 
-// needs is the lowest version of commands that can say what a command says.
-func needs(c *statepb.Command) uint32 {
+// requiredVersion returns the lowest command version that can express c.
+func requiredVersion(c *statepb.Command) uint32 {
 	switch op := c.Op.(type) {
 	case *statepb.Command_SetPolicy:
 		return policySince
@@ -279,7 +269,7 @@ func needs(c *statepb.Command) uint32 {
 		case pin.GetMaxSize() != 0:
 			return maxSizeSince
 		case pin.GetMode() > statepb.Mode_DIRECT:
-			return levelsSince
+			return depthSince
 		case pin.GetMicros() != 0:
 			return microsSince
 		case pin.GetInherited() != 0:
@@ -290,16 +280,16 @@ func needs(c *statepb.Command) uint32 {
 			return 2
 		}
 	case *statepb.Command_PutMember:
-		return memberNeeds(op.PutMember)
+		return memberRequiredVersion(op.PutMember)
 	case *statepb.Command_Join:
-		return memberNeeds(op.Join.GetMember())
+		return memberRequiredVersion(op.Join.GetMember())
 	case *statepb.Command_InitCluster:
-		return memberNeeds(op.InitCluster.GetMember())
+		return memberRequiredVersion(op.InitCluster.GetMember())
 	}
 	return firstVersion
 }
 
-func memberNeeds(m *statepb.Member) uint32 {
+func memberRequiredVersion(m *statepb.Member) uint32 {
 	switch {
 	case m.GetMaintenance() != nil:
 		return 3
@@ -309,8 +299,8 @@ func memberNeeds(m *statepb.Member) uint32 {
 	return firstVersion
 }
 
-// marshal encodes a message that this package built: there is no text in it
-// that could be refused, so an error is a fault of the program.
+// marshal encodes a message built by this package. The messages have no string fields that could be
+// rejected, so an error is a bug and panics.
 func marshal(m interface{ MarshalVT() ([]byte, error) }) []byte {
 	data, err := m.MarshalVT()
 	if err != nil {
@@ -319,8 +309,8 @@ func marshal(m interface{ MarshalVT() ([]byte, error) }) []byte {
 	return data
 }
 
-// requestID is what the log keeps of a request id: 16 bytes of its hash, so
-// that the memory of requests has a size that no client can choose.
+// requestID returns the 16-byte hash that the log stores for a request ID. Hashing keeps clients
+// from controlling the size of the request table.
 func requestID(id string) []byte {
 	if id == "" {
 		return nil
@@ -329,17 +319,16 @@ func requestID(id string) []byte {
 	return sum[:layout.RequestIDBytes]
 }
 
-// decodeCommand reads a command of a log entry, whose memory it shares, into an
-// empty one. An error means that a newer program wrote it, or that it is damaged:
-// no result can be given.
+// decodeCommand decodes data into the empty command c, which then aliases data. An error is fatal:
+// the command is corrupt or was written by a newer release.
 func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
 	if err := c.UnmarshalVTUnsafe(data); err != nil {
 		return fmt.Errorf("decode command: %w", err)
 	}
 	if c.Version == 0 || c.Version > known {
-		return fmt.Errorf("command has version %d, this program knows 1 to %d", c.Version, known)
+		return fmt.Errorf("command has version %d, but this release supports versions 1 to %d", c.Version, known)
 	}
-	var some [8]proto.Message // enough for most, without an allocation
+	var some [8]proto.Message // avoids an allocation for most commands
 	parts := append(some[:0], c)
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
@@ -377,18 +366,18 @@ func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
 	case *statepb.Command_SetPolicy:
 		parts = append(parts, op.SetPolicy, op.SetPolicy.GetPolicy())
 	default:
-		return fmt.Errorf("command has no operation that this program knows")
+		return fmt.Errorf("command has an unknown operation")
 	}
 	for _, part := range parts {
 		if m := part.ProtoReflect(); !m.IsValid() {
-			return fmt.Errorf("command lacks its %s", m.Descriptor().Name())
+			return fmt.Errorf("command is missing its %s", m.Descriptor().Name())
 		} else if len(m.GetUnknown()) > 0 {
-			return fmt.Errorf("command has a field of %s that this program does not know", m.Descriptor().Name())
+			return fmt.Errorf("command has an unknown field in %s", m.Descriptor().Name())
 		}
 	}
-	// To a program of that version it is an unknown field, and all have to agree.
-	if v := needs(c); v > c.Version {
-		return fmt.Errorf("command has version %d and says what only version %d can say", c.Version, v)
+	// An older release would fail on the unknown field, and all replicas must agree.
+	if v := requiredVersion(c); v > c.Version {
+		return fmt.Errorf("command has version %d but uses a feature of version %d", c.Version, v)
 	}
 	return nil
 }

@@ -12,22 +12,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
-// ErrDamaged is what Open says of a database whose bytes are not what was written
-// to it. Other errors of a disk may pass; this one does not.
+// ErrDamaged is returned by Open if the database is corrupt. Unlike other disk errors, it is permanent.
 var ErrDamaged = pebbledb.ErrDamaged
 
-// StartOver makes an empty pinset of one that Open calls damaged, for a peer that
-// makes it anew from its snapshots and its log. What was there is kept in another
-// folder, whose path it returns, until it is called again.
+// StartOver replaces a corrupt pinset with an empty one, which the peer then rebuilds from its
+// snapshots and log. The corrupt database is moved to the returned directory and kept until the next call.
 func StartOver(fs vfs.FS, dir string) (kept string, err error) {
-	current, remains, err := openFolder(fs, dir)
+	current, leftovers, err := openDir(fs, dir)
 	if err != nil {
 		return "", err
 	}
 	last := current
-	for _, name := range remains {
-		if strings.HasPrefix(name, folderPrefix) {
-			last = max(last, name) // none of their names is used again
+	for _, name := range leftovers {
+		if strings.HasPrefix(name, dbPrefix) {
+			last = max(last, name) // never reuse a name
 		}
 	}
 	name, err := nextName(last)
@@ -38,8 +36,8 @@ func StartOver(fs vfs.FS, dir string) (kept string, err error) {
 	if err := fs.RemoveAll(kept); err != nil {
 		return "", err
 	}
-	// The new database is whole before it counts: a crash leaves the old one, or it.
-	if err := makeEmpty(fs, fs.PathJoin(dir, name)); err != nil {
+	// Create the new database before switching to it, so a crash leaves one or the other.
+	if err := createEmpty(fs, fs.PathJoin(dir, name)); err != nil {
 		return "", err
 	}
 	if err := atomicfile.SyncDir(fs, dir); err != nil {
@@ -51,19 +49,19 @@ func StartOver(fs vfs.FS, dir string) (kept string, err error) {
 	return kept, errors.Join(fs.Rename(fs.PathJoin(dir, current), kept), atomicfile.SyncDir(fs, dir))
 }
 
-// makeEmpty makes a database without pins.
-func makeEmpty(fs vfs.FS, folder string) error {
-	if err := fs.MkdirAll(folder, 0o700); err != nil {
+// createEmpty creates an empty pinset database in dir.
+func createEmpty(fs vfs.FS, dbDir string) error {
+	if err := fs.MkdirAll(dbDir, 0o700); err != nil {
 		return err
 	}
 	cache := pebble.NewCache(1 << 20)
 	defer cache.Unref()
-	g, err := openGeneration(fs, folder, cache, true, CommandVersion)
+	g, err := openGeneration(fs, dbDir, cache, true, CommandVersion)
 	if err != nil {
 		return err
 	}
 	if err := g.db.Close(); err != nil {
-		return fmt.Errorf("make a pinset database in %s: %w", folder, err)
+		return fmt.Errorf("create pinset database in %s: %w", dbDir, err)
 	}
 	return nil
 }

@@ -263,13 +263,13 @@ func TestDamageAnywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		whole, err := io.ReadAll(file)
+		complete, err := io.ReadAll(file)
 		if err = errors.Join(err, file.Close()); err != nil {
 			t.Fatal(err)
 		}
 		for part := range 16 {
 			fs := base.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
-			wrong := slices.Clone(whole)
+			wrong := slices.Clone(complete)
 			wrong[part*len(wrong)/16] ^= 1
 			file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 			if err != nil {
@@ -323,18 +323,18 @@ func TestListOfTablesIsCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole, err := io.ReadAll(file)
+	complete, err := io.ReadAll(file)
 	if err = errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
 	damaged := 0
-	for size := len(whole); size > 0; size -= 20 {
+	for size := len(complete); size > 0; size -= 20 {
 		broken := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 		cut, err := broken.Create(list, vfs.WriteCategoryUnspecified)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = cut.Write(whole[:size])
+		_, err = cut.Write(complete[:size])
 		if err = errors.Join(err, cut.Sync(), cut.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -344,10 +344,10 @@ func TestListOfTablesIsCut(t *testing.T) {
 			continue
 		}
 		if err != nil {
-			t.Fatalf("%d bytes of %d: %v", size, len(whole), err)
+			t.Fatalf("%d bytes of %d: %v", size, len(complete), err)
 		}
 		if hash := mustHash(t, p); hash != hashes[p.Applied()] {
-			t.Errorf("%d bytes of %d: another pinset at index %d", size, len(whole), p.Applied())
+			t.Errorf("%d bytes of %d: another pinset at index %d", size, len(complete), p.Applied())
 		}
 		if err := p.Close(); err != nil {
 			t.Error(err)

@@ -11,18 +11,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// databases are the database of now, and those before it that somebody still reads.
+// databases reference-counts the current generation and the replaced ones that still have readers.
 type databases struct {
 	fs vfs.FS
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards gen, closed and changed
 	gen     *generation
 	closed  bool
 	changed chan struct{}
 
-	closing     atomic.Bool // ends listings that are under way
+	closing     atomic.Bool // aborts running listings
 	generations sync.WaitGroup
-	closeErr    error // of the last generation; written before generations is done
+	closeErr    error // from closing the last generation; set before generations.Done
 }
 
 func newDatabases(fs vfs.FS, g *generation) *databases {
@@ -31,7 +31,7 @@ func newDatabases(fs vfs.FS, g *generation) *databases {
 	return d
 }
 
-// close waits until nobody reads any more. The first call returns what became of it.
+// close waits for all readers and closes the database. Only the first call returns the error.
 func (d *databases) close() (first bool, err error) {
 	d.mu.Lock()
 	if d.closed {
@@ -47,20 +47,20 @@ func (d *databases) close() (first bool, err error) {
 	return true, d.closeErr
 }
 
-// replace puts another database in the place of the one of now, whose folder goes with
-// its last reader. The caller holds the old one.
+// replace makes g the current generation. The old one, which the caller must have acquired, is
+// deleted when its last reader releases it.
 func (d *databases) replace(g *generation) {
 	d.mu.Lock()
 	old := d.gen
 	d.gen = g
 	d.generations.Add(1)
-	old.doomed = true
+	old.obsolete = true
 	d.mu.Unlock()
-	d.release(old) // our own hold
+	d.release(old) // the reference held by d
 	d.notify()
 }
 
-// acquire returns the database of now. The caller must release it.
+// acquire returns the current generation. The caller must release it.
 func (d *databases) acquire() (*generation, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -71,8 +71,8 @@ func (d *databases) acquire() (*generation, error) {
 	return d.gen, nil
 }
 
-// stop says whether a reader shall end, because ctx has, or because all is being closed.
-func (d *databases) stop(ctx context.Context) func() error {
+// stopCheck returns a function that fails once ctx is done or the pinset is closing.
+func (d *databases) stopCheck(ctx context.Context) func() error {
 	return func() error {
 		if d.closing.Load() {
 			return errClosed()
@@ -86,14 +86,14 @@ func errClosed() error { return api.Errorf(api.CodeUnavailable, "the pinset is c
 func (d *databases) release(g *generation) {
 	d.mu.Lock()
 	g.refs--
-	last, doomed := g.refs == 0, g.doomed
+	last, obsolete := g.refs == 0, g.obsolete
 	d.mu.Unlock()
 	if !last {
 		return
 	}
 	err := g.db.Close()
-	if doomed {
-		// What cannot be removed now is removed at the next start.
+	if obsolete {
+		// If this fails, the next Open removes the directory.
 		_ = d.fs.RemoveAll(g.dir)
 	} else if err != nil {
 		d.closeErr = fmt.Errorf("close pinset: %w", err)
@@ -101,7 +101,7 @@ func (d *databases) release(g *generation) {
 	d.generations.Done()
 }
 
-// notify wakes who waits for a change.
+// notify wakes the goroutines that wait on Changed.
 func (d *databases) notify() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -109,16 +109,16 @@ func (d *databases) notify() {
 	d.changed = make(chan struct{})
 }
 
-// Changed returns a channel that the next Apply or Restore closes. Take it
-// before reading, or a change between the two is missed.
+// Changed returns a channel that the next Apply or Restore closes. Call it before reading the
+// pinset, or a change between the read and the call is missed.
 func (d *databases) Changed() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.changed
 }
 
-// current is the database of now for what is held in memory: it can be read
-// even when the database is closed already.
+// current returns the current generation without a reference. Only its in-memory state may be used,
+// which stays readable after the database is closed.
 func (d *databases) current() *generation {
 	d.mu.Lock()
 	defer d.mu.Unlock()

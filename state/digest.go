@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// DigestFormat says what a digest covers. A release that changes the digest of any
-// existing pinset must raise it.
+// DigestFormat identifies what a digest covers. A release that changes the digest of any existing
+// pinset must raise it.
 const DigestFormat uint32 = 1
 
 // sampleSteps are the distances between sampled log indexes. A pinset remembers its digest at
@@ -30,7 +30,7 @@ type digest struct {
 	// was opened. Until then pins holds only the changes since.
 	known   bool
 	pins    uint64
-	cluster uint64 // of the version, members and tokens
+	cluster uint64 // hash of the command version, members and tokens
 	samples [len(sampleSteps)]sample
 }
 
@@ -75,7 +75,7 @@ func (g *generation) loadDigest() error {
 	if err != nil {
 		return err
 	}
-	g.digest = digest{known: g.meta.Pins == 0, cluster: clusterSum(layout.Agreed(g.meta), g.members, g.tokens)}
+	g.digest = digest{known: g.meta.Pins == 0, cluster: clusterSum(layout.EnabledVersion(g.meta), g.members, g.tokens)}
 	var stored storedDigest
 	if _, err := binary.Decode(value, binary.BigEndian, &stored); err == nil && stored.Format == DigestFormat && stored.Applied == g.meta.Applied {
 		g.digest.known, g.digest.pins = true, stored.Pins
@@ -86,7 +86,7 @@ func (g *generation) loadDigest() error {
 	return nil
 }
 
-// clusterSum hashes what decides the outcome of later commands besides the pins.
+// clusterSum hashes the state other than pins that affects the outcome of later commands.
 func clusterSum(version uint32, members map[peer.ID]api.Member, tokens map[[32]byte]token) uint64 {
 	sum := xxhash.Sum64(binary.BigEndian.AppendUint32([]byte{layout.PrefixMeta}, version))
 	for id, member := range members {
@@ -106,8 +106,8 @@ func clusterSum(version uint32, members map[peer.ID]api.Member, tokens map[[32]b
 // log indexes. Two pinsets that applied the same log have the same digest at the same index.
 // The cost does not depend on the number of pins. The result is nil until ComputeDigest has
 // run, if the pinset was last written by a release without digests.
-func (s *summary) Digests() []api.PinsetDigest {
-	g := s.databases.current()
+func (r *reader) Digests() []api.PinsetDigest {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	if !g.digest.known {
@@ -139,8 +139,8 @@ func (p *Pinset) ComputeDigest(ctx context.Context) error {
 		return err
 	}
 	defer p.release(g)
-	if g != read || g.digest.known || p.broken != nil {
-		return p.broken
+	if g != read || g.digest.known || p.failed != nil {
+		return p.failed
 	}
 	g.mu.Lock()
 	g.digest.known = true
@@ -160,6 +160,6 @@ func (p *Pinset) missingSum(ctx context.Context) (g *generation, missing uint64,
 	p.writer.Unlock()
 	defer p.release(g)
 	defer snapshot.Close()
-	total, err := audit.SumPins(snapshot, *g.peers.Load(), p.stop(ctx))
+	total, err := audit.SumPins(snapshot, *g.peers.Load(), p.stopCheck(ctx))
 	return g, total - counted, err
 }

@@ -1,2 +1,6 @@
-// Package state is the pinset as a deterministic value: commands and their log index go in, results and the kept pins come out.
+// Package state implements the replicated state machine: the pinset, the cluster members and the
+// join tokens, stored in a Pebble database.
+//
+// Package consensus passes committed log entries to Pinset.Apply. Apply is deterministic, so peers
+// that applied the same entries hold the same state. DESIGN.md describes the storage format.
 package state

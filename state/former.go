@@ -14,60 +14,58 @@ import (
 )
 
 const (
-	// formerPins is of how many pins the former holders are remembered, at least if so many
-	// have moved: that takes some two megabytes.
+	// formerPins is the minimum number of moved pins whose former holders are kept. They take about 2 MB.
 	formerPins = 8192
-	// formerMost is how many are remembered of one pin, the last ones.
-	formerMost = 4
+	// maxFormerHolders is the number of former holders kept per pin.
+	maxFormerHolders = 4
 )
 
-// formers remember who held pins before others did. They are no part of the state: each
-// peer knows what it has seen in the log since it started. There are two parts, as recent
-// has them.
-type formers struct {
+// formerHolders records the peers that pins were moved away from. It is not replicated state: it
+// covers only the entries applied since this process started. Like recentCache, it evicts by
+// rotating two maps.
+type formerHolders struct {
 	mu         sync.Mutex
-	young, old map[string][]api.FormerHolder // by CID, the latest first
+	young, old map[string][]api.FormerHolder // by CID, most recent first
 }
 
-// Former returns the peers that gave up a pin, the latest first, as far as this peer has
-// seen it since it started.
-func (f *formers) Former(c cid.Cid) []api.FormerHolder {
+// Former returns the peers that a pin was moved away from since this process started, most recent first.
+func (f *formerHolders) Former(c cid.Cid) []api.FormerHolder {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.of(c.KeyString()))
+	return slices.Clone(f.lookupLocked(c.KeyString()))
 }
 
-// of returns a list that is never written again. Under mu.
-func (f *formers) of(key string) []api.FormerHolder {
+// lookupLocked returns a list that is never modified. f.mu must be held.
+func (f *formerHolders) lookupLocked(key string) []api.FormerHolder {
 	if all, known := f.young[key]; known {
 		return all
 	}
 	return f.old[key]
 }
 
-// departure is a holder that a pin has lost, in an entry that is being applied.
+// departure is a holder that the current entry removes from a pin.
 type departure struct {
-	key string // of the pin
+	key string // binary CID
 	api.FormerHolder
 }
 
-func (f *formers) note(gone []departure) {
+func (f *formerHolders) record(gone []departure) {
 	if len(gone) == 0 {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, one := range gone {
-		all := append([]api.FormerHolder{one.FormerHolder}, f.of(one.key)...)
+		all := append([]api.FormerHolder{one.FormerHolder}, f.lookupLocked(one.key)...)
 		if f.young == nil || len(f.young) >= formerPins {
 			f.young, f.old = map[string][]api.FormerHolder{}, f.young
 		}
-		f.young[one.key] = all[:min(len(all), formerMost)]
+		f.young[one.key] = all[:min(len(all), maxFormerHolders)]
 	}
 }
 
-// leave notes which holders a pin loses.
-func (t *tx) leave(c cid.Cid, old, next *statepb.Pin, at int64) {
+// noteDepartures records the holders of old that next no longer has.
+func (t *tx) noteDepartures(c cid.Cid, old, next *statepb.Pin, at int64) {
 	if next.ReplicationMin == api.Everywhere {
 		return
 	}
@@ -81,22 +79,22 @@ func (t *tx) leave(c cid.Cid, old, next *statepb.Pin, at int64) {
 			gone = append(gone, id)
 		}
 	}
-	giver, _ := t.orders.rebalance.Gives(api.NewCid(c), held)
+	giver, _ := t.ops.rebalance.Gives(api.NewCid(c), held)
 	for _, id := range gone {
-		t.gone = append(t.gone, departure{c.KeyString(), api.FormerHolder{Peer: id, Until: time.Unix(at, 0).UTC(), Reason: t.reason(id, id == giver)}})
+		t.departures = append(t.departures, departure{c.KeyString(), api.FormerHolder{Peer: id, Until: time.Unix(at, 0).UTC(), Reason: t.departureReason(id, id == giver)}})
 	}
 }
 
-// reason is why a peer loses a pin, as far as the pinset tells; gives: a rebalance takes it
-// from there. Whatever else is under way may have nothing to do with it.
-func (t *tx) reason(id peer.ID, gives bool) api.RepairReason {
+// departureReason infers from the pinset why a peer loses a pin. rebalanced reports that a
+// rebalance would take the pin from that peer. The reason is empty if it is unknown.
+func (t *tx) departureReason(id peer.ID, rebalanced bool) api.RepairReason {
 	member, known := t.members.all[id]
 	switch {
 	case !known:
 		return api.RepairLost
 	case member.Draining:
 		return api.RepairDrain
-	case gives:
+	case rebalanced:
 		return api.RepairBalance
 	}
 	return ""

@@ -20,50 +20,47 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// generation is one database with what is kept of it in memory. A pinset has
-// one; Restore puts another in its place, and the old one lives on until its
-// last reader is done.
+// generation is one Pebble database and its in-memory state. Restore replaces the pinset's
+// generation; the old one stays open until its last reader is done.
 type generation struct {
 	db   *pebble.DB
 	fs   vfs.FS
 	dir  string
-	refs int // guarded by Pinset.mu; the pinset itself holds one
+	refs int // guarded by databases.mu; the current generation has one extra reference
 
-	// doomed says that the folder goes when the last reader does. Guarded by
-	// Pinset.mu.
-	doomed bool
+	// obsolete causes dir to be deleted with the last reference. Guarded by databases.mu.
+	obsolete bool
 
-	// fence knows the first failure, after which the database must not be written.
+	// fence records the first I/O failure, after which the database must not be written.
 	fence *fencefs.Fence
 
-	bursts *pebbledb.Bursts // is told of new pins
+	bursts *pebbledb.Bursts // notified of new pins, to schedule compactions
 
-	// peers is the peer table: peer number n is at n-1. It only grows.
+	// peers is the append-only peer table: peer number n is at index n-1.
 	peers atomic.Pointer[[]peer.ID]
-	// numbers is the table read the other way. Only Apply uses it.
+	// numbers is the inverse of peers. Only Apply uses it.
 	numbers map[peer.ID]uint32
-	// requests are the remembered request ids, some 100,000 of 40 bytes. Only
-	// Apply uses them.
-	requests map[request]seenAt
+	// requests holds the recorded request IDs, about 100,000 of 40 bytes each. Only Apply uses it.
+	requests map[requestKey]outcomeRef
 
-	present present // which CIDs may be pinned
+	filter cidFilter
 
-	mu sync.RWMutex // guards what follows; written by Apply after its commit
-	memory
-	recent recent
+	mu sync.RWMutex // guards the fields below; Apply writes them after its commit
+	cachedState
+	recent recentCache
 }
 
-// memory is the small part of the state that is held in memory beside its copy
-// in the database, so that an Apply need not read it back.
-type memory struct {
-	meta     *statepb.Meta
-	cluster  string
-	peerPins map[uint32]uint64 // pins allocated, by peer number
-	members  map[peer.ID]api.Member
-	changed  uint64 // the log index at which members last changed, or a later one
-	orders   orders
-	tokens   map[[32]byte]token
-	digest   digest
+// cachedState is the small part of the database that is mirrored in memory, so that Apply need not
+// read it back.
+type cachedState struct {
+	meta           *statepb.Meta
+	cluster        string
+	peerPins       map[uint32]uint64 // allocated pins by peer number
+	members        map[peer.ID]api.Member
+	membersChanged uint64 // log index at or after the last change of members
+	ops            clusterOps
+	tokens         map[[32]byte]token
+	digest         digest
 }
 
 type token struct {
@@ -72,41 +69,37 @@ type token struct {
 	reusable  bool
 }
 
-// memTableBytes is what the cache gives to each memtable. Twice that waits at worst
-// while one is written.
+// memTableBytes is the share of the cache reserved for each memtable. At worst, two memtables wait
+// while one is flushed.
 const memTableBytes = pebbledb.MemTableBytes
 
-// databaseConfig tunes Pebble for a peer that has other things to do with its memory.
-// The pinset is written in batches of up to a thousand small values in random
-// order of keys, read mostly by single keys that are absent (is this CID
-// pinned? was this request seen?) and listed now and then.
+// databaseConfig tunes Pebble for low memory use and for the pinset's workload: batches of up to a
+// thousand small values in random key order, point lookups of mostly absent keys, and occasional scans.
 func databaseConfig(fs vfs.FS, cache *pebble.Cache) pebbledb.Config {
 	return pebbledb.Config{
 		FS: fs, Name: "pinset",
-		// Shared by the old and the new database during a restore.
+		// The old and the new database share the cache during a restore.
 		Cache: cache,
-		// A peer of an older version must be able to open our checkpoint, so this
-		// is raised only by a release that says so, never by a new Pebble alone.
+		// Peers on older releases must be able to open our checkpoints, so the format is pinned and does
+		// not follow Pebble upgrades.
 		Format: pebble.FormatTableFormatV6,
 		Tune: func(o *pebble.Options) {
 			o.MemTableStopWritesThreshold = 4
-			// Handles, not memory, are the limit: a ten-million-pin set has some
-			// hundreds of tables.
+			// Limit file descriptors. Ten million pins take a few hundred tables.
 			o.MaxOpenFiles = 512
-			// Writes are not synced one by one. Writing back as we go keeps the sync of
-			// a checkpoint short.
+			// Writes are not synced individually. Background writeback keeps the sync in Checkpoint short.
 			o.WALBytesPerSync = 1 << 20
-			// The machine also runs an IPFS node.
+			// Leave CPU time for the IPFS node.
 			o.CompactionConcurrencyRange = func() (int, int) { return 1, 2 }
-			// Names, metadata and origins repeat a lot; the bottom level, where nine of
-			// ten pins lie, is worth zstd.
+			// Names, metadata and origins are repetitive, so zstd pays off in the bottom level, which holds 90%
+			// of the pins.
 			o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionBalanced })
 		},
 	}
 }
 
-// openGeneration opens the database in dir. With create, one that is empty or
-// missing becomes a new pinset; without, that is an error.
+// openGeneration opens the database in dir. If it is missing or empty, it is initialized when
+// create is set and is an error otherwise.
 func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, known uint32) (*generation, error) {
 	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: pebbledb.NewBursts()}
 	c := databaseConfig(fs, cache)
@@ -122,7 +115,8 @@ func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, kno
 		return nil, errors.Join(pebbledb.Damage(fmt.Errorf("read pinset database %s: %w", dir, err)), g.db.Close())
 	}
 	if used := g.meta.CommandVersion; used > known {
-		return nil, errors.Join(api.Errorf(api.CodeInvalid, "the cluster of the pinset in %s uses commands of version %d, and this program knows them up to version %d; install the version that the other peers run", dir, used, known), g.db.Close())
+		return nil, errors.Join(api.Errorf(api.CodeInvalid, "the pinset in %s uses command version %d, but this release only supports "+
+			"versions up to %d; install the release that the other peers run", dir, used, known), g.db.Close())
 	}
 	return g, nil
 }
@@ -130,37 +124,38 @@ func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, kno
 func (g *generation) checkFormat(create bool) error {
 	value, found, err := layout.Get(g.db, layout.KeyFormat)
 	if err != nil {
-		return pebbledb.Damage(fmt.Errorf("read format of the pinset: %w", err))
+		return pebbledb.Damage(fmt.Errorf("read pinset format: %w", err))
 	}
 	if found {
 		if len(value) != 4 {
-			return fmt.Errorf("format of the pinset in %s has %d bytes, want 4", g.dir, len(value))
+			return fmt.Errorf("the format record of the pinset in %s has %d bytes, want 4", g.dir, len(value))
 		}
 		if got := binary.BigEndian.Uint32(value); got > layout.FormatVersion {
-			return api.Errorf(api.CodeInvalid, "the pinset in %s has format %d, this program knows formats up to %d; start the newer version that wrote it", g.dir, got, layout.FormatVersion)
+			return api.Errorf(api.CodeInvalid, "the pinset in %s has format %d, but this release only supports formats up to %d; "+
+				"run the newer release that wrote it", g.dir, got, layout.FormatVersion)
 		}
 		return nil
 	}
-	empty, err := g.empty()
+	empty, err := g.isEmpty()
 	if err != nil {
 		return err
 	}
-	if !empty { // it was the first thing that was written
-		return fmt.Errorf("%w: the pinset in %s has lost its format", ErrDamaged, g.dir)
+	if !empty { // the format is the first key ever written
+		return fmt.Errorf("%w: the pinset in %s has no format record", ErrDamaged, g.dir)
 	}
 	if !create {
-		return api.Errorf(api.CodeInvalid, "%s holds no pinset (no format is recorded)", g.dir)
+		return api.Errorf(api.CodeInvalid, "%s does not contain a pinset (no format record)", g.dir)
 	}
-	g.present.set.Begin(0)
-	g.present.set.Complete()
+	g.filter.set.Begin(0)
+	g.filter.set.Complete()
 	value = binary.BigEndian.AppendUint32(nil, layout.FormatVersion)
 	if err := g.db.Set(layout.KeyFormat, value, pebble.Sync); err != nil {
-		return fmt.Errorf("write format of the pinset: %w", err)
+		return fmt.Errorf("write pinset format: %w", err)
 	}
 	return g.fence.Err()
 }
 
-func (g *generation) empty() (bool, error) {
+func (g *generation) isEmpty() (bool, error) {
 	it, err := g.db.NewIter(nil)
 	if err != nil {
 		return false, pebbledb.Damage(fmt.Errorf("read pinset: %w", err))
@@ -169,7 +164,7 @@ func (g *generation) empty() (bool, error) {
 	return empty, pebbledb.Damage(errors.Join(it.Error(), it.Close()))
 }
 
-// load reads what is held in memory: a few values, and one per peer and token.
+// load reads the in-memory state from the database.
 func (g *generation) load() error {
 	m, err := layout.LoadMeta(g.db)
 	if err != nil {
@@ -190,7 +185,7 @@ func (g *generation) load() error {
 	if err := g.loadMembers(); err != nil {
 		return err
 	}
-	if err := g.loadOrders(); err != nil {
+	if err := g.loadClusterOps(); err != nil {
 		return err
 	}
 	if err := g.loadTokens(); err != nil {
@@ -202,11 +197,9 @@ func (g *generation) load() error {
 	return g.checkFeed()
 }
 
-// checkFeed finds out whether something is missing in the middle. Pebble takes a
-// damaged list of its tables for a whole one of an earlier time; with the writes
-// since the last flush on top, those between are gone without a word. The change
-// feed has an entry for each log index that changed something, and every write has
-// their number.
+// checkFeed detects lost writes. Pebble treats a corrupt manifest as a valid older one and replays
+// its WAL on top, silently dropping the writes in between. Such a gap shows as a change feed with
+// fewer entries than Meta has counted.
 func (g *generation) checkFeed() error {
 	indexes := uint64(0)
 	err := layout.Scan(g.db, []byte{layout.PrefixChange}, func(_, _ []byte) error {
@@ -214,12 +207,12 @@ func (g *generation) checkFeed() error {
 		return nil
 	})
 	if err == nil && indexes != g.meta.ChangeIndexes {
-		err = fmt.Errorf("%w: the change feed holds %d log indexes of %d", ErrDamaged, indexes, g.meta.ChangeIndexes)
+		err = fmt.Errorf("%w: the change feed has %d entries, want %d", ErrDamaged, indexes, g.meta.ChangeIndexes)
 	}
 	return err
 }
 
-// loadPeers reads the peer table and the counts by peer.
+// loadPeers reads the peer table and the pin count of each peer.
 func (g *generation) loadPeers() error {
 	peers := make([]peer.ID, 0, g.meta.Peers)
 	g.numbers = map[peer.ID]uint32{}
@@ -243,7 +236,7 @@ func (g *generation) loadPeers() error {
 	return layout.ScanFixed(g.db, layout.PrefixPeerPins, 4, func(key, value []byte) error {
 		number := binary.BigEndian.Uint32(key)
 		if len(value) != 8 || number == layout.EveryPeer || int(number) > len(peers) {
-			return fmt.Errorf("count of peer %d, of %d, has %d bytes", number, len(peers), len(value))
+			return fmt.Errorf("invalid pin counter for peer number %d of %d (%d bytes)", number, len(peers), len(value))
 		}
 		g.peerPins[number] = binary.BigEndian.Uint64(value)
 		return nil
@@ -251,7 +244,7 @@ func (g *generation) loadPeers() error {
 }
 
 func (g *generation) loadMembers() error {
-	g.members, g.changed = map[peer.ID]api.Member{}, g.meta.Applied
+	g.members, g.membersChanged = map[peer.ID]api.Member{}, g.meta.Applied
 	return layout.Scan(g.db, []byte{layout.PrefixMember}, func(_, value []byte) error {
 		stored := &statepb.Member{}
 		if err := proto.Unmarshal(value, stored); err != nil {
@@ -263,16 +256,16 @@ func (g *generation) loadMembers() error {
 	})
 }
 
-func (g *generation) loadOrders() error {
+func (g *generation) loadClusterOps() error {
 	value, _, err := layout.Get(g.db, layout.KeyOrders)
 	if err != nil {
 		return err
 	}
 	stored := &statepb.Orders{}
 	if err := proto.Unmarshal(value, stored); err != nil {
-		return fmt.Errorf("decode orders: %w", err)
+		return fmt.Errorf("decode cluster-wide operations: %w", err)
 	}
-	g.orders = orders{maintenance: layout.SpanFromProto(stored.Maintenance), rebalance: layout.RebalanceFromProto(stored.Rebalance),
+	g.ops = clusterOps{maintenance: layout.SpanFromProto(stored.Maintenance), rebalance: layout.RebalanceFromProto(stored.Rebalance),
 		policy: layout.PolicyFromProto(stored.Policy)}
 	return nil
 }
@@ -289,7 +282,7 @@ func (g *generation) loadTokens() error {
 	})
 }
 
-// copyCounts returns copies of what Stats shows. Caller holds mu.
+// copyCounts returns copies of the counters. g.mu must be held.
 func (g *generation) copyCounts() (*statepb.Meta, map[uint32]uint64) {
 	return proto.Clone(g.meta).(*statepb.Meta), maps.Clone(g.peerPins)
 }

@@ -13,10 +13,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// contradicts reports whether the change feed of next proves that next did not come from old by
-// applying further entries. It looks up the last change of old, and returns false if the feed of
-// next does not cover that index.
-func contradicts(next, old *generation) (bool, error) {
+// hasDiverged reports whether the change feed of next proves that next does not descend from old.
+// It compares the last change of old, and returns false if the feed of next does not cover that index.
+func hasDiverged(next, old *generation) (bool, error) {
 	index, err := lastChange(old.db)
 	if err != nil || index <= next.meta.ChangeFloor || index > next.meta.Applied {
 		return false, err
@@ -32,7 +31,7 @@ func contradicts(next, old *generation) (bool, error) {
 // lastChange returns the last log index that changed a pin, or 0.
 func lastChange(db *pebble.DB) (index uint64, err error) {
 	prefix := []byte{layout.PrefixChange}
-	it, err := db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: layout.After(prefix)})
+	it, err := db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: layout.PrefixEnd(prefix)})
 	if err != nil {
 		return 0, fmt.Errorf("read the change feed: %w", err)
 	}

@@ -12,139 +12,137 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// present tells from memory of most CIDs that they are not pinned. A pinset that
-// begins empty has it whole; of one that is opened with pins, or restored, all
-// keys have to be read first, which Survey does once it pays.
-type present struct {
+// cidFilter is a Bloom filter of the pinned CIDs that avoids database lookups for most absent ones.
+// It is complete from the start in a new pinset. In a reopened or restored one it rules nothing out
+// until Survey has read all keys.
+type cidFilter struct {
 	mu  sync.RWMutex
 	set bloom.Set
 
-	missed atomic.Uint64 // CIDs that were looked up and not found while the set was not whole
+	missed atomic.Uint64 // database lookups that found nothing since the last build
 }
 
-// surveyFrom is how many CIDs are looked up in vain before all keys are read, at
-// least.
-const surveyFrom = 4096
+// minMissesToBuild is the minimum number of failed lookups that triggers a filter build.
+const minMissesToBuild = 4096
 
-// lacks says of each CID whether it is certain that it is not pinned.
-func (p *present) lacks(cid string) bool {
+// absent reports whether the binary CID is certainly not pinned.
+func (p *cidFilter) absent(cid string) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return !p.set.May(cid)
 }
 
-// add remembers the CIDs that an entry is about to pin.
-func (p *present) add(subjects []*subject) {
+// add adds the CIDs that an entry is about to pin.
+func (p *cidFilter) add(pins []*txPin) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, s := range subjects {
+	for _, s := range pins {
 		if s.value != nil {
 			p.set.Add(s.c.KeyString())
 		}
 	}
 }
 
-func (p *present) stale(pins uint64) bool {
+func (p *cidFilter) stale(pins uint64) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return p.set.Stale(pins)
 }
 
-// surveyor fills what is present.
-type surveyor struct {
+// filterBuilder builds the cidFilter in the background.
+type filterBuilder struct {
 	databases *databases
 	writer    sync.Locker   // held by Apply and Restore
-	due       chan struct{} // has room for one: it would pay
+	due       chan struct{} // capacity 1; signals that a build would pay off
 }
 
-// Survey reads all keys of the pinset, without haste, when so many CIDs were
-// looked up in vain that knowing them all would have cost no more, and again when
-// most that is remembered is gone. It returns when ctx ends, with nil.
-func (s *surveyor) Survey(ctx context.Context) error {
+// Survey maintains the Bloom filter of pinned CIDs until ctx is done, then returns nil. It scans
+// all keys once failed lookups have cost as much as a scan would, and again when the filter has
+// become stale.
+func (s *filterBuilder) Survey(ctx context.Context) error {
 	for {
 		select {
 		case <-s.due:
 		case <-ctx.Done():
 			return nil
 		}
-		if s.surveyed() {
-			continue // more were looked up in vain while it was under way
+		if s.upToDate() {
+			continue // signalled during the previous build
 		}
-		if err := s.survey(ctx); err != nil {
-			// Nothing rests on it, so a disk that cannot be read for a while is no
-			// reason to end: it is begun again when it would pay again. (What reads a
-			// damaged database ends the next Apply.)
-			s.databases.current().present.missed.Store(0)
+		if err := s.build(ctx); err != nil {
+			// The filter is only an optimization, so retry after more misses. If the database is corrupt, the
+			// next Apply fails.
+			s.databases.current().filter.missed.Store(0)
 		}
 	}
 }
 
-// surveyed says that the set is whole and worth its memory.
-func (s *surveyor) surveyed() bool {
+// upToDate reports whether the filter is complete and not stale.
+func (s *filterBuilder) upToDate() bool {
 	g := s.databases.current()
 	g.mu.RLock()
 	pins := g.meta.Pins
 	g.mu.RUnlock()
-	g.present.mu.RLock()
-	defer g.present.mu.RUnlock()
-	return g.present.set.Whole() && !g.present.set.Stale(pins)
+	g.filter.mu.RLock()
+	defer g.filter.mu.RUnlock()
+	return g.filter.set.Whole() && !g.filter.set.Stale(pins)
 }
 
-// lookedUp counts CIDs that were looked up in vain.
-func (s *surveyor) lookedUp(g *generation, missed int) {
+// recordMisses counts failed lookups and requests a build once it would pay off.
+func (s *filterBuilder) recordMisses(g *generation, missed int) {
 	if missed == 0 {
 		return
 	}
-	n := g.present.missed.Add(uint64(missed))
-	if n < surveyFrom {
+	n := g.filter.missed.Add(uint64(missed))
+	if n < minMissesToBuild {
 		return
 	}
 	g.mu.RLock()
 	pins := g.meta.Pins
 	g.mu.RUnlock()
-	// Finding nothing costs about what reading four keys in order does.
+	// A failed lookup costs about as much as scanning four keys.
 	if n >= pins/4 {
 		s.wake()
 	}
 }
 
-func (s *surveyor) wake() {
+func (s *filterBuilder) wake() {
 	select {
 	case s.due <- struct{}{}:
 	default:
 	}
 }
 
-func (s *surveyor) survey(ctx context.Context) error {
-	// Between two entries: what is written from here on is added by Apply.
+func (s *filterBuilder) build(ctx context.Context) error {
+	// Start between two entries, so that Apply adds every key that the scan misses.
 	s.writer.Lock()
 	g, err := s.databases.acquire()
 	if err == nil {
-		g.present.mu.Lock()
-		g.present.set.Begin(g.meta.Pins)
-		g.present.mu.Unlock()
+		g.filter.mu.Lock()
+		g.filter.set.Begin(g.meta.Pins)
+		g.filter.mu.Unlock()
 	}
 	s.writer.Unlock()
 	if err != nil {
-		return nil // it is being closed
+		return nil // the pinset is closing
 	}
 	defer s.databases.release(g)
-	whole, err := g.readKeys(func() bool { return ctx.Err() != nil || s.databases.closing.Load() })
+	complete, err := g.fillFilter(func() bool { return ctx.Err() != nil || s.databases.closing.Load() })
 	if err != nil {
-		return fmt.Errorf("read the keys of the pinset: %w", err)
+		return fmt.Errorf("scan pinset keys: %w", err)
 	}
-	if whole {
-		g.present.mu.Lock()
-		g.present.set.Complete()
-		g.present.missed.Store(0)
-		g.present.mu.Unlock()
+	if complete {
+		g.filter.mu.Lock()
+		g.filter.set.Complete()
+		g.filter.missed.Store(0)
+		g.filter.mu.Unlock()
 	}
 	return nil
 }
 
-// readKeys adds the CIDs of all pins to what is present; false: it was stopped.
-func (g *generation) readKeys(stop func() bool) (whole bool, err error) {
-	it, err := g.db.NewIter(&pebble.IterOptions{LowerBound: []byte{layout.PrefixPin}, UpperBound: layout.After([]byte{layout.PrefixPin})})
+// fillFilter adds all pinned CIDs to the filter. It returns false if stop ended it early.
+func (g *generation) fillFilter(stop func() bool) (complete bool, err error) {
+	it, err := g.db.NewIter(&pebble.IterOptions{LowerBound: []byte{layout.PrefixPin}, UpperBound: layout.PrefixEnd([]byte{layout.PrefixPin})})
 	if err != nil {
 		return false, err
 	}
@@ -152,15 +150,15 @@ func (g *generation) readKeys(stop func() bool) (whole bool, err error) {
 		if stop() {
 			return false, it.Close()
 		}
-		g.present.mu.Lock()
+		g.filter.mu.Lock()
 		for n := 0; ok && n < 1024; ok = it.Next() {
-			g.present.set.Add(string(it.Key()[1:]))
+			g.filter.set.Add(string(it.Key()[1:]))
 			n++
 		}
-		g.present.mu.Unlock()
+		g.filter.mu.Unlock()
 	}
 	if err := it.Error(); err != nil {
-		_ = it.Close() // says the same
+		_ = it.Close() // returns the same error
 		return false, err
 	}
 	return true, it.Close()

@@ -16,14 +16,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// reader looks pins up and lists them, each time as they are at one moment.
+// reader implements the read methods of Pinset. Each call sees a consistent state.
 type reader struct {
-	databases *databases
-	surveyor  *surveyor
-	narrow    int // narrowKeys, but in tests
+	databases     *databases
+	filterBuilder *filterBuilder
+	sortLimit     int // maxSortKeys, except in tests
 }
 
-// DiskBytes is what the database takes on the disk; 0 when the pinset is closed.
+// DiskBytes returns the size of the database on disk, or 0 if the pinset is closed.
 func (r *reader) DiskBytes() uint64 {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -33,7 +33,7 @@ func (r *reader) DiskBytes() uint64 {
 	return pebbledb.Bytes(g.db)
 }
 
-// Get returns the pin of a CID, if there is one.
+// Get returns the pin of a CID and whether it exists.
 func (r *reader) Get(c cid.Cid) (api.Pin, bool, error) {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -47,12 +47,12 @@ func (r *reader) Get(c cid.Cid) (api.Pin, bool, error) {
 		pin, err := g.decodePin(c, value)
 		return pin, err == nil, err
 	}
-	if recent || g.present.lacks(c.KeyString()) {
+	if recent || g.filter.absent(c.KeyString()) {
 		return api.Pin{}, false, nil
 	}
 	value, closer, err := g.db.Get(layout.PinKey(c.Bytes()))
 	if errors.Is(err, pebble.ErrNotFound) {
-		r.surveyor.lookedUp(g, 1)
+		r.filterBuilder.recordMisses(g, 1)
 		return api.Pin{}, false, nil
 	}
 	if err != nil {
@@ -70,8 +70,8 @@ func (g *generation) decodePin(c cid.Cid, value []byte) (api.Pin, error) {
 	return layout.PinFromProto(c, stored, *g.peers.Load())
 }
 
-// Expired calls each with the pins whose time is over, the earliest first, until it says
-// that that is enough. They are those of one moment; memory is constant.
+// Expired calls each with the pins that have expired at now, earliest first, until it returns
+// false. It reads a snapshot in constant memory.
 func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 			return err
 		}
 		if !found {
-			return fmt.Errorf("index by expiry names %s, which does not exist", c)
+			return fmt.Errorf("the expiry index refers to %s, which is not pinned", c)
 		}
 		pin, err := g.decodePin(c, value)
 		if err == nil && !each(pin) {
@@ -111,29 +111,27 @@ func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 	return nil
 }
 
-// Changes returns what changed after an index, in order, each CID once per
-// index. False means that the feed cannot tell: it does not reach back so far,
-// or the pinset was not there yet; read Applied, compare the whole pinset, and
-// go on from that index.
+// Changes returns the changes after the log index since, in order, with each CID at most once per
+// index. It returns false if the feed no longer covers since or has not reached it. The caller must
+// then read Applied, rescan the pinset and continue from that index.
 func (r *reader) Changes(since uint64) ([]api.Change, bool) {
 	out, err := r.SomeChanges(since, math.MaxInt)
 	return out, err == nil
 }
 
-// SomeChanges is Changes that reads no further log entry once it has as many
-// changes as asked for: the index of the last is where to go on. Errors: gone,
-// when the feed does not reach back so far; unavailable, when the pinset has
-// not come so far yet.
+// SomeChanges is like Changes but stops at the end of the log entry that brings the result to
+// enough changes. Continue from the index of the last change. It fails with code gone if the feed
+// no longer covers since, and with unavailable if the pinset has not reached it.
 func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 	g, err := r.databases.acquire()
 	if err != nil {
 		return nil, err
 	}
 	defer r.databases.release(g)
-	// An entry is in the database a moment before GetMany has it. Whoever was told of
-	// it by then would read what it changed as that was, and never look again.
+	// Return only published entries. An entry reaches the database just before GetMany sees it, so a
+	// caller that learned of it earlier would read the old pin and never read it again.
 	g.mu.RLock()
-	shown := g.meta.Applied
+	published := g.meta.Applied
 	g.mu.RUnlock()
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
@@ -142,12 +140,14 @@ func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 	case err != nil:
 		return nil, err
 	case since < meta.ChangeFloor:
-		return nil, api.Errorf(api.CodeGone, "the changes after index %d are not kept any more; list the pinset, and go on with the changes after index %d", since, shown)
-	case since > shown:
-		return nil, api.Errorf(api.CodeUnavailable, "the pinset of this peer has not reached index %d yet, it is at %d; try again later or ask another peer", since, shown)
+		return nil, api.Errorf(api.CodeGone, "changes after index %d are no longer kept; "+
+			"list the pinset, then follow the changes after index %d", since, published)
+	case since > published:
+		return nil, api.Errorf(api.CodeUnavailable, "this peer has not reached index %d yet, it is at %d; "+
+			"retry later or use another peer", since, published)
 	}
 	it, err := snapshot.NewIter(&pebble.IterOptions{
-		LowerBound: layout.LogKey(layout.PrefixChange, since+1), UpperBound: layout.LogKey(layout.PrefixChange, shown+1)})
+		LowerBound: layout.LogKey(layout.PrefixChange, since+1), UpperBound: layout.LogKey(layout.PrefixChange, published+1)})
 	if err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
 	}

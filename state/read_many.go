@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// GetMany reads the pins of CIDs into as many places, in their order; the pin of a
-// CID that is not pinned has revision 0. What changed lately comes from memory,
-// the rest is read in the order of the keys with one iterator: both cost a
-// fraction of single reads. All writes whose Apply has returned are seen; of one
-// that is under way Get may see more than GetMany.
+// GetMany reads the pin of cids[i] into pins[i]. The pin of a CID that is not pinned has revision
+// 0. Recently changed pins come from memory and the rest from one iterator in key order, which is
+// much faster than calling Get for each.
+//
+// GetMany sees every Apply that has returned. During an Apply, Get may see newer values than GetMany.
 func (r *reader) GetMany(cids []cid.Cid, pins []api.Pin) error {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -29,7 +29,7 @@ func (r *reader) GetMany(cids []cid.Cid, pins []api.Pin) error {
 	if err == nil && len(rest) > 0 {
 		var missed int
 		missed, err = g.getStored(cids, pins, rest)
-		r.surveyor.lookedUp(g, missed)
+		r.filterBuilder.recordMisses(g, missed)
 	}
 	if err != nil {
 		return fmt.Errorf("read pins: %w", err)
@@ -37,32 +37,32 @@ func (r *reader) GetMany(cids []cid.Cid, pins []api.Pin) error {
 	return nil
 }
 
-// wanted is a pin that is to be read into a place.
-type wanted struct {
-	key   []byte
-	place int
+// pinLookup is a database key and the position of its pin in the result.
+type pinLookup struct {
+	key []byte
+	pos int
 }
 
-// getRecent reads what is in memory, and returns what has to be looked up.
-func (g *generation) getRecent(cids []cid.Cid, pins []api.Pin) (rest []wanted, err error) {
+// getRecent fills in the cached pins and returns the lookups that need the database.
+func (g *generation) getRecent(cids []cid.Cid, pins []api.Pin) (rest []pinLookup, err error) {
 	values := make([][]byte, len(cids))
-	var places []int
+	var uncached []int
 	g.mu.RLock()
 	for i, c := range cids {
 		value, known := g.recent.get(c.KeyString())
 		if !known {
-			places = append(places, i)
+			uncached = append(uncached, i)
 		}
 		values[i] = value
 	}
 	g.mu.RUnlock()
-	g.present.mu.RLock()
-	for _, i := range places {
-		if g.present.set.May(cids[i].KeyString()) {
-			rest = append(rest, wanted{key: layout.PinKey(cids[i].Bytes()), place: i})
+	g.filter.mu.RLock()
+	for _, i := range uncached {
+		if g.filter.set.May(cids[i].KeyString()) {
+			rest = append(rest, pinLookup{key: layout.PinKey(cids[i].Bytes()), pos: i})
 		}
 	}
-	g.present.mu.RUnlock()
+	g.filter.mu.RUnlock()
 	for i, value := range values {
 		if value == nil {
 			continue
@@ -74,16 +74,16 @@ func (g *generation) getRecent(cids []cid.Cid, pins []api.Pin) (rest []wanted, e
 	return rest, nil
 }
 
-// getStored reads from the database, and returns how many are not there.
-func (g *generation) getStored(cids []cid.Cid, pins []api.Pin, rest []wanted) (missed int, err error) {
-	slices.SortFunc(rest, func(a, b wanted) int { return bytes.Compare(a.key, b.key) })
+// getStored performs the lookups in the database and returns how many found nothing.
+func (g *generation) getStored(cids []cid.Cid, pins []api.Pin, rest []pinLookup) (missed int, err error) {
+	slices.SortFunc(rest, func(a, b pinLookup) int { return bytes.Compare(a.key, b.key) })
 	it, err := g.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return 0, err
 	}
 	for _, w := range rest {
 		if !it.SeekPrefixGE(w.key) || !bytes.Equal(it.Key(), w.key) {
-			if err := it.Error(); err != nil { // the next seek forgets it
+			if err := it.Error(); err != nil { // the next seek clears the error
 				return 0, errors.Join(err, it.Close())
 			}
 			missed++
@@ -91,7 +91,7 @@ func (g *generation) getStored(cids []cid.Cid, pins []api.Pin, rest []wanted) (m
 		}
 		value, err := it.ValueAndErr()
 		if err == nil {
-			pins[w.place], err = g.decodePin(cids[w.place], value)
+			pins[w.pos], err = g.decodePin(cids[w.pos], value)
 		}
 		if err != nil {
 			return 0, errors.Join(err, it.Close())

@@ -1,37 +1,35 @@
 package state
 
-// recentPins is how many of the pins changed last are kept in memory, at least. It is
-// some large entries: who follows the pinset reads what an entry changed right after
-// it was applied.
+// recentPins is the minimum number of recently changed pins to cache. It covers several large
+// entries, because followers of the change feed read the pins right after Apply.
 const recentPins = 16_384
 
-// recentBytes bounds the memory of their values, of which one can take 20 KiB;
-// common ones take some hundred bytes. It may make them fewer.
+// recentBytes bounds the size of the cached values and takes precedence over recentPins. A typical
+// value has a few hundred bytes, the largest 20 KiB.
 const recentBytes = 8 << 20
 
-// recent holds the values of the pins that were written or removed last, as
-// they are in the database. Values are never written again. What it holds is no
-// part of the state: what it lacks is read from the database.
+// recentCache caches the encoded values of recently written or removed pins. The values are
+// immutable. It is not replicated state: a miss is read from the database.
 //
-// There are two parts. When the new one is full, the old one is forgotten as a whole,
-// which costs next to nothing for each value.
-type recent struct {
-	young, old map[string][]byte // by CID; nil: the pin was removed
-	bytes      int               // of the young values
+// When the young map is full it replaces the old one, which makes eviction almost free.
+type recentCache struct {
+	young, old map[string][]byte // by CID; a nil value marks a removed pin
+	bytes      int               // size of the values in young
 }
 
-func newRecent() recent { return recent{young: map[string][]byte{}, old: map[string][]byte{}} }
+func newRecent() recentCache {
+	return recentCache{young: map[string][]byte{}, old: map[string][]byte{}}
+}
 
-// get returns what is known of a CID; nil: the pin was removed.
-func (r *recent) get(cid string) (value []byte, known bool) {
+// get returns the cached value of a CID, which is nil if the pin was removed.
+func (r *recentCache) get(cid string) (value []byte, known bool) {
 	if value, known = r.young[cid]; !known {
 		value, known = r.old[cid]
 	}
 	return value, known
 }
 
-// put remembers a value.
-func (r *recent) put(cid string, value []byte) {
+func (r *recentCache) put(cid string, value []byte) {
 	if len(r.young) >= recentPins || r.bytes+len(value) > recentBytes/2 {
 		r.young, r.old, r.bytes = r.old, r.young, 0
 		clear(r.young)

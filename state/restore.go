@@ -14,11 +14,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
-// Checkpoint writes the pinset into dir, which must not exist, with hard links
-// where the file system has them. When it returns, the checkpoint is on disk,
-// and so is everything up to it in the pinset itself: after any crash Applied
-// is at least what it was when Checkpoint was called (INV-APPLIED). What is applied while it
-// runs may be in it or not; each Apply is in it whole or not at all.
+// Checkpoint writes a copy of the pinset to dir, which must not exist, using hard links where
+// possible. On return both the checkpoint and the pinset are durable: after a crash, Applied is at
+// least its value when Checkpoint was called (INV-APPLIED). The checkpoint includes a concurrent
+// Apply either completely or not at all.
 func (p *Pinset) Checkpoint(dir string) error {
 	g, err := p.acquire()
 	if err != nil {
@@ -29,25 +28,23 @@ func (p *Pinset) Checkpoint(dir string) error {
 		return err
 	}
 	applied := p.Applied()
-	// The sync of the log is what both promises rest on: the tables that it does
-	// not cover were synced when they were written.
-	err = guard(func() error { return g.db.Checkpoint(dir, pebble.WithFlushedWAL()) })
+	// Syncing the WAL makes both durable; the tables were synced when they were written.
+	err = recoverError(func() error { return g.db.Checkpoint(dir, pebble.WithFlushedWAL()) })
 	if err != nil {
 		return fencefs.NoSpace(dir, fmt.Errorf("write checkpoint %s: %w", dir, err))
 	}
 	if err := errors.Join(g.fence.Err(), writeIndex(p.fs, dir, applied)); err != nil {
-		_ = p.fs.RemoveAll(dir) // best effort: it may lack the end
+		_ = p.fs.RemoveAll(dir) // best effort; it may be incomplete
 		return fencefs.NoSpace(dir, err)
 	}
 	return nil
 }
 
-// Restore discards everything and becomes the checkpoint in dir, which stays
-// as it is. A crash at any moment leaves either the old pinset or the new one.
-// Listings that are under way go on with the old one.
+// Restore replaces the pinset with the checkpoint in dir, which is not modified. A crash leaves
+// either the old or the new pinset. Running listings continue on the old one.
 //
-// After an error the old pinset is still there; only when it is unknown which
-// of the two a restart would find, further Applies are refused as well.
+// After an error the old pinset stays in use. If it is unknown which of the two a restart would
+// open, Apply fails from then on.
 func (p *Pinset) Restore(dir string) error { return p.RestoreChecked(dir, nil) }
 
 // RestoreChecked is Restore, but first calls diverged if the checkpoint proves that this pinset
@@ -61,38 +58,38 @@ func (p *Pinset) RestoreChecked(dir string, diverged func() error) error {
 		return err
 	}
 	defer p.release(old)
-	// A name that was tried is not tried again: Pebble may still hold its lock.
+	// Never reuse a name, even after a failure: Pebble may still hold its lock.
 	name, err := nextName(p.lastName)
 	if err != nil {
 		return err
 	}
 	p.lastName = name
 	target := p.fs.PathJoin(p.dir, name)
-	g, err := p.prepare(dir, target)
+	g, err := p.openCopy(dir, target)
 	if err == nil && diverged != nil {
 		// An old pinset that cannot be read proves nothing, and the restore repairs it.
-		if conflict, _ := contradicts(g, old); conflict {
+		if conflict, _ := hasDiverged(g, old); conflict {
 			if err = diverged(); err != nil {
 				err = errors.Join(err, g.db.Close())
 			}
 		}
 	}
 	if err != nil {
-		// Best effort: what stays is removed at the next start or restore.
+		// Best effort: the next Open or Restore removes any leftovers.
 		_ = p.fs.RemoveAll(target)
 		return fencefs.NoSpace(dir, fmt.Errorf("restore %s: %w", dir, err))
 	}
 	if err := writeCurrent(p.fs, p.dir, name); err != nil {
-		p.broken = fmt.Errorf("restore %s: the pinset must be opened again: %w", dir, err)
-		return errors.Join(p.broken, g.db.Close())
+		p.failed = fmt.Errorf("restore %s: the pinset must be reopened: %w", dir, err)
+		return errors.Join(p.failed, g.db.Close())
 	}
-	p.broken = nil
+	p.failed = nil
 	p.replace(g)
 	return nil
 }
 
-// prepare makes a complete database in target out of a checkpoint.
-func (p *Pinset) prepare(dir, target string) (*generation, error) {
+// openCopy copies the checkpoint in dir to target, verifies it and opens it.
+func (p *Pinset) openCopy(dir, target string) (*generation, error) {
 	if err := p.fs.RemoveAll(target); err != nil {
 		return nil, err
 	}
@@ -102,11 +99,11 @@ func (p *Pinset) prepare(dir, target string) (*generation, error) {
 	if err := atomicfile.SyncDir(p.fs, p.dir); err != nil {
 		return nil, err
 	}
-	// Before it is opened: then it may write tables of its own.
+	// Check before opening, because an open database may be writing new tables.
 	if err := pebbledb.CheckTables(p.fs, target); err != nil {
 		return nil, err
 	}
-	g, err := openGeneration(p.fs, target, p.cache, false, p.known)
+	g, err := openGeneration(p.fs, target, p.cache, false, p.maxVersion)
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +113,8 @@ func (p *Pinset) prepare(dir, target string) (*generation, error) {
 	return g, nil
 }
 
-// copyCheckpoint links the tables, which are never written again, and copies
-// all other files, which Pebble may write to.
+// copyCheckpoint hard-links the tables, which are immutable, and copies the other files, which
+// Pebble may modify.
 func copyCheckpoint(fs vfs.FS, from, to string) error {
 	names, err := fs.List(from)
 	if err != nil {
@@ -154,7 +151,7 @@ func copyFile(fs vfs.FS, from, to string) error {
 	}
 	n, err := io.Copy(target, source)
 	if err == nil && n != info.Size() {
-		err = fmt.Errorf("%d of %d bytes could be read: %w", n, info.Size(), io.ErrUnexpectedEOF)
+		err = fmt.Errorf("read only %d of %d bytes: %w", n, info.Size(), io.ErrUnexpectedEOF)
 	}
 	if err == nil {
 		err = target.Sync()
@@ -162,9 +159,9 @@ func copyFile(fs vfs.FS, from, to string) error {
 	return errors.Join(err, target.Close())
 }
 
-// guard turns a panic of Pebble, which it raises when it cannot sync the folder
-// of a checkpoint, into the error that it is.
-func guard(fn func() error) (err error) {
+// recoverError returns a panic with an error value as an error. Pebble panics if it cannot sync the
+// directory of a checkpoint.
+func recoverError(fn func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			var ok bool

@@ -12,37 +12,34 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// summary tells what is held in memory: counters, members and tokens.
-type summary struct{ databases *databases }
-
-// Applied is the last log index whose effects are here.
-func (s *summary) Applied() uint64 {
-	g := s.databases.current()
+// Applied returns the index of the last applied log entry.
+func (r *reader) Applied() uint64 {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.meta.Applied
 }
 
-// ClusterID is the name of the cluster, "" before InitClusterCommand.
-func (s *summary) ClusterID() string {
-	g := s.databases.current()
+// ClusterID returns the cluster's ID, or "" before InitClusterCommand is applied.
+func (r *reader) ClusterID() string {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.cluster
 }
 
-// Stats are counters that are kept up to date by every Apply.
+// Stats holds the counters that Apply maintains.
 type Stats struct {
 	Applied    uint64
 	Pins       uint64                 // all pins
-	Everywhere uint64                 // of these, the ones that every peer holds
-	Types      map[api.PinType]uint64 // types without pins are left out
-	Peers      map[peer.ID]uint64     // pins allocated to a peer by name; Everywhere comes on top
+	Everywhere uint64                 // pins allocated to every peer
+	Types      map[api.PinType]uint64 // omits types without pins
+	Peers      map[peer.ID]uint64     // pins explicitly allocated to each peer, not counting Everywhere
 }
 
-// Stats returns the counters of one moment.
-func (s *summary) Stats() Stats {
-	g := s.databases.current()
+// Stats returns a consistent snapshot of the counters.
+func (r *reader) Stats() Stats {
+	g := r.databases.current()
 	g.mu.RLock()
 	meta, counts := g.copyCounts()
 	peers := *g.peers.Load()
@@ -62,56 +59,54 @@ func (s *summary) Stats() Stats {
 	return out
 }
 
-// Size is the number of pins.
-func (s *summary) Size() uint64 {
-	g := s.databases.current()
+// Size returns the number of pins.
+func (r *reader) Size() uint64 {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.meta.Pins
 }
 
-// Version is the highest version of commands that the cluster has agreed on.
-func (s *summary) Version() uint32 {
-	g := s.databases.current()
+// Version returns the highest command version that the cluster has enabled.
+func (r *reader) Version() uint32 {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return layout.Agreed(g.meta)
+	return layout.EnabledVersion(g.meta)
 }
 
-// Maintenance is when nothing is moved away from any member; zero: no operator
-// wished that. Members have their own.
-func (s *summary) Maintenance() api.Span {
-	g := s.databases.current()
+// Maintenance returns the cluster-wide maintenance period, or the zero Span if none is set. Each
+// member also has its own.
+func (r *reader) Maintenance() api.Span {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.orders.maintenance
+	return g.ops.maintenance
 }
 
-// Rebalance is the last wish of an operator that the peers be equally full. The caller
-// must not change it.
-func (s *summary) Rebalance() api.RebalanceOrder {
-	g := s.databases.current()
+// Rebalance returns the most recently requested rebalance. The caller must not modify it.
+func (r *reader) Rebalance() api.RebalanceOrder {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.orders.rebalance
+	return g.ops.rebalance
 }
 
-// Policy is the last wish of an operator that the pins that there are follow a policy. The
-// caller must not change it.
-func (s *summary) Policy() api.PolicyOrder {
-	g := s.databases.current()
+// Policy returns the most recent request to apply a policy to existing pins. The caller must not modify it.
+func (r *reader) Policy() api.PolicyOrder {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.orders.policy
+	return g.ops.policy
 }
 
-// Members lists the members in the order of their IDs.
-func (s *summary) Members() ([]api.Member, error) {
-	g, err := s.databases.acquire()
+// Members returns the members, sorted by ID.
+func (r *reader) Members() ([]api.Member, error) {
+	g, err := r.databases.acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer s.databases.release(g)
+	defer r.databases.release(g)
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	out := make([]api.Member, 0, len(g.members))
@@ -122,53 +117,52 @@ func (s *summary) Members() ([]api.Member, error) {
 	return out, nil
 }
 
-// MembersChanged is a log index that grows with each change of what Members returns.
-func (s *summary) MembersChanged() uint64 {
-	g := s.databases.current()
+// MembersChanged returns a log index that increases whenever the result of Members changes.
+func (r *reader) MembersChanged() uint64 {
+	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.changed
+	return g.membersChanged
 }
 
-// Member returns what is known of a member, if the peer is one.
-func (s *summary) Member(id peer.ID) (api.Member, bool, error) {
-	g, err := s.databases.acquire()
+// Member returns the record of a member and whether the peer is one.
+func (r *reader) Member(id peer.ID) (api.Member, bool, error) {
+	g, err := r.databases.acquire()
 	if err != nil {
 		return api.Member{}, false, err
 	}
-	defer s.databases.release(g)
+	defer r.databases.release(g)
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	member, ok := g.members[id]
 	return member, ok, nil
 }
 
-// Admits says whether a join of a peer at some time, with the token of a hash,
-// would be accepted now; the error is the one that it would be refused with. So
-// nothing has to be logged to refuse those who have no right.
-func (s *summary) Admits(hash [32]byte, id peer.ID, at time.Time) error {
-	g, err := s.databases.acquire()
+// Admits returns the error with which a JoinCommand's token would be rejected, or nil. It lets the
+// caller reject unauthorized peers without writing to the log.
+func (r *reader) Admits(hash [32]byte, id peer.ID, at time.Time) error {
+	g, err := r.databases.acquire()
 	if err != nil {
 		return err
 	}
-	defer s.databases.release(g)
+	defer r.databases.release(g)
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	tok, known := g.tokens[hash]
 	_, member := g.members[id]
-	if refused := refuseToken(tok, known, member, id, at.Unix()); refused != nil {
+	if refused := checkToken(tok, known, member, id, at.Unix()); refused != nil {
 		return refused
 	}
 	return nil
 }
 
-// Unused says whether a token that admits one peer has admitted none yet.
-func (s *summary) Unused(hash [32]byte) (bool, error) {
-	g, err := s.databases.acquire()
+// Unused reports whether hash is a single-use token that has not been redeemed.
+func (r *reader) Unused(hash [32]byte) (bool, error) {
+	g, err := r.databases.acquire()
 	if err != nil {
 		return false, err
 	}
-	defer s.databases.release(g)
+	defer r.databases.release(g)
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	tok, known := g.tokens[hash]

@@ -14,15 +14,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// indexFile is a file of a checkpoint with the log index that it contains at
-// least. The end of a database's log is where it cannot be read any further, so
-// a log that was damaged is a shorter one, and only this file tells. Checkpoints
-// of earlier versions have none.
+// indexFile records the minimum applied index of a checkpoint. Pebble treats a corrupt WAL as one
+// that ends early, so only this file reveals the loss. Checkpoints of older releases do not have it.
 const indexFile = "APPLIED"
 
 func writeIndex(fsys vfs.FS, dir string, index uint64) error {
 	if err := atomicfile.Replace(fsys, fsys.PathJoin(dir, indexFile), []byte(indexText(index))); err != nil {
-		return fmt.Errorf("write %s of a checkpoint: %w", indexFile, err)
+		return fmt.Errorf("write checkpoint file %s: %w", indexFile, err)
 	}
 	return nil
 }
@@ -32,7 +30,7 @@ func indexText(index uint64) string {
 	return fmt.Sprintf("%s %08x\n", text, crc32.ChecksumIEEE([]byte(text)))
 }
 
-// readIndex is 0 for a checkpoint without the file.
+// readIndex returns the index in a checkpoint's indexFile, or 0 if there is no such file.
 func readIndex(fsys vfs.FS, dir string) (index uint64, err error) {
 	f, err := fsys.Open(fsys.PathJoin(dir, indexFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -46,28 +44,26 @@ func readIndex(fsys vfs.FS, dir string) (index uint64, err error) {
 		return 0, fmt.Errorf("read %s: %w", indexFile, err)
 	}
 	if _, err := fmt.Sscan(string(data), &index); err != nil || string(data) != indexText(index) {
-		return 0, fmt.Errorf("%s is damaged: it says %q", indexFile, data)
+		return 0, fmt.Errorf("%s is corrupt: it contains %q", indexFile, data)
 	}
 	return index, nil
 }
 
-// verify compares a database that was made of a checkpoint with what that should
-// contain, before it takes the place of another.
+// verify checks that a database copied from a checkpoint has reached the checkpoint's index.
 func (g *generation) verify(checkpoint string) error {
 	index, err := readIndex(g.fs, checkpoint)
 	if err != nil {
 		return err
 	}
 	if g.meta.Applied < index {
-		return fmt.Errorf("the checkpoint is damaged: it contains entry %d, and only %d of them can be read", index, g.meta.Applied)
+		return fmt.Errorf("the checkpoint is corrupt: it should reach log entry %d but ends at %d", index, g.meta.Applied)
 	}
 	return nil
 }
 
-// Verify reads a checkpoint, and says what is wrong with it or up to which entry
-// it goes: all that a restore needs to begin with, and with tables every block of
-// them. (The tables are those of the pinset itself; reading them takes as long as
-// it takes.)
+// Verify checks that the checkpoint in dir can be opened and is complete, and returns its applied
+// index. If tables is set it also reads every table block, which is slow for a large pinset. The
+// tables are shared with the live database.
 func (p *Pinset) Verify(dir string, tables bool) (applied uint64, err error) {
 	index, err := readIndex(p.fs, dir)
 	if err != nil {
@@ -82,12 +78,12 @@ func (p *Pinset) Verify(dir string, tables bool) (applied uint64, err error) {
 	meta, err := layout.LoadMeta(db)
 	err = errors.Join(err, fence.Err(), db.Close())
 	if err == nil && meta.Applied < index {
-		err = fmt.Errorf("it contains entry %d, and only %d of them can be read", index, meta.Applied)
+		err = fmt.Errorf("it should reach log entry %d but ends at %d", index, meta.Applied)
 	}
 	if err == nil && tables {
 		err = pebbledb.CheckTables(p.fs, dir)
 	}
-	// The lock is no part of a checkpoint.
+	// Opening the checkpoint created the lock file.
 	if err = errors.Join(err, p.fs.Remove(p.fs.PathJoin(dir, "LOCK"))); err != nil {
 		return 0, fmt.Errorf("verify checkpoint %s: %w", dir, err)
 	}

@@ -8,15 +8,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// Check compares everything that is derived from the pins, indexes, counters
-// and the bounds of the two memories, with what it is derived from, and calls
-// report with each disagreement in words. It returns how many pins it looked
-// at. An error says that the database could not be read to its end, or that
-// ctx ended.
+// Check verifies the derived data (indexes, counters, and the bounds of the change feed and request
+// table) and calls report for each inconsistency. It returns the number of pins checked. An error
+// means that a read failed or ctx is done.
 //
-// It reads the pins once and each index once, in order and in constant memory,
-// as they were when it began, and holds nothing up. Only an index that
-// disagrees is gone through key by key.
+// Check scans a snapshot once, in constant memory, without blocking writes. Only an inconsistent
+// index is compared key by key.
 func (r *reader) Check(ctx context.Context, report func(problem string)) (checked uint64, err error) {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -25,22 +22,20 @@ func (r *reader) Check(ctx context.Context, report func(problem string)) (checke
 	defer r.databases.release(g)
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
-	if checked, err = audit.Check(snapshot, r.databases.stop(ctx), report); err != nil {
+	if checked, err = audit.Check(snapshot, r.databases.stopCheck(ctx), report); err != nil {
 		err = fmt.Errorf("check pinset: %w", err)
 	}
 	return checked, err
 }
 
-// Hash returns a SHA-256, in hex with its format before it, over what the log
-// made of the pinset, and the log index at which it stood then. It reads
-// everything, without holding anything up. Two peers at one index have one hash.
+// Hash returns a hex SHA-256 of the replicated state, prefixed with its format number, and the
+// applied index that it is valid for. Peers at the same index have the same hash. Hash reads the
+// entire database but does not block writes.
 //
-// It covers the cluster ID, the agreed version of commands, pins, members,
-// tokens and remembered requests, field by field, so that it does not depend on
-// how a version encodes them. What is derived from these, indexes, counters,
-// peer numbers and the change feed, is left out. What only later versions of
-// commands can say stands in it where it was said, so that peers of two versions
-// have one hash as long as they can have one pinset.
+// It covers the cluster ID, the enabled command version, pins, members, tokens and recorded
+// requests field by field, so it does not depend on their encoding. It omits derived data: indexes,
+// counters, peer numbers and the change feed. Fields of later command versions are hashed only when
+// set, so peers on different releases agree.
 func (r *reader) Hash() (string, uint64, error) {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -53,7 +48,7 @@ func (r *reader) Hash() (string, uint64, error) {
 	if err != nil {
 		return "", 0, fmt.Errorf("hash pinset: %w", err)
 	}
-	hash, err := audit.Hash(snapshot, meta, *g.peers.Load(), r.databases.stop(context.Background()))
+	hash, err := audit.Hash(snapshot, meta, *g.peers.Load(), r.databases.stopCheck(context.Background()))
 	if err != nil {
 		return "", 0, fmt.Errorf("hash pinset: %w", err)
 	}

@@ -10,46 +10,45 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/msgpack"
 )
 
-// What a message of raft may be: as many entries of the log as are sent at once,
-// each as large as one may be, with room to spare.
+// messageLimits comfortably fits a full batch of maximum-size log entries.
 var messageLimits = msgpack.Limits{Depth: 16, Cost: 128 << 20}
 
 const (
-	// installSnapshot is the kind of the one request that bytes follow.
-	installSnapshot = 2
-	maxSnapshotHead = 1 << 20
+	// installSnapshot is Raft's RPC type for the only request that is followed by raw bytes.
+	installSnapshot   = 2
+	maxSnapshotHeader = 1 << 20
 )
 
 var (
-	errNoMember = errors.New("the peer is no member any more")
-	errHead     = errors.New("the head of a snapshot is not understood")
+	errNotMember      = errors.New("the peer is no longer a member")
+	errSnapshotHeader = errors.New("invalid snapshot request header")
 )
 
-// guardedConn ends before a message that raft's decoder could not bear: it has
-// no limits of its own, and who may speak at all is not who may do harm.
+// guardedConn fails before passing on a message that exceeds messageLimits. Raft's decoder has no
+// limits of its own, so even a member could crash the process.
 type guardedConn struct {
 	net.Conn
 	scanner *msgpack.Scanner
 	failed  error
-	// Of a connection that serves: each message follows a byte that says its kind,
-	// and the caller is to be a member still.
-	serves  bool
-	allowed func() bool
-	kind    byte
-	inside  bool   // the kind has come
-	head    []byte // of a snapshot, as far as it has come
-	raw     int64  // bytes of a snapshot that are still to come
+	// The remaining fields are for inbound connections, where each message follows an RPC type byte and
+	// the remote peer must still be allowed.
+	inbound   bool
+	allowed   func() bool
+	rpcType   byte
+	inMessage bool   // the type byte has been read
+	head      []byte // the snapshot request read so far
+	raw       int64  // remaining raw snapshot bytes
 }
 
-func guardServed(conn net.Conn, allowed func() bool) net.Conn {
-	return &guardedConn{Conn: conn, scanner: msgpack.NewScanner(messageLimits), serves: true, allowed: allowed}
+func guardInbound(conn net.Conn, allowed func() bool) net.Conn {
+	return &guardedConn{Conn: conn, scanner: msgpack.NewScanner(messageLimits), inbound: true, allowed: allowed}
 }
 
-func guardDialed(conn net.Conn) net.Conn {
+func guardOutbound(conn net.Conn) net.Conn {
 	return &guardedConn{Conn: conn, scanner: msgpack.NewScanner(messageLimits)}
 }
 
-// Reset ends the stream at once.
+// Reset aborts the stream.
 func (c *guardedConn) Reset() error {
 	if stream, ok := c.Conn.(interface{ Reset() error }); ok {
 		return stream.Reset()
@@ -57,60 +56,60 @@ func (c *guardedConn) Reset() error {
 	return c.Close()
 }
 
-// Read returns what has come, up to the first thing that is refused.
+// Read returns the received data up to the first rejected byte.
 func (c *guardedConn) Read(p []byte) (int, error) {
 	if c.failed != nil {
 		return 0, c.failed
 	}
 	n, err := c.Conn.Read(p)
-	good, refused := c.check(p[:n])
+	valid, refused := c.check(p[:n])
 	if refused != nil {
-		c.failed = fmt.Errorf("raft with peer %s: %w", c.RemoteAddr(), refused)
-		if good == 0 {
+		c.failed = fmt.Errorf("raft connection with peer %s: %w", c.RemoteAddr(), refused)
+		if valid == 0 {
 			return 0, c.failed
 		}
-		return good, nil
+		return valid, nil
 	}
 	return n, err
 }
 
-func (c *guardedConn) check(data []byte) (good int, err error) {
-	for good < len(data) {
+func (c *guardedConn) check(data []byte) (valid int, err error) {
+	for valid < len(data) {
 		if c.raw > 0 {
-			n := min(c.raw, int64(len(data)-good))
+			n := min(c.raw, int64(len(data)-valid))
 			c.raw -= n
-			good += int(n)
+			valid += int(n)
 			continue
 		}
-		if c.serves && !c.inside {
+		if c.inbound && !c.inMessage {
 			if !c.allowed() {
-				return good, errNoMember
+				return valid, errNotMember
 			}
-			c.kind, c.inside = data[good], true
-			good++
+			c.rpcType, c.inMessage = data[valid], true
+			valid++
 			continue
 		}
-		n, ended, err := c.scanner.Next(data[good:])
+		n, ended, err := c.scanner.Next(data[valid:])
 		if err != nil {
-			return good + n, err
+			return valid + n, err
 		}
-		if c.serves && c.kind == installSnapshot {
-			if c.head = append(c.head, data[good:good+n]...); len(c.head) > maxSnapshotHead {
-				return good, errHead
+		if c.inbound && c.rpcType == installSnapshot {
+			if c.head = append(c.head, data[valid:valid+n]...); len(c.head) > maxSnapshotHeader {
+				return valid, errSnapshotHeader
 			}
 		}
-		good += n
-		if !ended || !c.serves {
+		valid += n
+		if !ended || !c.inbound {
 			continue
 		}
-		c.inside = false
-		if c.kind == installSnapshot {
+		c.inMessage = false
+		if c.rpcType == installSnapshot {
 			var head struct{ Size int64 }
 			if err := codec.NewDecoderBytes(c.head, new(codec.MsgpackHandle)).Decode(&head); err != nil || head.Size < 0 {
-				return good, errHead
+				return valid, errSnapshotHeader
 			}
 			c.raw, c.head = head.Size, nil
 		}
 	}
-	return good, nil
+	return valid, nil
 }

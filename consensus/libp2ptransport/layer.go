@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// Protocol names what raft speaks between peers.
+// Protocol is the libp2p protocol ID of Raft streams.
 const Protocol protocol.ID = "/holdfast/raft/1"
 
 type layer struct {
@@ -22,13 +22,12 @@ type layer struct {
 	allowed func(peer.ID) bool
 }
 
-// Listen takes raft's streams on a host. Streams of peers that allowed does not
-// name are closed at once; nil allows everyone that can reach the host. Who
-// dials a peer finds its addresses in the host's peerstore.
+// Listen returns a stream layer on h. It resets streams from peers for which allowed returns false;
+// a nil allowed accepts all peers. Dial finds addresses in the host's peerstore.
 func Listen(h host.Host, allowed func(peer.ID) bool) (raft.StreamLayer, error) {
 	listener, err := gostream.Listen(h, Protocol)
 	if err != nil {
-		return nil, fmt.Errorf("listen for raft's streams: %w", err)
+		return nil, fmt.Errorf("listen for Raft streams: %w", err)
 	}
 	return &layer{Listener: listener, host: h, allowed: allowed}, nil
 }
@@ -43,9 +42,9 @@ func (l *layer) Accept() (net.Conn, error) {
 		id, err := peer.Decode(conn.RemoteAddr().String())
 		allowed := func() bool { return l.allowed == nil || l.allowed(id) }
 		if err == nil && allowed() {
-			return guardServed(conn, allowed), nil
+			return guardInbound(conn, allowed), nil
 		}
-		// A stranger, of whom nothing is read (INV-MEMBERS).
+		// Reject a non-member without reading from it (INV-MEMBERS).
 		if stream, ok := conn.(interface{ Reset() error }); ok {
 			_ = stream.Reset()
 		} else {
@@ -54,7 +53,7 @@ func (l *layer) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial opens a stream to the peer whose ID's text is the address.
+// Dial opens a stream to the peer whose ID is address.
 func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, err := peer.Decode(string(address))
 	if err != nil {
@@ -66,5 +65,5 @@ func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Con
 	if err != nil {
 		return nil, fmt.Errorf("dial raft peer %s: %w", id, err)
 	}
-	return guardDialed(conn), nil
+	return guardOutbound(conn), nil
 }

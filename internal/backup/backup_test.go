@@ -417,18 +417,18 @@ func TestCutExportIsRefused(t *testing.T) {
 		"a list that states its end":  {join(foreign, mark), 1, 1, ""},
 		"a list that failed":          {join(foreign, failed), 0, 0, "it broke"},
 	} {
-		for _, part := range []bool{false, true} {
-			pins, summary, err := read(test.data, backup.Rules{Part: part})
+		for _, chunk := range []bool{false, true} {
+			pins, summary, err := read(test.data, backup.Rules{Part: chunk})
 			wrong, n := test.want, test.pins
-			if part && name != "a list that failed" {
+			if chunk && name != "a list that failed" {
 				wrong, n = "", test.part
 			}
 			if wrong != "" {
 				if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), wrong) {
-					t.Errorf("%s, part %t: %v", name, part, err)
+					t.Errorf("%s, part %t: %v", name, chunk, err)
 				}
 			} else if err != nil || len(pins) != n || (len(summary.Warnings) > 0) != (n == 0) {
-				t.Errorf("%s, part %t: %d pins, %v, %v", name, part, len(pins), err, summary.Warnings)
+				t.Errorf("%s, part %t: %d pins, %v, %v", name, chunk, len(pins), err, summary.Warnings)
 			}
 		}
 	}

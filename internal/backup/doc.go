@@ -1,2 +1,3 @@
-// Package backup writes the pinset to files of one pin a line, reads such files back, and keeps copies by the clock.
+// Package backup writes and reads pinset exports, with one JSON pin per line, and makes scheduled
+// backups in that format.
 package backup

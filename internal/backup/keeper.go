@@ -23,64 +23,63 @@ import (
 
 // Source is the pinset that is backed up.
 type Source interface {
-	// Dump shows every pin as of one log index.
+	// Dump lists every pin as of one log index.
 	Dump(begin func(applied uint64) error, each func(api.Pin) error) error
-	// Changes tells what changed after a log index; false: it no longer knows.
+	// Changes returns the changes after a log index, or false if they are no longer known.
 	Changes(since uint64) ([]api.Change, bool)
-	// ClusterID is "" until the cluster has been founded.
+	// ClusterID returns "" until the cluster has been bootstrapped.
 	ClusterID() string
 }
 
-// KeeperConfig says where backups go and how many stay.
+// KeeperConfig configures scheduled backups.
 type KeeperConfig struct {
-	Folder   string        // is created when missing
-	Interval time.Duration // between two backups
-	Keep     int           // backups of this cluster that stay, at least 1
-	// CatchUp returns nil once the source has every acknowledged write. After a crash
-	// it lacks some until the log is applied again. nil: the source is always current.
+	Folder   string        // created if missing
+	Interval time.Duration // time between backups
+	Keep     int           // number of this cluster's backups to keep, at least 1
+	// CatchUp returns nil once the source has every acknowledged write. After a crash it lacks some
+	// until the log is replayed. If CatchUp is nil, the source is always current.
 	CatchUp func(context.Context) error
 }
 
-// Keeper writes backups of the pinset by the clock.
+// Keeper writes scheduled backups of the pinset and prunes old ones.
 type Keeper struct {
 	config KeeperConfig
 	source Source
 	fs     vfs.FS
 	logger *slog.Logger
 
-	mu     sync.Mutex
-	report api.BackupReport
-	began  time.Time // of the try under way; zero: there is none
+	mu      sync.Mutex
+	report  api.BackupReport
+	started time.Time // start of the running attempt, or zero
 }
 
-// NewKeeper returns a keeper that Run starts.
+// NewKeeper returns a Keeper. Call Run to start it.
 func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logger) (*Keeper, error) {
 	if config.Folder == "" || config.Interval <= 0 || config.Keep < 1 {
-		return nil, fmt.Errorf("backups need a folder, an interval and a number to keep, not %q, %s and %d", config.Folder, config.Interval, config.Keep)
+		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d", config.Folder, config.Interval, config.Keep)
 	}
 	return &Keeper{config: config, source: source, fs: fs, logger: logger}, nil
 }
 
 const (
-	// retryAfter is how soon a backup that failed is tried again, if that is
-	// earlier than the next one.
-	retryAfter = 10 * time.Minute
-	foundPause = time.Minute // between two looks whether there is a cluster
-	// stuckAfter is how long a try may take. The largest pinsets take minutes; a
-	// folder on a network that is gone takes for ever, and says nothing.
+	// retryAfter is the delay before a failed backup is retried, unless the interval is shorter.
+	retryAfter            = 10 * time.Minute
+	bootstrapPollInterval = time.Minute // while the cluster ID is unknown
+	// stuckAfter is when a running backup is reported as stuck. The largest pinsets take minutes, but
+	// an unreachable network file system blocks forever without an error.
 	stuckAfter = time.Hour
 )
 
-// Run writes a backup when the last one is an interval old, and does so until
-// ctx ends. A failure is logged and tried again: a peer goes on without backups.
+// Run writes a backup whenever the last one is an interval old, until ctx is done. Failures are
+// logged and retried; they do not stop the peer.
 func (k *Keeper) Run(ctx context.Context) error {
 	for stale := false; ; {
-		k.begin(time.Now())
-		wait, err := k.next(time.Now())
+		k.setStarted(time.Now())
+		wait, err := k.untilDue(time.Now())
 		if k.source.ClusterID() == "" {
-			wait, err = foundPause, nil // a new cluster, or a peer that has just joined: there is nothing yet
+			wait, err = bootstrapPollInterval, nil // a new cluster or a newly joined peer has nothing to back up
 		} else if err == nil && (wait <= 0 || stale) {
-			// Without a leader an old pinset is better than none, but it is soon replaced.
+			// Without a leader, back up the stale pinset anyway and replace that backup soon.
 			wait = k.config.Interval
 			if stale = !k.caughtUp(ctx); stale {
 				wait = min(wait, retryAfter)
@@ -93,9 +92,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			wait = min(k.config.Interval, retryAfter)
 			k.failed(err)
-			k.logger.Error("no backup of the pinset was made", "folder", k.config.Folder, "err", err, "next_try", wait)
+			k.logger.Error("pinset backup failed", "folder", k.config.Folder, "err", err, "next_try", wait)
 		}
-		k.begin(time.Time{})
+		k.setStarted(time.Time{})
 		if !backoff.Sleep(ctx, wait) {
 			return nil
 		}
@@ -115,15 +114,15 @@ func (k *Keeper) caughtUp(ctx context.Context) bool {
 	return k.config.CatchUp(ctx) == nil
 }
 
-// next is how long from now the next backup is due, after a restart as well.
-func (k *Keeper) next(now time.Time) (time.Duration, error) {
+// untilDue returns the time until the next backup. It uses the file names, so the schedule survives
+// restarts.
+func (k *Keeper) untilDue(now time.Time) (time.Duration, error) {
 	files, err := k.list()
 	if err != nil || len(files) == 0 {
 		return 0, err
 	}
-	k.seen(files[0].at)
-	// Those from the future, by a clock that was wrong, say nothing of when the
-	// next is due: they must not stop them until that day.
+	k.noteExisting(files[0].at)
+	// Ignore backups dated in the future: a clock that was once wrong must not suspend backups.
 	for _, f := range files {
 		if !f.at.After(now) {
 			return f.at.Add(k.config.Interval).Sub(now), nil
@@ -132,9 +131,8 @@ func (k *Keeper) next(now time.Time) (time.Duration, error) {
 	return 0, nil
 }
 
-// Backup writes one file, unless nothing has changed since the newest, and then
-// removes the oldest of those that are too many. None is removed before the new
-// one was read back whole.
+// Backup writes a backup unless the pinset is unchanged since the newest one. Once it has verified
+// the new file, it prunes old backups.
 func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 	files, err := k.list()
 	if err != nil {
@@ -152,21 +150,21 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 		return err
 	}
 	if err := k.verify(file); err != nil {
-		return fmt.Errorf("read the backup %s back: %w", file.name, err)
+		return fmt.Errorf("verify backup %s: %w", file.name, err)
 	}
 	k.succeeded(now)
-	k.logger.Info("backup of the pinset written", "file", k.fs.PathJoin(k.config.Folder, file.name), "pins", file.pins, "index", file.index)
+	k.logger.Info("wrote pinset backup", "file", k.fs.PathJoin(k.config.Folder, file.name), "pins", file.pins, "index", file.index)
 	if err := k.prune(file); err != nil {
-		k.logger.Warn("an old backup stays", "folder", k.config.Folder, "err", err)
+		k.logger.Warn("cannot remove an old backup", "folder", k.config.Folder, "err", err)
 	}
 	return nil
 }
 
-// write makes a file. Its name holds the index, which is known only when the
-// dump has begun, so it is renamed in the end.
-func (k *Keeper) write(ctx context.Context, now time.Time) (file, error) {
-	out := file{at: now.UTC().Truncate(time.Second)}
-	path := k.fs.PathJoin(k.config.Folder, unnamed)
+// write writes a backup file. The final name includes the log index, which is unknown until the
+// dump starts, so the file is renamed at the end.
+func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
+	out := backupFile{at: now.UTC().Truncate(time.Second)}
+	path := k.fs.PathJoin(k.config.Folder, tempName)
 	err := WriteFile(k.fs, path, func(to io.Writer) error {
 		w := NewWriter(to)
 		err := k.source.Dump(func(index uint64) error { out.index = index; return nil }, func(pin api.Pin) error {
@@ -183,16 +181,16 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (file, error) {
 	}
 	out.name = k.nameOf(out)
 	if err := k.fs.Rename(path, k.fs.PathJoin(k.config.Folder, out.name)); err != nil {
-		return out, fmt.Errorf("name the backup: %w", err)
+		return out, fmt.Errorf("rename backup: %w", err)
 	}
 	return out, atomicfile.SyncDir(k.fs, k.config.Folder)
 }
 
-// unnamed is where a backup is written.
-const unnamed = "unfinished.ndjson.gz"
+// tempName is the name of a backup while it is being written.
+const tempName = "unfinished.ndjson.gz"
 
-// verify reads a backup to its end.
-func (k *Keeper) verify(f file) error {
+// verify reads a backup completely and checks its pin count.
+func (k *Keeper) verify(f backupFile) error {
 	in, err := k.fs.Open(k.fs.PathJoin(k.config.Folder, f.name), vfs.SequentialReadsOption)
 	if err != nil {
 		return err
@@ -202,15 +200,15 @@ func (k *Keeper) verify(f file) error {
 		return err
 	}
 	if summary.Pins+summary.Shards != f.pins {
-		return fmt.Errorf("it holds %d pins, not %d", summary.Pins, f.pins)
+		return fmt.Errorf("the file holds %d pins, want %d", summary.Pins, f.pins)
 	}
 	return nil
 }
 
-// prune removes the oldest backups of this cluster; never the one that has just
-// been read back, nor one that has more of the log than all others: this peer's pinset
-// may be behind, after a power cut or without a leader.
-func (k *Keeper) prune(good file) error {
+// prune removes this cluster's oldest backups. It always keeps good, which was just verified, and
+// the backup with the highest log index, because this peer's pinset may be behind after a power
+// failure or without a leader.
+func (k *Keeper) prune(good backupFile) error {
 	files, err := k.list()
 	if err != nil {
 		return err
@@ -221,7 +219,7 @@ func (k *Keeper) prune(good file) error {
 			furthest = f
 		}
 	}
-	files = slices.DeleteFunc(files, func(f file) bool { return f.name == good.name })
+	files = slices.DeleteFunc(files, func(f backupFile) bool { return f.name == good.name })
 	var problems []error
 	for _, f := range files[min(len(files), k.config.Keep-1):] {
 		if f.name == furthest.name {
@@ -234,8 +232,8 @@ func (k *Keeper) prune(good file) error {
 	return errors.Join(problems...)
 }
 
-// file is a backup by its name.
-type file struct {
+// backupFile is the parsed name of a backup.
+type backupFile struct {
 	name  string
 	at    time.Time
 	index uint64
@@ -248,14 +246,14 @@ const (
 	nameTime   = "20060102T150405Z"
 )
 
-// nameOf says of which cluster a backup is, of when, of which log index and how
-// many pins: pins-1f2e3d4c-20261121T120000Z-1234-56.ndjson.gz.
-func (k *Keeper) nameOf(f file) string {
-	return fmt.Sprintf("%s%s-%s-%d-%d%s", namePrefix, k.cluster(), f.at.Format(nameTime), f.index, f.pins, nameSuffix)
+// nameOf encodes the cluster, time, log index and pin count in a file name, such as
+// pins-1f2e3d4c-20261121T120000Z-1234-56.ndjson.gz.
+func (k *Keeper) nameOf(f backupFile) string {
+	return fmt.Sprintf("%s%s-%s-%d-%d%s", namePrefix, k.clusterTag(), f.at.Format(nameTime), f.index, f.pins, nameSuffix)
 }
 
-// cluster tells backups of one cluster from those of another.
-func (k *Keeper) cluster() string {
+// clusterTag returns the part of a file name that identifies the cluster.
+func (k *Keeper) clusterTag() string {
 	id := k.source.ClusterID()
 	return strings.Map(func(r rune) rune {
 		if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' {
@@ -265,34 +263,34 @@ func (k *Keeper) cluster() string {
 	}, id[:min(len(id), 8)])
 }
 
-// list makes the folder and returns this cluster's backups, newest first.
-func (k *Keeper) list() ([]file, error) {
+// list creates the directory if needed and returns this cluster's backups, newest first.
+func (k *Keeper) list() ([]backupFile, error) {
 	if err := k.fs.MkdirAll(k.config.Folder, 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder of the backups: %w", err)
+		return nil, fmt.Errorf("create backup directory: %w", err)
 	}
 	names, err := k.fs.List(k.config.Folder)
 	if err != nil {
-		return nil, fmt.Errorf("list the backups: %w", err)
+		return nil, fmt.Errorf("list backups: %w", err)
 	}
-	var out []file
+	var out []backupFile
 	for _, name := range names {
-		if f, ok := parseName(name, k.cluster()); ok {
+		if f, ok := parseName(name, k.clusterTag()); ok {
 			out = append(out, f)
 		}
 	}
-	slices.SortFunc(out, func(a, b file) int { return cmp.Or(b.at.Compare(a.at), cmp.Compare(b.index, a.index)) })
+	slices.SortFunc(out, func(a, b backupFile) int { return cmp.Or(b.at.Compare(a.at), cmp.Compare(b.index, a.index)) })
 	return out, nil
 }
 
-func parseName(name, cluster string) (file, bool) {
+func parseName(name, cluster string) (backupFile, bool) {
 	rest, ok := strings.CutPrefix(name, namePrefix+cluster+"-")
 	rest, packed := strings.CutSuffix(rest, nameSuffix)
-	parts := strings.Split(rest, "-")
-	if !ok || !packed || len(parts) != 3 {
-		return file{}, false
+	chunks := strings.Split(rest, "-")
+	if !ok || !packed || len(chunks) != 3 {
+		return backupFile{}, false
 	}
-	at, err1 := time.Parse(nameTime, parts[0])
-	index, err2 := strconv.ParseUint(parts[1], 10, 64)
-	pins, err3 := strconv.ParseUint(parts[2], 10, 64)
-	return file{name: name, at: at, index: index, pins: pins}, errors.Join(err1, err2, err3) == nil
+	at, err1 := time.Parse(nameTime, chunks[0])
+	index, err2 := strconv.ParseUint(chunks[1], 10, 64)
+	pins, err3 := strconv.ParseUint(chunks[2], 10, 64)
+	return backupFile{name: name, at: at, index: index, pins: pins}, errors.Join(err1, err2, err3) == nil
 }

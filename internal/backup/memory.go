@@ -2,19 +2,19 @@ package backup
 
 import "hash/maphash"
 
-// Memory is what Read remembers of a file that is read twice: first to check all of it,
-// then to do something with it. A disk may read it otherwise the second time, and what was
-// found plain need not be looked into again. It takes eight bytes for each entry.
+// Memory links two reads of the same file, where the first validates it and the second imports it.
+// The second read detects entries that have changed and does not parse plain entries again. It
+// takes eight bytes per entry.
 type Memory struct {
-	seed  maphash.Seed
-	texts []textSum // by the number of the entry; 0: it was not handed on
-	whole bool      // the file was read to its end and nothing was wrong with it
+	seed     maphash.Seed
+	sums     []textSum // by entry number; 0 if the entry was skipped
+	complete bool      // the file was read to its end without problems
 }
 
-// NewMemory returns the memory of a file that was not read yet.
+// NewMemory returns an empty Memory.
 func NewMemory() *Memory { return &Memory{seed: maphash.MakeSeed()} }
 
-// textSum is a checksum of the text of an entry. The lowest bit says that it is plain.
+// textSum is the checksum of an entry's text. Its lowest bit is set for a plain entry.
 type textSum uint64
 
 func (m *Memory) sum(text []byte, plain bool) textSum {
@@ -25,15 +25,15 @@ func (m *Memory) sum(text []byte, plain bool) textSum {
 	return sum
 }
 
-// note remembers an entry that is handed on. Those before it that were not are left out.
-func (m *Memory) note(number int, text []byte, plain bool) {
-	for len(m.texts) < number {
-		m.texts = append(m.texts, 0)
+// record stores the checksum of an accepted entry.
+func (m *Memory) record(number int, text []byte, plain bool) {
+	for len(m.sums) < number {
+		m.sums = append(m.sums, 0)
 	}
-	m.texts = append(m.texts, m.sum(text, plain))
+	m.sums = append(m.sums, m.sum(text, plain))
 }
 
-// has says whether an entry was handed on just so.
+// has reports whether the first read accepted an identical entry at this position.
 func (m *Memory) has(number int, text []byte, plain bool) bool {
-	return number < len(m.texts) && m.texts[number] == m.sum(text, plain)
+	return number < len(m.sums) && m.sums[number] == m.sum(text, plain)
 }

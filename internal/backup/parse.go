@@ -12,27 +12,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// What is parsed by one goroutine at a time; the first that is reached ends it.
+// Limits of a chunk, the unit of parallel parsing.
 const (
-	partEntries = 256
-	partBytes   = 256 << 10
+	chunkEntries = 256
+	chunkBytes   = 256 << 10
 )
 
-// entry is an object of an export, or what stands in its place.
+// entry is one record of the input.
 type entry struct {
 	text   []byte
 	number int
 	line   int
-	err    error // why it cannot be read
-	end    error // in the last entry, which has nothing else: io.EOF, or why the input ends
+	err    error // why the record cannot be read
+	end    error // set only in a final, otherwise empty entry: io.EOF or the read error
 
-	listed   bool // it is not written as JSON
-	known    bool // it was plain the last time, and is not parsed again
-	plain    bool // it is a pin that has nothing unusual, and given is empty
-	given    map[string]json.RawMessage
-	givenErr error // it is no object
-	pin      api.Pin
-	pinErr   error // it cannot be a pin
+	listed    bool // comes from a non-JSON list
+	known     bool // was plain in the first read, so it is not parsed again
+	plain     bool // parsed by the fast path; fields is empty
+	fields    map[string]json.RawMessage
+	objectErr error // set if the text is not a JSON object
+	pin       api.Pin
+	pinErr    error // set if the object is not a valid pin
 }
 
 func (e *entry) parse(pins *api.PinReader) {
@@ -42,80 +42,81 @@ func (e *entry) parse(pins *api.PinReader) {
 	if e.plain = pins.ReadPlain(e.text, &e.pin); e.plain {
 		return
 	}
-	if e.givenErr = json.Unmarshal(e.text, &e.given); e.givenErr != nil {
+	if e.objectErr = json.Unmarshal(e.text, &e.fields); e.objectErr != nil {
 		return
 	}
 	e.pinErr = e.pin.UnmarshalJSON(e.text)
-	if key, _, twice := syntax.DuplicateKey(e.text); twice {
-		e.pinErr = fmt.Errorf("the key %q occurs twice", key)
+	if key, _, found := syntax.DuplicateKey(e.text); found {
+		e.pinErr = fmt.Errorf("duplicate key %q", key)
 	}
 }
 
-// entries yields the entries in order, parsed on all processors: that is nearly all of
-// the work. Each is valid until the next. Nobody reads the input any more when it returns.
+// entries yields the entries in order. It parses them in parallel, because parsing is nearly all of
+// the work. Each entry is valid until the next. The input is no longer being read when the
+// iteration returns.
 func entries(list *pinlist.Reader, memory *Memory) iter.Seq[*entry] {
-	again := memory != nil && memory.whole
+	secondRead := memory != nil && memory.complete
 	return func(yield func(*entry) bool) {
-		parts := make(chan chan []entry, runtime.GOMAXPROCS(0))
-		spare := make(chan []entry, cap(parts)) // those that were yielded: their memory is used again
+		chunks := make(chan chan []entry, runtime.GOMAXPROCS(0))
+		spare := make(chan []entry, cap(chunks)) // yielded chunks, for reuse
 		stop := make(chan struct{})
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer close(stop)
 		running.Go(func() {
-			defer close(parts)
+			defer close(chunks)
 			for ended, number := false, 0; !ended; {
-				var part []entry
+				var chunk []entry
 				select {
-				case part = <-spare:
+				case chunk = <-spare:
 				default:
-					part = make([]entry, 0, partEntries)
+					chunk = make([]entry, 0, chunkEntries)
 				}
-				part, ended = readPart(list, part, number)
-				number += len(part)
+				chunk, ended = readChunk(list, chunk, number)
+				number += len(chunk)
 				parsed := make(chan []entry, 1)
 				select {
-				case parts <- parsed:
+				case chunks <- parsed:
 				case <-stop:
 					return
 				}
 				running.Go(func() {
 					var pins api.PinReader
-					for i := range part {
-						e := &part[i]
-						if e.known = again && e.text != nil && !e.listed && memory.has(e.number, e.text, true); !e.known {
+					for i := range chunk {
+						e := &chunk[i]
+						if e.known = secondRead && e.text != nil && !e.listed && memory.has(e.number, e.text, true); !e.known {
 							e.parse(&pins)
 						}
 					}
-					parsed <- part
+					parsed <- chunk
 				})
 			}
 		})
-		for parsed := range parts {
-			part := <-parsed
-			for i := range part {
-				if !yield(&part[i]) {
+		for parsed := range chunks {
+			chunk := <-parsed
+			for i := range chunk {
+				if !yield(&chunk[i]) {
 					return
 				}
 			}
 			select {
-			case spare <- part[:0]:
+			case spare <- chunk[:0]:
 			default:
 			}
 		}
 	}
 }
 
-// readPart appends the next entries, numbered from first, until there are enough.
-func readPart(list *pinlist.Reader, part []entry, first int) (_ []entry, ended bool) {
-	for size := 0; len(part) < partEntries && size < partBytes && !ended; {
+// readChunk appends entries, numbered from first, until the chunk is full or the input ends.
+func readChunk(list *pinlist.Reader, chunk []entry, first int) (_ []entry, ended bool) {
+	for size := 0; len(chunk) < chunkEntries && size < chunkBytes && !ended; {
 		record, end := list.Next()
-		e := entry{number: first + len(part), line: record.Line, end: end}
+		e := entry{number: first + len(chunk), line: record.Line, end: end}
 		if ended = end != nil; !ended {
 			e.text, e.err = record.Object()
 			e.listed = record.JSON == nil
 		}
-		part, size = append(part, e), size+len(e.text)
+		chunk, size = append(chunk, e), size+len(e.text)
 	}
-	return part, ended
+	return chunk, ended
 }

@@ -13,61 +13,59 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 )
 
-// maxProblems is how many bad lines are told of one by one.
+// maxProblems is the number of bad lines that are reported individually.
 const maxProblems = 20
 
-// Rules say how lines become pins.
+// Rules controls how Read turns entries into pins.
 type Rules struct {
-	// Now is the time at which pins must not have expired; zero: they may.
+	// Now, if set, skips the pins that have expired at that time.
 	Now time.Time
-	// Whole turns what the incumbent cut into shards into ordinary pins of the
-	// same root: its meta pins become pins, and the shards and their DAG, which
-	// those cover, are left out. Without it such lines are refused.
+	// Whole converts IPFS Cluster's sharded content into ordinary pins: meta pins become recursive
+	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
+	// rejected.
 	Whole bool
-	// Part says that lines of the export were taken out or moved: that its end is
-	// stated and missing is no fault then.
+	// Part accepts an export whose lines were removed or reordered, so that its end marker may be missing.
 	Part bool
-	// Skip is called with what is an object and cannot be a pin, as it came; nil:
-	// such an entry is refused. What is no object is damage, and refused anyway.
+	// Skip, if not nil, receives the text of each JSON object that is not a valid pin, instead of it
+	// being rejected. Text that is not a JSON object is always rejected.
 	Skip func(text []byte) error
-	// Change is called with each pin that was read; nil: nothing is changed.
+	// Change, if not nil, may modify each pin.
 	Change func(*api.Pin)
-	// Memory is for a file that is read twice with the same rules: the second Read ends
-	// with an error where it hands on another pin than the first. Nil: it is read once.
+	// Memory, if not nil, links two reads of one file with the same rules. The second read fails if an
+	// entry differs from the first.
 	Memory *Memory
 }
 
-// Summary tells what was read.
+// Summary counts the entries that Read has seen.
 type Summary struct {
-	Pins    uint64 // handed on
-	Expired uint64 // left out, because their time was over
-	Shards  uint64 // left out, because a pin of their root covers them
-	Skipped uint64 // left out, because they cannot be pins; or they could be, with Rules.Skip
-	// Warnings are what was read and not understood, once each.
+	Pins    uint64 // passed to the callback
+	Expired uint64 // skipped because they have expired
+	Shards  uint64 // skipped because the pin of their root covers them
+	Skipped uint64 // not valid pins; skipped if Rules.Skip is set
+	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
 }
 
-// Entry is a pin of an export.
+// Entry is a pin read from the input.
 type Entry struct {
-	Pin  api.Pin // none if it is Known
-	Line int     // in which it begins, counted from 1
-	Text []byte  // as it stands there
-	// Known says that an earlier Read has checked it, and that Text stands in one line and
-	// says all that there is to say of the pin.
+	Pin  api.Pin // unset if Known
+	Line int     // first line of the entry, counted from 1
+	Text []byte  // the entry's JSON text
+	// Known reports that an earlier Read validated the entry and that Text is a single line that fully
+	// describes the pin.
 	Known bool
-	// Listed says that it comes from a list of CIDs, a table or Kubo, which do not have all
-	// options of a pin as an export does. It is never Known.
+	// Listed reports that the entry comes from a CID list, a table or Kubo, which lack some of the
+	// options of an export. Such an entry is never Known.
 	Listed bool
 }
 
-// Read calls each with the pins of an export, or of any other list that package pinlist
-// reads. It reads to the end also when lines are bad, or when the export states its end and
-// that is missing, and then returns an error with code invalid that names them, up to a
-// limit. An error of each ends it at once. Memory is constant.
+// Read calls each with the pins of an export, or of any other list that package pinlist reads, in
+// constant memory. It continues past bad lines and a missing end marker, then returns an error with
+// code invalid that lists up to maxProblems of them. An error from each ends it immediately.
 func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 	r := reader{rules: rules}
-	if rules.Memory != nil && !rules.Memory.whole {
-		rules.Memory.texts = nil // of a Read that failed
+	if rules.Memory != nil && !rules.Memory.complete {
+		rules.Memory.sums = nil // discard the checksums of a failed Read
 	}
 	list := pinlist.NewReader(in, pinlist.Options{Part: rules.Part, Now: rules.Now})
 	for e := range entries(list, rules.Memory) {
@@ -75,9 +73,9 @@ func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 		switch {
 		case errors.Is(e.end, io.EOF):
 			r.summary.Warnings = append(r.summary.Warnings, list.Warnings()...)
-			err := r.refusal()
+			err := r.problemsError()
 			if rules.Memory != nil && err == nil {
-				rules.Memory.whole = true
+				rules.Memory.complete = true
 			}
 			return r.summary, err
 		case e.end != nil:
@@ -87,11 +85,11 @@ func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 		}
 		if e.err != nil {
 			r.problem(e.err)
-		} else if err := r.take(e, each); err != nil {
+		} else if err := r.handle(e, each); err != nil {
 			return r.summary, err
 		}
 	}
-	return r.summary, nil // not reached: the last entry ends it
+	return r.summary, nil // unreachable: the last entry has end set
 }
 
 // reader is the state of one Read.
@@ -113,14 +111,14 @@ func (r *reader) problem(err error) {
 
 func (r *reader) warn(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	// The texts say no line, so there are few.
+	// Warnings have no line numbers, so there are few distinct ones.
 	if !slices.Contains(r.summary.Warnings, text) && len(r.summary.Warnings) < maxProblems {
 		r.summary.Warnings = append(r.summary.Warnings, text)
 	}
 }
 
-// refusal is what the problems come to.
-func (r *reader) refusal() error {
+// problemsError returns one error for all bad lines, or nil.
+func (r *reader) problemsError() error {
 	if r.bad == 0 {
 		return nil
 	}
@@ -131,14 +129,14 @@ func (r *reader) refusal() error {
 	return api.Errorf(api.CodeInvalid, "%d of %d entries cannot be imported:\n%s", r.bad, r.values, text)
 }
 
-// take handles one line. The error is that of each, or of Skip.
-func (r *reader) take(e *entry, each func(Entry) error) error {
+// handle processes one entry. It records bad entries as problems; an error ends the read.
+func (r *reader) handle(e *entry, each func(Entry) error) error {
 	if e.known {
 		r.summary.Pins++
 		return each(Entry{Line: e.line, Text: e.text, Known: true})
 	}
-	if e.givenErr != nil {
-		r.problem(fmt.Errorf("it is no JSON object: %w", e.givenErr))
+	if e.objectErr != nil {
+		r.problem(fmt.Errorf("not a JSON object: %w", e.objectErr))
 		return nil
 	}
 	pin, err := r.decode(e)
@@ -166,82 +164,83 @@ func (r *reader) take(e *entry, each func(Entry) error) error {
 			return nil
 		}
 	}
-	if err := r.remember(e); err != nil {
+	if err := r.checkMemory(e); err != nil {
 		return err
 	}
 	r.summary.Pins++
 	return each(Entry{Pin: pin, Line: e.line, Text: e.text, Listed: e.listed})
 }
 
-// remember notes an entry, or compares it with what was noted.
-func (r *reader) remember(e *entry) error {
-	// What was in shards becomes an ordinary pin, and its line says otherwise.
+// checkMemory records an entry in the first read and compares it in the second.
+func (r *reader) checkMemory(e *entry) error {
+	// A sharded pin is converted, so its text no longer describes it.
 	memory, plain := r.rules.Memory, e.plain && e.pin.Type == api.TypeData && r.rules.Change == nil
 	switch {
 	case memory == nil:
-	case !memory.whole:
-		memory.note(e.number, e.text, plain)
+	case !memory.complete:
+		memory.record(e.number, e.text, plain)
 	case !memory.has(e.number, e.text, plain):
-		return fmt.Errorf("the file changed while it was read, or the disk reads it wrong: line %d is another", e.line)
+		return fmt.Errorf("the file changed during the import, or the disk is faulty: line %d differs from the first read", e.line)
 	}
 	return nil
 }
 
-// fields are those that a line may have besides options; further ones are passed
-// over, with a warning, as those of a later version.
+// fields lists the known JSON fields other than pin options. Unknown fields, such as those of a
+// later release, are ignored with a warning.
 var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision", pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
-func knows(name string) bool {
+func isKnownField(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })
 }
 
-// decode checks what was parsed.
+// decode validates a parsed entry and returns its pin.
 func (r *reader) decode(e *entry) (api.Pin, error) {
-	for name := range e.given {
-		if !knows(name) {
-			r.warn("the field %q is not known to this version and is left out", name)
+	for name := range e.fields {
+		if !isKnownField(name) {
+			r.warn("ignoring the field %q, which this release does not know", name)
 		}
 	}
 	pin := e.pin
 	if e.pinErr != nil {
 		return pin, e.pinErr
 	}
-	if !pin.Cid.Defined() && e.given["path"] != nil {
-		return pin, errors.New("it is a path, which an import cannot resolve; give the CID, or use 'cluster-ctl pin add --from'")
+	if !pin.Cid.Defined() && e.fields["path"] != nil {
+		return pin, errors.New("an import cannot resolve a path; give the CID, or use 'cluster-ctl pin add --from'")
 	}
 	if !pin.Cid.Defined() {
-		return pin, errors.New(`it has no "cid"`)
+		return pin, errors.New(`missing "cid" field`)
 	}
 	if err := pin.Validate(); err != nil {
 		return pin, err
 	}
-	pin.Reference = nil // joined the parts of what was cut into shards
-	r.deepen(&pin, e.given["max_depth"])
+	pin.Reference = nil // only links the parts of sharded content
+	r.applyMaxDepth(&pin, e.fields["max_depth"])
 	switch pin.Type {
 	case api.TypeData:
 	case api.TypeMeta, api.TypeClusterDAG, api.TypeShard:
 		if !r.rules.Whole {
-			return pin, fmt.Errorf("%s is of type %s, a part of content that ipfs-cluster cut into shards, which is not offered here; with --unshard such content is kept whole on each of its peers", pin.Cid, pin.Type)
+			return pin, fmt.Errorf("%s has type %s and is part of content that ipfs-cluster sharded, which is not supported; "+
+				"use --unshard to pin the complete content on each of its peers", pin.Cid, pin.Type)
 		}
 		if pin.Type == api.TypeMeta {
 			pin.Mode, pin.MaxDepth = api.ModeRecursive, api.ModeRecursive.MaxDepth()
 		}
 	default:
-		return pin, fmt.Errorf("%s is of the type %q, which is none", pin.Cid, pin.Type)
+		return pin, fmt.Errorf("%s has the unknown type %q", pin.Cid, pin.Type)
 	}
 	return pin, nil
 }
 
-// deepen goes by the depth of an ordinary pin where that says more than its mode, as in
-// exports of the incumbent.
-func (r *reader) deepen(pin *api.Pin, given json.RawMessage) {
+// applyMaxDepth sets the mode of an ordinary pin from a max_depth that the mode does not express,
+// as in IPFS Cluster exports.
+func (r *reader) applyMaxDepth(pin *api.Pin, given json.RawMessage) {
 	var depth int
 	if given == nil || json.Unmarshal(given, &depth) != nil || depth == 0 || depth == -1 || pin.Type != api.TypeData {
 		return
 	}
 	mode, err := api.ModeOfDepth(depth)
 	if err != nil {
-		r.warn("pins with a max_depth below -1 or above %d are kept whole", api.MaxPinDepth)
+		r.warn("pins with a max_depth below -1 or above %d are imported as recursive pins", api.MaxPinDepth)
 		mode = api.ModeRecursive
 	}
 	pin.Mode, pin.MaxDepth = mode, mode.MaxDepth()

@@ -7,30 +7,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Report tells how the backups go.
+// Report returns the status of the scheduled backups.
 func (k *Keeper) Report() api.BackupReport {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	report := k.report
-	if !k.began.IsZero() && time.Since(k.began) >= stuckAfter {
-		report.Error = fmt.Sprintf("the one that began at %s is not done; does the disk of %s answer?",
-			k.began.UTC().Format(time.RFC3339), k.config.Folder)
+	if !k.started.IsZero() && time.Since(k.started) >= stuckAfter {
+		report.Error = fmt.Sprintf("the backup started at %s has not finished; check that the disk of %s is responding",
+			k.started.UTC().Format(time.RFC3339), k.config.Folder)
 		if report.Since.IsZero() {
-			report.Since = k.began.UTC()
+			report.Since = k.started.UTC()
 		}
 	}
 	return report
 }
 
-// begin notes that a try is under way since then, or with no time that none is.
-func (k *Keeper) begin(at time.Time) {
+// setStarted records the start of an attempt, or its end if at is zero.
+func (k *Keeper) setStarted(at time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.began = at
+	k.started = at
 }
 
-// seen notes a backup that lies in the folder, perhaps from before this start.
-func (k *Keeper) seen(at time.Time) {
+// noteExisting records the time of a backup found on disk, unless one is already known.
+func (k *Keeper) noteExisting(at time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.report.LastGood.IsZero() {

@@ -17,20 +17,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Writer writes pins, one JSON object a line: what the incumbent's
-// `state export` prints and its `state import` reads. The first pin says that
-// the last one will say that it is the last, in fields that others pass over, so
-// that an export that was cut off is known as one wherever it was cut.
+// Writer writes pins as one JSON object per line, the format of IPFS Cluster's "state export" and
+// "state import". The first and last pin carry marker fields, which other readers ignore, so that
+// any truncation can be detected.
 type Writer struct {
 	out  io.Writer
-	last []byte // the newest pin, which waits until it is known whether it is the last
-	Pins uint64 // so far
+	last []byte // the latest pin, buffered in case it needs the end marker
+	Pins uint64 // number of pins written
 }
 
-// NewWriter writes to out. The user must call End after the last pin.
+// NewWriter returns a Writer to out. Call End after the last pin.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Write writes one pin. Its revision is left out: it means nothing elsewhere.
+// Write writes one pin, without its revision, which is meaningless in another cluster.
 func (w *Writer) Write(pin api.Pin) error {
 	if err := w.flush(""); err != nil {
 		return err
@@ -52,7 +51,7 @@ func (w *Writer) Write(pin api.Pin) error {
 	return nil
 }
 
-// End writes what waits.
+// End writes the last pin with the end marker.
 func (w *Writer) End() error { return w.flush(fmt.Sprintf(",%q:%d", pinlist.KeyExportEnds, w.Pins)) }
 
 func (w *Writer) flush(more string) error {
@@ -64,9 +63,8 @@ func (w *Writer) flush(more string) error {
 	return err
 }
 
-// WriteFile writes a file that appears whole or not at all, also through a
-// crash: under a temporary name, synced, and renamed. Bytes are compressed when
-// the name ends in .gz. A file of that name is replaced.
+// WriteFile atomically creates or replaces a file with the output of write. The content is
+// compressed if path ends in .gz.
 func WriteFile(fs vfs.FS, path string, write func(io.Writer) error) error {
 	err := atomicfile.ReplaceWith(fs, path, func(file io.Writer) error {
 		buffered := bufio.NewWriterSize(file, 256<<10)

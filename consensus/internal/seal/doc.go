@@ -1,2 +1,2 @@
-// Package seal gives JSON objects a checksum.
+// Package seal adds a checksum field to JSON objects and verifies it.
 package seal

@@ -11,32 +11,32 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Add adds a checksum to a JSON object, as its last field: a wrong bit in a
-// number is another number. Programs that do not know it pass it over.
+// Add appends a SHA-256 as the last field of a JSON object, because a flipped bit in a number is
+// still valid JSON. Older releases ignore the field.
 func Add(object []byte) []byte {
 	body := bytes.TrimSuffix(object, []byte("}"))
 	sum := sha256.Sum256(body)
-	return fmt.Appendf(bytes.Clone(body), "%s%s\"}", mark, hex.EncodeToString(sum[:]))
+	return fmt.Appendf(bytes.Clone(body), "%s%s\"}", sumField, hex.EncodeToString(sum[:]))
 }
 
-const mark = `,"sum":"`
+const sumField = `,"sum":"`
 
-var errDamaged = errors.New("it is damaged: its checksum does not match its content")
+var errChecksum = errors.New("corrupt data: checksum mismatch")
 
-// Check compares an object with its checksum. Earlier versions wrote none.
+// Check verifies an object's checksum. It accepts an object without one, as written by older releases.
 func Check(object []byte) error {
-	at := bytes.LastIndex(object, []byte(mark))
+	at := bytes.LastIndex(object, []byte(sumField))
 	if at < 0 {
 		return nil
 	}
 	sum := sha256.Sum256(object[:at])
-	if string(object[at:]) != mark+hex.EncodeToString(sum[:])+`"}` {
-		return errDamaged
+	if string(object[at:]) != sumField+hex.EncodeToString(sum[:])+`"}` {
+		return errChecksum
 	}
 	return nil
 }
 
-// Read returns a file as it is.
+// Read returns the content of a file without verifying it.
 func Read(fs vfs.FS, path string) (_ []byte, err error) {
 	file, err := fs.Open(path)
 	if err != nil {

@@ -1,2 +1,3 @@
-// Package snapshots keeps checkpoints of the machine that a log builds, and sends and receives them.
+// Package snapshots implements a raft.SnapshotStore whose snapshots are checkpoint directories of
+// the state machine, and the stream format that transfers them between peers.
 package snapshots

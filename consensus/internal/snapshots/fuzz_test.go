@@ -24,12 +24,12 @@ func FuzzStream(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	whole, err := io.ReadAll(reader)
+	full, err := io.ReadAll(reader)
 	if err != nil {
 		f.Fatal(err)
 	}
 	for _, piece := range []uint16{1, 13, 1000} {
-		f.Add(whole, piece)
+		f.Add(full, piece)
 	}
 	header := func(text string) []byte {
 		return append(binary.BigEndian.AppendUint32([]byte(streamMagic), uint32(len(text))), text...)

@@ -2,8 +2,8 @@ package snapshots
 
 import "fmt"
 
-// Inspect reads the meta file of every snapshot and looks for its files. It reports what
-// is wrong, and returns up to which entry the newest whole snapshot goes.
+// Inspect checks the meta file and the file sizes of every snapshot and calls report for each
+// problem. It returns the index of the newest intact snapshot.
 func (s *Store) Inspect(report func(problem string)) (newest uint64, err error) {
 	names, err := s.names()
 	if err != nil {

@@ -16,52 +16,50 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// firstFound returns what was found when a snapshot was looked at first: raft must
-// find the snapshot that the machine was made of, and no other, however the disk
-// reads the next time.
-func (s *Store) firstFound(id string) (meta Meta, known, passed bool) {
+// cached returns the result of the first read of a snapshot. Results are cached so that Raft sees
+// the same snapshots that the machine was restored from, even if a later read would differ.
+func (s *Store) cached(id string) (meta Meta, known, corrupt bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	meta, known = s.known[id]
-	return meta, known, s.passed[id] != nil
+	return meta, known, s.corrupt[id] != nil
 }
 
-// PassOver leaves a snapshot out from now on. It stays where it is, and the next
-// start tries it again, until there are enough whole ones that are newer.
-func (s *Store) PassOver(id string, why error) {
+// MarkCorrupt excludes a snapshot from listings until the next restart. It stays on disk until
+// there are enough newer intact snapshots.
+func (s *Store) MarkCorrupt(id string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.passed[id] = why
+	s.corrupt[id] = cause
 }
 
-// Damaged returns what was found in the snapshots that are passed over, by folder.
-func (s *Store) Damaged() map[string]error {
+// Corrupt returns the errors of the snapshots marked corrupt, by directory.
+func (s *Store) Corrupt() map[string]error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := map[string]error{}
-	for id, why := range s.passed {
-		out[s.path(id)] = why
+	for id, cause := range s.corrupt {
+		out[s.path(id)] = cause
 	}
 	return out
 }
 
-// verifyState looks at a checkpoint that should have been taken at an index.
-func (s *Store) verifyState(dir string, index uint64, whole bool) error {
+// verifyState checks that a checkpoint is intact and has the given applied index.
+func (s *Store) verifyState(dir string, index uint64, full bool) error {
 	if s.Verify == nil {
 		return nil
 	}
-	applied, err := s.Verify(dir, whole)
+	applied, err := s.Verify(dir, full)
 	if err == nil && applied != index {
-		err = fmt.Errorf("checkpoint %s contains entry %d, and should contain %d", dir, applied, index)
+		err = fmt.Errorf("checkpoint %s is at entry %d, want %d", dir, applied, index)
 	}
 	return err
 }
 
-// check looks at each byte of a snapshot before it is sent. One that is wrong is
-// passed over from then on, because no peer could use it, and another is made.
-// One that cannot be read for now is tried again.
-func (s *Store) check(meta Meta) error {
-	err := s.verifyState(s.path(meta.ID, stateFolder), meta.MachineIndex, true)
+// verifyBeforeSend fully verifies a snapshot. A corrupt one is marked and a replacement requested.
+// System call errors may be temporary, so they do not mark it.
+func (s *Store) verifyBeforeSend(meta Meta) error {
+	err := s.verifyState(s.path(meta.ID, stateDir), meta.MachineIndex, true)
 	if err == nil {
 		return nil
 	}
@@ -69,10 +67,10 @@ func (s *Store) check(meta Meta) error {
 	if cause := syscall.Errno(0); errors.As(err, &cause) {
 		return err
 	}
-	s.PassOver(meta.ID, err)
-	s.logger.Error("a snapshot cannot be sent, because it is damaged", "id", meta.ID, "error", err)
+	s.MarkCorrupt(meta.ID, err)
+	s.logger.Error("cannot send a corrupt snapshot", "id", meta.ID, "error", err)
 	select {
-	case s.spoilt <- struct{}{}:
+	case s.needsSnapshot <- struct{}{}:
 	default:
 	}
 	return err
@@ -82,7 +80,7 @@ func (s *Store) readMeta(id string) (Meta, error) {
 	var meta Meta
 	data, err := seal.Read(s.fs, s.path(id, metaFile))
 	if err != nil {
-		return meta, fmt.Errorf("read %s: %w", metaFile, unread(err))
+		return meta, fmt.Errorf("read %s: %w", metaFile, markUnreadable(err))
 	}
 	if err := seal.Check(data); err != nil {
 		return meta, fmt.Errorf("read %s: %w", metaFile, err)
@@ -91,15 +89,15 @@ func (s *Store) readMeta(id string) (Meta, error) {
 		return meta, fmt.Errorf("read %s: %w", metaFile, err)
 	}
 	if meta.Version != metaVersion {
-		return meta, fmt.Errorf("read %s: it has version %d, this program knows version %d", metaFile, meta.Version, metaVersion)
+		return meta, fmt.Errorf("read %s: the file has version %d, but this release supports version %d", metaFile, meta.Version, metaVersion)
 	}
 	if meta.ID != id {
-		return meta, fmt.Errorf("read %s: it tells of snapshot %q", metaFile, meta.ID)
+		return meta, fmt.Errorf("read %s: the file describes another snapshot, %q", metaFile, meta.ID)
 	}
 	for _, file := range meta.Files {
-		info, err := s.fs.Stat(s.path(id, stateFolder, file.Name))
+		info, err := s.fs.Stat(s.path(id, stateDir, file.Name))
 		if err != nil {
-			return meta, fmt.Errorf("look for %s: %w", file.Name, unread(err))
+			return meta, fmt.Errorf("stat %s: %w", file.Name, markUnreadable(err))
 		}
 		if info.Size() != file.Size {
 			return meta, fmt.Errorf("%s has %d bytes instead of %d", file.Name, info.Size(), file.Size)
@@ -108,26 +106,26 @@ func (s *Store) readMeta(id string) (Meta, error) {
 	return meta, nil
 }
 
-func unread(err error) error {
+func markUnreadable(err error) error {
 	if oserror.IsNotExist(err) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", errUnread, err)
+	return fmt.Errorf("%w: %w", errUnreadable, err)
 }
 
-func (s *Store) gone(id string) bool {
+func (s *Store) isRemoved(id string) bool {
 	_, err := s.fs.Stat(s.path(id))
 	return oserror.IsNotExist(err)
 }
 
-func (s *Store) isDoomed(id string) bool {
+func (s *Store) isObsolete(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.doomed[id]
+	return s.obsolete[id]
 }
 
-// Open returns a snapshot as a stream of exactly the size that its meta tells.
-// The snapshot stays until the stream is closed.
+// Open returns a snapshot as a stream of exactly the size given in its metadata. The snapshot is
+// not removed until the stream is closed.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	s.inUse[id]++
@@ -135,23 +133,22 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, err := s.readMeta(id)
 	if err != nil {
 		s.release(id)
-		time.Sleep(missingPause)
+		time.Sleep(missingDelay)
 		return nil, nil, fmt.Errorf("open snapshot %s: %w", id, err)
 	}
-	described, err := meta.describe()
+	raftMeta, err := meta.raftMeta()
 	if err != nil {
 		s.release(id)
 		return nil, nil, err
 	}
-	return described, &reader{store: s, meta: meta}, nil
+	return raftMeta, &reader{store: s, meta: meta}, nil
 }
 
-// release ends a reader's use of a snapshot, and removes the snapshot when it
-// only waited for that.
+// release drops a reader's reference, and removes an obsolete snapshot with the last one.
 func (s *Store) release(id string) {
 	s.mu.Lock()
 	s.inUse[id]--
-	remove := s.inUse[id] == 0 && s.doomed[id]
+	remove := s.inUse[id] == 0 && s.obsolete[id]
 	if s.inUse[id] == 0 {
 		delete(s.inUse, id)
 	}
@@ -175,12 +172,12 @@ func (s *Store) reap() error {
 		return err
 	}
 	oldest := metas[retained-1].ID
-	for _, id := range names { // whole or not
+	for _, id := range names { // including corrupt ones
 		if id >= oldest {
 			continue
 		}
 		s.mu.Lock()
-		s.doomed[id] = true
+		s.obsolete[id] = true
 		busy := s.inUse[id] > 0
 		s.mu.Unlock()
 		if !busy {
@@ -190,21 +187,21 @@ func (s *Store) reap() error {
 	return nil
 }
 
-// remove deletes a doomed snapshot. Its name goes first, so that a crash
-// leaves a temporary folder and never half a snapshot.
+// remove deletes a snapshot. It renames it first, so that a crash leaves a temporary directory and
+// never a partial snapshot.
 func (s *Store) remove(id string) {
-	grave := s.path(temporaryPrefix + id)
-	err := s.fs.Rename(s.path(id), grave)
+	trash := s.path(temporaryPrefix + id)
+	err := s.fs.Rename(s.path(id), trash)
 	if err == nil {
-		err = errors.Join(atomicfile.SyncDir(s.fs, s.dir), s.fs.RemoveAll(grave))
+		err = errors.Join(atomicfile.SyncDir(s.fs, s.dir), s.fs.RemoveAll(trash))
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		s.logger.Warn("cannot remove an old snapshot", "id", id, "error", err)
 		return
 	}
 	s.mu.Lock()
-	delete(s.doomed, id)
+	delete(s.obsolete, id)
 	delete(s.known, id)
-	delete(s.passed, id)
+	delete(s.corrupt, id)
 	s.mu.Unlock()
 }

@@ -2,15 +2,15 @@ package snapshots
 
 import "sync/atomic"
 
-// newest is what is asked of the newest snapshot all the time, without the disk.
+// newest caches facts about the newest snapshot, to serve frequent queries without disk access.
 type newest struct {
-	last atomic.Uint64 // its index; 0: there is none
-	size atomic.Int64  // its bytes
+	last atomic.Uint64 // log index, or 0
+	size atomic.Int64  // bytes
 	id   atomic.Pointer[string]
 }
 
-// note remembers the newest snapshot.
-func (n *newest) note(meta Meta) {
+// set records meta as the newest snapshot.
+func (n *newest) set(meta Meta) {
 	for last := n.last.Load(); last < meta.Index && !n.last.CompareAndSwap(last, meta.Index); last = n.last.Load() {
 	}
 	var size int64
@@ -21,11 +21,11 @@ func (n *newest) note(meta Meta) {
 	n.id.Store(&meta.ID)
 }
 
-// Last is the index of the newest snapshot; 0: there is none.
+// Last returns the index of the newest snapshot, or 0 if there is none.
 func (n *newest) Last() uint64 { return n.last.Load() }
 
-// Forget makes Last 0, for who knows that nobody has asked for it yet.
-func (n *newest) Forget() { n.last.Store(0) }
+// ResetLast sets Last to 0. It is safe only before Raft has started.
+func (n *newest) ResetLast() { n.last.Store(0) }
 
-// Size is how many bytes the newest snapshot has.
+// Size returns the size of the newest snapshot in bytes.
 func (n *newest) Size() int64 { return n.size.Load() }

@@ -67,7 +67,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store.pace.SetLimit(1 << 40)
+	store.limiter.SetLimit(1 << 40)
 	for _, kind := range []faultfs.Kind{faultfs.EIO, faultfs.Short, faultfs.EMFILE} {
 		for n := 0; ; n++ {
 			meta, stream, err := store.Open(id)
@@ -129,7 +129,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 	if left := ids(t, store); len(left) != 1 {
 		t.Errorf("it is not offered again: %v", left)
 	}
-	if err := atomicfile.Create(mem, store.path(id, stateFolder, "commands"), bytes.Repeat([]byte("x"), 10)); err != nil {
+	if err := atomicfile.Create(mem, store.path(id, stateDir, "commands"), bytes.Repeat([]byte("x"), 10)); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := stream.Read(make([]byte, 100)); err == nil || n != 0 {

@@ -11,25 +11,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// sink makes one snapshot: from a checkpoint that adopt hands over, or from
-// the stream that Write is given.
+// sink creates one snapshot, either from a local checkpoint (adopt) or from a received stream (Write).
 type sink struct {
 	store    *Store
 	meta     Meta
-	dir      string // temporary; "" until there is one, and when it has become the snapshot
+	dir      string // temporary directory; empty before it is created and after it is renamed
 	unpacker *unpacker
 	done     bool
 }
 
 var _ raft.SnapshotSink = (*sink)(nil)
 
-// ID returns what Open will be asked for.
+// ID returns the ID to pass to Store.Open.
 func (s *sink) ID() string { return s.meta.ID }
 
-// adopt takes over a temporary folder with a durable checkpoint.
+// adopt takes ownership of a temporary directory that holds a durable checkpoint.
 func (s *sink) adopt(dir string, machineIndex uint64) error {
 	s.dir = dir
-	files, err := files(s.store.fs, s.store.fs.PathJoin(dir, stateFolder), "")
+	files, err := listFiles(s.store.fs, s.store.fs.PathJoin(dir, stateDir), "")
 	if err != nil {
 		return fmt.Errorf("list checkpoint: %w", err)
 	}
@@ -37,21 +36,20 @@ func (s *sink) adopt(dir string, machineIndex uint64) error {
 	return nil
 }
 
-// Write unpacks the next piece of a stream.
+// Write unpacks the next part of a received stream.
 func (s *sink) Write(data []byte) (int, error) {
 	if s.unpacker == nil {
-		dir, err := s.store.temporary()
+		dir, err := s.store.newTempDir()
 		if err != nil {
 			return 0, err
 		}
 		s.dir = dir
-		s.unpacker = newUnpacker(s.store.fs, s.store.fs.PathJoin(dir, stateFolder))
+		s.unpacker = newUnpacker(s.store.fs, s.store.fs.PathJoin(dir, stateDir))
 	}
 	return s.unpacker.Write(data)
 }
 
-// Close makes the snapshot visible, or fails and leaves nothing. Raft calls
-// Close or Cancel, once.
+// Close publishes the snapshot, or fails and removes it. Raft calls either Close or Cancel.
 func (s *sink) Close() error {
 	if s.done {
 		return nil
@@ -61,19 +59,19 @@ func (s *sink) Close() error {
 		return errors.Join(fmt.Errorf("finish snapshot %s: %w", s.meta.ID, err), s.discard())
 	}
 	if err := s.store.reap(); err != nil {
-		s.store.logger.Warn("cannot look for old snapshots", "error", err)
+		s.store.logger.Warn("cannot list old snapshots for removal", "error", err)
 	}
 	return nil
 }
 
 func (s *sink) finish() error {
 	if s.dir == "" {
-		return errors.New("there is nothing in it")
+		return errors.New("no data was written")
 	}
-	// A snapshot of our own that was begun before a newer one came from the
-	// leader: raft would go back to its index.
+	// A newer snapshot arrived from the leader while this local one was being taken. Publishing it
+	// would move Raft's snapshot index backwards.
 	if newest := s.store.Last(); s.meta.Index < newest {
-		return fmt.Errorf("it ends at %d, and there is one up to %d already", s.meta.Index, newest)
+		return fmt.Errorf("it ends at entry %d, but a snapshot up to %d already exists", s.meta.Index, newest)
 	}
 	if s.unpacker != nil {
 		header, err := s.unpacker.finish()
@@ -81,9 +79,9 @@ func (s *sink) finish() error {
 			return err
 		}
 		s.meta.Files, s.meta.MachineIndex = header.Files, header.MachineIndex
-		// Its sum is that of what the sender read, right or wrong. Once the snapshot
-		// has its name, this peer stands on it.
-		if err := s.store.verifyState(s.store.fs.PathJoin(s.dir, stateFolder), header.MachineIndex, true); err != nil {
+		// The stream checksum only covers what the sender read, which may have been corrupt. Verify the
+		// content before this peer depends on it.
+		if err := s.store.verifyState(s.store.fs.PathJoin(s.dir, stateDir), header.MachineIndex, true); err != nil {
 			return err
 		}
 	}
@@ -106,11 +104,11 @@ func (s *sink) finish() error {
 		s.store.remove(s.meta.ID)
 		return err
 	}
-	s.store.note(s.meta)
+	s.store.set(s.meta)
 	return nil
 }
 
-// Cancel leaves nothing of the snapshot.
+// Cancel discards the snapshot.
 func (s *sink) Cancel() error {
 	if s.done {
 		return nil

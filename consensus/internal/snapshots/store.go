@@ -17,15 +17,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// A snapshot is a folder: <id>/state holds the machine's checkpoint and
-// <id>/meta.json tells of it. It is made as tmp-<id>, synced with the meta file
-// last, and renamed: a folder whose name has no tmp- is whole.
+// A snapshot is a directory: <id>/state holds the machine's checkpoint and <id>/meta.json describes
+// it. It is written as tmp-<id>, synced with the meta file last, and renamed, so a directory
+// without the prefix is complete.
 const (
 	metaVersion     = 1
 	metaFile        = "meta.json"
-	stateFolder     = "state"
+	stateDir        = "state"
 	temporaryPrefix = "tmp-"
-	retained        = 2 // whole ones that are kept
+	retained        = 2 // number of intact snapshots kept
 )
 
 // Meta is the content of the meta file.
@@ -34,12 +34,11 @@ type Meta struct {
 	ID      string `json:"id"`
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
-	// MachineIndex is Machine.Applied() of the checkpoint. It is smaller than
-	// Index when the last entries were no commands.
+	// MachineIndex is the checkpoint's Machine.Applied. It is below Index if the last entries had no commands.
 	MachineIndex       uint64 `json:"machine_index"`
 	Servers            []Peer `json:"servers"`
 	ConfigurationIndex uint64 `json:"configuration_index"`
-	Files              []File `json:"files"` // in the order of their names
+	Files              []File `json:"files"` // sorted by name
 }
 
 type Peer struct {
@@ -49,47 +48,47 @@ type Peer struct {
 }
 
 type File struct {
-	Name string `json:"name"` // below the state folder, with / between folders
+	Name string `json:"name"` // slash-separated path within the state directory
 	Size int64  `json:"size"`
 }
 
-// Store is a raft.SnapshotStore whose local snapshots are checkpoints of
-// the machine: folders of hard links that cost milliseconds and no space.
+// Store is a raft.SnapshotStore. Its local snapshots are checkpoints made of hard links, which take
+// milliseconds and almost no space.
 type Store struct {
-	fs     vfs.FS
-	dir    string
-	logger *slog.Logger
-	pace   *rate.Limiter // of all streams that are read, in bytes
+	fs      vfs.FS
+	dir     string
+	logger  *slog.Logger
+	limiter *rate.Limiter // shared by all outgoing streams, in bytes per second
 
-	mu     sync.Mutex
-	next   uint64         // number of the next snapshot made here
-	inUse  map[string]int // readers by id
-	doomed map[string]bool
-	passed map[string]error // passed over, because they are damaged: what was found
-	known  map[string]Meta
+	mu       sync.Mutex
+	next     uint64         // sequence number of the next snapshot
+	inUse    map[string]int // open readers by ID
+	obsolete map[string]bool
+	corrupt  map[string]error // snapshots marked corrupt, by ID
+	known    map[string]Meta
 
-	// Verify says up to which entry a checkpoint would be restored and, with whole,
-	// whether each byte is what was written; nil: there is no way to tell.
-	Verify func(dir string, whole bool) (applied uint64, err error)
-	spoilt chan struct{} // the newest turned out to be damaged
+	// Verify, if not nil, checks a checkpoint and returns its applied index. If full is set, it
+	// verifies every checksum.
+	Verify        func(dir string, full bool) (applied uint64, err error)
+	needsSnapshot chan struct{} // signalled when a snapshot to be sent is corrupt
 
 	newest
 }
 
 var _ raft.SnapshotStore = (*Store)(nil)
 
-// New touches no file. Prepare does, and comes first where something is written.
+// New returns a Store without accessing the disk. Call Prepare before writing to it.
 func New(fs vfs.FS, dir string, logger *slog.Logger) *Store {
-	return &Store{fs: fs, dir: dir, logger: logger, pace: rate.NewLimiter(streamRate, streamBurst), inUse: map[string]int{}, doomed: map[string]bool{}, passed: map[string]error{}, known: map[string]Meta{}, spoilt: make(chan struct{}, 1)}
+	return &Store{fs: fs, dir: dir, logger: logger, limiter: rate.NewLimiter(streamRate, streamBurst), inUse: map[string]int{}, obsolete: map[string]bool{}, corrupt: map[string]error{}, known: map[string]Meta{}, needsSnapshot: make(chan struct{}, 1)}
 }
 
-// Prepare makes the folder and removes what a crash left in it.
+// Prepare creates the directory and removes the leftovers of a crash.
 func (s *Store) Prepare() error {
 	if err := s.fs.MkdirAll(s.dir, 0o700); err != nil {
-		return fmt.Errorf("create folder of the snapshots: %w", err)
+		return fmt.Errorf("create snapshot directory: %w", err)
 	}
 	if err := atomicfile.SyncDir(s.fs, s.fs.PathDir(s.dir)); err != nil {
-		return fmt.Errorf("sync folder of the snapshots: %w", err)
+		return fmt.Errorf("sync snapshot directory: %w", err)
 	}
 	names, err := s.fs.List(s.dir)
 	if err != nil {
@@ -120,7 +119,7 @@ func (s *Store) path(elements ...string) string {
 	return s.fs.PathJoin(append([]string{s.dir}, elements...)...)
 }
 
-// An id sorts by index, then by the order in which snapshots were made.
+// idFormat sorts IDs by index, then by creation order.
 const idFormat = "%016x-%08x"
 
 func (s *Store) newID(index uint64) string {
@@ -131,8 +130,8 @@ func (s *Store) newID(index uint64) string {
 	return fmt.Sprintf(idFormat, index, number)
 }
 
-// Create begins a snapshot. Raft calls it to store what a leader sends, and
-// for a snapshot of our own before fsmSnapshot.Persist.
+// Create starts a snapshot. Raft calls it both for a snapshot from the leader and before
+// checkpoint.Persist.
 func (s *Store) Create(_ raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	meta := Meta{Version: metaVersion, ID: s.newID(index), Index: index, Term: term, ConfigurationIndex: configurationIndex}
@@ -142,39 +141,38 @@ func (s *Store) Create(_ raft.SnapshotVersion, index, term uint64, configuration
 	return &sink{store: s, meta: meta}, nil
 }
 
-// temporary makes an empty folder for a snapshot that is about to be made.
-func (s *Store) temporary() (string, error) {
+// newTempDir creates an empty directory for a new snapshot.
+func (s *Store) newTempDir() (string, error) {
 	dir := s.path(temporaryPrefix + s.newID(0))
 	if err := s.fs.MkdirAll(dir, 0o700); err != nil {
-		return "", fmt.Errorf("create folder for a snapshot: %w", err)
+		return "", fmt.Errorf("create temporary snapshot directory: %w", err)
 	}
 	return dir, nil
 }
 
-// missingPause is how long raft waits for the answer that there is no snapshot to
-// send. It asks again at once while it hands leadership over, and would keep a core
-// busy with it.
-const missingPause = 20 * time.Millisecond
+// missingDelay delays the answer that no snapshot is available. During a leadership transfer Raft
+// retries immediately and would otherwise spin.
+const missingDelay = 20 * time.Millisecond
 
-// List returns the whole snapshots, that with the highest index first.
+// List returns the intact snapshots, highest index first.
 func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	metas, err := s.metas()
 	if err != nil || len(metas) == 0 {
-		time.Sleep(missingPause)
+		time.Sleep(missingDelay)
 		return nil, err
 	}
 	var out []*raft.SnapshotMeta
 	for _, meta := range metas {
-		described, err := meta.describe()
+		raftMeta, err := meta.raftMeta()
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, described)
+		out = append(out, raftMeta)
 	}
 	return out, nil
 }
 
-// Newest returns the newest snapshot, or false.
+// Newest returns the newest intact snapshot, or false if there is none.
 func (s *Store) Newest() (Meta, bool, error) {
 	metas, err := s.metas()
 	if err != nil || len(metas) == 0 {
@@ -183,15 +181,14 @@ func (s *Store) Newest() (Meta, bool, error) {
 	return metas[0], true, nil
 }
 
-// Spoilt tells when the newest snapshot turned out to be damaged: another is needed.
-func (s *Store) Spoilt() <-chan struct{} { return s.spoilt }
+// NeedsSnapshot is signalled when the snapshot to be sent is corrupt and must be replaced.
+func (s *Store) NeedsSnapshot() <-chan struct{} { return s.needsSnapshot }
 
-// State is the folder of a snapshot's checkpoint.
-func (s *Store) State(id string) string { return s.path(id, stateFolder) }
+// StateDir returns the checkpoint directory of a snapshot.
+func (s *Store) StateDir(id string) string { return s.path(id, stateDir) }
 
-// Made is when the newest snapshot was made or came, by its file; zero: there is
-// none, or the file does not say.
-func (s *Store) Made() time.Time {
+// ModTime returns when the newest snapshot was written, or the zero time if that is unknown.
+func (s *Store) ModTime() time.Time {
 	id := s.id.Load()
 	if id == nil {
 		return time.Time{}
@@ -203,7 +200,7 @@ func (s *Store) Made() time.Time {
 	return info.ModTime()
 }
 
-// names lists the whole snapshots, newest first.
+// names lists the published snapshots, newest first.
 func (s *Store) names() ([]string, error) {
 	names, err := s.fs.List(s.dir)
 	if oserror.IsNotExist(err) {
@@ -213,19 +210,18 @@ func (s *Store) names() ([]string, error) {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return strings.HasPrefix(name, temporaryPrefix) || s.isDoomed(name)
+		return strings.HasPrefix(name, temporaryPrefix) || s.isObsolete(name)
 	})
 	slices.Sort(names)
 	slices.Reverse(names)
 	return names, nil
 }
 
-// errUnread says that something could not be read for now, rather than that it is
-// not what it was.
-var errUnread = errors.New("it cannot be read")
+// errUnreadable marks an I/O error that may be temporary, as opposed to corruption.
+var errUnreadable = errors.New("read failed")
 
-// metas reads the meta files, newest snapshot first. A damaged snapshot is
-// left out: the one before it, or another peer, serves.
+// metas returns the metadata of the intact snapshots, newest first. It marks and skips corrupt
+// ones; an older snapshot or another peer can replace them.
 func (s *Store) metas() ([]Meta, error) {
 	names, err := s.names()
 	if err != nil {
@@ -233,21 +229,21 @@ func (s *Store) metas() ([]Meta, error) {
 	}
 	var out []Meta
 	for _, name := range names {
-		meta, known, passed := s.firstFound(name)
-		if passed {
+		meta, known, corrupt := s.cached(name)
+		if corrupt {
 			continue
 		}
 		if !known {
 			meta, err = s.readMeta(name)
-			if err != nil && errors.Is(err, errUnread) {
+			if err != nil && errors.Is(err, errUnreadable) {
 				return nil, fmt.Errorf("read snapshot %s: %w", name, err)
 			}
-			if oserror.IsNotExist(err) && s.gone(name) {
-				continue // it was removed meanwhile
+			if oserror.IsNotExist(err) && s.isRemoved(name) {
+				continue // removed concurrently
 			}
 			if err != nil {
-				s.logger.Warn("ignoring a damaged snapshot", "id", name, "error", err)
-				s.PassOver(name, err)
+				s.logger.Warn("ignoring a corrupt snapshot", "id", name, "error", err)
+				s.MarkCorrupt(name, err)
 				continue
 			}
 			s.mu.Lock()
@@ -257,19 +253,19 @@ func (s *Store) metas() ([]Meta, error) {
 		out = append(out, meta)
 	}
 	if len(out) > 0 {
-		s.note(out[0])
+		s.set(out[0])
 	}
 	return out, nil
 }
 
-// Any says whether there is a snapshot, whole or not.
+// Any reports whether a snapshot exists, intact or not.
 func (s *Store) Any() (bool, error) {
 	names, err := s.names()
 	return len(names) > 0, err
 }
 
-// describe tells raft of a snapshot.
-func (m Meta) describe() (*raft.SnapshotMeta, error) {
+// raftMeta converts m for Raft.
+func (m Meta) raftMeta() (*raft.SnapshotMeta, error) {
 	header, err := encodeHeader(m)
 	if err != nil {
 		return nil, err
@@ -293,8 +289,8 @@ func (m Meta) configuration() raft.Configuration {
 	return out
 }
 
-// files lists a folder and its folders, in the order of the names.
-func files(fs vfs.FS, dir, prefix string) ([]File, error) {
+// listFiles lists the files under dir recursively, sorted by name.
+func listFiles(fs vfs.FS, dir, prefix string) ([]File, error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, err
@@ -310,7 +306,7 @@ func files(fs vfs.FS, dir, prefix string) ([]File, error) {
 			out = append(out, File{Name: prefix + name, Size: info.Size()})
 			continue
 		}
-		below, err := files(fs, fs.PathJoin(dir, name), prefix+name+"/")
+		below, err := listFiles(fs, fs.PathJoin(dir, name), prefix+name+"/")
 		if err != nil {
 			return nil, err
 		}

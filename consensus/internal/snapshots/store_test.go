@@ -136,9 +136,9 @@ func leftovers(t *testing.T, s *Store) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := ids(t, s)
+	full := ids(t, s)
 	for _, name := range names {
-		if !slices.Contains(whole, name) {
+		if !slices.Contains(full, name) {
 			t.Errorf("%s was left behind", name)
 		}
 	}
@@ -181,7 +181,7 @@ func TestSnapshotTravels(t *testing.T) {
 		if err != nil || received.MachineIndex != 40 {
 			t.Fatalf("pieces of %d: %+v, %v", piece, received, err)
 		}
-		if index, err := (&machine{fs: fs}).Verify(other.State(id), true); err != nil || index != 40 {
+		if index, err := (&machine{fs: fs}).Verify(other.StateDir(id), true); err != nil || index != 40 {
 			t.Fatalf("pieces of %d: %d, %v", piece, index, err)
 		}
 		leftovers(t, other)
@@ -295,8 +295,8 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 		"newer meta": func(s *Store, id string) error {
 			return atomicfile.Create(s.fs, s.path(id, metaFile), []byte(`{"version":2}`))
 		},
-		"no file":    func(s *Store, id string) error { return s.fs.Remove(s.path(id, stateFolder, "a")) },
-		"short file": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, stateFolder, "a"), nil) },
+		"no file":    func(s *Store, id string) error { return s.fs.Remove(s.path(id, stateDir, "a")) },
+		"short file": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, stateDir, "a"), nil) },
 		"other id": func(s *Store, id string) error {
 			data, err := seal.Read(s.fs, s.path(id, metaFile))
 			return errors.Join(err, atomicfile.Create(s.fs, s.path(id, metaFile), bytes.Replace(data, []byte(id), []byte("x"), 1)))
@@ -319,12 +319,12 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 		if got := ids(t, s); len(got) != 1 || got[0] != first {
 			t.Errorf("%s: snapshots %v, want %s", name, got, first)
 		}
-		if told := s.Damaged(); len(told) != 1 || told[s.path(second)] == nil {
+		if told := s.Corrupt(); len(told) != 1 || told[s.path(second)] == nil {
 			t.Errorf("%s: told of %v", name, told)
 		}
 		// It is told of until it is gone, which it is behind two whole ones.
 		for index := range uint64(2) {
-			if len(s.Damaged()) != 1 {
+			if len(s.Corrupt()) != 1 {
 				t.Errorf("%s: forgotten with %d newer ones", name, index)
 			}
 			if _, err := takeSnapshot(s, &smallMachine{fs: fs}, 30+index); err != nil {
@@ -334,8 +334,8 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if names, err := s.names(); err != nil || len(names) != 2 || len(s.Damaged()) != 0 {
-			t.Errorf("%s: in the end there are %v, %v, told of %v", name, names, err, s.Damaged())
+		if names, err := s.names(); err != nil || len(names) != 2 || len(s.Corrupt()) != 0 {
+			t.Errorf("%s: in the end there are %v, %v, told of %v", name, names, err, s.Corrupt())
 		}
 	}
 }
@@ -431,10 +431,10 @@ func TestSnapshotStreamsArePaced(t *testing.T) {
 		const size, readers = 16 << 20, 2
 		fs := vfs.NewMem()
 		s := openSnapshots(t, fs)
-		if err := fs.MkdirAll(s.path("large", stateFolder), 0o700); err != nil {
+		if err := fs.MkdirAll(s.path("large", stateDir), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		file, err := fs.Create(s.path("large", stateFolder, "table"), vfs.WriteCategoryUnspecified)
+		file, err := fs.Create(s.path("large", stateDir, "table"), vfs.WriteCategoryUnspecified)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -524,7 +524,7 @@ func TestReapingAtOnce(t *testing.T) {
 	}
 	close(done)
 	group.Wait()
-	if damaged := s.Damaged(); len(damaged) > 0 {
+	if damaged := s.Corrupt(); len(damaged) > 0 {
 		t.Errorf("what was removed counts as damaged: %v", damaged)
 	}
 }

@@ -17,19 +17,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// A snapshot travels as a magic with a version, the length of the header (four
-// bytes, big endian), the header (JSON), the bytes of the files in the
-// header's order, and the SHA-256 of all that. Nothing is compressed here: a
-// checkpoint's tables already are.
+// A snapshot stream consists of a magic string with a version, the header length (4 bytes, big
+// endian), the JSON header, the file contents in header order, and the SHA-256 of all that. It is
+// not compressed, because a checkpoint's tables already are.
 const (
 	streamMagic     = "HFSNAP\x00\x01"
 	maxStreamHeader = 16 << 20
 )
 
-// streamRate is how many bytes a second all snapshots together leave a peer
-// with. Encrypting, sending and storing them as fast as can be takes machines
-// of a few cores whole, and the peers have pins to accept meanwhile; a pinset
-// of ten million takes three quarters of a minute so.
+// streamRate limits all outgoing snapshots together, in bytes per second. An unlimited transfer
+// would saturate small machines that must keep accepting pins. At this rate ten million pins take about 45
+// s.
 const (
 	streamRate  = 40 << 20
 	streamBurst = 1 << 20
@@ -40,7 +38,7 @@ type streamHeader struct {
 	Files        []File `json:"files"`
 }
 
-// encodeHeader returns everything before the files.
+// encodeHeader returns the part of the stream that precedes the files.
 func encodeHeader(meta Meta) ([]byte, error) {
 	text, err := json.Marshal(streamHeader{MachineIndex: meta.MachineIndex, Files: meta.Files})
 	if err != nil {
@@ -58,8 +56,7 @@ func streamSize(header []byte, files []File) int64 {
 	return size
 }
 
-// reader streams a snapshot. The machine of the same process does not
-// read it, but takes the folder (see fsm.Restore).
+// reader streams a snapshot. A local restore uses the directory instead (see FromReader).
 type reader struct {
 	store  *Store
 	meta   Meta
@@ -69,20 +66,20 @@ type reader struct {
 	closed bool
 }
 
-// Held returns the snapshot that a reader of a Store is about, and the folder of its
-// checkpoint, which stays until Close; false: it is no such reader.
-func Held(source io.ReadCloser) (meta Meta, dir string, ok bool) {
+// FromReader returns the metadata and the checkpoint directory behind a reader from Store.Open. The
+// directory exists until the reader is closed. ok is false for any other reader.
+func FromReader(source io.ReadCloser) (meta Meta, dir string, ok bool) {
 	r, ok := source.(*reader)
 	if !ok {
 		return Meta{}, "", false
 	}
-	return r.meta, r.store.State(r.meta.ID), true
+	return r.meta, r.store.StateDir(r.meta.ID), true
 }
 
-// Read returns the next piece of the stream.
+// Read reads from the stream, subject to the rate limit. The first call verifies the snapshot.
 func (r *reader) Read(out []byte) (int, error) {
 	if r.stream == nil {
-		if err := r.store.check(r.meta); err != nil {
+		if err := r.store.verifyBeforeSend(r.meta); err != nil {
 			return 0, err
 		}
 		header, err := encodeHeader(r.meta)
@@ -97,11 +94,11 @@ func (r *reader) Read(out []byte) (int, error) {
 		r.stream = io.MultiReader(io.TeeReader(io.MultiReader(parts...), r.sum), &sumReader{sum: r.sum})
 	}
 	n, err := r.stream.Read(out[:min(len(out), streamBurst)])
-	time.Sleep(r.store.pace.ReserveN(time.Now(), n).Delay())
+	time.Sleep(r.store.limiter.ReserveN(time.Now(), n).Delay())
 	return n, err
 }
 
-// Close ends the use of the snapshot.
+// Close releases the snapshot.
 func (r *reader) Close() error {
 	if r.closed {
 		return nil
@@ -136,7 +133,7 @@ func (f *fileReader) Read(out []byte) (int, error) {
 		return 0, io.EOF
 	}
 	if r.file == nil {
-		file, err := r.store.fs.Open(r.store.path(r.meta.ID, stateFolder, f.file.Name), vfs.SequentialReadsOption)
+		file, err := r.store.fs.Open(r.store.path(r.meta.ID, stateDir, f.file.Name), vfs.SequentialReadsOption)
 		if err != nil {
 			return 0, fmt.Errorf("read snapshot: %w", err)
 		}
@@ -146,14 +143,14 @@ func (f *fileReader) Read(out []byte) (int, error) {
 	f.left -= int64(n)
 	switch {
 	case errors.Is(err, io.EOF) && f.left > 0:
-		return n, fmt.Errorf("read %s of snapshot: it has become shorter: %w", f.file.Name, io.ErrUnexpectedEOF)
+		return n, fmt.Errorf("read %s of snapshot: the file is truncated: %w", f.file.Name, io.ErrUnexpectedEOF)
 	case err != nil && !errors.Is(err, io.EOF):
 		return n, fmt.Errorf("read %s of snapshot: %w", f.file.Name, err)
 	}
 	return n, nil
 }
 
-// sumReader yields the sum that stands when it is first read.
+// sumReader yields the value that sum has at the first Read.
 type sumReader struct {
 	sum  hash.Hash
 	rest *strings.Reader
@@ -166,27 +163,27 @@ func (s *sumReader) Read(out []byte) (int, error) {
 	return s.rest.Read(out)
 }
 
-// unpacker writes the files of a stream into a folder. Nothing in the stream
-// is believed: its sum is known only at the end.
+// unpacker writes the files of a stream to a directory. It treats the stream as untrusted, because
+// the checksum comes last.
 type unpacker struct {
 	fs  vfs.FS
 	dir string
 	sum hash.Hash
 
-	pending []byte        // start of a part that has not fully come
-	header  *streamHeader // nil until it has come
-	next    int           // file that is being written, or about to be
+	pending []byte        // the header bytes received so far
+	header  *streamHeader // nil until complete
+	next    int           // index of the current file
 	file    vfs.File
 	left    int64
 	trailer []byte
-	err     error // the first failure; all later calls return it
+	err     error // first error, returned by all later calls
 }
 
 func newUnpacker(fs vfs.FS, dir string) *unpacker {
 	return &unpacker{fs: fs, dir: dir, sum: sha256.New()}
 }
 
-// Write takes the next piece of the stream, of any length.
+// Write consumes the next part of the stream, of any length.
 func (u *unpacker) Write(data []byte) (int, error) {
 	if u.err != nil {
 		return 0, u.err
@@ -212,7 +209,7 @@ func (u *unpacker) step(data []byte) (int, error) {
 	default:
 		n := min(sha256.Size-len(u.trailer), len(data))
 		if n == 0 {
-			return 0, errors.New("bytes follow its end")
+			return 0, errors.New("unexpected data after the end of the stream")
 		}
 		u.trailer = append(u.trailer, data[:n]...)
 		return n, nil
@@ -235,7 +232,7 @@ func (u *unpacker) takeHeader(data []byte) (int, error) {
 			return n, err
 		}
 		if length := binary.BigEndian.Uint32(u.pending[len(streamMagic):]); length == 0 || length > maxStreamHeader {
-			return n, fmt.Errorf("its header claims %d bytes", length)
+			return n, fmt.Errorf("invalid header length %d", length)
 		}
 		return n, nil
 	}
@@ -254,36 +251,35 @@ func (u *unpacker) takeHeader(data []byte) (int, error) {
 	return n, u.openFiles()
 }
 
-// checkMagic refuses what is no snapshot, or one of another version, which is
-// the last byte.
+// checkMagic checks the magic string, whose last byte is the format version.
 func checkMagic(magic []byte) error {
 	last := len(streamMagic) - 1
 	if string(magic[:last]) != streamMagic[:last] {
-		return errors.New("it begins like no snapshot")
+		return errors.New("the stream is not a snapshot")
 	}
 	if version := magic[last]; version != streamMagic[last] {
-		return fmt.Errorf("it has version %d, and this program knows version %d: the peer that sent it runs a newer one; install the same here", version, streamMagic[last])
+		return fmt.Errorf("the snapshot has version %d, but this release supports version %d; "+
+			"install the release that the sending peer runs", version, streamMagic[last])
 	}
 	return nil
 }
 
-// validate refuses names that would leave the folder.
+// validate rejects negative sizes, duplicate names and names that escape the directory.
 func (h streamHeader) validate() error {
 	seen := map[string]bool{}
 	for _, file := range h.Files {
 		if !iofs.ValidPath(file.Name) || file.Name == "." || strings.Contains(file.Name, `\`) || seen[file.Name] {
-			return fmt.Errorf("a file has the name %q", file.Name)
+			return fmt.Errorf("invalid file name %q", file.Name)
 		}
 		if file.Size < 0 {
-			return fmt.Errorf("%s claims %d bytes", file.Name, file.Size)
+			return fmt.Errorf("file %s has the invalid size %d", file.Name, file.Size)
 		}
 		seen[file.Name] = true
 	}
 	return nil
 }
 
-// openFiles opens the next file that has bytes; empty ones on the way are
-// written at once.
+// openFiles opens the next non-empty file, creating any empty ones before it.
 func (u *unpacker) openFiles() error {
 	for u.next < len(u.header.Files) {
 		want := u.header.Files[u.next]
@@ -329,7 +325,7 @@ func (u *unpacker) closeFile() error {
 	return err
 }
 
-// finish checks the sum, and makes the folder durable.
+// finish verifies the checksum and syncs the directories.
 func (u *unpacker) finish() (streamHeader, error) {
 	if u.err != nil {
 		return streamHeader{}, u.err
@@ -338,7 +334,7 @@ func (u *unpacker) finish() (streamHeader, error) {
 		return streamHeader{}, fmt.Errorf("receive snapshot: %w", io.ErrUnexpectedEOF)
 	}
 	if string(u.sum.Sum(nil)) != string(u.trailer) {
-		return streamHeader{}, errors.New("receive snapshot: its checksum does not match its content")
+		return streamHeader{}, errors.New("receive snapshot: checksum mismatch")
 	}
 	synced := map[string]bool{}
 	for _, file := range u.header.Files {
@@ -352,10 +348,10 @@ func (u *unpacker) finish() (streamHeader, error) {
 	return *u.header, atomicfile.SyncDir(u.fs, u.dir)
 }
 
-// abort closes what is open.
+// abort closes the current file.
 func (u *unpacker) abort() {
 	if u.file != nil {
-		_ = u.file.Close() // its content is thrown away
+		_ = u.file.Close() // the file is being discarded
 		u.file = nil
 	}
 }

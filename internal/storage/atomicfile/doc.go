@@ -1,2 +1,2 @@
-// Package atomicfile writes files that a crash leaves whole, or does not let appear.
+// Package atomicfile writes files so that a crash never leaves partial content.
 package atomicfile

@@ -9,21 +9,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// temporarySuffix ends the name under which a file is written. What a crash
-// leaves there is replaced by the next write of the same file.
+// temporarySuffix marks a file that is being written. The next write of the same file overwrites a
+// leftover from a crash.
 const temporarySuffix = ".tmp"
 
-// Replace makes path hold data: after a crash it has the old content or the new.
-// After an error it may have either. One file is replaced by one at a time.
+// Replace atomically and durably sets the content of path. After a crash or an error the file has
+// either the old or the new content. It must not be called concurrently for one path.
 func Replace(fs vfs.FS, path string, data []byte) error {
 	return ReplaceWith(fs, path, func(out io.Writer) error {
-		_, err := out.Write(bytes.Clone(data)) // a vfs.File may change what it writes
+		_, err := out.Write(bytes.Clone(data)) // a vfs.File may modify the buffer
 		return err
 	})
 }
 
-// ReplaceWith is Replace for what is written piece by piece. When write fails,
-// the old content stays.
+// ReplaceWith is like Replace but streams the content from write. If write fails, the old content is kept.
 func ReplaceWith(fs vfs.FS, path string, write func(io.Writer) error) error {
 	temporary := path + temporarySuffix
 	err := create(fs, temporary, write)
@@ -37,12 +36,11 @@ func ReplaceWith(fs vfs.FS, path string, write func(io.Writer) error) error {
 	return SyncDir(fs, fs.PathDir(path))
 }
 
-// Create writes a file that is on disk on return; its name is when its folder has
-// been synced as well. It is for folders that nobody reads before they are
-// complete.
+// Create writes and syncs a file, but not its directory. It is not atomic, and is meant for
+// directories that are not read until they are complete.
 func Create(fs vfs.FS, path string, data []byte) error {
 	return create(fs, path, func(out io.Writer) error {
-		_, err := out.Write(bytes.Clone(data)) // a vfs.File may change what it writes
+		_, err := out.Write(bytes.Clone(data)) // a vfs.File may modify the buffer
 		return err
 	})
 }
@@ -58,23 +56,22 @@ func create(fs vfs.FS, path string, write func(io.Writer) error) error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// SyncDir makes durable which names a folder has.
+// SyncDir makes the entries of a directory durable.
 func SyncDir(fs vfs.FS, dir string) error {
 	if dir == "" {
 		dir = "."
 	}
-	folder, err := fs.OpenDir(dir)
+	handle, err := fs.OpenDir(dir)
 	if err != nil {
-		return fmt.Errorf("open folder %s: %w", dir, err)
+		return fmt.Errorf("open directory %s: %w", dir, err)
 	}
-	if err := errors.Join(folder.Sync(), folder.Close()); err != nil {
-		return fmt.Errorf("sync folder %s: %w", dir, err)
+	if err := errors.Join(handle.Sync(), handle.Close()); err != nil {
+		return fmt.Errorf("sync directory %s: %w", dir, err)
 	}
 	return nil
 }
 
-// MakeDir creates a folder, for its owner only, and its missing parents so that
-// they survive a crash: each is synced, and so is the first one that was there.
+// MakeDir durably creates a directory and its missing parents with mode 0700.
 func MakeDir(fs vfs.FS, dir string) error {
 	var parents []string
 	for path := dir; ; {

@@ -9,32 +9,32 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// ReplacePrivate is Replace on this machine's disks for a file that only its
-// owner may read. Several processes may do so at once: one of them wins.
+// ReplacePrivate is like Replace for a file with mode 0600 on the OS file system. If several
+// processes call it at once, one of them wins.
 func ReplacePrivate(path string, data []byte) error {
-	return place(path, data, os.Rename)
+	return writeViaTemp(path, data, os.Rename)
 }
 
-// CreatePrivate makes such a file unless there is one, which it says. It never
-// replaces what somebody else has just made.
-func CreatePrivate(path string, data []byte) (made bool, err error) {
+// CreatePrivate atomically creates a file with mode 0600 unless it exists, and reports whether it
+// did. It never replaces a file that another process has just created.
+func CreatePrivate(path string, data []byte) (created bool, err error) {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	err = place(path, data, os.Link)
+	err = writeViaTemp(path, data, os.Link)
 	if errors.Is(err, fs.ErrExist) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// place writes a file of a name that nobody else uses and gives it the right one.
-func place(path string, data []byte, name func(from, to string) error) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // 0600
+// writeViaTemp writes data to a unique temporary file and calls publish to give it its final name.
+func writeViaTemp(path string, data []byte, name func(from, to string) error) error {
+	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // mode 0600
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name()) // fails when it was renamed, which is well
+	defer os.Remove(file.Name()) // fails harmlessly after a rename
 	_, err = file.Write(data)
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err

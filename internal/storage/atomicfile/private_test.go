@@ -27,12 +27,12 @@ func TestPrivate(t *testing.T) {
 			t.Errorf("there are %v, %v", names, err)
 		}
 	}
-	if made, err := CreatePrivate(path, []byte("first")); err != nil || !made {
-		t.Fatalf("made %t, %v", made, err)
+	if created, err := CreatePrivate(path, []byte("first")); err != nil || !created {
+		t.Fatalf("made %t, %v", created, err)
 	}
 	check("first")
-	if made, err := CreatePrivate(path, []byte("second")); err != nil || made {
-		t.Fatalf("made %t, %v", made, err)
+	if created, err := CreatePrivate(path, []byte("second")); err != nil || created {
+		t.Fatalf("made %t, %v", created, err)
 	}
 	check("first")
 	if err := ReplacePrivate(path, []byte("third")); err != nil {
@@ -45,11 +45,11 @@ func TestPrivate(t *testing.T) {
 func TestCreatePrivateAtOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	var all sync.WaitGroup
-	made := make([]bool, 16)
-	for i := range made {
+	created := make([]bool, 16)
+	for i := range created {
 		all.Go(func() {
 			var err error
-			if made[i], err = CreatePrivate(path, []byte("whole")); err != nil {
+			if created[i], err = CreatePrivate(path, []byte("whole")); err != nil {
 				t.Error(err)
 			}
 			if data, err := os.ReadFile(path); err != nil || string(data) != "whole" {
@@ -59,7 +59,7 @@ func TestCreatePrivateAtOnce(t *testing.T) {
 	}
 	all.Wait()
 	count := 0
-	for _, m := range made {
+	for _, m := range created {
 		if m {
 			count++
 		}

@@ -6,61 +6,59 @@ import (
 	"github.com/greatroar/blobloom"
 )
 
-// Set is a Bloom filter of all keys of a store: it says of most keys that are
-// not in the store that they are not, and of none that are. New keys are what is
-// looked up most, and a store needs longest to find nothing.
+// Set is a growable Bloom filter of the keys of a store. It avoids most lookups of absent keys,
+// which are the most common and the slowest. It takes 14 to 28 bits per key.
 //
-// Whoever reads all keys fills it, between Begin and Complete; until then it
-// knows nothing. Keys that are gone from the store stay in it until it is filled
-// again. The zero Set knows nothing. It takes 14 to 28 bits a key, and must not
-// be used by two goroutines at once, but for May.
+// To fill it, call Begin, Add every key, and call Complete. Until then, as for the zero Set, May
+// always returns true. Deleted keys remain until the next fill. Only May can be called
+// concurrently.
 type Set struct {
-	seed   maphash.Seed
-	layers []*blobloom.Filter // each twice as large as those before together
-	room   uint64             // how many keys the last layer shall still take
-	added  uint64
-	whole  bool // every key of the store is in it
+	seed      maphash.Seed
+	layers    []*blobloom.Filter // each has twice the capacity of all earlier ones together
+	remaining uint64             // unused capacity of the last layer
+	added     uint64
+	complete  bool // every key of the store has been added
 }
 
 const (
-	leastRoom = 1 << 16 // keys of the first layer, at least
-	wrong     = 0.002   // part of the keys not in the store that a full layer does not know
+	minCapacity       = 1 << 16 // of the first layer
+	falsePositiveRate = 0.002   // of a full layer
 )
 
-// Begin forgets everything. The next are up to n keys or, if that was wrong, more.
+// Begin empties the set and sizes it for n keys. It grows if more are added.
 func (s *Set) Begin(n uint64) {
 	*s = Set{seed: maphash.MakeSeed()}
-	s.grow(max(n+n/8, leastRoom))
+	s.grow(max(n+n/8, minCapacity))
 }
 
-func (s *Set) grow(room uint64) {
-	s.room = room
-	s.layers = append(s.layers, blobloom.NewOptimized(blobloom.Config{Capacity: room, FPRate: wrong}))
+func (s *Set) grow(capacity uint64) {
+	s.remaining = capacity
+	s.layers = append(s.layers, blobloom.NewOptimized(blobloom.Config{Capacity: capacity, FPRate: falsePositiveRate}))
 }
 
-// Complete says that since Begin each key of the store was added. It is in vain after Forget.
-func (s *Set) Complete() { s.whole = len(s.layers) > 0 }
+// Complete declares that every key has been added since Begin. It has no effect after Forget.
+func (s *Set) Complete() { s.complete = len(s.layers) > 0 }
 
-// Forget makes it know nothing, and frees its memory.
+// Forget resets the set to its zero value and frees its memory.
 func (s *Set) Forget() { *s = Set{} }
 
-// Add remembers a key that the store has or is about to get.
+// Add adds a key that the store has or is about to get.
 func (s *Set) Add(key string) {
-	if len(s.layers) == 0 || s.within(key) {
+	if len(s.layers) == 0 || s.contains(key) {
 		return
 	}
-	if s.room == 0 {
+	if s.remaining == 0 {
 		s.grow(2 * s.added)
 	}
 	s.layers[len(s.layers)-1].Add(maphash.String(s.seed, key))
-	s.room--
+	s.remaining--
 	s.added++
 }
 
-// May says whether the store may have a key; false is certain.
-func (s *Set) May(key string) bool { return !s.whole || s.within(key) }
+// May reports whether the store may have a key. A false result is certain.
+func (s *Set) May(key string) bool { return !s.complete || s.contains(key) }
 
-func (s *Set) within(key string) bool {
+func (s *Set) contains(key string) bool {
 	hash := maphash.String(s.seed, key)
 	for _, layer := range s.layers {
 		if layer.Has(hash) {
@@ -70,9 +68,9 @@ func (s *Set) within(key string) bool {
 	return false
 }
 
-// Whole says whether it knows of every key of the store.
-func (s *Set) Whole() bool { return s.whole }
+// IsComplete reports whether the set covers every key of the store.
+func (s *Set) Whole() bool { return s.complete }
 
-// Stale says that so many of its keys are gone from the store, which has n, that
-// it is worth its memory to fill it again.
-func (s *Set) Stale(n uint64) bool { return s.whole && s.added > 4*max(n, leastRoom) }
+// Stale reports whether so many keys were deleted from the store, which now has n, that the set
+// should be refilled.
+func (s *Set) Stale(n uint64) bool { return s.complete && s.added > 4*max(n, minCapacity) }

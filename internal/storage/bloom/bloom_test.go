@@ -11,7 +11,7 @@ func TestSet(t *testing.T) {
 		t.Error("it knows something before it was filled")
 	}
 	p.Begin(10)
-	const n = 10 * leastRoom
+	const n = 10 * minCapacity
 	for i := range n {
 		p.Add(fmt.Sprint("record", i))
 	}
@@ -29,7 +29,7 @@ func TestSet(t *testing.T) {
 		}
 	}
 	// Each layer adds its share.
-	if limit := wrong * float64(len(p.layers)+1); float64(unknown)/n > limit {
+	if limit := falsePositiveRate * float64(len(p.layers)+1); float64(unknown)/n > limit {
 		t.Errorf("%d of %d others may be there; at most %.0f %% shall", unknown, n, 100*limit)
 	}
 	added := p.added

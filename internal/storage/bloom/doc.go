@@ -1,2 +1,2 @@
-// Package bloom tells from memory of most keys that a store does not have them.
+// Package bloom provides an in-memory filter that rules out most keys that a store does not have.
 package bloom

@@ -1,2 +1,3 @@
-// Package fencefs keeps Pebble calm when the disk under a database fails, so that its owner can end in order.
+// Package fencefs hides disk write errors from Pebble and reports them to the database's owner,
+// which can then shut down cleanly.
 package fencefs

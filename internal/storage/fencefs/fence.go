@@ -14,36 +14,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Fence stands between Pebble and the folder of one database. Pebble does not
-// live with a disk that fails: depending on which write it is, it panics,
-// sometimes in the background, ends the process, or tries again for ever.
+// Fence wraps the file system under one Pebble database. Pebble does not tolerate write errors:
+// depending on the operation it panics, possibly in the background, exits, or retries forever.
 //
-// With the first write that fails the fence comes down: the database counts as
-// failed, which its owner must ask for with Err before it believes in a write,
-// and from then on every write seems to succeed and none is done. So Pebble
-// stays calm until it is closed, and the disk stays as a crash at that moment
-// would have left it, which Pebble is made to recover from.
-//
-// A Fence is also what Pebble's Fatalf should end in: see there.
+// The first failed write trips the fence. From then on every write is dropped but appears to
+// succeed, so Pebble can be closed normally and the disk looks as if the process had crashed at
+// that moment. The owner must check Err before relying on a write, and must route Pebble's Fatalf
+// to the fence.
 type Fence struct {
 	vfs.FS
-	dir, what string
+	dir, name string
 	failure   atomic.Pointer[error]
-	down      atomic.Bool
+	tripped   atomic.Bool
 }
 
-// New puts a fence around the database in dir. Messages call it what, such as
-// "pinset".
-func New(fs vfs.FS, dir, what string) *Fence { return &Fence{FS: fs, dir: dir, what: what} }
+// New returns a fence for the database in dir. name identifies it in errors, such as "pinset".
+func New(fs vfs.FS, dir, what string) *Fence { return &Fence{FS: fs, dir: dir, name: what} }
 
-// Fail makes the database count as failed. The first failure is kept.
+// Fail marks the database as failed. Only the first error is kept.
 func (f *Fence) Fail(err error) {
 	err = NoSpace(f.dir, err)
 	f.failure.CompareAndSwap(nil, &err)
 }
 
-// Err is the first failure, or nil. After one, nothing is to be believed that
-// was written since the last time Err was nil.
+// Err returns the first failure, or nil. After a failure, any write since the last nil result may be lost.
 func (f *Fence) Err() error {
 	if err := f.failure.Load(); err != nil {
 		return *err
@@ -51,49 +45,50 @@ func (f *Fence) Err() error {
 	return nil
 }
 
-// Fatalf is for the Logger of Pebble, which calls it when it cannot go on
-// (failed writes are held off before). Pebble's own one ends the process.
+// Fatalf implements the method of pebble.Logger by marking the database as failed. Pebble's default
+// logger would exit the process.
 func (f *Fence) Fatalf(format string, args ...any) {
 	for _, arg := range args {
 		if err, ok := arg.(error); ok {
-			f.Fail(fmt.Errorf("%s database: %w", f.what, err))
+			f.Fail(fmt.Errorf("%s database: %w", f.name, err))
 			return
 		}
 	}
-	f.Fail(fmt.Errorf(f.what+" database: "+format, args...))
+	f.Fail(fmt.Errorf(f.name+" database: "+format, args...))
 }
 
-// NoSpace gives an error that a full disk caused its code, or a quota that is used up.
+// NoSpace adds the code no_space to an error caused by a full disk or an exceeded quota.
 func NoSpace(dir string, err error) error {
 	if vfs.IsNoSpaceError(err) || errors.Is(err, syscall.EDQUOT) {
-		return api.Errorf(api.CodeNoSpace, "the disk under %s is full; free some space and start again: %w", dir, err)
+		return api.Errorf(api.CodeNoSpace, "the disk under %s is full; free some space and restart the peer: %w", dir, err)
 	}
 	return err
 }
 
-var errFenced = errors.New("the file was not written, because a write before had failed")
+var errFenced = errors.New("the file was not written because an earlier write failed")
 
-// covers says whether a path is in the folder of the database.
+// covers reports whether path is the database directory or a file in it.
 func (f *Fence) covers(path string) bool {
 	return path == f.dir || f.FS.PathDir(path) == f.dir
 }
 
-// do does a write, or seems to.
+// do runs write. For a covered path it records and hides an error, and skips the write once the
+// fence has tripped.
 func (f *Fence) do(path, what string, write func() error) error {
 	if !f.covers(path) {
 		return write()
 	}
-	if f.down.Load() {
+	if f.tripped.Load() {
 		return nil
 	}
 	if err := write(); err != nil {
-		f.Fail(fmt.Errorf("%s of the %s: %w", what, f.what, err))
-		f.down.Store(true)
+		f.Fail(fmt.Errorf("%s in the %s database: %w", what, f.name, err))
+		f.tripped.Store(true)
 	}
 	return nil
 }
 
-// create does what makes a file to write to.
+// create opens a file for writing. It returns a null file if the fence has tripped.
 func (f *Fence) create(path string, open func() (vfs.File, error)) (vfs.File, error) {
 	file := vfs.File(nullFile{})
 	err := f.do(path, "create a file", func() error {
@@ -109,37 +104,35 @@ func (f *Fence) create(path string, open func() (vfs.File, error)) (vfs.File, er
 	return &fencedFile{File: file, fence: f}, nil
 }
 
-// Create creates a file behind the fence. Pebble's markers are empty files that
-// say by their names which other file counts, such as the manifest. It makes
-// them durable together with the names of those files, in one sync, and a crash
-// before that may keep the marker alone: the database could never be opened
-// again. So what a marker speaks of is made durable first.
+// Create creates a fenced file. Before a marker file it syncs the directory. Pebble's markers name
+// the current manifest and format, and Pebble syncs a marker together with the file it names. A
+// crash could keep only the marker and leave a database that never opens again.
 func (f *Fence) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if strings.HasPrefix(f.FS.PathBase(name), "marker.") && f.covers(name) {
-		if err := f.do(name, "sync the folder", f.syncDir); err != nil {
+		if err := f.do(name, "sync the directory", f.syncDir); err != nil {
 			return nil, err
 		}
 	}
 	return f.create(name, func() (vfs.File, error) {
 		file, err := f.FS.Create(name, category)
 		if err == nil && strings.HasSuffix(name, ".sst") {
-			file = gather(file)
+			file = newBufferedFile(file)
 		}
 		return file, err
 	})
 }
 
-// OpenReadWrite opens a file behind the fence.
+// OpenReadWrite opens a fenced file.
 func (f *Fence) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	return f.create(name, func() (vfs.File, error) { return f.FS.OpenReadWrite(name, category, opts...) })
 }
 
-// ReuseForWrite renames a file and opens it behind the fence.
+// ReuseForWrite renames a file and opens it as a fenced file.
 func (f *Fence) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return f.create(to, func() (vfs.File, error) { return f.FS.ReuseForWrite(from, to, category) })
 }
 
-// OpenDir opens a folder to sync it behind the fence.
+// OpenDir opens a directory whose Sync is fenced.
 func (f *Fence) OpenDir(name string) (vfs.File, error) {
 	dir, err := f.FS.OpenDir(name)
 	if err != nil || !f.covers(name) {
@@ -148,22 +141,22 @@ func (f *Fence) OpenDir(name string) (vfs.File, error) {
 	return &fencedFile{File: dir, fence: f}, nil
 }
 
-// Link links a file unless the fence is down.
+// Link links a file unless the fence has tripped.
 func (f *Fence) Link(from, to string) error {
 	return f.do(to, "link a file", func() error { return f.FS.Link(from, to) })
 }
 
-// Remove removes a file unless the fence is down.
+// Remove removes a file unless the fence has tripped.
 func (f *Fence) Remove(name string) error {
 	return f.do(name, "remove a file", func() error { return f.FS.Remove(name) })
 }
 
-// RemoveAll removes files unless the fence is down.
+// RemoveAll removes files unless the fence has tripped.
 func (f *Fence) RemoveAll(name string) error {
 	return f.do(name, "remove files", func() error { return f.FS.RemoveAll(name) })
 }
 
-// Rename renames a file unless the fence is down.
+// Rename renames a file unless the fence has tripped.
 func (f *Fence) Rename(from, to string) error {
 	return f.do(to, "rename a file", func() error { return f.FS.Rename(from, to) })
 }
@@ -176,10 +169,10 @@ func (f *Fence) syncDir() error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Unwrap returns the file system behind the fence.
+// Unwrap returns the underlying file system.
 func (f *Fence) Unwrap() vfs.FS { return f.FS }
 
-// fencedFile is a file or the folder of the database.
+// fencedFile is a database file or directory whose writes go through the fence.
 type fencedFile struct {
 	vfs.File
 	fence *Fence
@@ -219,11 +212,10 @@ func (f *fencedFile) SyncTo(length int64) (full bool, err error) {
 	return full, err
 }
 
-// Stat is fenced because Pebble asks for the size of a log that it is about to
-// write, and panics when it cannot know.
+// Stat is fenced because Pebble panics if it cannot stat a WAL that it is about to write.
 func (f *fencedFile) Stat() (info vfs.FileInfo, err error) {
 	info = nullInfo{}
-	err = f.do("look at a file", func() error {
+	err = f.do("stat a file", func() error {
 		got, err := f.File.Stat()
 		if err == nil {
 			info = got
@@ -233,13 +225,13 @@ func (f *fencedFile) Stat() (info vfs.FileInfo, err error) {
 	return info, err
 }
 
-// Close closes the file also behind the fence: it must not stay open.
+// Close closes the file even after the fence has tripped.
 func (f *fencedFile) Close() error {
 	err := f.File.Close()
 	return f.do("close a file", func() error { return err })
 }
 
-// nullFile is a file that was not created.
+// nullFile replaces a file that could not be created. It discards writes.
 type nullFile struct{}
 
 func (nullFile) Close() error                              { return nil }
@@ -255,7 +247,7 @@ func (nullFile) SyncData() error                           { return nil }
 func (nullFile) Prefetch(int64, int64) error               { return nil }
 func (nullFile) Fd() uintptr                               { return vfs.InvalidFd }
 
-// nullInfo tells of a file that was not created: it is empty.
+// nullInfo describes an empty file.
 type nullInfo struct{}
 
 func (nullInfo) Name() string           { return "" }

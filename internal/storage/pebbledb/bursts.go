@@ -8,87 +8,88 @@ import (
 )
 
 const (
-	// burstKeys new things in one batch, and few that were there, are a burst.
+	// burstKeys is the number of new items that makes a mostly new batch start or extend a burst.
 	burstKeys = 128
-	// burstLasts so long after such a batch.
-	burstLasts = time.Second
-	// usualSublevels is from how many on Pebble wants to compact, and mostSublevels from how many
-	// on it may in a burst, until it has nothing more to do.
-	usualSublevels, mostSublevels = 16, 48
-	// burstLook is between two looks at them.
-	burstLook = 100 * time.Millisecond
+	// burstDuration is how long a burst lasts after its latest batch.
+	burstDuration = time.Second
+	// Pebble starts compacting at normalSublevels L0 sublevels. In a burst it starts at burstSublevels
+	// and continues until it has caught up.
+	normalSublevels, burstSublevels = 16, 48
+	// burstPollInterval is how often the sublevels are checked during a burst.
+	burstPollInterval = 100 * time.Millisecond
 )
 
-// Bursts has compaction wait while a database takes in new keys in bulk. Such writes read nothing,
-// so they do not suffer from many sublevels, and each compaction of keys in random order writes the
-// next level anew (docs/internals/decisions/writes.md). Otherwise it grants what Pebble's own scheduler does.
+// Bursts is a compaction scheduler that defers compactions during bulk inserts of new keys. Such
+// writes read nothing, so many sublevels do not slow them, while each compaction of random keys
+// rewrites the next level (docs/internals/decisions/writes.md). At other times it behaves like
+// Pebble's default scheduler.
 //
-// It serves one database. Its users call Wrote; the other methods are Pebble's
-// (pebble.CompactionScheduler, pebble.CompactionGrantHandle).
+// It serves one database, whose owner calls Wrote. The other methods implement
+// pebble.CompactionScheduler and pebble.CompactionGrantHandle.
 type Bursts struct {
 	db         pebble.DBForCompaction
 	wake       chan struct{}
 	stop, done chan struct{}
 
-	mu      sync.Mutex
-	running int       // compactions
-	until   time.Time // the burst lasts
-	crowded bool      // there were too many sublevels, and compaction has not caught up
+	mu         sync.Mutex
+	running    int       // running compactions
+	until      time.Time // end of the current burst
+	catchingUp bool      // burstSublevels was reached and compaction has not caught up
 }
 
-// NewBursts makes Bursts for Config.
+// NewBursts returns a scheduler for Config.Bursts.
 func NewBursts() *Bursts {
 	return &Bursts{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 }
 
-// Wrote tells of a batch: how many of the things in it were known to be new, and how many it has.
+// Wrote reports a batch of all items, of which fresh are known to be new.
 func (b *Bursts) Wrote(fresh, all int) {
 	if fresh < burstKeys || fresh < all-all/8 {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.until = time.Now().Add(burstLasts)
+	b.until = time.Now().Add(burstDuration)
 }
 
-// Register begins to grant compactions to a database.
+// Register starts the goroutine that schedules the compactions of db.
 func (b *Bursts) Register(_ int, db pebble.DBForCompaction) {
 	b.db = db
 	go func() {
 		defer close(b.done)
-		var again <-chan time.Time
+		var poll <-chan time.Time
 		for {
 			select {
 			case <-b.stop:
 				return
 			case <-b.wake:
-			case <-again:
+			case <-poll:
 			}
-			if again = nil; b.grant() {
-				again = time.After(burstLook)
+			if poll = nil; b.grant() {
+				poll = time.After(burstPollInterval)
 			}
 		}
 	}()
 }
 
-// Unregister ends that.
+// Unregister stops that goroutine.
 func (b *Bursts) Unregister() {
 	close(b.stop)
 	<-b.done
 }
 
-// grant starts what waits, as far as it may, and says whether something waits for a burst.
-func (b *Bursts) grant() (later bool) {
+// grant starts the waiting compactions that are allowed. It reports whether one was deferred by a burst.
+func (b *Bursts) grant() (deferred bool) {
 	for {
 		if waiting, _ := b.db.GetWaitingCompaction(); !waiting {
-			b.rested()
+			b.noteIdle()
 			return false
 		}
-		if db, tells := b.db.(interface{ Metrics() *pebble.Metrics }); tells && b.lasts() && db.Metrics().Levels[0].Sublevels >= mostSublevels {
-			b.crowd()
+		if db, ok := b.db.(interface{ Metrics() *pebble.Metrics }); ok && b.inBurst() && db.Metrics().Levels[0].Sublevels >= burstSublevels {
+			b.startCatchingUp()
 		}
-		if granted, rests := b.take(); !granted {
-			return rests
+		if granted, deferred := b.tryAcquire(); !granted {
+			return deferred
 		}
 		if !b.db.Schedule(b) {
 			b.Done()
@@ -97,30 +98,31 @@ func (b *Bursts) grant() (later bool) {
 	}
 }
 
-func (b *Bursts) lasts() bool {
+func (b *Bursts) inBurst() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return time.Now().Before(b.until)
 }
 
-func (b *Bursts) crowd() {
+func (b *Bursts) startCatchingUp() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.crowded = true
+	b.catchingUp = true
 }
 
-// rested notes that no compaction waits. One that runs may be in the way of the next.
-func (b *Bursts) rested() {
+// noteIdle records that no compaction is waiting. Compaction has caught up only if none is running
+// either, because a running one can block the next.
+func (b *Bursts) noteIdle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.crowded = b.crowded && b.running > 0
+	b.catchingUp = b.catchingUp && b.running > 0
 }
 
-// take counts a compaction as running, unless enough are, or compaction rests.
-func (b *Bursts) take() (granted, rests bool) {
+// tryAcquire counts a compaction as running, unless a burst defers it or the concurrency limit is reached.
+func (b *Bursts) tryAcquire() (granted, deferred bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.crowded && time.Now().Before(b.until) {
+	if !b.catchingUp && time.Now().Before(b.until) {
 		return false, true
 	}
 	if b.running >= b.db.GetAllowedWithoutPermission() {
@@ -130,11 +132,11 @@ func (b *Bursts) take() (granted, rests bool) {
 	return true, false
 }
 
-// TrySchedule grants a compaction, or has it granted later. In a burst that is always later: the
-// database is locked, and cannot tell its sublevels.
+// TrySchedule grants a compaction now or leaves it to the scheduler goroutine. In a burst it always
+// does the latter, because the database is locked and cannot report its sublevels.
 func (b *Bursts) TrySchedule() (bool, pebble.CompactionGrantHandle) {
-	if !b.lasts() {
-		if granted, _ := b.take(); granted {
+	if !b.inBurst() {
+		if granted, _ := b.tryAcquire(); granted {
 			return true, b
 		}
 	}
@@ -142,7 +144,7 @@ func (b *Bursts) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return false, nil
 }
 
-// UpdateGetAllowedWithoutPermission has it looked again whether one can be granted.
+// UpdateGetAllowedWithoutPermission wakes the scheduler goroutine.
 func (b *Bursts) UpdateGetAllowedWithoutPermission() {
 	select {
 	case b.wake <- struct{}{}:
@@ -150,7 +152,7 @@ func (b *Bursts) UpdateGetAllowedWithoutPermission() {
 	}
 }
 
-// Done notes the end of a compaction.
+// Done records the end of a compaction.
 func (b *Bursts) Done() {
 	b.mu.Lock()
 	b.running--

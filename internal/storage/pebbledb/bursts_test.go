@@ -36,7 +36,7 @@ func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
 		if err := db.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * burstLook)
+		time.Sleep(2 * burstPollInterval)
 		synctest.Wait()
 		return int(db.Metrics().Levels[0].Sublevels)
 	}
@@ -45,14 +45,14 @@ func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
 // Sublevels gather in a burst, up to a limit, and not while what is there is changed.
 func TestBursts(t *testing.T) {
 	for name, test := range map[string]struct{ fresh, most int }{
-		"new keys": {1000, mostSublevels}, "half of them": {500, usualSublevels}, "none": {0, usualSublevels},
+		"new keys": {1000, burstSublevels}, "half of them": {500, normalSublevels}, "none": {0, normalSublevels},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, flush := bursting(t)
 				for round := range 3 {
 					most := 0
-					for range mostSublevels {
+					for range burstSublevels {
 						most = max(most, flush(test.fresh))
 					}
 					if most != test.most-1 {
@@ -69,15 +69,15 @@ func TestBursts(t *testing.T) {
 func TestAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, flush := bursting(t)
-		for range 2 * usualSublevels {
+		for range 2 * normalSublevels {
 			flush(1000)
 		}
-		time.Sleep(burstLasts)
+		time.Sleep(burstDuration)
 		synctest.Wait()
-		if left := db.Metrics().Levels[0].Sublevels; left >= usualSublevels {
+		if left := db.Metrics().Levels[0].Sublevels; left >= normalSublevels {
 			t.Errorf("%d sublevels are left", left)
 		}
-		for range 2 * usualSublevels {
+		for range 2 * normalSublevels {
 			flush(1000)
 		}
 	})

@@ -1,2 +1,3 @@
-// Package pebbledb opens a peer's own Pebble databases, each calm when its disk fails, and tells which are damaged.
+// Package pebbledb opens a peer's Pebble databases with shared tuning, a fence against write
+// errors, and corruption detection.
 package pebbledb

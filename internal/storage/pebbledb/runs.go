@@ -6,48 +6,46 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Runs add keys to a batch in runs of those that begin alike, each in the order in
-// which it came. Pebble looks for the place of a key from that of the key before it:
-// where many values each have a key in several indexes, this saves a tenth
-// of the time that applying them takes.
+// Runs groups the keys of a batch by prefix, keeping their order within each group. Pebble starts
+// each memtable insert from the position of the previous key, so grouping saves about 10% of the
+// commit time when values have keys in several indexes.
 type Runs struct {
-	db    *pebble.DB
-	batch *pebble.Batch
-	keys  int
-	heads [][]byte
-	parts []*pebble.Batch
+	db       *pebble.DB
+	batch    *pebble.Batch
+	keys     int
+	prefixes [][]byte
+	parts    []*pebble.Batch
 }
 
 const (
-	// headBytes are those that the keys of a run have in common.
-	headBytes = 5
-	// maxRuns bounds the runs. The last one takes what begins in any other way.
+	// runPrefixLen is the length of the prefix that the keys of a run share.
+	runPrefixLen = 5
+	// maxRuns limits the number of runs. The last run takes all other prefixes.
 	maxRuns = 16
-	// straight keys go into the batch itself: for a few, runs are not worth their making.
-	straight = 64
+	// directKeys is the number of keys written directly to the batch. Grouping does not pay for small batches.
+	directKeys = 64
 )
 
-// NewRuns returns the runs of a batch.
+// NewRuns returns a Runs that writes to batch.
 func NewRuns(db *pebble.DB, batch *pebble.Batch) Runs { return Runs{db: db, batch: batch} }
 
-// For returns where the next write of a key belongs. Several writes of one key keep
-// their order.
+// For returns the batch for the next write of key. Writes of one key keep their order.
 func (r *Runs) For(key []byte) *pebble.Batch {
-	if r.keys < straight {
+	if r.keys < directKeys {
 		r.keys++
 		return r.batch
 	}
-	head := key[:min(headBytes, len(key))]
-	for i, known := range r.heads {
-		if i == maxRuns-1 || bytes.Equal(known, head) {
+	prefix := key[:min(runPrefixLen, len(key))]
+	for i, known := range r.prefixes {
+		if i == maxRuns-1 || bytes.Equal(known, prefix) {
 			return r.parts[i]
 		}
 	}
-	r.heads, r.parts = append(r.heads, bytes.Clone(head)), append(r.parts, r.db.NewBatch())
+	r.prefixes, r.parts = append(r.prefixes, bytes.Clone(prefix)), append(r.parts, r.db.NewBatch())
 	return r.parts[len(r.parts)-1]
 }
 
-// Join adds the runs to the batch.
+// Join appends the runs to the batch.
 func (r *Runs) Join() error {
 	for i, part := range r.parts {
 		if err := r.batch.Apply(part, nil); err != nil {
@@ -58,6 +56,6 @@ func (r *Runs) Join() error {
 		}
 		r.parts[i] = nil
 	}
-	r.heads, r.parts = nil, nil
+	r.prefixes, r.parts = nil, nil
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 // is written again and when there are more beginnings than runs.
 func TestRuns(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for _, writes := range []int{1, straight, straight + 1, 5_000} {
+	for _, writes := range []int{1, directKeys, directKeys + 1, 5_000} {
 		db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem()})
 		if err != nil {
 			t.Fatal(err)

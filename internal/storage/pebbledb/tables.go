@@ -11,26 +11,25 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// CheckList reads the list of tables of a database that is not open, to its end.
-// Opening takes a damaged one for a whole one of an earlier time: what was written
-// between that and the latest log is gone then, and nobody is told. So does a list
-// whose last entry was being written when the power failed, which loses nothing, but
-// cannot be told from the other; ask before opening, which writes a new list.
+// CheckManifest reads the complete manifest of a closed database. Pebble opens a corrupt manifest
+// as if it were an older one, silently losing the writes between it and the latest WAL. A record
+// torn by a power failure loses nothing but is indistinguishable, and is also reported. Call
+// CheckManifest before Open, which writes a new manifest.
 func CheckList(fsys vfs.FS, dir string) error {
 	at, err := pebble.Peek(dir, fsys)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !at.Exists {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("look for the list of tables in %s: %w", dir, err)
+		return fmt.Errorf("find database manifest in %s: %w", dir, err)
 	}
 	f, err := fsys.Open(at.ManifestFilename)
 	if err != nil {
-		return Damage(fmt.Errorf("read the list of tables: %w", err))
+		return Damage(fmt.Errorf("read database manifest: %w", err))
 	}
 	err = readRecords(f)
 	if record.IsInvalidRecord(err) {
-		err = fmt.Errorf("%w: the list of tables in %s ends in the middle of an entry", ErrDamaged, at.ManifestFilename)
+		err = fmt.Errorf("%w: the manifest %s ends in an incomplete record", ErrDamaged, at.ManifestFilename)
 	}
 	return errors.Join(err, f.Close())
 }

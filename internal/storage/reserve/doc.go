@@ -1,2 +1,3 @@
-// Package reserve sets a part of a disk aside, for what a peer must write when others have filled the disk.
+// Package reserve keeps a preallocated file that is deleted when the disk fills up, so that the
+// peer can still write its Raft log and databases.
 package reserve

@@ -6,79 +6,78 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// FS is a file system whose writes are done once more when the disk was full: give
-// makes room before that. A sync is not repeated, since what it could not write may be
-// lost, and a second one would not say so.
+// FS is a file system that releases the reserve and retries once when a write finds the disk full.
+// It does not retry a sync: the data may be lost, and a second sync would not report that.
 type FS struct {
 	vfs.FS
-	give func()
+	release func()
 }
 
-// On returns a file system with the reserve behind it.
+// On wraps fs so that its writes can use the reserve.
 func (r *Reserve) On(fs vfs.FS) vfs.FS {
 	if r == nil {
 		return fs
 	}
-	return FS{FS: fs, give: r.Give}
+	return FS{FS: fs, release: r.Give}
 }
 
-// Again does a write, and once more after the disk was full.
-func Again(give func(), write func() error) error {
+// RetryIfFull calls write. If the disk is full and release is not nil, it calls release and retries once.
+func Again(release func(), write func() error) error {
 	err := write()
-	if Full(err) && give != nil {
-		give()
+	if Full(err) && release != nil {
+		release()
 		err = write()
 	}
 	return err
 }
 
 func (f FS) open(open func() (vfs.File, error)) (file vfs.File, err error) {
-	if err = Again(f.give, func() error { file, err = open(); return err }); err != nil {
+	if err = Again(f.release, func() error { file, err = open(); return err }); err != nil {
 		return nil, err
 	}
-	return roomyFile{file, f.give}, nil
+	return retryFile{file, f.release}, nil
 }
 
-// Create makes a file.
+// Create implements vfs.FS.
 func (f FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return f.open(func() (vfs.File, error) { return f.FS.Create(name, category) })
 }
 
-// OpenReadWrite opens a file, or makes it.
+// OpenReadWrite implements vfs.FS.
 func (f FS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	return f.open(func() (vfs.File, error) { return f.FS.OpenReadWrite(name, category, opts...) })
 }
 
-// ReuseForWrite renames a file and opens it.
+// ReuseForWrite implements vfs.FS.
 func (f FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return f.open(func() (vfs.File, error) { return f.FS.ReuseForWrite(from, to, category) })
 }
 
-// Link gives a file a second name.
+// Link implements vfs.FS.
 func (f FS) Link(from, to string) error {
-	return Again(f.give, func() error { return f.FS.Link(from, to) })
+	return Again(f.release, func() error { return f.FS.Link(from, to) })
 }
 
-// Rename gives a file another name.
+// Rename implements vfs.FS.
 func (f FS) Rename(from, to string) error {
-	return Again(f.give, func() error { return f.FS.Rename(from, to) })
+	return Again(f.release, func() error { return f.FS.Rename(from, to) })
 }
 
-// MkdirAll makes a folder with its parents.
+// MkdirAll implements vfs.FS.
 func (f FS) MkdirAll(dir string, perm os.FileMode) error {
-	return Again(f.give, func() error { return f.FS.MkdirAll(dir, perm) })
+	return Again(f.release, func() error { return f.FS.MkdirAll(dir, perm) })
 }
 
-// Unwrap gives Pebble the file system below.
+// Unwrap returns the underlying file system.
 func (f FS) Unwrap() vfs.FS { return f.FS }
 
-type roomyFile struct {
+type retryFile struct {
 	vfs.File
-	give func()
+	release func()
 }
 
-func (f roomyFile) Write(data []byte) (done int, err error) {
-	err = Again(f.give, func() error {
+func (f retryFile) Write(data []byte) (done int, err error) {
+	err = Again(f.release, func() error {
 		n, err := f.File.Write(data[done:])
 		done += n
 		return err
@@ -86,8 +85,8 @@ func (f roomyFile) Write(data []byte) (done int, err error) {
 	return done, err
 }
 
-func (f roomyFile) WriteAt(data []byte, at int64) (done int, err error) {
-	err = Again(f.give, func() error {
+func (f retryFile) WriteAt(data []byte, at int64) (done int, err error) {
+	err = Again(f.release, func() error {
 		n, err := f.File.WriteAt(data[done:], at+int64(done))
 		done += n
 		return err
@@ -95,6 +94,6 @@ func (f roomyFile) WriteAt(data []byte, at int64) (done int, err error) {
 	return done, err
 }
 
-func (f roomyFile) Preallocate(offset, length int64) error {
-	return Again(f.give, func() error { return f.File.Preallocate(offset, length) })
+func (f retryFile) Preallocate(offset, length int64) error {
+	return Again(f.release, func() error { return f.File.Preallocate(offset, length) })
 }

@@ -21,9 +21,9 @@ func on(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 	t.Helper()
 	r := New(filepath.Join(t.TempDir(), "reserve"), size, slog.New(slog.DiscardHandler))
 	free := total
-	r.room = func(string) (uint64, uint64, error) { return free - min(free, r.Held()), total, nil }
+	r.diskSpace = func(string) (uint64, uint64, error) { return free - min(free, r.Held()), total, nil }
 	r.Look()
-	if r.unable {
+	if r.unsupported {
 		t.Skip("this file system sets no space aside")
 	}
 	return r, &free
@@ -50,13 +50,13 @@ func TestReserve(t *testing.T) {
 	if info, err := os.Stat(r.path); err != nil || info.Size() != 0 {
 		t.Errorf("who copies the folder copies %v, %v", info.Size(), err)
 	}
-	*free = 4*mib + scarce - 1
+	*free = 4*mib + lowSpace - 1
 	r.Look()
 	holds("on a full disk", 0, true)
-	*free = 4*mib + besides(1<<30) - 1
+	*free = 4*mib + createMargin(1<<30) - 1
 	r.Look()
 	holds("with a bit of space", 0, true)
-	*free = 4*mib + besides(1<<30)
+	*free = 4*mib + createMargin(1<<30)
 	r.Look()
 	holds("with space", 4*mib, false)
 	*free = 4 * mib
@@ -103,7 +103,7 @@ func TestSmallerReserve(t *testing.T) {
 		t.Errorf("it has %d bytes, want 4 MiB", got)
 	}
 	left := Left(r.path, r.logger)
-	left.room = r.room
+	left.diskSpace = r.diskSpace
 	left.Look()
 	if got := left.Held(); got < 4*mib || got > 5*mib {
 		t.Errorf("of a disk with room %d bytes are left, want 4 MiB", got)
@@ -128,7 +128,7 @@ func TestSmallerReserve(t *testing.T) {
 func TestSmallerOnAFullDisk(t *testing.T) {
 	const mib = 1 << 20
 	r, free := on(t, 16*mib, 1<<30)
-	r.size, *free = 4*mib, 16*mib+scarce
+	r.size, *free = 4*mib, 16*mib+lowSpace
 	r.Look()
 	if got := r.Held(); got < 4*mib || got > 5*mib {
 		t.Errorf("it has %d bytes, want 4 MiB", got)
@@ -142,7 +142,7 @@ func TestLargerThanTheQuota(t *testing.T) {
 	var log strings.Builder
 	r.logger = slog.New(slog.NewTextHandler(&log, nil))
 	r.size = 16 * mib
-	r.room = func(string) (uint64, uint64, error) {
+	r.diskSpace = func(string) (uint64, uint64, error) {
 		if r.Held() > 8*mib { // making it fails at its end
 			return 0, 1 << 30, nil
 		}
@@ -162,7 +162,7 @@ func TestLargerThanTheQuota(t *testing.T) {
 func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := on(t, 4<<20, 1<<30)
-		for _, pause := range []time.Duration{soonest, 2 * soonest} {
+		for _, pause := range []time.Duration{minBackoff, 2 * minBackoff} {
 			r.Give() // a write has failed
 			r.Give() // and another one
 			if told := r.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "quota") {
@@ -177,9 +177,9 @@ func TestQuota(t *testing.T) {
 				t.Errorf("after %s it has %d bytes and tells %+v", pause, r.Held(), r.Conditions())
 			}
 		}
-		time.Sleep(latest + 2*soonest)
+		time.Sleep(maxBackoff + 2*minBackoff)
 		r.Give()
-		time.Sleep(soonest)
+		time.Sleep(minBackoff)
 		if r.Look(); r.Held() == 0 {
 			t.Error("what was long ago counts")
 		}
@@ -199,7 +199,7 @@ func TestMakeFails(t *testing.T) {
 		if r.Look(); r.Held() != 0 {
 			t.Error("it is tried again at once")
 		}
-		time.Sleep(soonest)
+		time.Sleep(minBackoff)
 		if r.Look(); r.Held() == 0 {
 			t.Error("it is not tried again")
 		}
@@ -231,7 +231,7 @@ func TestWriteOnAFullDisk(t *testing.T) {
 			return why
 		}
 		return nil
-	})), give: func() { full = false; given++ }}
+	})), release: func() { full = false; given++ }}
 	full = true
 	file, err := disk.Create("file", vfs.WriteCategoryUnspecified)
 	if err != nil {

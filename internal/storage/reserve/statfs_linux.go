@@ -2,7 +2,7 @@ package reserve
 
 import "syscall"
 
-// blockSize is the unit of the block counts. Bsize is the preferred size of a transfer, which is
+// blockSize returns the unit of the block counts. Bsize is the preferred transfer size, which is
 // larger on some file systems, such as virtiofs.
 func blockSize(st *syscall.Statfs_t) uint64 {
 	if st.Frsize > 0 {

@@ -4,5 +4,5 @@ package reserve
 
 import "syscall"
 
-// blockSize is the unit of the block counts.
+// blockSize returns the unit of the block counts.
 func blockSize(st *syscall.Statfs_t) uint64 { return uint64(st.Bsize) }

@@ -1,2 +1,3 @@
-// Package faultfs is a file system whose reads go wrong as those of a real disk do, for tests and simulation.
+// Package faultfs wraps a file system to inject read errors and corruption in tests and
+// simulations.
 package faultfs

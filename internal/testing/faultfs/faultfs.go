@@ -10,102 +10,98 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Kind is a way in which a read goes wrong.
+// Kind is a type of read fault.
 type Kind int
 
 const (
-	Bit     Kind = iota // one bit of what was read is another
-	Zeros               // a sector of it is zeros
-	Garbage             // a sector of it is anything
-	EIO                 // the disk says that it cannot read
-	Short               // it ends early, as if the file had been cut off there
-	EMFILE              // the process has too many open files: nothing can be opened
+	Bit     Kind = iota // one bit is flipped
+	Zeros               // a sector is zeroed
+	Garbage             // a sector holds random bytes
+	EIO                 // the read fails with EIO
+	Short               // the read ends early, as if the file were truncated
+	EMFILE              // opening fails with EMFILE
 )
 
-// Kinds are all of them.
+// Kinds lists all kinds of fault.
 var Kinds = []Kind{Bit, Zeros, Garbage, EIO, Short, EMFILE}
 
 func (k Kind) String() string {
 	return [...]string{"bit", "zeros", "garbage", "EIO", "short", "EMFILE"}[k]
 }
 
-// sector is what a disk loses at once.
+// sector is the unit of corruption in bytes.
 const sector = 512
 
-// Plan says which reads go wrong. The zero Plan is that the first read of any
-// file has a wrong bit, once.
+// Plan selects the reads that fail. The zero Plan flips one bit in the first read.
 type Plan struct {
 	Kind Kind
-	// Match selects the paths; nil: all.
+	// Match selects the affected paths. If it is nil, all are affected.
 	Match func(path string) bool
-	// After is how many reads go well before, of those that this kind can spoil.
+	// After is the number of eligible reads that succeed before the first fault.
 	After int
-	// Count is how many go wrong then, one after the other; 0: one, negative: all.
+	// Count is the number of faults. Zero means one, and a negative value means no limit.
 	Count int
-	// Chance, if it is not 0, is that of each read between these to go wrong.
+	// Chance, if not zero, is the probability that an eligible read fails.
 	Chance float64
-	// Lasting bytes are wrong at every later read of the same place as well, as
-	// on a damaged disk, until they are written anew. The others were wrong on
-	// the way.
+	// Lasting makes a fault repeat at the same offset until the file is rewritten, like a bad sector.
+	// Otherwise faults are transient.
 	Lasting bool
-	// Seed decides which bit or sector it is, and Chance.
+	// Seed seeds the fault positions and Chance.
 	Seed uint64
 }
 
-// FS is a file system with faults in reading. Everything else goes through.
+// FS is a file system that injects read faults. Writes are passed through.
 type FS struct {
 	vfs.FS
 
-	mu    sync.Mutex
-	plan  *Plan
-	dice  *rand.Rand
-	reads int               // that the plan could have spoiled
-	hits  int               // that it spoiled
-	spots map[string][]spot // lasting ones, by path
+	mu      sync.Mutex
+	plan    *Plan
+	rng     *rand.Rand
+	reads   int                 // eligible reads since Set
+	hits    int                 // faults since Set
+	regions map[string][]region // lasting faults by path
 }
 
-// spot is a place of a file that lasts in being wrong.
-type spot struct {
+// region is the faulty part of a file.
+type region struct {
 	kind     Kind
-	from, to int64 // of a short file: nothing is from here on
+	from, to int64 // for Short, the file ends at from
 	bit      byte
 	seed     uint64
 }
 
-// New wraps a file system. There are no faults before Set.
-func New(fs vfs.FS) *FS { return &FS{FS: fs, spots: map[string][]spot{}} }
+// New wraps a file system. It injects no faults until Set is called.
+func New(fs vfs.FS) *FS { return &FS{FS: fs, regions: map[string][]region{}} }
 
-// Unwrap returns the file system below.
+// Unwrap returns the underlying file system.
 func (f *FS) Unwrap() vfs.FS { return f.FS }
 
-// Set begins a plan, which takes the place of the one before. Places that were
-// damaged for good stay so.
+// Set replaces the current plan. Earlier lasting faults remain.
 func (f *FS) Set(plan Plan) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if plan.Count == 0 {
 		plan.Count = 1
 	}
-	f.plan, f.dice, f.reads, f.hits = &plan, rand.New(rand.NewPCG(plan.Seed, 7)), 0, 0
+	f.plan, f.rng, f.reads, f.hits = &plan, rand.New(rand.NewPCG(plan.Seed, 7)), 0, 0
 }
 
-// Heal ends all faults.
+// Heal removes the plan and all lasting faults.
 func (f *FS) Heal() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.plan = nil
-	clear(f.spots)
+	clear(f.regions)
 }
 
-// Counts says how many reads the plan could have spoiled since Set, and how
-// many it did.
+// Counts returns the number of eligible reads and of injected faults since Set.
 func (f *FS) Counts() (reads, hits int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.reads, f.hits
 }
 
-// due says whether a read of this path goes wrong now.
+// due reports whether this read of path should fail. f.mu must be held.
 func (f *FS) due(path string, can func(Kind) bool) bool {
 	p := f.plan
 	if p == nil || !can(p.Kind) || p.Match != nil && !p.Match(path) {
@@ -115,15 +111,15 @@ func (f *FS) due(path string, can func(Kind) bool) bool {
 	if f.reads <= p.After || p.Count >= 0 && f.hits >= p.Count {
 		return false
 	}
-	if p.Chance != 0 && f.dice.Float64() >= p.Chance {
+	if p.Chance != 0 && f.rng.Float64() >= p.Chance {
 		return false
 	}
 	f.hits++
 	return true
 }
 
-// opening is the error of opening a path, if it goes wrong.
-func (f *FS) opening(op, path string) error {
+// openFault returns EMFILE if opening path should fail.
+func (f *FS) openFault(op, path string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.due(path, func(k Kind) bool { return k == EMFILE }) {
@@ -132,8 +128,8 @@ func (f *FS) opening(op, path string) error {
 	return nil
 }
 
-// looking is the error of reading a folder or what is known of a file.
-func (f *FS) looking(op, path string) error {
+// metadataFault returns EIO if a list or stat of path should fail.
+func (f *FS) metadataFault(op, path string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.due(path, func(k Kind) bool { return k == EIO }) {
@@ -142,9 +138,9 @@ func (f *FS) looking(op, path string) error {
 	return nil
 }
 
-// Open opens a file whose reads may go wrong.
+// Open opens a file whose reads may fail.
 func (f *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	if err := f.opening("open", name); err != nil {
+	if err := f.openFault("open", name); err != nil {
 		return nil, err
 	}
 	inner, err := f.FS.Open(name, opts...)
@@ -154,9 +150,9 @@ func (f *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	return &file{File: inner, fs: f, path: name}, nil
 }
 
-// OpenReadWrite is likewise.
+// OpenReadWrite opens a file whose reads may fail.
 func (f *FS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	if err := f.opening("open", name); err != nil {
+	if err := f.openFault("open", name); err != nil {
 		return nil, err
 	}
 	inner, err := f.FS.OpenReadWrite(name, category, opts...)
@@ -166,7 +162,7 @@ func (f *FS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...
 	return &file{File: inner, fs: f, path: name}, nil
 }
 
-// Create makes a new file: whatever was wrong with an old one is gone.
+// Create creates a file and clears any lasting faults at its path.
 func (f *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	inner, err := f.FS.Create(name, category)
 	if err != nil {
@@ -176,7 +172,7 @@ func (f *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, erro
 	return &file{File: inner, fs: f, path: name}, nil
 }
 
-// ReuseForWrite likewise.
+// ReuseForWrite reuses a file and clears the lasting faults of both paths.
 func (f *FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	inner, err := f.FS.ReuseForWrite(from, to, category)
 	if err != nil {
@@ -187,62 +183,62 @@ func (f *FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs
 	return &file{File: inner, fs: f, path: to}, nil
 }
 
-// OpenDir opens a folder.
+// OpenDir implements vfs.FS.
 func (f *FS) OpenDir(name string) (vfs.File, error) {
-	if err := f.opening("open", name); err != nil {
+	if err := f.openFault("open", name); err != nil {
 		return nil, err
 	}
 	return f.FS.OpenDir(name)
 }
 
-// List reads a folder.
+// List implements vfs.FS.
 func (f *FS) List(dir string) ([]string, error) {
-	if err := f.opening("open", dir); err != nil {
+	if err := f.openFault("open", dir); err != nil {
 		return nil, err
 	}
-	if err := f.looking("list", dir); err != nil {
+	if err := f.metadataFault("list", dir); err != nil {
 		return nil, err
 	}
 	return f.FS.List(dir)
 }
 
-// Stat reads what is known of a file.
+// Stat implements vfs.FS.
 func (f *FS) Stat(name string) (vfs.FileInfo, error) {
-	if err := f.looking("stat", name); err != nil {
+	if err := f.metadataFault("stat", name); err != nil {
 		return nil, err
 	}
 	return f.FS.Stat(name)
 }
 
-// Rename moves a file with what is wrong with it.
+// Rename renames a file and keeps its lasting faults.
 func (f *FS) Rename(from, to string) error {
 	if err := f.FS.Rename(from, to); err != nil {
 		return err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.spots, to)
-	if spots, ok := f.spots[from]; ok {
-		f.spots[to] = spots
-		delete(f.spots, from)
+	delete(f.regions, to)
+	if regions, ok := f.regions[from]; ok {
+		f.regions[to] = regions
+		delete(f.regions, from)
 	}
 	return nil
 }
 
-// Link gives a file another name, and what is wrong with it.
+// Link links a file. The link has the same lasting faults.
 func (f *FS) Link(from, to string) error {
 	if err := f.FS.Link(from, to); err != nil {
 		return err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if spots, ok := f.spots[from]; ok {
-		f.spots[to] = spots
+	if regions, ok := f.regions[from]; ok {
+		f.regions[to] = regions
 	}
 	return nil
 }
 
-// Remove removes a file.
+// Remove removes a file and its lasting faults.
 func (f *FS) Remove(name string) error {
 	if err := f.FS.Remove(name); err != nil {
 		return err
@@ -254,23 +250,22 @@ func (f *FS) Remove(name string) error {
 func (f *FS) forget(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.spots, name)
+	delete(f.regions, name)
 }
 
-// spoil changes what was read at a place, and says how much of it there is and
-// with what error.
-func (f *FS) spoil(path string, data []byte, at int64, n int, err error) (int, error) {
+// inject applies faults to a read of n bytes at offset at, and returns the new count and error.
+func (f *FS) inject(path string, data []byte, at int64, n int, err error) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n > 0 && f.due(path, func(k Kind) bool { return k != EMFILE }) {
-		s := f.place(at, n)
+		s := f.pickRegion(at, n)
 		if f.plan.Lasting {
-			f.spots[path] = append(f.spots[path], s)
+			f.regions[path] = append(f.regions[path], s)
 		} else {
 			n, err = s.apply(data[:n], at, err)
 		}
 	}
-	for _, s := range f.spots[path] {
+	for _, s := range f.regions[path] {
 		if n > 0 {
 			n, err = s.apply(data[:n], at, err)
 		}
@@ -278,10 +273,10 @@ func (f *FS) spoil(path string, data []byte, at int64, n int, err error) (int, e
 	return n, err
 }
 
-// place chooses where in a read of n bytes the fault is.
-func (f *FS) place(at int64, n int) spot {
-	where := at + f.dice.Int64N(int64(n))
-	s := spot{kind: f.plan.Kind, from: where, to: where + 1, bit: 1 << f.dice.IntN(8), seed: f.dice.Uint64()}
+// pickRegion chooses the position of a fault within a read of n bytes.
+func (f *FS) pickRegion(at int64, n int) region {
+	where := at + f.rng.Int64N(int64(n))
+	s := region{kind: f.plan.Kind, from: where, to: where + 1, bit: 1 << f.rng.IntN(8), seed: f.rng.Uint64()}
 	switch s.kind {
 	case Zeros, Garbage, EIO:
 		s.from = where / sector * sector
@@ -290,8 +285,8 @@ func (f *FS) place(at int64, n int) spot {
 	return s
 }
 
-// apply spoils what was read from at on, if the spot is in it.
-func (s spot) apply(data []byte, at int64, err error) (int, error) {
+// apply corrupts the part of data, read at offset at, that overlaps the region.
+func (s region) apply(data []byte, at int64, err error) (int, error) {
 	n := len(data)
 	from, to := max(s.from, at), min(s.to, at+int64(n))
 	if s.kind == Short {
@@ -306,10 +301,10 @@ func (s spot) apply(data []byte, at int64, err error) (int, error) {
 	case Zeros:
 		clear(part)
 	case Garbage:
-		// The same bytes at every read of the place.
-		dice := rand.New(rand.NewPCG(s.seed, uint64(from)))
+		// Produce the same garbage on every read.
+		rng := rand.New(rand.NewPCG(s.seed, uint64(from)))
 		for i := range part {
-			part[i] ^= byte(1 + dice.IntN(255))
+			part[i] ^= byte(1 + rng.IntN(255))
 		}
 	case EIO:
 		return 0, syscall.EIO
@@ -319,32 +314,32 @@ func (s spot) apply(data []byte, at int64, err error) (int, error) {
 	return n, err
 }
 
-// file is an open file.
+// file is an open file that injects faults.
 type file struct {
 	vfs.File
 	fs   *FS
 	path string
 
 	mu sync.Mutex
-	at int64 // of the next Read
+	at int64 // offset of the next Read
 }
 
 func (f *file) Read(data []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n, err := f.File.Read(data)
-	n, err = f.fs.spoil(f.path, data, f.at, n, err)
+	n, err = f.fs.inject(f.path, data, f.at, n, err)
 	f.at += int64(n)
 	return n, err
 }
 
 func (f *file) ReadAt(data []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(data, at)
-	return f.fs.spoil(f.path, data, at, n, err)
+	return f.fs.inject(f.path, data, at, n, err)
 }
 
-// EachRead tries something once for each read that it has and each kind of fault, until
-// the plan finds no read to spoil.
+// EachRead calls try with a plan for every kind of fault, 20 seeds and each read position, until
+// try reports that the fault was not reached.
 func EachRead(try func(Plan) (reached bool)) {
 	for _, kind := range Kinds {
 		for seed := range uint64(20) {

@@ -8,11 +8,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Losses are the ways in which a file is found that a disk or a person has lost
-// something of.
+// Losses lists the ways in which Lose can corrupt a file.
 var Losses = []string{"gone", "empty", "first half", "one bit"}
 
-// Lose does that to a file. It says whether there was something to lose.
+// Lose corrupts a file in one of the ways in Losses. It returns false if the file is empty and so
+// cannot be corrupted that way.
 func Lose(fs vfs.FS, path, loss string) (lost bool, err error) {
 	file, err := fs.Open(path)
 	if err != nil {
@@ -34,7 +34,7 @@ func Lose(fs vfs.FS, path, loss string) (lost bool, err error) {
 	case loss == "one bit":
 		data[len(data)/2] ^= 4
 	default:
-		return false, fmt.Errorf("no loss is called %q", loss)
+		return false, fmt.Errorf("unknown kind of loss %q", loss)
 	}
 	out, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {

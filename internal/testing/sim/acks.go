@@ -2,21 +2,19 @@ package sim
 
 import "sync"
 
-// acks are the log indexes of acknowledged writes: what a peer must still have after a
-// crash.
+// acks records the log indexes of acknowledged writes, which must survive crashes.
 type acks struct {
 	mu      sync.Mutex
 	indexes []uint64
 }
 
-// wrote notes the log index of an acknowledged write.
-func (a *acks) wrote(index uint64) {
+func (a *acks) add(index uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.indexes = append(a.indexes, index)
 }
 
-// upTo returns the index of the last acknowledged write up to a log index.
+// upTo returns the highest acknowledged index that is at most index.
 func (a *acks) upTo(index uint64) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -51,7 +51,7 @@ func TestWriteAtOnce(t *testing.T) {
 	for name, opening := range map[string]time.Duration{"at once": 0, "slow": 1500 * time.Millisecond, "slower": 6 * time.Second} {
 		for _, n := range []int{1, 3} {
 			t.Run(name, func(t *testing.T) {
-				simulate(t, Options{Peers: n, Opening: opening}, func(c *Cluster) {
+				simulate(t, Options{Peers: n, NodeStartDelay: opening}, func(c *Cluster) {
 					all := c.Peers()
 					c.atOnce(all[0], 0, n)
 					for _, p := range all {

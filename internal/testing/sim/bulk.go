@@ -11,27 +11,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// bulkPause is the longest time that a client leaves between two lines: some
-// lines of a bulk write are decided together, others are not.
-const bulkPause = 20 * time.Millisecond
+// maxLineDelay is the longest delay between two lines of a bulk write, so that only some lines are
+// batched together.
+const maxLineDelay = 20 * time.Millisecond
 
-// bulk makes an operation a line of a bulk write, together with others for
-// other keys, and has them carried out, with repeats. To the history each line
-// is an operation of its own, which begins and ends within the bulk write.
-func (w *Workload) bulk(first *operation, dice *rand.Rand) {
+// bulk sends a bulk write of random pins and unpins on distinct keys, with retries. first supplies
+// the client and the request ID. The history records each line as a separate operation.
+func (w *Workload) bulk(first *operation, rng *rand.Rand) {
 	var open []*operation
-	for i, key := range dice.Perm(w.Keys)[:1+dice.IntN(w.Keys)] {
+	for i, key := range rng.Perm(w.Keys)[:1+rng.IntN(w.Keys)] {
 		o := &operation{client: first.client, key: key, id: fmt.Sprintf("%s.%d", first.id, i), kind: opUnpin, line: i + 1}
-		if dice.IntN(3) > 0 {
-			o.pins("b"+o.id, dice)
+		if rng.IntN(3) > 0 {
+			o.makePin("b"+o.id, rng)
 		}
 		w.clients.history.begin(o)
 		open = append(open, o)
 	}
 	ambiguous := map[*operation]bool{}
 	for attempt := range attempts {
-		p := w.clients.world.any(dice)
-		refused, err := w.clients.performBulk(p, open, w.PinOptions, dice)
+		p := w.clients.world.randomPeer(rng)
+		refused, err := w.clients.performBulk(p, open, w.PinOptions, rng)
 		var again []*operation
 		for _, o := range open {
 			if o.known {
@@ -40,16 +39,16 @@ func (w *Workload) bulk(first *operation, dice *rand.Rand) {
 			again = append(again, o)
 			switch why := refused[o]; {
 			case why != nil:
-				ambiguous[o] = ambiguous[o] || !harmless(why)
-			case !errors.Is(err, errNobody):
-				ambiguous[o] = true // it has no result
+				ambiguous[o] = ambiguous[o] || !hadNoEffect(why)
+			case !errors.Is(err, errNoPeer):
+				ambiguous[o] = true // the line got no result
 			}
 		}
 		open = again
-		if len(open) == 0 || attempt > 0 && dice.IntN(4) == 0 {
+		if len(open) == 0 || attempt > 0 && rng.IntN(4) == 0 {
 			break
 		}
-		time.Sleep(time.Duration(dice.Int64N(int64(time.Second))))
+		time.Sleep(time.Duration(rng.Int64N(int64(time.Second))))
 	}
 	for _, o := range open {
 		if !ambiguous[o] {
@@ -58,22 +57,22 @@ func (w *Workload) bulk(first *operation, dice *rand.Rand) {
 	}
 }
 
-// performBulk asks one peer once, records the lines that were carried out, and
-// returns why others were not.
-func (c *clients) performBulk(p *Peer, ops []*operation, options api.PinOptions, dice *rand.Rand) (refused map[*operation]error, err error) {
+// performBulk makes one attempt through p. It records the lines that succeeded and returns the
+// errors of the rejected ones.
+func (c *clients) performBulk(p *Peer, ops []*operation, options api.PinOptions, rng *rand.Rand) (refused map[*operation]error, err error) {
 	if !p.up() {
-		return nil, errNobody
+		return nil, errNoPeer
 	}
 	refused = map[*operation]error{}
 	pauses := make([]time.Duration, len(ops))
 	for i := range pauses {
-		pauses[i] = max(0, time.Duration(dice.Int64N(int64(2*bulkPause)))-bulkPause)
+		pauses[i] = max(0, time.Duration(rng.Int64N(int64(2*maxLineDelay)))-maxLineDelay)
 	}
-	err = c.world.use(p, requestLimit, func(ctx context.Context, inc *incarnation) error {
+	err = c.world.use(p, requestTimeout, func(ctx context.Context, proc *process) error {
 		next := 0
-		for result := range inc.daemon.Cluster().Bulk(ctx, lines(ops, pauses, options)) {
-			if inc.crashed() {
-				return nil // nobody hears the rest
+		for result := range proc.daemon.Cluster().Bulk(ctx, lines(ops, pauses, options)) {
+			if proc.crashed() {
+				return nil // the client cannot receive the remaining results
 			}
 			if next == len(ops) || result.Line != ops[next].line || result.Cid != Cid(ops[next].key) {
 				c.world.fail("INV-ANSWER", "result %d of a bulk write is about line %d, %s", next, result.Line, result.Cid)
@@ -84,7 +83,7 @@ func (c *clients) performBulk(p *Peer, ops []*operation, options api.PinOptions,
 			}
 			next++
 		}
-		if next < len(ops) && ctx.Err() == nil && !inc.crashed() {
+		if next < len(ops) && ctx.Err() == nil && !proc.crashed() {
 			c.world.fail("INV-ANSWER", "a bulk write of %d lines ended after %d results", len(ops), next)
 		}
 		return nil
@@ -92,14 +91,14 @@ func (c *clients) performBulk(p *Peer, ops []*operation, options api.PinOptions,
 	return refused, err
 }
 
-// result records the result of a line, or returns why there is none.
+// result records the result of a line, or returns its error.
 func (c *clients) result(o *operation, result api.BulkResult) error {
 	switch {
 	case o.kind == opPin && result.Err == nil:
 		c.acknowledged(o, result.Pin, result.Index)
 		c.history.end(o, "")
 	case o.kind == opUnpin && result.Err == nil:
-		c.world.acks.wrote(result.Index)
+		c.world.acks.add(result.Index)
 		c.history.end(o, result.Pin.Name)
 	case o.kind == opUnpin && errors.Is(result.Err, api.ErrNotFound):
 		c.history.end(o, "")
@@ -109,7 +108,7 @@ func (c *clients) result(o *operation, result api.BulkResult) error {
 	return nil
 }
 
-// lines are the operations as lines of a bulk write, with pauses before them.
+// lines yields the operations as bulk lines, each after its delay.
 func lines(ops []*operation, pauses []time.Duration, options api.PinOptions) iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
 		for i, o := range ops {

@@ -11,27 +11,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// clients ask the peers of a world, and look at the answers.
+// clients sends requests to the peers and checks the responses.
 type clients struct {
-	world   *world
-	history *history  // what they wanted and were told
-	working *Workload // until it ends
+	world    *world
+	history  *history
+	workload *Workload // the running workload, or nil
 }
 
-// acknowledged looks at the answer to a pin.
+// acknowledged checks and records the response to a pin.
 func (c *clients) acknowledged(o *operation, pin api.Pin, index uint64) {
 	if pin.Name != o.name || index == 0 {
 		c.world.fail("INV-ANSWER", "%v was answered with %q at index %d", o, pin.Name, index)
 	}
-	c.world.acks.wrote(index)
+	c.world.acks.add(index)
 }
 
-// perform asks one peer once.
+// perform makes one attempt at an operation through p.
 func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen string, err error) {
 	if !p.up() {
-		return "", errNobody
+		return "", errNoPeer
 	}
-	err = c.world.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+	err = c.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		switch o.kind {
 		case opPin:
 			result, err := via.Pin(ctx, api.PinRequest{Cid: Cid(o.key), Options: o.options(options), RequestID: o.id})
@@ -43,7 +43,7 @@ func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen s
 			result, err := via.Unpin(ctx, api.UnpinRequest{Cid: Cid(o.key), RequestID: o.id})
 			seen = result.Pin.Name
 			if err == nil {
-				c.world.acks.wrote(result.Index)
+				c.world.acks.add(result.Index)
 			}
 			if errors.Is(err, api.ErrNotFound) {
 				return nil
@@ -63,10 +63,10 @@ func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen s
 	return seen, err
 }
 
-// pins are all those that a peer tells of.
+// pins lists the pinset of p.
 func (c *clients) pins(p *Peer) ([]api.Pin, error) {
 	var pins []api.Pin
-	err := c.world.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+	err := c.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		for pin, err := range via.Allocations(ctx, api.PinFilter{}) {
 			if err != nil {
 				return err
@@ -78,7 +78,7 @@ func (c *clients) pins(p *Peer) ([]api.Pin, error) {
 	return pins, err
 }
 
-// Pin pins a piece of content through a peer, and wants that to succeed.
+// Pin pins the numbered content through p and fails the test on an error.
 func (c *clients) Pin(p *Peer, number int, options api.PinOptions) api.PinResult {
 	c.world.t.Helper()
 	var result api.PinResult
@@ -93,12 +93,12 @@ func (c *clients) Pin(p *Peer, number int, options api.PinOptions) api.PinResult
 	return result
 }
 
-// Allocations returns where a pin is allocated now, or nil.
+// Allocations returns the current allocations of the numbered content, or nil.
 func (c *clients) Allocations(number int) []peer.ID {
 	c.world.t.Helper()
 	var pin api.Pin
 	c.world.until("an answer", func() error {
-		return c.world.Use(c.world.Leader(), requestLimit, func(ctx context.Context, via *cluster.Cluster) (err error) {
+		return c.world.Use(c.world.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) (err error) {
 			pin, err = via.Allocation(ctx, Cid(number))
 			if errors.Is(err, api.ErrNotFound) {
 				return nil

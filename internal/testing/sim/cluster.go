@@ -11,54 +11,54 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
-// Options say what to simulate.
+// Options configures a simulation.
 type Options struct {
-	Peers     int // members at the beginning
-	Seed      uint64
-	Configure func(*config.Config)    // of every peer; nil: as below
-	Pace      func(*consensus.Config) // of every peer's log; nil: the defaults
-	Opening   time.Duration           // how long every peer's IPFS node takes to open
-	Knows     uint32                  // version of commands that the peers' programs know; 0: the real one
-	// TrackerPace is of every peer's tracker; nil: the defaults.
-	TrackerPace func(*pintracker.Config)
+	Peers          int // initial number of members
+	Seed           uint64
+	Configure      func(*config.Config)    // adjusts each peer's settings; may be nil
+	TuneConsensus  func(*consensus.Config) // adjusts each peer's consensus settings; may be nil
+	NodeStartDelay time.Duration           // startup time of each IPFS node
+	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
+	// TuneTracker adjusts each peer's tracker settings. It may be nil.
+	TuneTracker func(*pintracker.Config)
 }
 
-// Cluster is a world of peers that found themselves, with clients that use them and a
-// referee who watches. It belongs to one bubble; one goroutine scripts it.
+// Cluster is a simulated cluster with its clients and invariant checker. It belongs to one synctest
+// bubble and is driven by one goroutine.
 type Cluster struct {
 	*world
 	*clients
-	*referee
+	*checker
 }
 
-// New founds a cluster and lets the other peers join. It must be called in a
-// bubble; Close must be called there, too.
+// New bootstraps a cluster and joins the other peers to it. New and Close must be called in the
+// same bubble.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	w := newWorld(t, o)
-	founder := w.addPeer()
-	founder.info = datadir.ClusterInfo{ID: hex.EncodeToString(make([]byte, 16)), Secret: make([]byte, 32), Founder: true}
-	w.Start(founder)
+	first := w.addPeer()
+	first.info = datadir.ClusterInfo{ID: hex.EncodeToString(make([]byte, 16)), Secret: make([]byte, 32), Founder: true}
+	w.Start(first)
 	for range o.Peers - 1 {
 		w.Join()
 	}
-	w.WaitWhole()
+	w.WaitAllUp()
 	users := &clients{world: w, history: &history{}}
-	c := &Cluster{world: w, clients: users, referee: &referee{world: w, clients: users, stop: make(chan struct{})}}
+	c := &Cluster{world: w, clients: users, checker: &checker{world: w, clients: users, stop: make(chan struct{})}}
 	c.watching.Go(c.watchApplied)
 	return c
 }
 
-// Torment does one bad thing after the other to the peers, some at the same time.
-func (c *Cluster) Torment(steps int) {
-	n := &nemesis{world: c.world, dice: c.dice()}
-	n.torment(steps)
+// InjectFaults injects the given number of random faults, some of them overlapping.
+func (c *Cluster) InjectFaults(steps int) {
+	n := &nemesis{world: c.world, rng: c.newRand()}
+	n.run(steps)
 }
 
-// Close ends everything.
+// Close stops the workload and all peers.
 func (c *Cluster) Close() {
-	if c.working != nil {
-		c.working.End() // the scenario broke off
+	if c.workload != nil {
+		c.workload.End() // the scenario ended early
 	}
 	close(c.stop)
 	c.watching.Wait()

@@ -16,33 +16,32 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// blockBytes is the size of every piece of content.
+// blockBytes is the size of every block of test content.
 const blockBytes = 1000
 
-// block returns the content of a number: one raw block.
+// block returns the numbered content, which is one raw block.
 func block(number int) blocks.Block {
 	text := fmt.Sprintf("content %d ", number)
 	data := []byte(text + strings.Repeat(".", blockBytes-len(text)))
 	sum := sha256.Sum256(data)
 	digest, err := multihash.Encode(sum[:], multihash.SHA2_256)
 	if err != nil {
-		panic(err) // cannot happen: the length fits the code
+		panic(err) // unreachable: the length matches the hash function
 	}
 	b, err := blocks.NewBlockWithCid(data, cid.NewCidV1(cid.Raw, digest))
 	if err != nil {
-		panic(err) // cannot happen: the CID is that of the data
+		panic(err) // unreachable: the CID matches the data
 	}
 	return b
 }
 
-// Cid returns the CID of a piece of content.
+// Cid returns the CID of the numbered content.
 func Cid(number int) api.Cid { return api.NewCid(block(number).Cid()) }
 
-// originContent is how many pieces the origin has from the beginning.
+// originContent is the number of blocks that the origin starts with.
 const originContent = 200
 
-// origin is an IPFS node outside of the cluster. All pins name it, and it has what
-// they are about.
+// origin is an IPFS node outside the cluster that serves all content. Every pin lists it as an origin.
 type origin struct {
 	*fake.Node
 	cancel context.CancelFunc
@@ -58,7 +57,7 @@ func startOrigin(nodes *fake.World, id peer.ID) (*origin, error) {
 	o := &origin{Node: node, cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(o.done)
-		_ = node.Run(ctx) // its disk is its own
+		_ = node.Run(ctx) // cannot fail: no other node uses its disk
 	}()
 	<-node.Ready()
 	return o, nil
@@ -69,16 +68,16 @@ func (o *origin) stop() {
 	<-o.done
 }
 
-// publish gives it a piece of content.
+// publish adds the numbered content to the origin.
 func (o *origin) publish(number int) error {
 	return o.PutBlocks(context.Background(), []blocks.Block{block(number)})
 }
 
-// addresses name it in a pin.
+// addresses returns the origin's addresses for use in a pin.
 func (o *origin) addresses() []multiaddr.Multiaddr {
 	addrs, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: o.ID(), Addrs: []multiaddr.Multiaddr{multiaddr.StringCast("/memory/1")}})
 	if err != nil {
-		panic(err) // cannot happen: the ID is valid
+		panic(err) // unreachable: the ID is valid
 	}
 	return addrs
 }

@@ -35,11 +35,11 @@ func (c *Cluster) restAdd(p *Peer, number int, query string) (out api.AddedOutpu
 	_, err = part.Write(block(number).RawData())
 	c.must(err)
 	c.must(form.Close())
-	err = c.use(p, 5*time.Minute, func(ctx context.Context, inc *incarnation) error {
+	err = c.use(p, 5*time.Minute, func(ctx context.Context, proc *process) error {
 		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://127.0.0.1/add?cid-version=1"+query, &body)
 		r.Header.Set("Content-Type", form.FormDataContentType())
 		w := httptest.NewRecorder()
-		restapi.New(inc.daemon.Cluster(), inc.daemon.Adder(), restapi.Config{}).ServeHTTP(w, r)
+		restapi.New(proc.daemon.Cluster(), proc.daemon.Adder(), restapi.Config{}).ServeHTTP(w, r)
 		if w.Code != http.StatusOK {
 			return fmt.Errorf("%d %s", w.Code, w.Body)
 		}
@@ -53,7 +53,7 @@ func (c *Cluster) wantCopies(number, want int) {
 	c.t.Helper()
 	have := 0
 	for _, p := range c.Peers() {
-		if p.now.Load() != nil && p.Disk.Has(Cid(number).Cid) {
+		if p.proc.Load() != nil && p.Disk.Has(Cid(number).Cid) {
 			have++
 		}
 	}

@@ -77,7 +77,7 @@ func TestDamageIsTold(t *testing.T) {
 		}},
 	} {
 		t.Run(alert, func(t *testing.T) {
-			simulate(t, Options{Peers: 3, Pace: manySnapshots}, func(c *Cluster) {
+			simulate(t, Options{Peers: 3, TuneConsensus: manySnapshots}, func(c *Cluster) {
 				p := c.Follower()
 				c.churn(c.Leader(), 0)
 				c.AwaitSettled()

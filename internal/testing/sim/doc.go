@@ -1,7 +1,5 @@
-// Package sim drives whole peers on a faulty network and checks what they promise.
+// Package sim runs complete peers on a simulated, faulty network and checks the cluster's invariants.
 //
-// A Cluster lives in a testing/synctest bubble: time is simulated, nothing
-// touches a socket or the real disk. What survives a peer's crash (its disks)
-// is kept apart from the peer. See DESIGN.md for what is simulated how, and for
-// the invariants.
+// A Cluster runs in a testing/synctest bubble, with simulated time and no sockets or real files.
+// DESIGN.md describes what is simulated and how to run it.
 package sim

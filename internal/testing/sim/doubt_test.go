@@ -40,7 +40,7 @@ func (c *Cluster) patiently(what string, try func() error) {
 			return
 		}
 		if time.Since(begun) > 6*time.Hour {
-			c.t.Fatalf("seed %d: %s: %v\n%s", c.options.Seed, what, err, c.picture())
+			c.t.Fatalf("seed %d: %s: %v\n%s", c.options.Seed, what, err, c.describePeers())
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestDoubtWithoutRemedy(t *testing.T) {
 // doubted says whether all peers tell the same of a peer that does or does not show its pins.
 func (c *Cluster) doubted(pins int, liar *Peer, want bool) error {
 	for _, via := range c.Peers() {
-		err := c.Use(via, requestLimit, func(ctx context.Context, cl *cluster.Cluster) error {
+		err := c.Use(via, requestTimeout, func(ctx context.Context, cl *cluster.Cluster) error {
 			repair, err := cl.Repair(ctx)
 			if err != nil {
 				return err

@@ -24,7 +24,7 @@ func (c *Cluster) beginDrain(lo, hi int) (p *Peer, stop func()) {
 	}
 	c.AwaitSettled()
 	p = slices.MaxFunc(c.Peers(), func(a, b *Peer) int { return len(a.Disk.Pins()) - len(b.Disk.Pins()) })
-	c.until("the drain to begin", func() error { return c.askDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
+	c.until("the drain to begin", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
 	done := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -61,7 +61,7 @@ func (c *Cluster) awaitDrained(p *Peer) {
 	c.t.Helper()
 	c.until(p.Name+" to be drained", func() error {
 		var now api.Drain
-		if err := c.askDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
+		if err := c.requestDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
 			return err
 		}
 		if !now.Done || now.PinsLeft > 0 {
@@ -79,11 +79,11 @@ func TestDrainUnderFaults(t *testing.T) {
 		p, stop := c.beginDrain(2, 2)
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
-		dice := c.dice()
-		for _, victim := range []*Peer{c.Leader(), p, c.others(p)[dice.IntN(4)]} {
-			time.Sleep(time.Duration(dice.Int64N(int64(3 * time.Second))))
+		rng := c.newRand()
+		for _, victim := range []*Peer{c.Leader(), p, c.others(p)[rng.IntN(4)]} {
+			time.Sleep(time.Duration(rng.Int64N(int64(3 * time.Second))))
 			victim.Crash(50)
-			time.Sleep(time.Duration(dice.Int64N(int64(5 * time.Second))))
+			time.Sleep(time.Duration(rng.Int64N(int64(5 * time.Second))))
 			c.Start(victim)
 			slow()
 		}
@@ -130,7 +130,7 @@ func TestDrainCancelled(t *testing.T) {
 		p, stop := c.beginDrain(1, 2)
 		c.slowFetches(10 * time.Second)
 		time.Sleep(2 * time.Second)
-		c.until("the drain to end", func() error { return c.askDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil) })
+		c.until("the drain to end", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil) })
 		c.Leader().Crash(50)
 		c.Start()
 		c.Heal()
@@ -162,7 +162,7 @@ func TestDrainOfDyingPeer(t *testing.T) {
 		c.Heal()
 		c.until("the pins to be with others", func() error {
 			var now api.Drain
-			if err := c.askDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
+			if err := c.requestDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
 				return err
 			}
 			if now.Done {

@@ -54,7 +54,7 @@ func TestDrainWithoutRoom(t *testing.T) {
 		}
 		var now api.Drain
 		c.until("the drain to say what it cannot place", func() error {
-			if err := c.askDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
+			if err := c.requestDrain(api.DrainRequest{Peer: p.ID}, &now); err != nil {
 				return err
 			}
 			if len(now.Problems) == 0 {
@@ -63,7 +63,7 @@ func TestDrainWithoutRoom(t *testing.T) {
 			return nil
 		})
 		time.Sleep(5 * time.Minute)
-		c.must(c.askDrain(api.DrainRequest{Peer: p.ID}, &now))
+		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID}, &now))
 		if now.Done || now.PinsLeft == 0 || len(now.Problems) == 0 || !strings.Contains(now.Problems[0].Error, "space") {
 			t.Errorf("the drain says %+v", now)
 		}

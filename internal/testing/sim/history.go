@@ -10,7 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// kind is what an operation of the workload does.
+// kind is the type of an operation.
 type kind string
 
 const (
@@ -19,21 +19,21 @@ const (
 	opGet   kind = "get"
 )
 
-// operation is one wish of a client, with all its repeats. Each pin has a name
-// of its own, so that a reader knows whose pin it sees.
+// operation is one client request, including its retries. Every pin has a unique name, so a read
+// shows which write it observed.
 type operation struct {
 	kind   kind
 	key    int
 	client int
-	name   string // of a pin
-	id     string // of the request
-	line   int    // of a bulk write, from 1; 0: it is a request of its own
+	name   string // pin name
+	id     string // request ID
+	line   int    // line in a bulk write, from 1; 0 for a single request
 
-	min, max int // replicas of a pin; 0: the defaults
+	min, max int // replication factors; 0 means the default
 
-	call, ret int64  // in the order of events; ret is math.MaxInt64 while unknown
-	seen      string // by a get: the name, "" for none; by an unpin: "" when there was nothing
-	known     bool   // the outcome is
+	call, ret int64  // logical times; ret is math.MaxInt64 while the outcome is unknown
+	seen      string // name of the pin that was read or removed; "" if there was none
+	known     bool   // the outcome is known
 }
 
 func (o *operation) String() string {
@@ -47,8 +47,8 @@ func (o *operation) String() string {
 	return fmt.Sprintf("client %d: %s %d -> %q, known %v [%d,%d]", o.client, what, o.key, o.seen, o.known, o.call, o.ret)
 }
 
-// history is what clients asked and were told, in the order of events: the
-// bubble's clock stands still between them.
+// history records the clients' operations. It uses a logical clock, because the bubble's clock does
+// not advance between events.
 type history struct {
 	mu    sync.Mutex
 	clock int64
@@ -63,7 +63,7 @@ func (h *history) begin(o *operation) {
 	h.ops = append(h.ops, o)
 }
 
-// end notes the outcome of an operation.
+// end records the outcome of an operation.
 func (h *history) end(o *operation, seen string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,21 +71,21 @@ func (h *history) end(o *operation, seen string) {
 	o.ret, o.seen, o.known = h.clock, seen, true
 }
 
-// drop forgets an operation that surely had no effect.
+// drop removes an operation that certainly had no effect.
 func (h *history) drop(o *operation) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = slices.DeleteFunc(h.ops, func(other *operation) bool { return other == o })
 }
 
-// all returns the operations that say something, in the order of their calls.
+// all returns the operations in call order, except unfinished reads.
 func (h *history) all() []*operation {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(h.ops), func(o *operation) bool { return o.kind == opGet && !o.known })
 }
 
-// model is one key: its name, or "" when it is not there.
+// model is the sequential specification of one key. Its state is the pin's name, or "" if it is not pinned.
 var model = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
@@ -105,28 +105,27 @@ var model = porcupine.Model{
 	DescribeOperation: func(input, _ any) string { return input.(*operation).String() },
 }
 
-// check returns the operations of the first key whose history cannot be
-// explained by operations that take effect one after the other, each between
-// its call and its answer. Keys do not depend on one another.
+// check tests each key's history for linearizability and returns the operations of the first key
+// that fails. Keys are independent.
 func (h *history) check(limit time.Duration) ([]*operation, porcupine.CheckResult) {
 	for _, key := range h.keys() {
-		var wishes []*operation
+		var keyOps []*operation
 		var ops []porcupine.Operation
 		for _, o := range h.all() {
 			if o.key == key {
-				wishes = append(wishes, o)
+				keyOps = append(keyOps, o)
 				ops = append(ops, porcupine.Operation{ClientId: o.client, Input: o, Call: o.call, Return: o.ret})
 			}
 		}
 		if result := porcupine.CheckOperationsTimeout(model, ops, limit); result != porcupine.Ok {
-			return wishes, result
+			return keyOps, result
 		}
 	}
 	return nil, porcupine.Ok
 }
 
-// possible returns the names that a key may have in the end: those of the
-// writes that no acknowledged write certainly followed.
+// possible returns the names that a key may finally have: those of the writes that no acknowledged
+// write strictly followed.
 func (h *history) possible(key int) map[string]bool {
 	names := map[string]bool{}
 	var writes []*operation
@@ -140,7 +139,7 @@ func (h *history) possible(key int) map[string]bool {
 		acknowledged = acknowledged || o.known
 		followed := slices.ContainsFunc(writes, func(later *operation) bool { return later.known && later.call > o.ret })
 		if !followed {
-			names[o.name] = true // of an unpin: ""
+			names[o.name] = true // "" for an unpin
 		}
 	}
 	if !acknowledged {
@@ -149,7 +148,7 @@ func (h *history) possible(key int) map[string]bool {
 	return names
 }
 
-// keys returns the keys that the history speaks of.
+// keys returns the keys that occur in the history.
 func (h *history) keys() []int {
 	var keys []int
 	for _, o := range h.all() {

@@ -15,62 +15,62 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// settleLimit is how long a healed cluster may take to have everything right.
+// settleLimit is how long a healed cluster may take to converge.
 const settleLimit = 30 * time.Minute
 
-// referee says whether the peers of a world keep what they promise.
-type referee struct {
+// checker checks the cluster's invariants.
+type checker struct {
 	world    *world
 	clients  *clients
-	stop     chan struct{} // ends watchApplied
+	stop     chan struct{} // stops watchApplied
 	watching sync.WaitGroup
 }
 
-// Settle heals everything, starts all peers, and waits until the cluster has
-// done what it must. It says which invariant does not come true.
-func (j *referee) Settle() {
-	j.world.t.Helper()
-	j.world.Heal()
-	j.world.Start()
-	j.AwaitSettled()
+// Settle removes all faults, starts all peers and calls AwaitSettled.
+func (k *checker) Settle() {
+	k.world.t.Helper()
+	k.world.Heal()
+	k.world.Start()
+	k.AwaitSettled()
 }
 
-// AwaitSettled waits until the peers that run agree and hold what they must.
-func (j *referee) AwaitSettled() {
-	j.world.t.Helper()
+// AwaitSettled waits until the running peers agree and hold their pins. On timeout it reports the
+// violated invariant.
+func (k *checker) AwaitSettled() {
+	k.world.t.Helper()
 	deadline := time.Now().Add(settleLimit)
 	recovered := false
 	for {
-		problem := j.unsettled()
+		problem := k.unsettled()
 		if problem == nil {
 			return
 		}
 		left := time.Until(deadline)
 		if left < 0 {
-			j.world.t.Errorf("seed %d: not settled after %s: %v", j.world.options.Seed, settleLimit, problem)
-			j.world.t.Logf("%s\n%s", j.world.picture(), &j.world.log)
+			k.world.t.Errorf("seed %d: not settled after %s: %v", k.world.options.Seed, settleLimit, problem)
+			k.world.t.Logf("%s\n%s", k.world.describePeers(), &k.world.log)
 			if os.Getenv("SIM_STACKS") != "" {
 				stacks := make([]byte, 4<<20)
-				j.world.t.Logf("%s", stacks[:runtime.Stack(stacks, true)])
+				k.world.t.Logf("%s", stacks[:runtime.Stack(stacks, true)])
 			}
 			return
 		}
 		if left < settleLimit/2 && !recovered {
-			// What failed often waits for hours by now; an operator would not.
+			// Retry backoffs can be hours long by now, so recover the pins as an operator would.
 			recovered = true
-			j.recoverAll()
-			// Nor would one leave a peer drained that the others cannot do without.
-			for _, p := range j.world.members() {
-				_ = j.world.askDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil)
+			k.recoverAll()
+			// Also cancel drains, which may be blocking the only possible allocation.
+			for _, p := range k.world.members() {
+				_ = k.world.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil)
 			}
 		}
 		time.Sleep(500 * time.Millisecond)
 	}
 }
 
-func (j *referee) recoverAll() {
-	for _, p := range j.world.members() {
-		_ = j.world.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+func (k *checker) recoverAll() {
+	for _, p := range k.world.members() {
+		_ = k.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 			for _, err := range via.RecoverAll(ctx, true) {
 				if err != nil {
 					return err
@@ -81,7 +81,7 @@ func (j *referee) recoverAll() {
 	}
 }
 
-// violation is an invariant that does not hold now.
+// violation is a currently violated invariant.
 type violation struct{ invariant, text string }
 
 func (v violation) Error() string { return v.invariant + ": " + v.text }
@@ -90,38 +90,38 @@ func violated(invariant, format string, args ...any) error {
 	return violation{invariant, fmt.Sprintf(format, args...)}
 }
 
-// unsettled returns what is not as it must become, or nil.
-func (j *referee) unsettled() error {
-	members := j.world.members()
-	if err := j.agree(members); err != nil {
+// unsettled returns the first violation found, or nil if the cluster has converged.
+func (k *checker) unsettled() error {
+	members := k.world.members()
+	if err := k.checkHashes(members); err != nil {
 		return err
 	}
-	pins, err := j.clients.pins(members[0])
+	pins, err := k.clients.pins(members[0])
 	if err != nil {
 		return err
 	}
 	for _, pin := range pins {
-		if err := replicated(pin, members); err != nil {
+		if err := checkReplicas(pin, members); err != nil {
 			return err
 		}
 	}
 	for _, p := range members {
-		if err := p.holds(pins); err != nil {
+		if err := p.checkPinned(pins); err != nil {
 			return err
 		}
 	}
-	return j.told(members, pins)
+	return k.checkStatus(members, pins)
 }
 
-// agree is INV-HASH: all members have the same state.
-func (j *referee) agree(members []*Peer) error {
+// checkHashes checks INV-HASH: all members have the same state.
+func (k *checker) checkHashes(members []*Peer) error {
 	var first string
 	for i, p := range members {
-		err := j.world.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error { return via.Barrier(ctx) })
+		err := k.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error { return via.Barrier(ctx) })
 		if err != nil {
-			return violated("INV-LEADER", "%s gets no answer from a leader: %v", p.Name, err)
+			return violated("INV-LEADER", "%s cannot reach a leader: %v", p.Name, err)
 		}
-		hash, index, err := p.now.Load().daemon.Pinset().Hash()
+		hash, index, err := p.proc.Load().daemon.Pinset().Hash()
 		if err != nil {
 			return err
 		}
@@ -134,9 +134,9 @@ func (j *referee) agree(members []*Peer) error {
 	return nil
 }
 
-// replicated is INV-REPLICAS: a pin has at least its minimum of replicas on
-// members that live, and no replica anywhere else.
-func replicated(pin api.Pin, members []*Peer) error {
+// checkReplicas checks INV-REPLICAS: a pin has at least its minimum number of allocations, all on
+// live members.
+func checkReplicas(pin api.Pin, members []*Peer) error {
 	if pin.IsEverywhere() {
 		return nil
 	}
@@ -147,17 +147,16 @@ func replicated(pin api.Pin, members []*Peer) error {
 		}
 	}
 	if want := min(pin.ReplicationFactorMin, len(members)); live < want {
-		return violated("INV-REPLICAS", "pin %s has %d live replicas, it wants %d at least", pin.Cid, live, want)
+		return violated("INV-REPLICAS", "pin %s has %d live replicas, want at least %d", pin.Cid, live, want)
 	}
 	if live < len(pin.Allocations) {
-		return violated("INV-REPLICAS", "pin %s is allocated to a peer that is dead or no member", pin.Cid)
+		return violated("INV-REPLICAS", "pin %s is allocated to a peer that is down or not a member", pin.Cid)
 	}
 	return nil
 }
 
-// holds is INV-PINNED: a peer's node has pinned what is allocated to it, whole,
-// and nothing else.
-func (p *Peer) holds(pins []api.Pin) error {
+// checkPinned checks INV-PINNED: the peer's node has pinned exactly its allocations, with intact blocks.
+func (p *Peer) checkPinned(pins []api.Pin) error {
 	var want []cid.Cid
 	for _, pin := range pins {
 		if pin.AllocatedTo(p.ID) {
@@ -170,24 +169,24 @@ func (p *Peer) holds(pins []api.Pin) error {
 			return violated("INV-PINNED", "%s has not pinned %s", p.Name, c)
 		}
 		if !p.Disk.Has(c) {
-			return violated("INV-BYTES", "%s has pinned %s and not its block, or other bytes", p.Name, c)
+			return violated("INV-BYTES", "%s has pinned %s, but its block is missing or corrupt", p.Name, c)
 		}
 	}
 	for _, c := range have {
 		if !slices.Contains(want, c) {
-			return violated("INV-PINNED", "%s has pinned %s, which is not asked of it", p.Name, c)
+			return violated("INV-PINNED", "%s has pinned %s, which is not allocated to it", p.Name, c)
 		}
 	}
 	return nil
 }
 
-// told is INV-STATUS: every peer tells of every pin that its holders have
-// pinned it, and that the others do not hold it.
-func (j *referee) told(members []*Peer, pins []api.Pin) error {
+// checkStatus checks INV-STATUS: every peer reports each pin as pinned on its holders and remote on the
+// others.
+func (k *checker) checkStatus(members []*Peer, pins []api.Pin) error {
 	for _, p := range members {
 		for _, pin := range pins {
 			var info api.GlobalPinInfo
-			err := j.world.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) (err error) {
+			err := k.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) (err error) {
 				info, err = via.Status(ctx, pin.Cid, false)
 				return err
 			})
@@ -208,61 +207,58 @@ func (j *referee) told(members []*Peer, pins []api.Pin) error {
 	return nil
 }
 
-// Check looks at what must hold in the end of every scenario, in a cluster
-// that has settled.
-func (j *referee) Check() {
-	j.world.t.Helper()
-	for _, key := range j.clients.history.keys() {
-		j.checkKept(key)
+// Check verifies the end-of-scenario invariants. The cluster must have settled.
+func (k *checker) Check() {
+	k.world.t.Helper()
+	for _, key := range k.clients.history.keys() {
+		k.checkNoLostWrite(key)
 	}
-	j.world.net.mu.Lock()
-	defer j.world.net.mu.Unlock()
-	for _, r := range j.world.net.rivals {
-		j.world.fail("INV-TERM", "%s and %s both led in term %d", r.first, r.second, r.term)
+	k.world.net.mu.Lock()
+	defer k.world.net.mu.Unlock()
+	for _, r := range k.world.net.termConflicts {
+		k.world.fail("INV-TERM", "%s and %s both led in term %d", r.first, r.second, r.term)
 	}
 }
 
-// checkKept is INV-ACK: no acknowledged write is lost. It also lets every peer
-// read the key once more, for the history.
-func (j *referee) checkKept(key int) {
-	j.world.t.Helper()
-	possible := j.clients.history.possible(key)
-	for i, p := range j.world.members() {
+// checkNoLostWrite checks INV-ACK for one key. Its read on every peer is added to the history.
+func (k *checker) checkNoLostWrite(key int) {
+	k.world.t.Helper()
+	possible := k.clients.history.possible(key)
+	for i, p := range k.world.members() {
 		o := &operation{kind: opGet, key: key, client: 1000 + i}
-		j.clients.history.begin(o)
-		seen, err := j.clients.perform(p, o, api.PinOptions{})
+		k.clients.history.begin(o)
+		seen, err := k.clients.perform(p, o, api.PinOptions{})
 		if err != nil {
-			j.world.fail("INV-LEADER", "the healed cluster does not answer: %v", err)
+			k.world.fail("INV-LEADER", "the healed cluster does not answer: %v", err)
 			return
 		}
-		j.clients.history.end(o, seen)
+		k.clients.history.end(o, seen)
 		if !possible[seen] {
-			j.world.fail("INV-ACK", "pin %d is %q on %s; after what was acknowledged it can only be %v", key, seen, p.Name, possible)
+			k.world.fail("INV-ACK", "pin %d is %q on %s; the acknowledged writes allow only %v", key, seen, p.Name, possible)
 		}
 	}
 }
 
-// watchApplied is INV-APPLIED: while a process lives, the index that its state
-// contains never goes back.
-func (j *referee) watchApplied() {
-	seen := map[*incarnation]uint64{}
+// watchApplied checks INV-APPLIED: the applied index of a running process never decreases.
+func (k *checker) watchApplied() {
+	seen := map[*process]uint64{}
 	for {
-		for _, p := range j.world.Peers() {
-			inc := p.now.Load()
-			if inc == nil || !inc.ready() {
+		for _, p := range k.world.Peers() {
+			proc := p.proc.Load()
+			if proc == nil || !proc.ready() {
 				continue
 			}
-			applied := inc.daemon.Log().Stats().AppliedIndex
-			if inc.crashed() {
+			applied := proc.daemon.Log().Stats().AppliedIndex
+			if proc.crashed() {
 				continue
 			}
-			if applied < seen[inc] {
-				j.world.fail("INV-APPLIED", "the state of %s went from index %d back to %d", p.Name, seen[inc], applied)
+			if applied < seen[proc] {
+				k.world.fail("INV-APPLIED", "the state of %s went from index %d back to %d", p.Name, seen[proc], applied)
 			}
-			seen[inc] = applied
+			seen[proc] = applied
 		}
 		select {
-		case <-j.stop:
+		case <-k.stop:
 			return
 		case <-time.After(250 * time.Millisecond):
 		}

@@ -67,7 +67,7 @@ func (c *Cluster) litter(p *Peer, options api.PinOptions, numbers ...int) {
 	for _, number := range numbers {
 		c.Pin(p, number, options)
 		c.AwaitSettled()
-		c.must(c.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+		c.must(c.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 			_, err := via.Unpin(ctx, api.UnpinRequest{Cid: Cid(number)})
 			return err
 		}))

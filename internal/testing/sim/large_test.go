@@ -45,7 +45,7 @@ func (c *Cluster) pinLarge(id api.Cid, options api.PinOptions) {
 
 // whatOf returns how a pin is, by its holder.
 func (c *Cluster) whatOf(id api.Cid) (pin api.Pin, held api.PinInfoShort, err error) {
-	err = c.Use(c.Leader(), requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+	err = c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		if pin, err = via.Allocation(ctx, id); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (c *Cluster) collects() (end func()) {
 				return
 			}
 			for _, p := range c.Peers() {
-				_ = c.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+				_ = c.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 					return via.CollectGarbage(ctx, func(api.RepoGCKey) {})
 				}) // who fails does so the next time
 			}
@@ -168,7 +168,7 @@ func TestRefusedPin(t *testing.T) {
 			t.Fatalf("after %d fetches: %+v, %v", n, held, err)
 		}
 		p := c.ByID(pin.Allocations[0])
-		c.until("the drain to begin", func() error { return c.askDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
+		c.until("the drain to begin", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
 		c.awaitDrained(p)
 		if n := fetches.Load(); n != 3 {
 			t.Errorf("a drain made %d fetches of 2", n)
@@ -188,7 +188,7 @@ func TestRefusedPinOfFullPeer(t *testing.T) {
 		options := replicas(1, 1)
 		options.MaxSize, options.UserAllocations = 20*blockBytes, []peer.ID{p.ID}
 		c.pinLarge(large, options)
-		c.until("the drain to begin", func() error { return c.askDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
+		c.until("the drain to begin", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
 		c.awaitDrained(p)
 		c.remove(p)
 		c.pinLarge(large, replicas(1, 1))
@@ -225,7 +225,7 @@ func TestLastCopyOfRefusedPin(t *testing.T) {
 						return err
 					}))
 				}
-				c.until("the drain to begin", func() error { return c.askDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
+				c.until("the drain to begin", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
 				c.awaitDrained(p)
 				pin, held, err = c.whatOf(large)
 				if err != nil || held.Status != api.StatusPinned || pin.MaxSize != 0 || pin.AllocatedTo(p.ID) {

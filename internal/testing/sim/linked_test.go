@@ -58,7 +58,7 @@ func only(holder *Peer) api.PinOptions {
 // ask repeats a request, through any peer, until it succeeds.
 func (s *site) ask(what string, request func(context.Context, *cluster.Cluster) error) {
 	s.t.Helper()
-	s.until(what, func() error { return s.Use(s.Leader(), requestLimit, request) })
+	s.until(what, func() error { return s.Use(s.Leader(), requestTimeout, request) })
 }
 
 // pinNext pins a new root that links to some CIDs. The origin has only that root.
@@ -137,36 +137,36 @@ func TestRepublishUnderRandomGC(t *testing.T) {
 	for seed := range number(t, "SIM_REPUBLISH", 4) {
 		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Seed: seed + 1}, func(c *Cluster) {
-				s, dice := c.publishSite(c.Peers()[0], 4*time.Second), c.dice()
+				s, rng := c.publishSite(c.Peers()[0], 4*time.Second), c.newRand()
 				stop := s.collectAtRandom()
 				defer stop()
 				for range 10 {
-					old, links, options := s.current, s.leaves, only(c.any(dice))
-					if dice.IntN(2) == 0 {
+					old, links, options := s.current, s.leaves, only(c.randomPeer(rng))
+					if rng.IntN(2) == 0 {
 						links = []cid.Cid{old.Cid}
 					}
-					switch dice.IntN(4) {
+					switch rng.IntN(4) {
 					case 0:
 						options.PinUpdate = old
 					case 1:
 						options = replicas(1, 2)
 					}
-					if s.pinNext(options, links...); dice.IntN(4) == 0 {
+					if s.pinNext(options, links...); rng.IntN(4) == 0 {
 						s.expire(old)
 					} else {
 						s.unpin(old)
 					}
-					victim := c.any(dice)
-					switch dice.IntN(6) {
+					victim := c.randomPeer(rng)
+					switch rng.IntN(6) {
 					case 0:
-						victim.Crash(dice.IntN(100))
+						victim.Crash(rng.IntN(100))
 					case 1:
 						c.Isolate(victim, true)
 					}
-					time.Sleep(time.Duration(dice.IntN(90)) * time.Second)
+					time.Sleep(time.Duration(rng.IntN(90)) * time.Second)
 					c.Isolate(victim, false) // Heal would end the slow fetches, too
 					c.Start()
-					c.WaitWhole()
+					c.WaitAllUp()
 					s.expectComplete()
 				}
 				time.Sleep(time.Minute) // for the last expiry
@@ -182,11 +182,11 @@ func (s *site) collectAtRandom() (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
 	for _, p := range s.Peers() {
-		dice := s.dice()
+		rng := s.newRand()
 		running.Go(func() {
 			for {
 				select {
-				case <-time.After(time.Duration(dice.IntN(20_000)) * time.Millisecond):
+				case <-time.After(time.Duration(rng.IntN(20_000)) * time.Millisecond):
 					_ = s.collect(p) // it may be deferred, or the peer down
 				case <-done:
 					return

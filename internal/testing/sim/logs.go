@@ -11,40 +11,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
-// durableLogs are one process's raft log. Every write is on the disk when it
-// returns; from the crash on, none is.
+// durableLogs is the Raft log of one process. Every write is durable when it returns, and all
+// writes fail after a crash.
 type durableLogs struct {
 	disk *raft.InmemStore
-	slow func() // waits as long as the disk takes
+	slow func() // simulates the disk latency
 
 	mu     sync.Mutex
 	frozen bool
-	chance float64    // that an entry cannot be read
-	dice   *rand.Rand // for that
+	chance float64 // probability that a read fails
+	rng    *rand.Rand
 }
 
-// spoil lets reads fail as a plan says. What they give is never wrong: the real
-// log's checksums see to that (see consensus).
-func (d *durableLogs) spoil(plan faultfs.Plan) {
+// injectFaults makes reads fail according to plan. They never return wrong data, because the real
+// log has checksums.
+func (d *durableLogs) injectFaults(plan faultfs.Plan) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.chance, d.dice = plan.Chance, rand.New(rand.NewPCG(plan.Seed, 8))
+	d.chance, d.rng = plan.Chance, rand.New(rand.NewPCG(plan.Seed, 8))
 }
 
 func (d *durableLogs) unreadable() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.chance > 0 && d.dice.Float64() < d.chance {
+	if d.chance > 0 && d.rng.Float64() < d.chance {
 		return syscall.EIO
 	}
 	return nil
 }
 
-var errPowerless = errors.New("the disk is gone")
+var errCrashed = errors.New("the process has crashed")
 
-// freeze ends writing for good, and returns what the next process finds. It is
-// a copy: the old process may go on reading, and raft panics when what it
-// stored is gone.
+// freeze rejects further writes and returns the log for the next process. It returns a copy,
+// because the old process may keep reading and Raft panics if its entries disappear.
 func (d *durableLogs) freeze() (*raft.InmemStore, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -83,7 +82,7 @@ func (d *durableLogs) GetLog(index uint64, log *raft.Log) error {
 func (d *durableLogs) StoreLog(log *raft.Log) error { return d.StoreLogs([]*raft.Log{log}) }
 
 func (d *durableLogs) StoreLogs(logs []*raft.Log) error {
-	d.slow() // without a lock: a bubble's time stands still where somebody waits for one
+	d.slow() // outside the lock: a bubble's clock stops while a goroutine waits for a mutex
 	return d.write(func() error { return d.disk.StoreLogs(logs) })
 }
 
@@ -95,12 +94,12 @@ func (d *durableLogs) write(change func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.frozen {
-		return errPowerless
+		return errCrashed
 	}
 	return change()
 }
 
-// slowStable is a term and vote whose disk takes its time.
+// slowStable adds disk latency to a stable store.
 type slowStable struct {
 	raft.StableStore
 	slow func()

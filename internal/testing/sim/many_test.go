@@ -54,7 +54,7 @@ func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("%d pins to have two copies", pins), func() error {
 		time.Sleep(5 * time.Second) // a look at very many takes long
-		counts := c.Leader().now.Load().daemon.Pinset().Stats().Peers
+		counts := c.Leader().proc.Load().daemon.Pinset().Stats().Peers
 		copies := uint64(0)
 		for _, p := range c.others(lost...) {
 			if holds := len(p.Disk.Pins()); uint64(holds) != counts[p.ID] {
@@ -89,11 +89,11 @@ func TestRepairOfMany(t *testing.T) {
 			return []peer.ID{others[0].ID, others[1].ID}
 		})
 		c.awaitMany(all)
-		before := c.Leader().now.Load().daemon.Log().Stats().AppliedIndex
+		before := c.Leader().proc.Load().daemon.Log().Stats().AppliedIndex
 		lost.Crash(50)
 		for _, part := range []int{3, 2, 1} {
 			c.until("repair to go on", func() error {
-				if left := c.Leader().now.Load().daemon.Pinset().Stats().Peers[lost.ID]; left > uint64(held*part/4) {
+				if left := c.Leader().proc.Load().daemon.Pinset().Stats().Peers[lost.ID]; left > uint64(held*part/4) {
 					return fmt.Errorf("%d pins are left", left)
 				}
 				return nil
@@ -103,7 +103,7 @@ func TestRepairOfMany(t *testing.T) {
 			c.Start(p)
 		}
 		c.awaitMany(all, lost)
-		leader := c.Leader().now.Load().daemon
+		leader := c.Leader().proc.Load().daemon
 		changes, known := leader.Pinset().Changes(before)
 		t.Logf("%d pins changed in %d entries of the log", len(changes), leader.Log().Stats().AppliedIndex-before)
 		moved := map[cid.Cid]bool{}

@@ -26,20 +26,20 @@ func (w *world) Join() *Peer {
 	return p
 }
 
-// admit lets a new peer join, through whichever member answers.
+// admit joins p through the first member that accepts it.
 func (w *world) admit(p *Peer) error {
 	w.t.Helper()
 	var answer join.TokenAnswer
 	w.until("a join token", func() error {
 		for _, member := range w.members() {
 			if member != p {
-				return within(20*time.Second, func(ctx context.Context) (err error) {
-					answer, err = member.now.Load().daemon.CreateToken(ctx, time.Hour)
+				return withTimeout(20*time.Second, func(ctx context.Context) (err error) {
+					answer, err = member.proc.Load().daemon.CreateToken(ctx, time.Hour)
 					return err
 				})
 			}
 		}
-		return errNobody
+		return errNoPeer
 	})
 	token, err := join.ParseToken(answer.Token)
 	w.must(err)
@@ -47,12 +47,12 @@ func (w *world) admit(p *Peer) error {
 	w.must(err)
 	client := rpc.NewClient(w.rpc.Serve(p.ID, rpc.Services{}, func(peer.ID) rpc.Role { return rpc.Stranger }))
 	defer w.rpc.Remove(p.ID)
-	err = errNobody
+	err = errNoPeer
 	for _, member := range w.members() {
 		var reply api.JoinReply
-		err = within(20*time.Second, func(ctx context.Context) (err error) {
+		err = withTimeout(20*time.Second, func(ctx context.Context) (err error) {
 			reply, err = client.AskToJoin(ctx, member.ID, api.JoinRequest{Credential: token.Credential, Version: "sim",
-				Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.knows, state.CommandVersion)}})
+				Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.commandVersion, state.CommandVersion)}})
 			return err
 		})
 		if err == nil {
@@ -63,19 +63,19 @@ func (w *world) admit(p *Peer) error {
 	return err
 }
 
-// remove removes a member for good.
+// remove permanently removes a member.
 func (w *world) remove(p *Peer) {
 	w.t.Helper()
-	w.did(p.Name + " is removed")
-	if inc := p.now.Load(); inc != nil {
-		inc.asked.Store(true) // it ends by itself when it hears of it
+	w.noteEvent(p.Name + " is removed")
+	if proc := p.proc.Load(); proc != nil {
+		proc.mayExit.Store(true) // it exits when it learns of its removal
 	}
 	w.until(p.Name+" to be removed", func() error {
-		err := w.Use(w.Leader(), requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+		err := w.Use(w.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 			return via.RemovePeer(ctx, api.RemoveRequest{Peer: p.ID})
 		})
 		if errors.Is(err, api.ErrNotFound) {
-			return nil // an attempt that seemed to fail
+			return nil // an earlier attempt succeeded despite its error
 		}
 		return err
 	})
@@ -83,13 +83,13 @@ func (w *world) remove(p *Peer) {
 	p.Crash(50)
 }
 
-// askDrain asks any member that runs about a drain, once.
-func (w *world) askDrain(req api.DrainRequest, answer *api.Drain) error {
+// requestDrain sends one drain request to a running member.
+func (w *world) requestDrain(req api.DrainRequest, answer *api.Drain) error {
 	running := w.members()
 	if len(running) == 0 {
-		return errNobody
+		return errNoPeer
 	}
-	return w.Use(running[0], requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+	return w.Use(running[0], requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		drain, err := via.Drain(ctx, req)
 		if answer != nil {
 			*answer = drain

@@ -64,7 +64,7 @@ func TestRemovedPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		removed := c.Leader() // the hard case
 		for number := range 20 {
-			c.Pin(c.any(c.dice()), number, replicas(2, 2))
+			c.Pin(c.randomPeer(c.newRand()), number, replicas(2, 2))
 		}
 		c.AwaitSettled() // it is not removed while others fetch what it has
 		c.must(c.Use(c.others(removed)[0], time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
@@ -72,7 +72,7 @@ func TestRemovedPeer(t *testing.T) {
 		}))
 		removed.removed = true
 		c.AwaitSettled()
-		if err := within(30*time.Second, func(ctx context.Context) error {
+		if err := withTimeout(30*time.Second, func(ctx context.Context) error {
 			_, err := c.request(removed, 50, "from outside", 30*time.Second)
 			return err
 		}); err == nil {
@@ -113,7 +113,7 @@ func TestStrangeLeader(t *testing.T) {
 func TestAllCrash(t *testing.T) {
 	for _, unsynced := range []int{0, 50, 100} {
 		t.Run(fmt.Sprint(unsynced), func(t *testing.T) {
-			simulate(t, Options{Peers: 3, Pace: smallSnapshots}, func(c *Cluster) {
+			simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 				w := &Workload{Clients: 6, Keys: 5, Each: 1000, Think: 300 * time.Millisecond}
 				w.Begin(c)
 				for range 4 {

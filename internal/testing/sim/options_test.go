@@ -20,7 +20,7 @@ func TestOptionsInAMixedCluster(t *testing.T) {
 	every := apitest.EveryOption(t)
 	every.Mode, every.ReplicationFactorMin, every.ReplicationFactorMax = api.ModeRecursive, 2, 3
 	every.UserAllocations, every.PinUpdate, every.ExpireAt = nil, api.Cid{}, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
-	simulate(t, Options{Peers: 3, Knows: 1}, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, CommandVersion: 1}, func(c *Cluster) {
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
 		ask := func(p *Peer) error {
@@ -36,7 +36,7 @@ func TestOptionsInAMixedCluster(t *testing.T) {
 				}
 			}
 			p.Stop()
-			p.knows = state.CommandVersion
+			p.commandVersion = state.CommandVersion
 			c.Start(p)
 			time.Sleep(30 * time.Second)
 		}
@@ -68,14 +68,14 @@ func TestOptionsInAMixedCluster(t *testing.T) {
 // TestCreatedInAMixedCluster: pins have whole seconds until every peer can read more. What
 // was pinned before keeps them, and all peers agree on either, also after a start.
 func TestCreatedInAMixedCluster(t *testing.T) {
-	simulate(t, Options{Peers: 3, Knows: 4}, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, CommandVersion: 4}, func(c *Cluster) {
 		before := c.Pin(c.Follower(), 1, api.PinOptions{}).Pin
 		for _, p := range c.Peers() {
 			if at := c.Pin(p, 2, api.PinOptions{}).Pin.Timestamp; at.Nanosecond() != 0 || before.Timestamp.Nanosecond() != 0 {
 				t.Errorf("before %s was upgraded, a pin has the time %s", p.Name, at)
 			}
 			p.Stop()
-			p.knows = state.CommandVersion
+			p.commandVersion = state.CommandVersion
 			c.Start(p)
 			time.Sleep(30 * time.Second)
 		}

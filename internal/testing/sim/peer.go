@@ -26,49 +26,49 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// Peer is what survives the crashes of a peer: its identity and its disks.
+// Peer is the state of a peer that survives crashes: its identity and its disks.
 type Peer struct {
 	datadir.Identity
-	Name    string
-	address raft.ServerAddress
-	number  int        // from 0
-	removed bool       // it is no member any more
-	knows   uint32     // version of commands that its program knows; 0: the real one
-	IPFS    peer.ID    // identity of its IPFS node
-	Disk    *fake.Disk // of its IPFS node
+	Name           string
+	address        raft.ServerAddress
+	number         int        // from 0
+	removed        bool       // no longer a member
+	commandVersion uint32     // highest supported command version; 0 means the current one
+	IPFS           peer.ID    // identity of its IPFS node
+	Disk           *fake.Disk // of its IPFS node
 
-	world    *world
-	config   config.Config
-	info     datadir.ClusterInfo
-	fs       *vfs.MemFS
-	logs     *raft.InmemStore
-	fault    atomic.Pointer[func(fake.Op) error]
-	skew     atomic.Int64                // by which its clock is wrong, a time.Duration
-	slow     atomic.Int64                // longest time that raft's disk takes for a write, a time.Duration
-	faulty   *faultfs.Plan               // how the disk goes wrong in reading from the next start on
-	floor    uint64                      // the applied index that the next start must find at least
-	slanders atomic.Bool                 // it says of everybody that he could not show what he has
-	now      atomic.Pointer[incarnation] // nil: it has no process
+	world       *world
+	config      config.Config
+	info        datadir.ClusterInfo
+	fs          *vfs.MemFS
+	logs        *raft.InmemStore
+	fault       atomic.Pointer[func(fake.Op) error]
+	skew        atomic.Int64            // clock offset, a time.Duration
+	slow        atomic.Int64            // maximum latency of a Raft write, a time.Duration
+	startFaults *faultfs.Plan           // read faults for the next start
+	minApplied  uint64                  // minimum applied index at the next start
+	slanders    atomic.Bool             // falsely reports that every storage proof failed
+	proc        atomic.Pointer[process] // nil if not running
 }
 
-// incarnation is one process of a peer, from start to crash or stop.
-type incarnation struct {
-	peer   *Peer
-	daemon *daemon.Daemon
-	logs   *durableLogs
-	raft   *raftLink
-	cancel context.CancelFunc
-	done   chan struct{}                        // closed when Run has returned
-	err    error                                // of Run
-	dead   <-chan struct{}                      // closed by a crash
-	kill   func()                               // closes dead
-	atKill func(do func()) (forget func() bool) // has something done when dead is closed
-	asked  atomic.Bool                          // it was told to end
-	writes atomic.Int64                         // left before the file system fails; negative: it does not
-	reads  *faultfs.FS                          // goes wrong in reading when it is told to
+// process is one run of a peer, from start to crash or stop.
+type process struct {
+	peer    *Peer
+	daemon  *daemon.Daemon
+	logs    *durableLogs
+	raft    *raftLink
+	cancel  context.CancelFunc
+	done    chan struct{}                        // closed when Run has returned
+	err     error                                // result of Run
+	dead    <-chan struct{}                      // closed by a crash
+	kill    func()                               // closes dead
+	onKill  func(do func()) (forget func() bool) // registers a function to run when dead is closed
+	mayExit atomic.Bool                          // an exit does not violate INV-ALIVE
+	writes  atomic.Int64                         // writes left until the file system fails; negative means no limit
+	reads   *faultfs.FS                          // injects read faults
 }
 
-func (i *incarnation) crashed() bool {
+func (i *process) crashed() bool {
 	select {
 	case <-i.dead:
 		return true
@@ -77,7 +77,7 @@ func (i *incarnation) crashed() bool {
 	}
 }
 
-func (i *incarnation) ready() bool {
+func (i *process) ready() bool {
 	select {
 	case <-i.done:
 		return false
@@ -91,19 +91,19 @@ func (i *incarnation) ready() bool {
 	}
 }
 
-// dir is where a peer keeps its things in its file system.
+// dir is the data directory in each peer's file system.
 const dir = "peer"
 
-// start begins a process on a peer's disks.
+// start starts a process on the peer's disks.
 func (p *Peer) start() error {
 	life, kill := context.WithCancel(context.Background())
-	inc := &incarnation{peer: p, logs: &durableLogs{disk: p.logs, slow: p.disk()}, done: make(chan struct{}), dead: life.Done(), kill: kill,
-		atKill: func(do func()) func() bool { return context.AfterFunc(life, do) }}
-	inc.raft = newRaftLink(p.world.net, inc)
-	inc.writes.Store(-1)
-	inc.asked.Store(p.removed) // it ends by itself once it knows
-	inc.reads = faultfs.New(p.fs)
-	fs := inc.fallible(inc.reads)
+	proc := &process{peer: p, logs: &durableLogs{disk: p.logs, slow: p.diskDelay()}, done: make(chan struct{}), dead: life.Done(), kill: kill,
+		onKill: func(do func()) func() bool { return context.AfterFunc(life, do) }}
+	proc.raft = newRaftLink(p.world.net, proc)
+	proc.writes.Store(-1)
+	proc.mayExit.Store(p.removed) // it exits when it learns of its removal
+	proc.reads = faultfs.New(p.fs)
+	fs := proc.withWriteFaults(proc.reads)
 	if err := fs.MkdirAll(fs.PathJoin(dir, "raft"), 0o700); err != nil {
 		return err
 	}
@@ -112,57 +112,57 @@ func (p *Peer) start() error {
 			return err
 		}
 	}
-	if p.faulty != nil {
-		inc.spoil(*p.faulty)
-		p.faulty = nil
+	if p.startFaults != nil {
+		proc.injectReadFaults(*p.startFaults)
+		p.startFaults = nil
 	}
 	var err error
-	inc.daemon, err = daemon.New(daemon.Options{Folder: datadir.Folder{Dir: dir, Identity: p.Identity, Cluster: p.info}, Config: p.config,
-		Version: api.Version{Version: "sim"}, Logger: p.world.logger.With("peer", p.Name), Seams: p.seams(inc, fs)})
+	proc.daemon, err = daemon.New(daemon.Options{Folder: datadir.Folder{Dir: dir, Identity: p.Identity, Cluster: p.info}, Config: p.config,
+		Version: api.Version{Version: "sim"}, Logger: p.world.logger.With("peer", p.Name), Seams: p.seams(proc, fs)})
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	inc.cancel = cancel
-	p.now.Store(inc)
-	p.world.net.enter(inc)
+	proc.cancel = cancel
+	p.proc.Store(proc)
+	p.world.net.enter(proc)
 	go func() {
-		defer close(inc.done)
+		defer close(proc.done)
 		defer cancel()
-		inc.err = inc.daemon.Run(ctx)
-		if inc.crashed() {
-			return // the next process may be there already
+		proc.err = proc.daemon.Run(ctx)
+		if proc.crashed() {
+			return // the next process may already be running
 		}
-		p.world.net.leave(inc)
+		p.world.net.leave(proc)
 		p.world.rpc.Remove(p.ID)
-		if !inc.asked.Load() {
-			p.world.fail("INV-ALIVE", "%s ended by itself: %v", p.Name, inc.err)
+		if !proc.mayExit.Load() {
+			p.world.fail("INV-ALIVE", "%s exited unexpectedly: %v", p.Name, proc.err)
 		}
 	}()
 	return nil
 }
 
-func (p *Peer) seams(inc *incarnation, fs vfs.FS) daemon.Seams {
+func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 	return daemon.Seams{
 		FS:             fs,
-		Pace:           p.world.options.Pace,
-		TrackerPace:    p.world.options.TrackerPace,
-		CommandVersion: p.knows,
+		Pace:           p.world.options.TuneConsensus,
+		TrackerPace:    p.world.options.TuneTracker,
+		CommandVersion: p.commandVersion,
 		Agreement: func(allowed func(peer.ID) bool) (daemon.Agreement, error) {
-			inc.raft.allowed.Store(&allowed)
+			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))
-			return daemon.Agreement{Transport: inc.raft, Logs: inc.logs, Stable: slowStable{stable, p.disk()}, Close: func() error { return nil }}, err
+			return daemon.Agreement{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()}, Close: func() error { return nil }}, err
 		},
 		RPC: func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {
-			if inc.crashed() {
-				return nil, errPowerless
+			if proc.crashed() {
+				return nil, errCrashed
 			}
-			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, inc}, nil
+			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, proc}, nil
 		},
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
-			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.Opening, Fault: func(op fake.Op) error {
-				if inc.crashed() {
-					return errPowerless
+			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay, Fault: func(op fake.Op) error {
+				if proc.crashed() {
+					return errCrashed
 				}
 				if fault := p.fault.Load(); fault != nil {
 					return (*fault)(op)
@@ -171,15 +171,15 @@ func (p *Peer) seams(inc *incarnation, fs vfs.FS) daemon.Seams {
 			}})
 		},
 		Wall:    func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
-		Refuses: func(other peer.ID) time.Duration { return p.world.net.refuses(p.ID, other) },
+		Refuses: func(other peer.ID) time.Duration { return p.world.net.refusedFor(p.ID, other) },
 		Addresses: func() []multiaddr.Multiaddr {
 			return []multiaddr.Multiaddr{multiaddr.StringCast(fmt.Sprintf("/memory/%d", p.number))}
 		},
 	}
 }
 
-// fallible is a file system that fails when the process is told to see that.
-func (i *incarnation) fallible(fs vfs.FS) vfs.FS {
+// withWriteFaults wraps fs so that writes fail once i.writes reaches zero.
+func (i *process) withWriteFaults(fs vfs.FS) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
 			return nil
@@ -199,79 +199,79 @@ func (i *incarnation) fallible(fs vfs.FS) vfs.FS {
 	}))
 }
 
-// spoil lets the disk go wrong in reading. The process may end by itself then, but
-// must not go on with something else than what it had written.
-func (i *incarnation) spoil(plan faultfs.Plan) {
-	i.asked.Store(true)
+// injectReadFaults makes disk reads fail according to plan. The process may then exit, but must
+// never use corrupt data.
+func (i *process) injectReadFaults(plan faultfs.Plan) {
+	i.mayExit.Store(true)
 	i.reads.Set(plan)
-	i.logs.spoil(plan)
+	i.logs.injectFaults(plan)
 }
 
-// disk returns what makes raft wait for this peer's disk.
-func (p *Peer) disk() func() {
-	dice := p.world.dice()
+// diskDelay returns a function that sleeps for the peer's disk latency.
+func (p *Peer) diskDelay() func() {
+	rng := p.world.newRand()
 	var mu sync.Mutex
 	return func() {
-		longest := p.slow.Load()
-		if longest == 0 {
+		maxDelay := p.slow.Load()
+		if maxDelay == 0 {
 			return
 		}
 		mu.Lock()
-		d := time.Duration(dice.Int64N(longest))
+		d := time.Duration(rng.Int64N(maxDelay))
 		mu.Unlock()
 		time.Sleep(d)
 	}
 }
 
-// up says that the peer answers requests.
+// up reports whether the peer is serving requests.
 func (p *Peer) up() bool {
-	inc := p.now.Load()
-	return inc != nil && inc.ready()
+	proc := p.proc.Load()
+	return proc != nil && proc.ready()
 }
 
-// Stop ends the peer in an orderly way.
+// Stop shuts the peer down cleanly.
 func (p *Peer) Stop() {
-	inc := p.now.Swap(nil)
-	if inc == nil {
+	proc := p.proc.Swap(nil)
+	if proc == nil {
 		return
 	}
-	expected := inc.asked.Swap(true)
+	expected := proc.mayExit.Swap(true)
 	applied := uint64(0)
-	if inc.ready() {
-		_, applied, _ = inc.daemon.Pinset().Hash() // an error leaves 0, which asks for nothing
+	if proc.ready() {
+		_, applied, _ = proc.daemon.Pinset().Hash() // 0 on error, which sets no minimum
 	}
-	inc.cancel()
-	<-inc.done
-	if inc.err != nil && !expected {
-		p.world.fail("INV-ALIVE", "%s stopped with: %v", p.Name, inc.err)
+	proc.cancel()
+	<-proc.done
+	if proc.err != nil && !expected {
+		p.world.fail("INV-ALIVE", "%s stopped with: %v", p.Name, proc.err)
 	}
-	p.floor = max(p.floor, applied)
+	p.minApplied = max(p.minApplied, applied)
 }
 
-// Crash ends the peer as a power failure does. What was synced is there at the
-// next start; of the rest, so many percent.
+// Crash simulates a power failure. Synced data survives, and so does the given percentage of
+// unsynced data.
 func (p *Peer) Crash(unsynced int) {
-	inc := p.now.Swap(nil)
-	if inc == nil {
+	proc := p.proc.Swap(nil)
+	if proc == nil {
 		return
 	}
-	inc.asked.Store(true)
+	proc.mayExit.Store(true)
 	durable := uint64(0)
-	if inc.ready() {
-		durable = p.world.acks.upTo(inc.daemon.Log().Stats().SnapshotIndex)
+	if proc.ready() {
+		durable = p.world.acks.upTo(proc.daemon.Log().Stats().SnapshotIndex)
 	}
-	// The order is that of what is promised on what: an answer that got out
-	// rests on all disks, the pinset on the log. So the network ends first.
-	inc.kill()
-	_ = inc.raft.Close() // never fails
-	p.world.net.leave(inc)
+	// Stop the parts in dependency order: a response depends on all disks, and the pinset on the log.
+	// So the network goes first.
+	proc.kill()
+	_ = proc.raft.Close() // never fails
+	p.world.net.leave(proc)
 	p.world.rpc.Remove(p.ID)
 	p.Disk.Crash()
 	var err error
-	p.logs, err = inc.logs.freeze()
+	p.logs, err = proc.logs.freeze()
 	p.world.must(err)
-	p.fs = p.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: p.world.dice()})
-	p.floor = durable
-	inc.cancel()
-	p.world.zombies = append(p.world.zombies, inc)
+	p.fs = p.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: p.world.newRand()})
+	p.minApplied = durable
+	proc.cancel()
+	p.world.zombies = append(p.world.zombies, proc)
 }

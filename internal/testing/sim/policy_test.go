@@ -16,7 +16,7 @@ import (
 func (c *Cluster) policy(req api.PolicyRequest) (out api.PolicyChange, err error) {
 	running := c.members()
 	if len(running) == 0 {
-		return out, errNobody
+		return out, errNoPeer
 	}
 	err = c.Use(running[0], time.Minute, func(ctx context.Context, via *cluster.Cluster) (err error) {
 		out, err = via.Policy(ctx, req)
@@ -53,7 +53,7 @@ func TestNewDefaultsUnderFaults(t *testing.T) {
 			c.Start(p)
 		}
 		stop := c.watchCopies(pins, 2)
-		since := c.Leader().now.Load().daemon.Pinset().Applied()
+		since := c.Leader().proc.Load().daemon.Pinset().Applied()
 		c.until("the defaults to be applied", func() error {
 			out, err := c.policy(api.PolicyRequest{Begin: true})
 			if err == nil && !out.Running {
@@ -61,9 +61,9 @@ func TestNewDefaultsUnderFaults(t *testing.T) {
 			}
 			return err
 		})
-		dice := c.dice()
+		rng := c.newRand()
 		for range 3 {
-			time.Sleep(time.Duration(dice.Int64N(int64(2 * time.Second))))
+			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 			p := c.Leader()
 			p.Crash(50)
 			c.Start(p)
@@ -86,7 +86,7 @@ func TestNewDefaultsUnderFaults(t *testing.T) {
 				t.Errorf("pin %d is on %v, %d copies are whole", i, holders, c.copies(drained+i))
 			}
 		}
-		changes, known := c.Leader().now.Load().daemon.Pinset().Changes(since)
+		changes, known := c.Leader().proc.Load().daemon.Pinset().Changes(since)
 		if !known || len(changes) != pins {
 			t.Errorf("%d changes (%v) of %d pins", len(changes), known, pins)
 		}

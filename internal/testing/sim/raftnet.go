@@ -12,45 +12,42 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// raftLink is raft's way from one process to the others. Unlike
-// raft.InmemTransport it loses and delays answers as well as requests, in each
-// direction by itself, and a process that has crashed answers nothing any more,
-// not even what it was asked before.
+// raftLink is the Raft transport of one process. Unlike raft.InmemTransport it drops and delays
+// requests and responses independently, and a crashed process does not respond even to earlier requests.
 type raftLink struct {
 	net      *network
-	inc      *incarnation
+	inc      *process
 	consumer chan raft.RPC
-	allowed  atomic.Pointer[func(peer.ID) bool] // nil: nobody listens yet
-	names    map[raft.ServerAddress]peer.ID     // what addresses were decoded to; guarded by naming
-	naming   sync.Mutex
-	closed   chan struct{} // by raft or by a crash
+	allowed  atomic.Pointer[func(peer.ID) bool] // nil until the peer is listening
+	names    map[raft.ServerAddress]peer.ID     // cache of decoded addresses; guarded by namesMu
+	namesMu  sync.Mutex
+	closed   chan struct{} // closed by Raft or by a crash
 	close    sync.Once
 }
 
-// raftTimeout is that of production's transport.
+// raftTimeout matches the production transport.
 const raftTimeout = 2 * time.Second
 
-// pipelineDepth is how many messages a pipeline takes before it blocks, as in
-// raft's own network transport.
+// pipelineDepth is the number of messages that a pipeline buffers, as in Raft's network transport.
 const pipelineDepth = 128
 
 var (
-	errLost    = errors.New("no answer in time")
-	errClosed  = errors.New("this end is closed")
+	errTimeout = errors.New("timed out")
+	errClosed  = errors.New("transport closed")
 	errRefused = errors.New("connection refused")
 	errReset   = errors.New("connection reset")
 )
 
-func newRaftLink(net *network, inc *incarnation) *raftLink {
-	return &raftLink{net: net, inc: inc, consumer: make(chan raft.RPC), names: map[raft.ServerAddress]peer.ID{}, closed: make(chan struct{})}
+func newRaftLink(net *network, proc *process) *raftLink {
+	return &raftLink{net: net, inc: proc, consumer: make(chan raft.RPC), names: map[raft.ServerAddress]peer.ID{}, closed: make(chan struct{})}
 }
 
 func (l *raftLink) id() peer.ID { return l.inc.peer.ID }
 
-// decode returns whose address it is.
+// decode returns the peer ID of an address.
 func (l *raftLink) decode(address raft.ServerAddress) (peer.ID, error) {
-	l.naming.Lock()
-	defer l.naming.Unlock()
+	l.namesMu.Lock()
+	defer l.namesMu.Unlock()
 	if id, known := l.names[address]; known {
 		return id, nil
 	}
@@ -62,7 +59,7 @@ func (l *raftLink) decode(address raft.ServerAddress) (peer.ID, error) {
 	return id, nil
 }
 
-// Close ends all that is under way.
+// Close aborts all pending calls.
 func (l *raftLink) Close() error {
 	l.close.Do(func() { close(l.closed) })
 	return nil
@@ -75,8 +72,8 @@ func (l *raftLink) SetHeartbeatHandler(func(raft.RPC)) {}
 func (l *raftLink) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
 func (l *raftLink) DecodePeer(data []byte) raft.ServerAddress                  { return raft.ServerAddress(data) }
 
-// message is one question on its way. Most of what happens in a simulation is
-// a message, so one timer serves it for all that it waits for.
+// message is a request in transit. Messages dominate the cost of a simulation, so each reuses one
+// timer for all its waits.
 type message struct {
 	to       peer.ID
 	command  any
@@ -84,7 +81,7 @@ type message struct {
 	answer   chan raft.RPCResponse
 	deadline time.Time
 	timer    *time.Timer
-	cancel   <-chan struct{} // nil: only the deadline ends it
+	cancel   <-chan struct{} // may be nil
 	target   *raftLink
 }
 
@@ -96,8 +93,7 @@ func (l *raftLink) message(target raft.ServerAddress, command any, reader io.Rea
 	return &message{to: to, command: command, reader: reader, answer: make(chan raft.RPCResponse, 1), deadline: time.Now().Add(timeout)}, nil
 }
 
-// after returns a channel that tells when a time has passed, in place of what
-// the last call returned.
+// after resets the message's timer and returns its channel.
 func (m *message) after(d time.Duration) <-chan time.Time {
 	if m.timer == nil {
 		m.timer = time.NewTimer(d)
@@ -107,14 +103,14 @@ func (m *message) after(d time.Duration) <-chan time.Time {
 	return m.timer.C
 }
 
-// end frees what the message holds.
+// end stops the message's timer.
 func (m *message) end() {
 	if m.timer != nil {
 		m.timer.Stop()
 	}
 }
 
-// wait lets a message's time pass.
+// wait sleeps for the message's delay, or until its deadline if it is lost.
 func (l *raftLink) wait(m *message, delay time.Duration, lost bool) error {
 	left := time.Until(m.deadline)
 	lost = lost || delay > left
@@ -124,7 +120,7 @@ func (l *raftLink) wait(m *message, delay time.Duration, lost bool) error {
 	select {
 	case <-m.after(delay):
 		if lost {
-			return errLost
+			return errTimeout
 		}
 		return nil
 	case <-m.cancel:
@@ -134,7 +130,7 @@ func (l *raftLink) wait(m *message, delay time.Duration, lost bool) error {
 	}
 }
 
-// send brings a message to the other side's door.
+// send delivers a message to the target's consumer.
 func (l *raftLink) send(m *message) error {
 	delay, lost := l.net.fate(l.id(), m.to)
 	if err := l.wait(m, delay, lost); err != nil {
@@ -150,7 +146,7 @@ func (l *raftLink) send(m *message) error {
 	}
 	request := raft.RPC{Command: m.command, Reader: m.reader, RespChan: m.answer}
 	select {
-	case m.target.consumer <- request: // somebody waits for it
+	case m.target.consumer <- request: // fast path that avoids the timer
 		return nil
 	default:
 	}
@@ -158,7 +154,7 @@ func (l *raftLink) send(m *message) error {
 	case m.target.consumer <- request:
 		return nil
 	case <-m.after(time.Until(m.deadline)):
-		return errLost
+		return errTimeout
 	case <-m.target.closed:
 		return errReset
 	case <-m.cancel:
@@ -168,13 +164,13 @@ func (l *raftLink) send(m *message) error {
 	}
 }
 
-// receive waits for the answer of a message that was sent.
+// receive waits for the response to a sent message.
 func (l *raftLink) receive(m *message) (any, error) {
 	var response raft.RPCResponse
 	select {
 	case response = <-m.answer:
 	case <-m.after(time.Until(m.deadline)):
-		return nil, errLost
+		return nil, errTimeout
 	case <-m.target.closed:
 		return nil, errReset
 	case <-m.cancel:
@@ -205,7 +201,7 @@ func (l *raftLink) call(target raft.ServerAddress, command any, reader io.Reader
 }
 
 func (l *raftLink) AppendEntries(_ raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	l.net.led(args.Term, l.id())
+	l.net.noteLeader(args.Term, l.id())
 	return into(resp)(l.call(target, args, nil, raftTimeout))
 }
 
@@ -226,12 +222,12 @@ func (l *raftLink) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, a
 	if err != nil {
 		return err
 	}
-	l.net.led(args.Term, l.id())
+	l.net.noteLeader(args.Term, l.id())
 	l.net.snapshots.Add(1)
 	return into(resp)(l.call(target, args, &snapshotStream{Reader: data, link: l, to: to}, 10*raftTimeout))
 }
 
-// snapshotStream breaks off when the link does.
+// snapshotStream is a snapshot transfer that fails when its link does.
 type snapshotStream struct {
 	io.Reader
 	link *raftLink
@@ -243,12 +239,12 @@ func (s *snapshotStream) Read(p []byte) (int, error) {
 		p = p[:4096]
 	}
 	if _, lost := s.link.net.fate(s.link.id(), s.to); lost || s.link.inc.crashed() {
-		return 0, errLost
+		return 0, errTimeout
 	}
 	return s.Reader.Read(p)
 }
 
-// into copies an answer.
+// into returns a function that copies a call's response into resp.
 func into[T any](resp *T) func(any, error) error {
 	return func(answer any, err error) error {
 		if err != nil {
@@ -263,8 +259,7 @@ func into[T any](resp *T) func(any, error) error {
 	}
 }
 
-// AppendEntriesPipeline sends entries before earlier ones are answered, in
-// their order.
+// AppendEntriesPipeline opens a pipeline that sends entries in order without waiting for responses.
 func (l *raftLink) AppendEntriesPipeline(_ raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	p := &pipeline{link: l, target: target, outgoing: make(chan *appendFuture, pipelineDepth), sent: make(chan *appendFuture, pipelineDepth),
 		done: make(chan raft.AppendFuture, pipelineDepth), stop: make(chan struct{})}
@@ -299,7 +294,7 @@ func (f *appendFuture) Request() *raft.AppendEntriesRequest   { return f.args }
 func (f *appendFuture) Response() *raft.AppendEntriesResponse { return f.resp }
 
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	p.link.net.led(args.Term, p.link.id())
+	p.link.net.noteLeader(args.Term, p.link.id())
 	m, err := p.link.message(p.target, args, nil, raftTimeout)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ const balancedPins = 40
 func (c *Cluster) rebalance(req api.RebalanceRequest) (out api.Rebalance, err error) {
 	running := c.members()
 	if len(running) == 0 {
-		return out, errNobody
+		return out, errNoPeer
 	}
 	err = c.Use(running[0], time.Minute, func(ctx context.Context, via *cluster.Cluster) (err error) {
 		out, err = via.Rebalance(ctx, req)
@@ -72,7 +72,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 		time.Sleep(5 * time.Second) // all have reported how full they are
 		slow := c.slowFetches(300 * time.Millisecond)
 		stop := c.watchCopies(balancedPins, 2)
-		since := c.Leader().now.Load().daemon.Pinset().Applied()
+		since := c.Leader().proc.Load().daemon.Pinset().Applied()
 		c.until("the rebalance to begin", func() error {
 			out, err := c.rebalance(api.RebalanceRequest{Begin: true})
 			if err == nil && !out.Running {
@@ -80,9 +80,9 @@ func TestRebalanceUnderFaults(t *testing.T) {
 			}
 			return err
 		})
-		dice := c.dice()
+		rng := c.newRand()
 		for _, victim := range []func() *Peer{c.Leader, func() *Peer { return peers[4] }, c.Leader} {
-			time.Sleep(time.Duration(dice.Int64N(int64(time.Second))))
+			time.Sleep(time.Duration(rng.Int64N(int64(time.Second))))
 			p := victim()
 			p.Crash(50)
 			c.Start(p)
@@ -112,7 +112,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 				moved += oneIf(!slices.Contains(options.UserAllocations, id))
 			}
 		}
-		changes, known := c.Leader().now.Load().daemon.Pinset().Changes(since)
+		changes, known := c.Leader().proc.Load().daemon.Pinset().Changes(since)
 		if !known || len(changes) != 2*moved {
 			t.Errorf("%d changes (%v) moved %d copies", len(changes), known, moved)
 		}
@@ -130,7 +130,7 @@ func TestMaintenanceThroughElections(t *testing.T) {
 		c.AwaitSettled()
 		p := c.Follower()
 		c.until("the maintenance to begin", func() error {
-			return c.Use(c.Leader(), requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+			return c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 				_, err := via.Maintain(ctx, api.MaintenanceRequest{Peer: p.ID, Begin: true, For: 20 * time.Minute})
 				return err
 			})
@@ -177,14 +177,14 @@ func TestRestartingPeer(t *testing.T) {
 		}
 		c.AwaitSettled()
 		p := c.Follower()
-		since := c.Leader().now.Load().daemon.Pinset().Applied()
+		since := c.Leader().proc.Load().daemon.Pinset().Applied()
 		for range 10 {
 			p.Crash(50)
 			time.Sleep(30 * time.Second)
 			c.Start(p)
 			time.Sleep(10 * time.Second)
 		}
-		if changes, known := c.Leader().now.Load().daemon.Pinset().Changes(since); !known || len(changes) > 0 {
+		if changes, known := c.Leader().proc.Load().daemon.Pinset().Changes(since); !known || len(changes) > 0 {
 			t.Errorf("%d pins moved", len(changes))
 		}
 	})

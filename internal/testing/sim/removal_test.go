@@ -16,7 +16,7 @@ func TestPinsDuringRemoval(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		leader := c.Leader()
 		victim := c.others(leader)[0]
-		pinset := leader.now.Load().daemon.Pinset()
+		pinset := leader.proc.Load().daemon.Pinset()
 		options := replicas(1, 4) // every peer
 		options.Origins = c.Origin.addresses()
 		leader.slow.Store(int64(200 * time.Millisecond))
@@ -27,7 +27,7 @@ func TestPinsDuringRemoval(t *testing.T) {
 		for client := range 20 {
 			pinning.Go(func() {
 				for n := range 10 {
-					_ = c.Use(leader, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+					_ = c.Use(leader, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 						result, err := via.Pin(ctx, api.PinRequest{Cid: Cid(10*client + n), Options: options})
 						mu.Lock()
 						defer mu.Unlock()
@@ -48,7 +48,7 @@ func TestPinsDuringRemoval(t *testing.T) {
 			}
 		})
 		time.Sleep(500 * time.Millisecond)
-		victim.now.Load().asked.Store(true) // it ends by itself when it hears of it
+		victim.proc.Load().mayExit.Store(true) // it exits when it learns of its removal
 		c.must(c.Use(leader, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
 			return via.RemovePeer(ctx, api.RemoveRequest{Peer: victim.ID, Force: true})
 		}))

@@ -52,9 +52,9 @@ func TestRepairUnderFaults(t *testing.T) {
 		time.Sleep(5 * time.Second) // it has reported that
 		before := c.revisions()
 		lost.Crash(50)
-		dice := c.dice()
+		rng := c.newRand()
 		for range 3 {
-			time.Sleep(5*time.Second + time.Duration(dice.Int64N(int64(3*time.Second))))
+			time.Sleep(5*time.Second + time.Duration(rng.Int64N(int64(3*time.Second))))
 			p := c.Leader()
 			p.Crash(50)
 			c.Start(p)

@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 )
 
-// report is what a failure is told with.
+// report collects the context that is printed when a scenario fails.
 type report struct {
-	t     testing.TB
-	seed  uint64
-	deeds []string // what was done to the cluster
-	log   tail
+	t      testing.TB
+	seed   uint64
+	events []string // faults and membership changes so far
+	log    tail
 }
 
-// did notes what is done to the cluster.
-func (r *report) did(deed string) { r.deeds = append(r.deeds, deed) }
+// noteEvent records something that was done to the cluster.
+func (r *report) noteEvent(event string) { r.events = append(r.events, event) }
 
 // fail reports a violated invariant.
 func (r *report) fail(invariant, format string, args ...any) {
@@ -29,7 +29,7 @@ func (r *report) fail(invariant, format string, args ...any) {
 	r.t.Errorf("%s (seed %d): %s", invariant, r.seed, fmt.Sprintf(format, args...))
 }
 
-// must ends the test when the simulation itself fails.
+// must fails the test on an error of the simulation itself.
 func (r *report) must(err error) {
 	r.t.Helper()
 	if err != nil {
@@ -37,7 +37,7 @@ func (r *report) must(err error) {
 	}
 }
 
-// newLogger keeps the last lines, or shows all if SIM_LOG names a level.
+// newLogger keeps the last lines in memory, or logs to the test if SIM_LOG names a level.
 func (r *report) newLogger() *slog.Logger {
 	if level := os.Getenv("SIM_LOG"); level != "" {
 		return daemon.NewLogger(level, "text", testWriter{r.t})
@@ -52,7 +52,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// tail remembers the last lines that were written to it.
+// tail is a ring buffer of log lines.
 type tail struct {
 	mu    sync.Mutex
 	lines [400]string

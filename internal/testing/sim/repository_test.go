@@ -96,7 +96,7 @@ func TestDamagedBlockIsFetched(t *testing.T) {
 // TestSilentLoss: a block that went without anybody's noticing is found by the
 // slow scrub.
 func TestSilentLoss(t *testing.T) {
-	simulate(t, Options{Peers: 3, TrackerPace: func(c *pintracker.Config) { c.ScrubEvery = 10 * time.Minute }}, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, TuneTracker: func(c *pintracker.Config) { c.ScrubEvery = 10 * time.Minute }}, func(c *Cluster) {
 		const pins = 20
 		for number := range pins {
 			c.Pin(c.Leader(), number, replicas(api.Everywhere, api.Everywhere))

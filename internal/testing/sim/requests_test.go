@@ -20,12 +20,12 @@ func TestLeaderDiesBeforeReply(t *testing.T) {
 		asked, witness := rest[0], rest[1]
 		c.net.block(leader.ID, asked.ID, true) // the answer's way
 		_, err := c.request(asked, 1, "once", 300*time.Millisecond)
-		if err == nil || harmless(err) {
+		if err == nil || hadNoEffect(err) {
 			t.Fatalf("the lost answer gave: %v", err)
 		}
 		c.until("the commit", func() error { return c.has(witness, 1) })
 		var first api.Pin
-		c.must(c.Use(witness, requestLimit, func(ctx context.Context, via *cluster.Cluster) (err error) {
+		c.must(c.Use(witness, requestTimeout, func(ctx context.Context, via *cluster.Cluster) (err error) {
 			first, err = via.Allocation(ctx, Cid(1))
 			return err
 		}))
@@ -55,7 +55,7 @@ func TestRepeatWithoutRoom(t *testing.T) {
 			return result, err
 		}
 		c.net.block(leader.ID, rest[0].ID, true)
-		if _, err := pin(300 * time.Millisecond); err == nil || harmless(err) {
+		if _, err := pin(300 * time.Millisecond); err == nil || hadNoEffect(err) {
 			t.Fatalf("the lost answer gave: %v", err)
 		}
 		c.until("the commit", func() error { return c.has(rest[1], 1) })
@@ -132,7 +132,7 @@ func TestOldLeaderCannotAcknowledge(t *testing.T) {
 // TestRepeatAfterSnapshot: a request id is remembered by a peer that knows of
 // the request only from a snapshot, and through restarts of all.
 func TestRepeatAfterSnapshot(t *testing.T) {
-	simulate(t, Options{Peers: 3, Pace: smallSnapshots}, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 		late := c.Follower()
 		c.Isolate(late, true)
 		first, err := c.request(c.others(late)[0], 100, "once", time.Minute)

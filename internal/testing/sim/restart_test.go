@@ -43,7 +43,7 @@ func TestRollingRestart(t *testing.T) {
 				restart.end()
 				time.Sleep(restart.away)
 				c.Start(p)
-				c.WaitWhole()
+				c.WaitAllUp()
 				for id, revision := range c.revisions() {
 					if before[id] != revision {
 						t.Fatalf("INV-CALM: pin %s moved when %s was restarted (%s)", id, p.Name, restart.name)

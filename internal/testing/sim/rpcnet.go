@@ -9,12 +9,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// rpcLink is a process's way to the services of the others. What a crashed
-// process still says does not arrive, and neither does what it would be told.
+// rpcLink is the RPC transport of one process. A crashed process can neither send nor receive.
 type rpcLink struct {
 	rpc.Transport
 	net *network
-	inc *incarnation
+	inc *process
 }
 
 func (l rpcLink) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
@@ -29,14 +28,14 @@ func (l rpcLink) Stream(ctx context.Context, to peer.ID, service, method string,
 	return l.guard(ctx, to, func(ctx context.Context) error { return l.Transport.Stream(ctx, to, service, method, in, out) })
 }
 
-// guard breaks a call off when the process at one of its ends dies.
+// guard aborts a call when the process at either end crashes.
 func (l rpcLink) guard(ctx context.Context, to peer.ID, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer l.inc.atKill(cancel)()
+	defer l.inc.onKill(cancel)()
 	target := l.net.find(to)
 	if target != nil {
-		defer target.atKill(cancel)()
+		defer target.onKill(cancel)()
 	}
 	err := do(ctx)
 	if l.inc.crashed() || target != nil && target.crashed() {

@@ -30,7 +30,7 @@ func (c *Cluster) request(p *Peer, number int, id string, limit time.Duration) (
 
 // has says whether a peer's own pinset has a pin.
 func (c *Cluster) has(p *Peer, number int) error {
-	return c.Use(p, requestLimit, func(ctx context.Context, via *cluster.Cluster) error {
+	return c.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		_, err := via.Allocation(ctx, Cid(number))
 		return err
 	})
@@ -44,7 +44,7 @@ func (c *Cluster) others(not ...*Peer) []*Peer {
 // status is what a peer is said to be doing with a pin.
 func (c *Cluster) status(via, of *Peer, number int) api.PinInfoShort {
 	var info api.GlobalPinInfo
-	_ = c.Use(via, requestLimit, func(ctx context.Context, via *cluster.Cluster) (err error) {
+	_ = c.Use(via, requestTimeout, func(ctx context.Context, via *cluster.Cluster) (err error) {
 		info, err = via.Status(ctx, Cid(number), false)
 		return err
 	})

@@ -67,8 +67,8 @@ func tell(t *testing.T, seed uint64, c *Cluster, suspects []*operation) {
 	if c == nil {
 		return
 	}
-	for _, deed := range c.deeds {
-		t.Log(deed)
+	for _, event := range c.events {
+		t.Log(event)
 	}
 	if len(suspects) == 0 {
 		suspects = c.history.all()
@@ -84,7 +84,7 @@ func TestFatal(t *testing.T) {
 	const deed = "the one deed"
 	if os.Getenv("SIM_FATAL") != "" {
 		simulate(t, three, func(c *Cluster) {
-			c.did(deed)
+			c.noteEvent(deed)
 			c.t.Fatal("fatal")
 		})
 	}
@@ -127,12 +127,12 @@ func TestSeeds(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := Options{Peers: 3 + 2*int(seed%2), Seed: seed}
 			if seed%3 != 0 {
-				o.Pace = smallSnapshots
+				o.TuneConsensus = smallSnapshots
 			}
 			simulate(t, o, func(c *Cluster) {
 				w := &Workload{Clients: 5, Keys: 6, Each: 1000, Think: time.Second}
 				w.Begin(c)
-				c.Torment(8)
+				c.InjectFaults(8)
 				w.End()
 			})
 		})

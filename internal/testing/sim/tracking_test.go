@@ -22,7 +22,7 @@ func TestCrashBeforeNodePin(t *testing.T) {
 		t.Run(step, func(t *testing.T) {
 			simulate(t, three, func(c *Cluster) {
 				p := c.Follower()
-				inc := p.now.Load()
+				proc := p.proc.Load()
 				reached := make(chan struct{})
 				var once sync.Once
 				fault := func(op fake.Op) error {
@@ -30,15 +30,15 @@ func TestCrashBeforeNodePin(t *testing.T) {
 						return nil
 					}
 					once.Do(func() { close(reached) })
-					<-inc.dead
-					return errPowerless
+					<-proc.dead
+					return errCrashed
 				}
 				p.fault.Store(&fault)
 				c.Pin(c.Leader(), 1, replicas(api.Everywhere, api.Everywhere))
 				<-reached
 				p.Crash(0)
 				p.fault.Store(nil)
-				<-inc.done
+				<-proc.done
 				if slices.Contains(p.Disk.Pins(), Cid(1).Cid) {
 					t.Fatal("the node has pinned already")
 				}
@@ -52,7 +52,7 @@ func TestCrashBeforeNodePin(t *testing.T) {
 // TestUnpinRacesSlowPin: unpins meet pins at every stage.
 func TestUnpinRacesSlowPin(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
-		dice := c.dice()
+		rng := c.newRand()
 		unpin := func(through *Peer, number int) {
 			c.must(c.Use(through, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
 				_, err := via.Unpin(ctx, api.UnpinRequest{Cid: Cid(number)})
@@ -63,9 +63,9 @@ func TestUnpinRacesSlowPin(t *testing.T) {
 		for number := originContent; number < originContent+30; number++ {
 			pauses := make([]time.Duration, 6)
 			for i := range pauses {
-				pauses[i] = time.Duration(dice.Int64N(int64(10 * time.Millisecond)))
+				pauses[i] = time.Duration(rng.Int64N(int64(10 * time.Millisecond)))
 			}
-			through, another := c.any(dice), c.any(dice)
+			through, another := c.randomPeer(rng), c.randomPeer(rng)
 			all.Go(func() {
 				c.Pin(through, number, replicas(2, 2))
 				time.Sleep(pauses[0])
@@ -95,7 +95,7 @@ func TestUnpinRacesSlowPin(t *testing.T) {
 // TestSnapshotWhileTracking: a peer that was cut off gets a snapshot while its
 // tracker works on what it knew before.
 func TestSnapshotWhileTracking(t *testing.T) {
-	simulate(t, Options{Peers: 3, Pace: smallSnapshots}, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 		late := c.Follower()
 		everywhere := replicas(api.Everywhere, api.Everywhere)
 		for number := originContent; number < originContent+10; number++ {
@@ -224,7 +224,7 @@ func TestLeaderWithWrongClock(t *testing.T) {
 			t.Errorf("INV-EXPIRY: a pin with minutes left is allocated to %v", got)
 		}
 		for _, via := range c.Peers() {
-			c.must(c.Use(via, requestLimit, func(_ context.Context, via *cluster.Cluster) error {
+			c.must(c.Use(via, requestTimeout, func(_ context.Context, via *cluster.Cluster) error {
 				for _, want := range []string{api.AlertClock, api.AlertExpiryWaits} {
 					if !slices.ContainsFunc(via.Alerts(), func(a api.Alert) bool { return a.Name == want && a.Peer == leader.ID }) {
 						t.Errorf("%s is not among the alerts %+v", want, via.Alerts())

@@ -16,7 +16,7 @@ func (c *Cluster) agreed() []uint32 {
 	var out []uint32
 	for _, p := range c.Peers() {
 		if p.up() {
-			out = append(out, p.now.Load().daemon.Pinset().Version())
+			out = append(out, p.proc.Load().daemon.Pinset().Version())
 		}
 	}
 	return out
@@ -37,7 +37,7 @@ func TestRollingUpgrade(t *testing.T) {
 				}
 			}
 			p.Stop()
-			p.knows = next
+			p.commandVersion = next
 			c.Start(p)
 			time.Sleep(30 * time.Second)
 			c.Pin(c.Peers()[(i+1)%3], 100+i, api.PinOptions{})
@@ -58,16 +58,16 @@ func TestRollingUpgrade(t *testing.T) {
 
 		p := c.Follower()
 		p.Stop()
-		p.knows = state.CommandVersion
+		p.commandVersion = state.CommandVersion
 		c.must(p.start())
-		inc := p.now.Load()
-		inc.asked.Store(true) // it is to end by itself
-		<-inc.done
-		if api.CodeOf(inc.err) != api.CodeInvalid {
-			t.Errorf("an older program started: %v", inc.err)
+		proc := p.proc.Load()
+		proc.mayExit.Store(true) // it is to end by itself
+		<-proc.done
+		if api.CodeOf(proc.err) != api.CodeInvalid {
+			t.Errorf("an older program started: %v", proc.err)
 		}
-		p.now.Store(nil)
-		p.knows = next
+		p.proc.Store(nil)
+		p.commandVersion = next
 		c.Start(p)
 	})
 }

@@ -16,7 +16,7 @@ import (
 // votes returns the peers that vote, as the leader knows them, in their order.
 func (c *Cluster) votes() []*Peer {
 	var out []*Peer
-	for _, m := range c.Leader().now.Load().daemon.Log().Members() {
+	for _, m := range c.Leader().proc.Load().daemon.Log().Members() {
 		if m.Voter {
 			out = append(out, c.ByID(m.ID))
 		}
@@ -64,7 +64,7 @@ func TestVotersDieOneAfterAnother(t *testing.T) {
 		var dead []*Peer
 		for _, want := range []int{5, 5, 3, 3} {
 			living := slices.DeleteFunc(c.votes(), func(p *Peer) bool { return !p.up() })
-			voter := living[c.dice().IntN(len(living))]
+			voter := living[c.newRand().IntN(len(living))]
 			voter.Crash(50)
 			dead = append(dead, voter)
 			if len(dead) == 3 {
@@ -105,7 +105,7 @@ func TestFlappingVoter(t *testing.T) {
 		c.awaitVotes(3)
 		before := c.votes()
 		for range 5 {
-			p := c.votes()[c.dice().IntN(3)]
+			p := c.votes()[c.newRand().IntN(3)]
 			c.Isolate(p, true)
 			time.Sleep(15 * time.Second)
 			c.Isolate(p, false)

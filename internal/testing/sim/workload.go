@@ -10,18 +10,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// requestLimit is a client's patience with one attempt.
-const requestLimit = 15 * time.Second
+// requestTimeout limits one attempt at a request.
+const requestTimeout = 15 * time.Second
 
-// attempts is how often a client repeats a request whose outcome it does not
-// know.
+// attempts is the maximum number of attempts per request.
 const attempts = 4
 
-// Workload lets clients work through random peers until stop is closed, or
-// until each has done its share.
+// Workload runs Clients clients that each send Each random requests on Keys keys through random peers.
 type Workload struct {
 	Clients, Keys, Each int
-	Think               time.Duration // longest pause between requests
+	Think               time.Duration // maximum delay between requests
 	PinOptions          api.PinOptions
 
 	running sync.WaitGroup
@@ -32,11 +30,11 @@ type Workload struct {
 // Begin starts the clients.
 func (w *Workload) Begin(c *Cluster) {
 	w.stop = make(chan struct{})
-	w.clients, c.working = c.clients, w
+	w.clients, c.workload = c.clients, w
 	w.PinOptions.Origins = c.Origin.addresses()
 	for number := range w.Clients {
-		dice := c.dice()
-		w.running.Go(func() { w.client(number, dice) })
+		rng := c.newRand()
+		w.running.Go(func() { w.client(number, rng) })
 	}
 }
 
@@ -46,43 +44,43 @@ func (w *Workload) End() {
 	w.Wait()
 }
 
-// Wait waits until all clients have done their share.
+// Wait waits until all clients have finished.
 func (w *Workload) Wait() {
 	w.running.Wait()
-	w.clients.working = nil
+	w.clients.workload = nil
 }
 
-func (w *Workload) client(number int, dice *rand.Rand) {
+func (w *Workload) client(number int, rng *rand.Rand) {
 	for n := range w.Each {
 		select {
 		case <-w.stop:
 			return
-		case <-time.After(time.Duration(dice.Int64N(int64(w.Think)))):
+		case <-time.After(time.Duration(rng.Int64N(int64(w.Think)))):
 		}
-		o := &operation{client: number, key: dice.IntN(w.Keys), id: fmt.Sprintf("%d-%d", number, n)}
-		switch roll := dice.IntN(10); {
+		o := &operation{client: number, key: rng.IntN(w.Keys), id: fmt.Sprintf("%d-%d", number, n)}
+		switch roll := rng.IntN(10); {
 		case roll < 3:
-			o.pins(fmt.Sprintf("c%d.%d", number, n), dice)
+			o.makePin(fmt.Sprintf("c%d.%d", number, n), rng)
 		case roll < 5:
 			o.kind = opUnpin
 		case roll < 6:
-			w.bulk(o, dice)
+			w.bulk(o, rng)
 			continue
 		default:
 			o.kind = opGet
 		}
-		w.run(o, dice)
+		w.run(o, rng)
 	}
 }
 
-// pins makes the operation a pin of a name.
-func (o *operation) pins(name string, dice *rand.Rand) {
+// makePin turns the operation into a pin with the given name and random replication factors.
+func (o *operation) makePin(name string, rng *rand.Rand) {
 	o.kind, o.name = opPin, name
-	o.max = dice.IntN(4) // 0: the default
-	o.min = 1 + dice.IntN(max(1, o.max))
+	o.max = rng.IntN(4) // 0 means the default
+	o.min = 1 + rng.IntN(max(1, o.max))
 }
 
-// options are those of the operation's pin.
+// options returns the pin options of the operation.
 func (o *operation) options(common api.PinOptions) api.PinOptions {
 	common.Name = o.name
 	if o.max > 0 {
@@ -91,35 +89,35 @@ func (o *operation) options(common api.PinOptions) api.PinOptions {
 	return common
 }
 
-// run carries an operation out, with repeats, and records it.
-func (w *Workload) run(o *operation, dice *rand.Rand) {
+// run performs an operation with retries and records it.
+func (w *Workload) run(o *operation, rng *rand.Rand) {
 	w.clients.history.begin(o)
 	ambiguous := false
 	for attempt := range attempts {
-		p := w.clients.world.any(dice)
+		p := w.clients.world.randomPeer(rng)
 		seen, err := w.clients.perform(p, o, w.PinOptions)
 		if err == nil {
 			w.clients.history.end(o, seen)
 			return
 		}
-		if !errors.Is(err, errNobody) {
-			ambiguous = ambiguous || !harmless(err)
+		if !errors.Is(err, errNoPeer) {
+			ambiguous = ambiguous || !hadNoEffect(err)
 		}
 		// Some clients give up.
-		if o.kind == opGet || attempt > 0 && dice.IntN(4) == 0 {
+		if o.kind == opGet || attempt > 0 && rng.IntN(4) == 0 {
 			break
 		}
-		time.Sleep(time.Duration(dice.Int64N(int64(time.Second))))
+		time.Sleep(time.Duration(rng.Int64N(int64(time.Second))))
 	}
 	if !ambiguous {
 		w.clients.history.drop(o)
 	}
 }
 
-var errNobody = errors.New("nobody to ask")
+var errNoPeer = errors.New("no peer is available")
 
-// harmless says that a request which ended so had no effect and will have none.
-func harmless(err error) bool {
+// hadNoEffect reports whether err guarantees that the request never takes effect.
+func hadNoEffect(err error) bool {
 	switch api.CodeOf(err) {
 	case api.CodeNoLeader, api.CodeNotEnoughPeers, api.CodeConflict, api.CodeInvalid, api.CodeForbidden:
 		return true

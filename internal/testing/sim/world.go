@@ -28,11 +28,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// world is some peers, the network between them, and an IPFS node outside that has all
-// content.
+// world holds the peers, the network between them and the origin node.
 type world struct {
 	*report
-	chance
+	seededRand
 	Origin *origin
 
 	options Options
@@ -40,15 +39,15 @@ type world struct {
 	peers   atomic.Pointer[[]*Peer]
 	net     *network
 	rpc     *rpc.Memory
-	nodes   *fake.World    // the IPFS nodes
-	acks    acks           // of all clients
-	zombies []*incarnation // crashed, and maybe not gone yet
+	nodes   *fake.World // the IPFS nodes
+	acks    acks
+	zombies []*process // crashed processes that may still be running
 }
 
-// newWorld has no peers yet.
+// newWorld returns a world without peers.
 func newWorld(t testing.TB, o Options) *world {
 	t.Helper()
-	w := &world{report: &report{t: t, seed: o.Seed}, chance: chance{random: rand.New(rand.NewPCG(o.Seed, 1))},
+	w := &world{report: &report{t: t, seed: o.Seed}, seededRand: seededRand{random: rand.New(rand.NewPCG(o.Seed, 1))},
 		options: o, net: newNetwork(o.Seed), nodes: fake.NewWorld(time.Millisecond)}
 	w.peers.Store(&[]*Peer{})
 	w.logger = w.newLogger()
@@ -63,42 +62,42 @@ func newWorld(t testing.TB, o Options) *world {
 	return w
 }
 
-// end stops all that runs.
+// end stops all peers and the origin.
 func (w *world) end() {
 	var stopping sync.WaitGroup
 	for _, p := range w.Peers() {
 		stopping.Go(p.Stop)
 	}
 	stopping.Wait()
-	for _, inc := range w.zombies {
-		<-inc.done
+	for _, proc := range w.zombies {
+		<-proc.done
 	}
 	w.Origin.stop()
 }
 
-// chance is where all dice of a simulation come from.
-type chance struct {
+// seededRand derives all random sources of a simulation from its seed.
+type seededRand struct {
 	mu     sync.Mutex
 	random *rand.Rand
 }
 
-// dice returns a source of randomness of its own, from the seed.
-func (c *chance) dice() *rand.Rand {
+// newRand returns an independent, deterministic random source.
+func (c *seededRand) newRand() *rand.Rand {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return rand.New(rand.NewPCG(c.random.Uint64(), c.random.Uint64()))
 }
 
-// Publish gives the origin a piece of content.
+// Publish adds the numbered content to the origin.
 func (w *world) Publish(number int) {
 	w.t.Helper()
 	w.must(w.Origin.publish(number))
 }
 
-// Peers are all that there ever were, in the order in which they came.
+// Peers returns all peers in creation order, including removed ones.
 func (w *world) Peers() []*Peer { return *w.peers.Load() }
 
-// addPeer makes a peer that does not run yet.
+// addPeer creates a peer without starting it.
 func (w *world) addPeer() *Peer {
 	w.t.Helper()
 	number := len(w.Peers())
@@ -112,7 +111,7 @@ func (w *world) addPeer() *Peer {
 	w.must(err)
 	self, err := identity(number, "peer")
 	w.must(err)
-	p := &Peer{Identity: self, address: raft.ServerAddress(self.ID.String()), Name: settings.PeerName, number: number, knows: w.options.Knows, IPFS: ipfs.ID, Disk: fake.NewDisk(ipfs.ID),
+	p := &Peer{Identity: self, address: raft.ServerAddress(self.ID.String()), Name: settings.PeerName, number: number, commandVersion: w.options.CommandVersion, IPFS: ipfs.ID, Disk: fake.NewDisk(ipfs.ID),
 		world: w, config: settings, fs: vfs.NewCrashableMem(), logs: raft.NewInmemStore()}
 	all := append(slices.Clone(w.Peers()), p)
 	w.peers.Store(&all)
@@ -132,11 +131,10 @@ func identity(number int, purpose string) (datadir.Identity, error) {
 	return datadir.Identity{ID: id, Key: key}, err
 }
 
-// any is one of all peers.
-func (w *world) any(dice *rand.Rand) *Peer { return w.Peers()[dice.IntN(len(w.Peers()))] }
+// randomPeer returns a random peer, which may be down or removed.
+func (w *world) randomPeer(rng *rand.Rand) *Peer { return w.Peers()[rng.IntN(len(w.Peers()))] }
 
-// Start starts peers, all those that do not run if none are named, and waits
-// until they answer.
+// Start starts the given peers, or all if none are given, and waits until they are ready.
 func (w *world) Start(peers ...*Peer) {
 	w.t.Helper()
 	if len(peers) == 0 {
@@ -150,38 +148,38 @@ func (w *world) Start(peers ...*Peer) {
 	}
 }
 
-// Begin starts a peer and does not wait.
+// Begin starts a peer, unless it is running, without waiting for it.
 func (w *world) Begin(p *Peer) {
 	w.t.Helper()
-	if p.now.Load() == nil {
+	if p.proc.Load() == nil {
 		w.must(p.start())
 	}
 }
 
 func (w *world) await(p *Peer) {
 	w.t.Helper()
-	inc := p.now.Load()
+	proc := p.proc.Load()
 	select {
-	case <-inc.daemon.Ready():
-	case <-inc.done:
+	case <-proc.daemon.Ready():
+	case <-proc.done:
 		if p.removed {
 			return
 		}
-		w.t.Fatalf("seed %d: %s did not start: %v", w.options.Seed, p.Name, inc.err)
+		w.t.Fatalf("seed %d: %s did not start: %v", w.options.Seed, p.Name, proc.err)
 	case <-time.After(5 * time.Minute):
 		w.t.Fatalf("seed %d: %s is not ready after five minutes", w.options.Seed, p.Name)
 	}
 	if p.removed {
-		return // it may end any moment
+		return // it may exit at any moment
 	}
-	_, applied, err := inc.daemon.Pinset().Hash()
+	_, applied, err := proc.daemon.Pinset().Hash()
 	w.must(err)
-	if applied < p.floor {
-		w.fail("INV-APPLIED", "%s came up with index %d applied; %d was durable", p.Name, applied, p.floor)
+	if applied < p.minApplied {
+		w.fail("INV-APPLIED", "%s came up with index %d applied; %d was durable", p.Name, applied, p.minApplied)
 	}
 }
 
-// until tries something every 100 ms until it succeeds, for ten minutes at most.
+// until calls try every 100 ms until it succeeds. It fails the test after ten minutes.
 func (w *world) until(what string, try func() error) {
 	w.t.Helper()
 	deadline := time.Now().Add(10 * time.Minute)
@@ -191,21 +189,21 @@ func (w *world) until(what string, try func() error) {
 			return
 		}
 		if time.Now().After(deadline) {
-			w.t.Fatalf("seed %d: waited ten minutes for %s: %v\n%s", w.options.Seed, what, err, w.picture())
+			w.t.Fatalf("seed %d: waited ten minutes for %s: %v\n%s", w.options.Seed, what, err, w.describePeers())
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// within bounds a call.
-func within(limit time.Duration, do func(context.Context) error) error {
+// withTimeout calls do with a context that expires after limit.
+func withTimeout(limit time.Duration, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	return do(ctx)
 }
 
-// WaitWhole waits until all peers that run see one another as up.
-func (w *world) WaitWhole() {
+// WaitAllUp waits until all running peers see each other as up.
+func (w *world) WaitAllUp() {
 	w.t.Helper()
 	var ids []peer.ID
 	for _, p := range w.Peers() {
@@ -215,22 +213,22 @@ func (w *world) WaitWhole() {
 	}
 	for _, p := range w.Peers() {
 		if p.up() {
-			w.must(within(5*time.Minute, func(ctx context.Context) error { return p.now.Load().daemon.WaitWhole(ctx, ids) }))
+			w.must(withTimeout(5*time.Minute, func(ctx context.Context) error { return p.proc.Load().daemon.WaitWhole(ctx, ids) }))
 		}
 	}
 }
 
-// Leader waits for a leader that a majority accepts.
+// Leader waits for a leader that has a quorum.
 func (w *world) Leader() *Peer {
 	w.t.Helper()
 	var leader *Peer
 	w.until("a leader", func() error {
 		for _, p := range w.Peers() {
-			if !p.up() || p.now.Load().daemon.Log().Stats().State != "Leader" {
+			if !p.up() || p.proc.Load().daemon.Log().Stats().State != "Leader" {
 				continue
 			}
-			err := within(time.Second, func(ctx context.Context) error {
-				_, err := p.now.Load().daemon.Cluster().AsLeader().ReadIndex(ctx)
+			err := withTimeout(time.Second, func(ctx context.Context) error {
+				_, err := p.proc.Load().daemon.Cluster().AsLeader().ReadIndex(ctx)
 				return err
 			})
 			if err == nil {
@@ -238,12 +236,12 @@ func (w *world) Leader() *Peer {
 				return nil
 			}
 		}
-		return errors.New("there is none")
+		return errors.New("no peer is the leader")
 	})
 	return leader
 }
 
-// MakeLeader hands leadership to a peer, which must have a vote.
+// MakeLeader transfers leadership to p, which must be a voter.
 func (w *world) MakeLeader(p *Peer) {
 	w.t.Helper()
 	w.until(p.Name+" to lead", func() error {
@@ -251,16 +249,16 @@ func (w *world) MakeLeader(p *Peer) {
 		if leader == p {
 			return nil
 		}
-		return within(20*time.Second, func(ctx context.Context) error {
-			if err := leader.now.Load().daemon.Log().TransferLeadership(ctx, p.ID); err != nil {
+		return withTimeout(20*time.Second, func(ctx context.Context) error {
+			if err := leader.proc.Load().daemon.Log().TransferLeadership(ctx, p.ID); err != nil {
 				return err
 			}
-			return errors.New("it is not known yet who leads")
+			return errors.New("the new leader is not known yet")
 		})
 	})
 }
 
-// Follower returns a peer that runs and does not lead.
+// Follower returns a running peer that is not the leader.
 func (w *world) Follower() *Peer {
 	w.t.Helper()
 	leader := w.Leader()
@@ -273,34 +271,34 @@ func (w *world) Follower() *Peer {
 	return nil
 }
 
-// Use calls a peer as a client of it would. The error is unavailable when
-// there was nobody to ask, and unknown_outcome when the peer crashed meanwhile.
+// Use calls a peer as a client would. It fails with unavailable if the peer is down, and with
+// unknown_outcome if it crashes during the call.
 func (w *world) Use(p *Peer, limit time.Duration, request func(context.Context, *cluster.Cluster) error) error {
-	return w.use(p, limit, func(ctx context.Context, inc *incarnation) error { return request(ctx, inc.daemon.Cluster()) })
+	return w.use(p, limit, func(ctx context.Context, proc *process) error { return request(ctx, proc.daemon.Cluster()) })
 }
 
-// use is Use for a request that wants to know whether the process still lives.
-func (w *world) use(p *Peer, limit time.Duration, request func(context.Context, *incarnation) error) error {
-	inc := p.now.Load()
-	if inc == nil || !inc.ready() {
+// use is like Use but passes the process, so that request can check for a crash.
+func (w *world) use(p *Peer, limit time.Duration, request func(context.Context, *process) error) error {
+	proc := p.proc.Load()
+	if proc == nil || !proc.ready() {
 		return api.Errorf(api.CodeUnavailable, "%s does not answer", p.Name)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	defer inc.atKill(cancel)()
-	err := request(ctx, inc)
-	if inc.crashed() {
+	defer proc.onKill(cancel)()
+	err := request(ctx, proc)
+	if proc.crashed() {
 		return api.Errorf(api.CodeUnknownOutcome, "%s crashed", p.Name)
 	}
 	return err
 }
 
-// members are the peers that belong to the cluster and run.
+// members returns the running peers that have not been removed.
 func (w *world) members() []*Peer {
 	return slices.DeleteFunc(slices.Clone(w.Peers()), func(p *Peer) bool { return p.removed || !p.up() })
 }
 
-// ByID returns a peer.
+// ByID returns the peer with the given ID.
 func (w *world) ByID(id peer.ID) *Peer {
 	w.t.Helper()
 	i := slices.IndexFunc(w.Peers(), func(p *Peer) bool { return p.ID == id })
@@ -310,14 +308,13 @@ func (w *world) ByID(id peer.ID) *Peer {
 	return w.Peers()[i]
 }
 
-// Cut blocks all messages from one peer to another. The IPFS nodes lose sight
-// of one another, too.
+// Cut blocks or unblocks all messages from one peer to another, and the link between their IPFS nodes.
 func (w *world) Cut(from, to *Peer, cut bool) {
 	w.net.block(from.ID, to.ID, cut)
 	w.nodes.Cut(from.IPFS, to.IPFS, cut)
 }
 
-// Isolate cuts a peer off in both directions.
+// Isolate cuts or restores all links of a peer.
 func (w *world) Isolate(p *Peer, cut bool) {
 	for _, other := range w.Peers() {
 		if other != p {
@@ -327,7 +324,7 @@ func (w *world) Isolate(p *Peer, cut bool) {
 	}
 }
 
-// Heal makes network and disks whole, and finds what is damaged on them.
+// Heal restores the network and the nodes' disks, and scrubs the disks to detect corrupt blocks.
 func (w *world) Heal() {
 	w.net.heal()
 	w.nodes.Heal()
@@ -338,20 +335,20 @@ func (w *world) Heal() {
 	}
 }
 
-// picture tells how every peer stands.
-func (w *world) picture() string {
+// describePeers returns the Raft state of every peer, for failure messages.
+func (w *world) describePeers() string {
 	var out strings.Builder
 	for _, p := range w.Peers() {
-		inc := p.now.Load()
+		proc := p.proc.Load()
 		switch {
-		case inc == nil:
+		case proc == nil:
 			fmt.Fprintf(&out, "%s has no process\n", p.Name)
-		case !inc.ready():
+		case !proc.ready():
 			fmt.Fprintf(&out, "%s is not ready\n", p.Name)
 		default:
-			s := inc.daemon.Log().Stats()
+			s := proc.daemon.Log().Stats()
 			fmt.Fprintf(&out, "%s %s: removed %v, %s in term %d, log up to %d, committed %d, applied %d, members", p.Name, p.ID, p.removed, s.State, s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex)
-			for _, m := range inc.daemon.Log().Members() {
+			for _, m := range proc.daemon.Log().Members() {
 				fmt.Fprintf(&out, " %s:%v", w.ByID(m.ID).Name, m.Voter)
 			}
 			out.WriteString("\n")

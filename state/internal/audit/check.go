@@ -18,41 +18,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Check compares all that is derived from the pins of a snapshot with what it is
-// derived from, and calls report with each disagreement in words. It returns how many
-// pins it looked at. stop says with an error that it shall end.
+// Check verifies the derived data of a pinset snapshot and calls report for each inconsistency. It
+// returns the number of pins checked, and ends early if stop returns an error.
 func Check(r pebble.Reader, stop func() error, report func(problem string)) (checked uint64, err error) {
 	k := &checker{r: r, stop: stop, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		types: make([]uint64, len(layout.TypeNames)), holders: map[uint32]uint64{}, want: map[byte]digest{}}
+		types: make([]uint64, len(layout.TypeNames)), holders: map[uint32]uint64{}, want: map[byte]keySetSum{}}
 	k.report = func(format string, args ...any) { report(fmt.Sprintf(format, args...)) }
-	err = k.all()
+	err = k.run()
 	return k.pins, err
 }
 
-// digest stands for a set of keys, whatever their order: their number, and the
-// sums of two hashes of each. Two sets that differ have the same one with a
-// chance of 1 in 2^128, and nobody can choose them so, because the hashes are
-// seeded anew for each check.
-type digest struct{ keys, sum1, sum2 uint64 }
+// keySetSum is an order-independent checksum of a set of keys: their count and the sums of two
+// hashes. Different sets collide with probability 2^-128. The seeds are random for each check, so
+// collisions cannot be crafted.
+type keySetSum struct{ keys, sum1, sum2 uint64 }
 
 type checker struct {
 	r      pebble.Reader
 	report func(format string, args ...any)
-	stop   func() error // an error: the check shall end
+	stop   func() error // an error aborts the check
 	seeds  [2]maphash.Seed
 
 	meta  *statepb.Meta
-	peers uint32 // in the peer table
+	peers uint32 // size of the peer table
 
-	// What the pins come to.
+	// Expected values, computed from the pins.
 	pins, everywhere uint64
 	types            []uint64
 	holders          map[uint32]uint64
-	want             map[byte]digest
+	want             map[byte]keySetSum
 	keys             layout.IndexKeys
 }
 
-func (k *checker) all() error {
+func (k *checker) run() error {
 	var err error
 	if k.meta, err = layout.LoadMeta(k.r); err != nil {
 		return err
@@ -65,7 +63,7 @@ func (k *checker) all() error {
 	return nil
 }
 
-// scan is layout.Scan that ends when the check shall.
+// scan is like layout.Scan but ends when k.stop returns an error.
 func (k *checker) scan(prefix byte, fn func(key, value []byte) error) error {
 	return layout.Scan(k.r, []byte{prefix}, func(key, value []byte) error {
 		if err := k.stop(); err != nil {
@@ -80,11 +78,11 @@ func (k *checker) checkPeers() error {
 	err := k.scan(layout.PrefixPeer, func(key, value []byte) error {
 		k.peers++
 		if len(key) != 5 || binary.BigEndian.Uint32(key[1:]) != k.peers {
-			k.report("the peer table has the key %x where number %d is due", key, k.peers)
+			k.report("the peer table has key %x where number %d was expected", key, k.peers)
 		}
 		id, err := peer.IDFromBytes(value)
 		if err != nil {
-			k.report("number %d of the peer table is no peer: %x", k.peers, value)
+			k.report("entry %d of the peer table is not a peer ID: %x", k.peers, value)
 		}
 		if other, twice := seen[id]; twice {
 			k.report("peer %s has two numbers in the peer table, %d and %d", id, other, k.peers)
@@ -98,7 +96,7 @@ func (k *checker) checkPeers() error {
 	return err
 }
 
-// readPins looks at every pin, and gathers what shall stand elsewhere.
+// readPins checks every pin and computes the expected counters and index checksums.
 func (k *checker) readPins() error {
 	return k.scan(layout.PrefixPin, func(key, value []byte) error {
 		pin := k.decode(key, value, true)
@@ -124,21 +122,20 @@ func (k *checker) readPins() error {
 	})
 }
 
-func (k *checker) add(d digest, key []byte) digest {
-	return digest{keys: d.keys + 1, sum1: d.sum1 + maphash.Bytes(k.seeds[0], key), sum2: d.sum2 + maphash.Bytes(k.seeds[1], key)}
+func (k *checker) add(d keySetSum, key []byte) keySetSum {
+	return keySetSum{keys: d.keys + 1, sum1: d.sum1 + maphash.Bytes(k.seeds[0], key), sum2: d.sum2 + maphash.Bytes(k.seeds[1], key)}
 }
 
-// decode reads a pin, and tells what is wrong with it if asked to. nil: it
-// cannot be read.
-func (k *checker) decode(key, value []byte, tell bool) *statepb.Pin {
+// decode returns a stored pin, or nil if it cannot be decoded. It reports problems if verbose is set.
+func (k *checker) decode(key, value []byte, verbose bool) *statepb.Pin {
 	complain := func(format string, args ...any) {
-		if tell {
+		if verbose {
 			k.report(format, args...)
 		}
 	}
 	c, err := cid.Cast(key[1:])
 	if err != nil {
-		complain("the key %x of a pin holds no CID: %v", key, err)
+		complain("pin key %x is not a valid CID: %v", key, err)
 		return nil
 	}
 	pin := &statepb.Pin{}
@@ -171,7 +168,7 @@ func (k *checker) checkCounts() error {
 		k.report("there are %d pins, the counter says %d", k.pins, k.meta.Pins)
 	}
 	if k.everywhere != k.meta.Everywhere {
-		k.report("there are %d pins for every peer, the counter says %d", k.everywhere, k.meta.Everywhere)
+		k.report("there are %d pins allocated everywhere, the counter says %d", k.everywhere, k.meta.Everywhere)
 	}
 	for number, counted := range k.meta.Types {
 		got := uint64(0)
@@ -188,7 +185,7 @@ func (k *checker) checkCounts() error {
 func (k *checker) checkHolders() error {
 	err := k.scan(layout.PrefixPeerPins, func(key, value []byte) error {
 		if len(key) != 5 || len(value) != 8 {
-			k.report("the counter of pins of a peer under key %x has %d bytes, want 8", key, len(value))
+			k.report("the per-peer pin counter under key %x has %d bytes, want 8", key, len(value))
 			return nil
 		}
 		number, counted := binary.BigEndian.Uint32(key[1:]), binary.BigEndian.Uint64(value)
@@ -206,16 +203,16 @@ func (k *checker) checkHolders() error {
 
 func (k *checker) checkIndexes() error {
 	for _, index := range layout.Indexes {
-		var got digest
+		var got keySetSum
 		err := k.scan(index.Prefix, func(key, value []byte) error {
 			got = k.add(got, key)
 			if len(value) > 0 {
-				k.report("the %s has a value of %d bytes under key %x, and should have none", index.Words, len(value), key)
+				k.report("the %s has a value of %d bytes under key %x, and should have none", index.Name, len(value), key)
 			}
 			return nil
 		})
 		if err == nil && got != k.want[index.Prefix] {
-			err = errors.Join(k.missing(index.Prefix, index.Words), k.superfluous(index.Prefix, index.Words))
+			err = errors.Join(k.reportMissing(index.Prefix, index.Name), k.reportExtra(index.Prefix, index.Name))
 		}
 		if err != nil {
 			return err
@@ -224,9 +221,9 @@ func (k *checker) checkIndexes() error {
 	return nil
 }
 
-// missing looks every key up that the pins ask for.
-func (k *checker) missing(prefix byte, words string) error {
-	it, err := k.r.NewIter(&pebble.IterOptions{LowerBound: []byte{prefix}, UpperBound: layout.After([]byte{prefix})})
+// reportMissing reports the keys that the pins require and the index lacks.
+func (k *checker) reportMissing(prefix byte, name string) error {
+	it, err := k.r.NewIter(&pebble.IterOptions{LowerBound: []byte{prefix}, UpperBound: layout.PrefixEnd([]byte{prefix})})
 	if err != nil {
 		return err
 	}
@@ -241,7 +238,7 @@ func (k *checker) missing(prefix byte, words string) error {
 				if err := it.Error(); err != nil { // the next seek forgets it
 					return err
 				}
-				k.report("the %s lacks the pin %s: no key %x", words, cidText(key[1:]), indexKey)
+				k.report("the %s is missing the pin %s: no key %x", name, cidText(key[1:]), indexKey)
 			}
 		}
 		return nil
@@ -249,12 +246,12 @@ func (k *checker) missing(prefix byte, words string) error {
 	return errors.Join(err, it.Close())
 }
 
-// superfluous looks the pin of every key up.
-func (k *checker) superfluous(prefix byte, words string) error {
+// reportExtra reports the index keys that match no pin.
+func (k *checker) reportExtra(prefix byte, name string) error {
 	return k.scan(prefix, func(key, _ []byte) error {
 		data, ok := layout.CidOf(key)
 		if !ok {
-			k.report("the %s has the damaged key %x", words, key)
+			k.report("the %s has the corrupt key %x", name, key)
 			return nil
 		}
 		value, found, err := layout.Get(k.r, layout.PinKey(data))
@@ -262,21 +259,21 @@ func (k *checker) superfluous(prefix byte, words string) error {
 			return err
 		}
 		if !found {
-			k.report("the %s names %s, which is not pinned: key %x", words, cidText(data), key)
+			k.report("the %s refers to %s, which is not pinned: key %x", name, cidText(data), key)
 			return nil
 		}
 		pin := k.decode(layout.PinKey(data), value, false)
 		if pin == nil {
-			return nil // told already
+			return nil // already reported
 		}
 		if k.keys.Fill(data, pin); !slices.ContainsFunc(k.keys.Keys, func(want []byte) bool { return bytes.Equal(want, key) }) {
-			k.report("the %s has the pin %s under the wrong key %x", words, cidText(data), key)
+			k.report("the %s has the pin %s under the wrong key %x", name, cidText(data), key)
 		}
 		return nil
 	})
 }
 
-// cidText is the text of a CID, or what it should have been made of.
+// cidText formats a binary CID, in hex if it is invalid.
 func cidText(data []byte) string {
 	c, err := cid.Cast(data)
 	if err != nil {
@@ -300,7 +297,7 @@ func (k *checker) checkChanges() error {
 		}
 		for _, data := range decoded.Cids {
 			if _, err := cid.Cast(data); err != nil {
-				k.report("the change feed holds %x at index %d, which is no CID", data, index)
+				k.report("the change feed holds the invalid CID %x at index %d", data, index)
 			}
 		}
 		changes += uint64(len(decoded.Cids))
@@ -316,18 +313,18 @@ func (k *checker) checkChanges() error {
 	return err
 }
 
-// checkRequests checks that the remembered requests and their outcomes match.
+// checkRequests checks that the recorded requests match their outcomes.
 func (k *checker) checkRequests() error {
 	total := uint64(0)
 	err := k.scan(layout.PrefixRequests, func(key, value []byte) error {
 		if len(key) != 9 || len(value)%layout.RequestIDBytes != 0 {
-			k.report("the memory of requests cannot be read under key %x", key)
+			k.report("the request table cannot be read under key %x", key)
 			return nil
 		}
 		index, ids := binary.BigEndian.Uint64(key[1:]), len(value)/layout.RequestIDBytes
 		total += uint64(ids)
 		if index <= k.meta.RequestFloor || index > k.meta.Applied {
-			k.report("the memory of requests holds index %d, its bounds are %d and %d", index, k.meta.RequestFloor, k.meta.Applied)
+			k.report("the request table holds index %d, its bounds are %d and %d", index, k.meta.RequestFloor, k.meta.Applied)
 		}
 		stored, found, err := layout.Get(k.r, layout.LogKey(layout.PrefixOutcomes, index))
 		if err != nil {
@@ -335,7 +332,7 @@ func (k *checker) checkRequests() error {
 		}
 		outcomes := &statepb.Outcomes{}
 		if err := proto.Unmarshal(stored, outcomes); err != nil || !found || len(outcomes.Outcomes) != ids {
-			k.report("log index %d brought %d requests, and %d of their outcomes can be read", index, ids, len(outcomes.Outcomes))
+			k.report("log entry %d has %d requests but %d readable outcomes", index, ids, len(outcomes.Outcomes))
 		}
 		return nil
 	})
@@ -343,13 +340,13 @@ func (k *checker) checkRequests() error {
 		return err
 	}
 	if total != k.meta.Requests {
-		k.report("%d requests are remembered, the counter says %d", total, k.meta.Requests)
+		k.report("%d requests are recorded, the counter says %d", total, k.meta.Requests)
 	}
 	return k.scan(layout.PrefixOutcomes, func(key, _ []byte) error {
 		if _, found, err := layout.Get(k.r, append([]byte{layout.PrefixRequests}, key[1:]...)); err != nil || found {
 			return err
 		}
-		k.report("outcomes of requests under key %x, and no requests", key)
+		k.report("the outcomes under key %x have no matching requests", key)
 		return nil
 	})
 }

@@ -1,2 +1,2 @@
-// Package audit goes through a whole pinset, to check it against itself or to hash it.
+// Package audit scans a complete pinset to verify its derived data or to hash its content.
 package audit

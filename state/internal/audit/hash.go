@@ -15,17 +15,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// hashFormat says what a hash covers, and stands before it: programs that cover
-// something else have hashes that cannot be compared, and can be told apart. The
-// first format, without a number, lacked roles and versions.
+// hashFormat identifies what a hash covers. It prefixes the hash, so that hashes of different
+// formats are not compared. Format 1 had no prefix and omitted roles and versions.
 const hashFormat = 2
 
-// Hash returns a SHA-256, in hex with its format before it, over what the log made of a
-// pinset; peers is the peer table. stop says with an error that it shall end.
+// Hash returns a hex SHA-256 of the replicated state, prefixed with its format. peers is the peer
+// table. Hash ends early if stop returns an error.
 func Hash(r pebble.Reader, meta *statepb.Meta, peers []peer.ID, stop func() error) (string, error) {
 	h := hasher{Hash: sha256.New(), peers: peers}
 	h.number(hashFormat)
-	h.number(uint64(layout.Agreed(meta)))
+	h.number(uint64(layout.EnabledVersion(meta)))
 	_, _ = h.Write(h.buf) // never fails
 	if err := h.all(r, stop); err != nil {
 		return "", err
@@ -33,8 +32,7 @@ func Hash(r pebble.Reader, meta *statepb.Meta, peers []peer.ID, stop func() erro
 	return fmt.Sprintf("%d:%s", hashFormat, hex.EncodeToString(h.Sum(nil))), nil
 }
 
-// hasher writes every field with its length before it, so that no two contents
-// have the same stream.
+// hasher length-prefixes every field, so that different content never yields the same bytes.
 type hasher struct {
 	hash.Hash
 	peers []peer.ID
@@ -136,13 +134,13 @@ func (h *hasher) pin(pin *statepb.Pin) error {
 	if pin.Protect {
 		h.bytes([]byte("protect"))
 	}
-	for _, wish := range []struct {
+	for _, constraint := range []struct {
 		name string
 		tags [][]byte
 	}{{"require", pin.Require}, {"avoid", pin.Avoid}, {"spread_by", pin.SpreadBy}} {
-		if len(wish.tags) > 0 {
-			h.bytes([]byte(wish.name))
-			h.list(wish.tags)
+		if len(constraint.tags) > 0 {
+			h.bytes([]byte(constraint.name))
+			h.list(constraint.tags)
 		}
 	}
 	if pin.Inherited != 0 {
@@ -209,7 +207,7 @@ func (h *hasher) member(value []byte) error {
 func (h *hasher) orders(value []byte) error {
 	orders := &statepb.Orders{}
 	if err := proto.Unmarshal(value, orders); err != nil {
-		return fmt.Errorf("decode orders: %w", err)
+		return fmt.Errorf("decode cluster-wide operations: %w", err)
 	}
 	h.span(orders.Maintenance)
 	if r := orders.Rebalance; r != nil {

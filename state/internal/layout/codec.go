@@ -20,8 +20,7 @@ var TypeNames = map[statepb.Type]api.PinType{
 	statepb.Type_SHARD:       api.TypeShard,
 }
 
-// typeNumber returns the number of a type; data for "" and for what no pin can
-// be.
+// typeNumber returns the stored number of a pin type. Empty and unknown types map to DATA.
 func typeNumber(t api.PinType) statepb.Type {
 	for number, name := range TypeNames {
 		if name == t {
@@ -31,14 +30,14 @@ func typeNumber(t api.PinType) statepb.Type {
 	return statepb.Type_DATA
 }
 
-// priorityNumbers lack normal, which is 0 and is not written.
+// priorityNumbers omits the normal priority, which is 0 and not encoded.
 var priorityNumbers = map[api.Priority]statepb.Priority{
 	api.PriorityLow:  statepb.Priority_LOW,
 	api.PriorityHigh: statepb.Priority_HIGH,
 }
 
-// PinToProto is the pin as a command carries it. UserAllocations are left out:
-// they are a wish of one request.
+// PinToProto converts a pin for use in a command. It omits UserAllocations, which only apply to one
+// request.
 func PinToProto(p api.Pin) *statepb.Pin {
 	out := &statepb.Pin{
 		Cid:            p.Cid.Bytes(),
@@ -57,7 +56,7 @@ func PinToProto(p api.Pin) *statepb.Pin {
 		MaxSize:        uint64(p.MaxSize),
 	}
 	out.Allocations = make([][]byte, len(p.Allocations))
-	var ids []byte // all in one piece
+	var ids []byte // one backing array for all IDs
 	for _, id := range p.Allocations {
 		ids = append(ids, id...)
 	}
@@ -80,7 +79,7 @@ func PinToProto(p api.Pin) *statepb.Pin {
 	return out
 }
 
-// KnownMode says whether this program knows how much of a DAG a stored mode keeps.
+// KnownMode reports whether this release supports a stored pin mode.
 func KnownMode(mode statepb.Mode) bool {
 	return mode >= statepb.Mode_RECURSIVE && mode <= api.MaxPinDepth+1
 }
@@ -101,7 +100,7 @@ func textsOf(list [][]byte) []string {
 	return out
 }
 
-// PinFromProto is the pin of a stored value; peers[n-1] is the peer of number n.
+// PinFromProto converts a stored pin. peers is the peer table: number n is at index n-1.
 func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) {
 	name, known := TypeNames[in.Type]
 	if !known {
@@ -127,7 +126,7 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		Revision:  in.Revision,
 		Inherited: api.Inherited{Replication: in.Inherited&1 != 0, Require: in.Inherited&2 != 0, Avoid: in.Inherited&4 != 0},
 	}
-	if in.Mode != statepb.Mode_RECURSIVE { // most are
+	if in.Mode != statepb.Mode_RECURSIVE { // uncommon
 		mode, err := api.ModeOfDepth(int(in.Mode) - 1)
 		if err != nil {
 			return api.Pin{}, fmt.Errorf("pin %s: unknown mode %d", c, in.Mode)
@@ -157,13 +156,13 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 	}
 	out.Origins = addrsFromProto(in.Origins)
 	if err := out.PinUpdate.UnmarshalBinary(in.PinUpdate); err != nil {
-		return api.Pin{}, fmt.Errorf("pin %s: updated from: %w", c, err)
+		return api.Pin{}, fmt.Errorf("pin %s: pin-update CID: %w", c, err)
 	}
 	return out, nil
 }
 
-// MemberToProto is a member as a command carries it. Draining and Maintenance are
-// left out: only their own commands change them.
+// MemberToProto converts a member for use in a command. It omits Draining and Maintenance, which
+// have their own commands.
 func MemberToProto(m api.Member) *statepb.Member {
 	out := &statepb.Member{Id: []byte(m.ID), Name: []byte(m.Name), JoinedAt: Seconds(m.JoinedAt),
 		Role: RoleNumbers[m.Role], CommandVersion: m.CommandVersion}
@@ -187,7 +186,7 @@ var RoleNumbers = map[api.Role]statepb.Role{
 	api.RoleLearner: statepb.Role_LEARNER,
 }
 
-// RoleOf is "" for auto, as in a member that nobody wished anything for.
+// RoleOf converts a stored role. It returns "" for AUTO.
 func RoleOf(role statepb.Role) api.Role {
 	switch role {
 	case statepb.Role_VOTER:
@@ -198,8 +197,8 @@ func RoleOf(role statepb.Role) api.Role {
 	return ""
 }
 
-// addrsFromProto leaves out addresses that this version cannot read: a newer
-// peer may have stored them, and an address is only a hint.
+// addrsFromProto skips addresses that this release cannot parse. A newer peer may have stored them,
+// and an address is only a hint.
 func addrsFromProto(in [][]byte) []multiaddr.Multiaddr {
 	var out []multiaddr.Multiaddr
 	for _, data := range in {
@@ -210,7 +209,7 @@ func addrsFromProto(in [][]byte) []multiaddr.Multiaddr {
 	return out
 }
 
-// Seconds is the time in whole seconds, or nil for the zero time.
+// Seconds returns t in Unix seconds, or nil for the zero time.
 func Seconds(t time.Time) *int64 {
 	if t.IsZero() {
 		return nil
@@ -226,12 +225,12 @@ func timeOf(s *int64) time.Time {
 	return time.Unix(*s, 0).UTC()
 }
 
-// CreatedAt is when a pin was asked for.
+// CreatedAt returns the creation time of a pin.
 func CreatedAt(pin *statepb.Pin) time.Time {
 	return timeOf(pin.Timestamp).Add(time.Duration(pin.Micros) * time.Microsecond)
 }
 
-// SpanToProto is nil for none.
+// SpanToProto converts a span. It returns nil if s is unset.
 func SpanToProto(s api.Span) *statepb.Span {
 	if s.Until.IsZero() {
 		return nil
@@ -246,7 +245,7 @@ func SpanFromProto(in *statepb.Span) api.Span {
 	return api.Span{Since: time.Unix(in.Since, 0).UTC(), Until: time.Unix(in.Until, 0).UTC()}
 }
 
-// RebalanceToProto is nil for none.
+// RebalanceToProto converts a rebalance. It returns nil if r is unset.
 func RebalanceToProto(r api.RebalanceOrder) *statepb.Rebalance {
 	if r.Since.IsZero() {
 		return nil
@@ -275,7 +274,7 @@ func RebalanceFromProto(in *statepb.Rebalance) api.RebalanceOrder {
 	return out
 }
 
-// PolicyToProto is nil for none.
+// PolicyToProto converts a policy order. It returns nil if o is unset.
 func PolicyToProto(o api.PolicyOrder) *statepb.Policy {
 	if o.Since.IsZero() {
 		return nil

@@ -1,2 +1,2 @@
-// Package layout is how a pinset stands in its database: keys, indexes and values.
+// Package layout defines the keys, indexes and values of the pinset database.
 package layout

@@ -13,21 +13,19 @@ import (
 )
 
 const (
-	// NameBytes is how much of a name its key holds. Of a longer one the key has
-	// the beginning and a hash of the whole.
+	// NameBytes is the maximum length of a name in an index key. A longer name is truncated and
+	// followed by its hash.
 	NameBytes = 48
-	// hashBytes are kept of a SHA-256 in a key: enough that two different texts
-	// never share one, whoever chooses them.
+	// hashBytes is the length of a truncated SHA-256 in a key, enough to resist crafted collisions.
 	hashBytes = 16
 )
 
-// A name in a key ends in a zero byte, or, when it is cut off, in the two bytes
-// of nameCut with the hash after them. So zero and one inside of it are written
-// as two bytes. Names that begin alike have keys that begin alike.
+// A name in a key ends with nameEnd or, if truncated, with nameEscape, nameTruncated and a hash.
+// The bytes 0 and 1 within a name are escaped as two bytes. The encoding preserves common prefixes.
 const (
-	nameEnd    = 0
-	nameEscape = 1
-	nameCut    = 3 // after nameEscape
+	nameEnd       = 0
+	nameEscape    = 1
+	nameTruncated = 3 // follows nameEscape
 )
 
 func appendName(key []byte, name []byte) []byte {
@@ -41,28 +39,28 @@ func appendName(key []byte, name []byte) []byte {
 	return key
 }
 
-// AppendNameKey begins the key of a name, all but the CID.
+// AppendNameKey appends the name index key for name, without the trailing CID.
 func AppendNameKey(key []byte, name []byte) []byte {
 	key = append(key, PrefixByName)
 	if len(name) <= NameBytes {
 		return append(appendName(key, name), nameEnd)
 	}
-	key = append(appendName(key, name[:NameBytes]), nameEscape, nameCut)
+	key = append(appendName(key, name[:NameBytes]), nameEscape, nameTruncated)
 	sum := sha256.Sum256(name)
 	return append(key, sum[:hashBytes]...)
 }
 
-// NamePrefixKey begins the keys of all names that begin so. Of a beginning
-// longer than NameBytes, it begins those of other names too.
+// NamePrefixKey returns the key prefix of all names that start with name. If name is longer than
+// NameBytes, the prefix matches other names too.
 func NamePrefixKey(name []byte) []byte {
 	if len(name) <= NameBytes {
 		return appendName([]byte{PrefixByName}, name)
 	}
-	return append(appendName([]byte{PrefixByName}, name[:NameBytes]), nameEscape, nameCut)
+	return append(appendName([]byte{PrefixByName}, name[:NameBytes]), nameEscape, nameTruncated)
 }
 
-// AppendMetaKey begins the key of a piece of metadata, all but the CID. Keys
-// and values may be long and hold anything: only a hash is kept of them.
+// AppendMetaKey appends the metadata index key for a pair, without the trailing CID. The pair is
+// hashed because it may be long and contain any bytes.
 func AppendMetaKey(key []byte, k, v []byte) []byte {
 	key = append(key, PrefixByMeta)
 	size := len(key)
@@ -72,11 +70,11 @@ func AppendMetaKey(key []byte, k, v []byte) []byte {
 	return append(key[:size], sum[:hashBytes]...)
 }
 
-// CidOf is the CID in the key of an index; false: the key is damaged.
+// CidOf returns the CID in an index key, or false if the key is corrupt.
 func CidOf(key []byte) ([]byte, bool) {
 	size := 0
 	switch key[0] {
-	case PrefixByPeer, PrefixWanting:
+	case PrefixByPeer, PrefixBelowMax:
 		size = 5
 	case PrefixByTime, PrefixExpiry:
 		size = 9
@@ -91,37 +89,36 @@ func CidOf(key []byte) ([]byte, bool) {
 	return key[size:], true
 }
 
-// nameSize is where the CID begins in a key of the index by name; 0: nowhere.
+// nameSize returns the offset of the CID in a name index key, or 0 if the key is corrupt.
 func nameSize(key []byte) int {
 	for i := 1; i < len(key); i++ {
 		switch {
 		case key[i] == nameEnd:
 			return i + 1
 		case key[i] != nameEscape:
-		case i+1 < len(key) && key[i+1] == nameCut:
+		case i+1 < len(key) && key[i+1] == nameTruncated:
 			return i + 2 + hashBytes
 		default:
-			i++ // escaped
+			i++ // skip the escaped byte
 		}
 	}
 	return 0
 }
 
-// Indexes are all indexes of pins, with the words for each.
+// Indexes lists the pin indexes, with their names for messages.
 var Indexes = []struct {
 	Prefix byte
-	Words  string
+	Name   string
 }{
 	{PrefixByMeta, "index by metadata"},
 	{PrefixByName, "index by name"},
 	{PrefixByTime, "index by creation time"},
 	{PrefixByPeer, "index by peer"},
 	{PrefixExpiry, "index by expiry"},
-	{PrefixWanting, "index of pins that want replicas"},
+	{PrefixBelowMax, "index of pins below their maximum replication"},
 }
 
-// IndexKeys are the keys under which a pin stands in the indexes, without
-// repeats. It is used again for the next pin.
+// IndexKeys holds the distinct index keys of one pin. It can be reused for the next pin.
 type IndexKeys struct {
 	Keys [][]byte
 	buf  []byte
@@ -133,7 +130,7 @@ func (k *IndexKeys) end(c []byte) {
 	k.ends = append(k.ends, len(k.buf))
 }
 
-// Fill makes the keys of a pin; nil has none.
+// Fill sets k to the index keys of pin, whose binary CID is c. A nil pin has none.
 func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 	k.buf, k.ends, k.Keys = k.buf[:0], k.ends[:0], k.Keys[:0]
 	if pin == nil {
@@ -154,7 +151,7 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 		k.end(c)
 	}
 	if pin.ReplicationMin != api.Everywhere && len(pin.Holders) < int(pin.ReplicationMax) {
-		k.buf = binary.BigEndian.AppendUint32(append(k.buf, PrefixWanting), uint32(len(pin.Holders)))
+		k.buf = binary.BigEndian.AppendUint32(append(k.buf, PrefixBelowMax), uint32(len(pin.Holders)))
 		k.end(c)
 	}
 	for _, kv := range Distinct(pin.Metadata) {
@@ -168,8 +165,8 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 	}
 }
 
-// Distinct leaves out all but the last of several values for one key. Only a
-// faulty peer sends such a thing; commands of ours are sorted by key.
+// Distinct keeps only the last value of each metadata key. Duplicates can only come from a faulty
+// peer; valid commands have sorted, unique keys.
 func Distinct(metadata []*statepb.KeyValue) []*statepb.KeyValue {
 	byKey := func(a, b *statepb.KeyValue) int { return bytes.Compare(a.Key, b.Key) }
 	for i := 1; i < len(metadata); i++ {
@@ -177,16 +174,16 @@ func Distinct(metadata []*statepb.KeyValue) []*statepb.KeyValue {
 			continue
 		}
 		sorted := slices.Clone(metadata)
-		slices.Reverse(sorted) // the last comes first
+		slices.Reverse(sorted) // so that CompactFunc keeps the last value
 		slices.SortStableFunc(sorted, byKey)
 		return slices.CompactFunc(sorted, func(a, b *statepb.KeyValue) bool { return byKey(a, b) == 0 })
 	}
 	return metadata
 }
 
-// ReplaceBy deletes the keys that next does not have, and sets those that only
-// next has; to says in which batch.
-func (k *IndexKeys) ReplaceBy(next *IndexKeys, to func(key []byte) *pebble.Batch) error {
+// WriteDiff deletes the keys that only k has and sets those that only next has. batchFor selects
+// the batch for each key.
+func (k *IndexKeys) WriteDiff(next *IndexKeys, batchFor func(key []byte) *pebble.Batch) error {
 	if len(k.Keys) > 0 && len(next.Keys) > 0 {
 		slices.SortFunc(k.Keys, bytes.Compare)
 		slices.SortFunc(next.Keys, bytes.Compare)
@@ -204,9 +201,9 @@ func (k *IndexKeys) ReplaceBy(next *IndexKeys, to func(key []byte) *pebble.Batch
 		}
 		var err error
 		if order < 0 {
-			err = to(old[0]).Delete(old[0], nil)
+			err = batchFor(old[0]).Delete(old[0], nil)
 		} else if order > 0 {
-			err = to(now[0]).Set(now[0], nil, nil)
+			err = batchFor(now[0]).Set(now[0], nil, nil)
 		}
 		if err != nil {
 			return err
@@ -221,7 +218,7 @@ func (k *IndexKeys) ReplaceBy(next *IndexKeys, to func(key []byte) *pebble.Batch
 	return nil
 }
 
-// Holders are the peer numbers under which a pin stands in the index by peer.
+// Holders returns the peer numbers under which a pin appears in the peer index.
 func Holders(p *statepb.Pin) []uint32 {
 	switch {
 	case p == nil:

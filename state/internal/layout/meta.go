@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// FirstVersion of commands is that of clusters and members that name none.
+// FirstVersion is the command version of clusters and members that record none.
 const FirstVersion uint32 = 1
 
-// Agreed is the highest version of commands that the cluster has agreed on.
-func Agreed(meta *statepb.Meta) uint32 { return max(FirstVersion, meta.CommandVersion) }
+// EnabledVersion returns the highest command version that the cluster has enabled.
+func EnabledVersion(meta *statepb.Meta) uint32 { return max(FirstVersion, meta.CommandVersion) }
 
 // LoadMeta reads the counters.
 func LoadMeta(r pebble.Reader) (*statepb.Meta, error) {

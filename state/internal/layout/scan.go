@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Get returns a copy of a value.
+// Get returns a copy of a key's value and whether the key exists.
 func Get(r pebble.Reader, key []byte) ([]byte, bool, error) {
 	value, closer, err := r.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -20,10 +20,9 @@ func Get(r pebble.Reader, key []byte) ([]byte, bool, error) {
 	return value, true, closer.Close()
 }
 
-// Scan calls fn for every key below a prefix, in order. The slices are valid
-// only during the call.
+// Scan calls fn for every key with the prefix, in order. The slices are valid only during the call.
 func Scan(r pebble.Reader, prefix []byte, fn func(key, value []byte) error) error {
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: After(prefix)})
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: PrefixEnd(prefix)})
 	if err != nil {
 		return fmt.Errorf("read %q: %w", prefix[:1], err)
 	}
@@ -39,8 +38,8 @@ func Scan(r pebble.Reader, prefix []byte, fn func(key, value []byte) error) erro
 	return errors.Join(it.Error(), it.Close())
 }
 
-// ScanFixed is scan for keys that have size bytes after the prefix, which are
-// what fn gets.
+// ScanFixed is like Scan for keys with exactly size bytes after the prefix. It passes fn the key
+// without the prefix.
 func ScanFixed(r pebble.Reader, prefix byte, size int, fn func(key, value []byte) error) error {
 	return Scan(r, []byte{prefix}, func(key, value []byte) error {
 		if len(key) != 1+size {

@@ -1,2 +1,2 @@
-// Package listing finds the pins that a filter selects, by the indexes of a pinset.
+// Package listing plans and runs filtered pin queries over the indexes of a pinset.
 package listing

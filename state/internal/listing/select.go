@@ -17,40 +17,40 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Source is a pinset as it is at one moment.
+// Source is a snapshot of a pinset.
 type Source struct {
-	Reader pebble.Reader
-	Meta   *statepb.Meta
-	Peers  []peer.ID    // the peer table: number n is at n-1
-	Narrow int          // keys of ranges that may be sorted in memory
-	Stop   func() error // an error: whoever listens has gone
+	Reader    pebble.Reader
+	Meta      *statepb.Meta
+	Peers     []peer.ID    // the peer table: number n is at index n-1
+	SortLimit int          // maximum number of range keys to sort in memory
+	Stop      func() error // an error aborts the query
 }
 
-// Selection is what a filter selects of a source, and how it is found.
+// Selection is the query plan for a filter.
 type Selection struct {
 	Source
 	filter api.PinFilter
 
-	number uint32 // of filter.Peer; that of every peer if it has none
-	types  bool   // there are pins of types that are not selected
+	number      uint32 // number of filter.Peer, or layout.EveryPeer if it has none
+	filterTypes bool   // the filter excludes the type of some existing pins
 
-	lists  [][][]byte // prefixes in which CIDs are in order; of each list any, of all lists one
-	ranges []keyRange // all must name a pin; for a long name or prefix, some more are named
-	rough  bool       // a range names pins that are not selected
+	lists   [][][]byte // CID-ordered key prefixes; a match is under some prefix of every list
+	ranges  []keyRange // a match is in every range
+	inexact bool       // a range also covers pins that do not match, because the name prefix is long
 }
 
-// Select looks for the quickest way to what a filter selects.
+// Select plans the query for a filter.
 func Select(from Source, filter api.PinFilter) *Selection {
 	s := &Selection{Source: from, filter: filter}
 	s.plan()
 	return s
 }
 
-// plan finds the indexes that the conditions can be looked up in.
+// plan chooses the indexes for the filter's conditions.
 func (s *Selection) plan() {
 	f := s.filter
 	for number, count := range s.Meta.Types {
-		s.types = s.types || count > 0 && !f.SelectsType(layout.TypeNames[statepb.Type(number)])
+		s.filterTypes = s.filterTypes || count > 0 && !f.SelectsType(layout.TypeNames[statepb.Type(number)])
 	}
 	if f.Peer != "" {
 		prefixes := [][]byte{layout.ByPeerKey(layout.EveryPeer, nil)}
@@ -67,39 +67,38 @@ func (s *Selection) plan() {
 	}
 	if f.NamePrefix != "" {
 		from := layout.NamePrefixKey([]byte(f.NamePrefix))
-		s.ranges = append(s.ranges, newRange(from, layout.After(from)))
-		s.rough = len(f.NamePrefix) > layout.NameBytes
+		s.ranges = append(s.ranges, keyRange{from, layout.PrefixEnd(from)})
+		s.inexact = len(f.NamePrefix) > layout.NameBytes
 	}
 	if !f.CreatedAfter.IsZero() || !f.CreatedBefore.IsZero() {
 		s.ranges = append(s.ranges, timeRange(f.CreatedAfter, f.CreatedBefore))
 	}
 }
 
-// timeRange holds the seconds in which there is a time between two. What else is in the
-// first and in the last of them is selected by matches.
-func timeRange(later, earlier time.Time) keyRange {
+// timeRange returns the index range for creation times strictly between after and before. The index
+// has whole seconds, so matches must filter the first and last second.
+func timeRange(after, before time.Time) keyRange {
 	prefix := []byte{layout.PrefixByTime}
-	out := newRange(prefix, layout.After(prefix))
-	if !later.IsZero() {
-		out.from = secondKey(later.Add(time.Nanosecond).Unix())
+	out := keyRange{prefix, layout.PrefixEnd(prefix)}
+	if !after.IsZero() {
+		out.from = secondKey(after.Add(time.Nanosecond).Unix())
 	}
-	if !earlier.IsZero() {
-		out.to = secondKey(earlier.Add(time.Second - time.Nanosecond).Unix())
+	if !before.IsZero() {
+		out.to = secondKey(before.Add(time.Second - time.Nanosecond).Unix())
 	}
 	if bytes.Compare(out.from, out.to) > 0 {
-		out.to = out.from // nothing is between them
+		out.to = out.from // empty range
 	}
 	return out
 }
 
-// secondKey begins the keys of what was created in a second.
+// secondKey returns the key prefix of the pins created in the given second.
 func secondKey(unix int64) []byte { return layout.AppendSeconds([]byte{layout.PrefixByTime}, unix) }
 
-// each calls fn with the selected pins in the order of their CIDs, until it
-// returns false.
+// each calls fn with the matching pins in CID order until it returns false.
 func (s *Selection) each(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 	if len(s.ranges) > 0 {
-		found, err := s.narrow()
+		found, err := s.candidates()
 		if err != nil {
 			return err
 		}
@@ -117,24 +116,24 @@ func (s *Selection) each(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 	return errors.Join(s.visit(from, fn), from.close())
 }
 
-// scan looks at every pin.
+// scan tests every pin.
 func (s *Selection) scan(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 	pins, err := newCursor(s.Reader, []byte{layout.PrefixPin}, s.filter.After.Cid)
 	if err != nil {
 		return err
 	}
 	for ; pins.valid(); pins.it.Next() {
-		if more, err := s.offer(pins.cid(), pins, fn); err != nil || !more {
+		if more, err := s.yieldIfMatch(pins.cid(), pins, fn); err != nil || !more {
 			return errors.Join(err, pins.close())
 		}
 	}
 	return pins.close()
 }
 
-// narrow looks the conditions up in the index that names the fewest pins; nil:
-// all name many.
-func (s *Selection) narrow() (*listed, error) {
-	var sources []source
+// candidates returns the sorted CIDs of the most selective index, or nil if every index has too
+// many to sort.
+func (s *Selection) candidates() (*sliceIterator, error) {
+	var sources []cidIterator
 	if len(s.lists) > 0 {
 		lists, err := s.openLists()
 		if err != nil {
@@ -152,11 +151,11 @@ func (s *Selection) narrow() (*listed, error) {
 		}
 		sources = append(sources, from)
 	}
-	return shortest(sources, s.Narrow/len(sources))
+	return shortest(sources, s.SortLimit/len(sources))
 }
 
-func (s *Selection) openLists() (*all, error) {
-	out := &all{unions: make([]union, len(s.lists)), stop: s.Stop}
+func (s *Selection) openLists() (*intersection, error) {
+	out := &intersection{unions: make([]union, len(s.lists)), stop: s.Stop}
 	for i, prefixes := range s.lists {
 		for _, prefix := range prefixes {
 			c, err := newCursor(s.Reader, prefix, s.filter.After.Cid)
@@ -169,11 +168,10 @@ func (s *Selection) openLists() (*all, error) {
 	return out, nil
 }
 
-// matches checks every condition; an index may name more pins than are
-// selected.
+// matches checks every condition, because an index may yield false positives.
 func (s *Selection) matches(pin *statepb.Pin) bool {
 	f := &s.filter
-	if s.types && !f.SelectsType(layout.TypeNames[pin.Type]) {
+	if s.filterTypes && !f.SelectsType(layout.TypeNames[pin.Type]) {
 		return false
 	}
 	if f.Peer != "" && !s.allocated(pin) {
@@ -207,32 +205,32 @@ func (s *Selection) allocated(pin *statepb.Pin) bool {
 func hasMeta(pin *statepb.Pin, want map[string]string) bool {
 	met := 0
 	for _, kv := range layout.Distinct(pin.Metadata) {
-		if value, asked := want[string(kv.Key)]; asked && value == string(kv.Value) {
+		if value, ok := want[string(kv.Key)]; ok && value == string(kv.Value) {
 			met++
 		}
 	}
 	return met == len(want)
 }
 
-// Count is the number of selected pins. It takes the counters where there are any, and
-// reads indexes where they tell enough.
+// Count returns the number of matching pins. It uses counters or indexes alone where they are
+// exact, and reads the pins otherwise.
 func (s *Selection) Count() (uint64, error) {
 	switch {
-	case !s.types && len(s.lists) == 0 && len(s.ranges) == 0:
+	case !s.filterTypes && len(s.lists) == 0 && len(s.ranges) == 0:
 		return s.Meta.Pins, nil
 	case len(s.lists) == 0 && len(s.ranges) == 0:
 		return s.countTypes(), nil
-	case !s.types && len(s.ranges) == 0 && len(s.lists) == 1 && s.filter.Peer != "":
+	case !s.filterTypes && len(s.ranges) == 0 && len(s.lists) == 1 && s.filter.Peer != "":
 		return s.countPeer()
-	case !s.types && len(s.ranges) == 0:
+	case !s.filterTypes && len(s.ranges) == 0:
 		from, err := s.openLists()
 		if err != nil {
 			return 0, err
 		}
 		return s.countAll(from)
-	case !s.types && len(s.ranges) == 1 && len(s.lists) == 0 && s.filter.NamePrefix == "":
+	case !s.filterTypes && len(s.ranges) == 1 && len(s.lists) == 0 && s.filter.NamePrefix == "":
 		return s.countTimes()
-	case !s.types && len(s.ranges) == 1 && len(s.lists) == 0 && !s.rough:
+	case !s.filterTypes && len(s.ranges) == 1 && len(s.lists) == 0 && !s.inexact:
 		from, err := s.openRange(s.ranges[0], cid.Undef)
 		if err != nil {
 			return 0, err
@@ -247,38 +245,38 @@ func (s *Selection) Count() (uint64, error) {
 	return count, err
 }
 
-// countTimes counts what was created between two times. The index tells it of whole
-// seconds; in those that are selected in part, the pins are looked at.
+// countTimes counts the pins created between two times. Complete seconds are counted in the index;
+// only the pins in partial seconds are read.
 func (s *Selection) countTimes() (uint64, error) {
 	all := s.ranges[0]
-	whole := all
+	inner := all
 	if !s.filter.CreatedAfter.IsZero() {
-		whole.from = secondKey(s.filter.CreatedAfter.Unix() + 1)
+		inner.from = secondKey(s.filter.CreatedAfter.Unix() + 1)
 	}
 	if !s.filter.CreatedBefore.IsZero() {
-		whole.to = secondKey(s.filter.CreatedBefore.Unix())
+		inner.to = secondKey(s.filter.CreatedBefore.Unix())
 	}
-	if bytes.Compare(whole.from, whole.to) >= 0 {
-		return s.countRead(all)
+	if bytes.Compare(inner.from, inner.to) >= 0 {
+		return s.countMatches(all)
 	}
-	from, err := s.openRange(whole, cid.Undef)
+	from, err := s.openRange(inner, cid.Undef)
 	if err != nil {
 		return 0, err
 	}
 	count, err := s.countAll(from)
-	for _, part := range []keyRange{newRange(all.from, whole.from), newRange(whole.to, all.to)} {
+	for _, part := range []keyRange{keyRange{all.from, inner.from}, keyRange{inner.to, all.to}} {
 		if err != nil {
 			return 0, err
 		}
 		n := uint64(0)
-		n, err = s.countRead(part)
+		n, err = s.countMatches(part)
 		count += n
 	}
 	return count, err
 }
 
-// countRead looks at all pins that the keys of an index name.
-func (s *Selection) countRead(keys keyRange) (count uint64, err error) {
+// countMatches reads the pins in an index range and counts those that match.
+func (s *Selection) countMatches(keys keyRange) (count uint64, err error) {
 	from, err := s.openRange(keys, cid.Undef)
 	if err != nil {
 		return 0, err
@@ -308,7 +306,7 @@ func (s *Selection) countPeer() (uint64, error) {
 	return named + s.Meta.Everywhere, err
 }
 
-func (s *Selection) countAll(w source) (uint64, error) {
+func (s *Selection) countAll(w cidIterator) (uint64, error) {
 	count := uint64(0)
 	for _, ok := w.next(); ok; _, ok = w.next() {
 		if err := s.Stop(); err != nil {
@@ -319,20 +317,19 @@ func (s *Selection) countAll(w source) (uint64, error) {
 	return count, w.close()
 }
 
-// numberOf is the number of a peer, or that of every peer when no pin was ever
-// allocated to it by name.
+// numberOf returns a peer's number, or layout.EveryPeer if no pin was ever explicitly allocated to it.
 func (s *Selection) numberOf(id peer.ID) uint32 {
 	return uint32(slices.Index(s.Peers, id) + 1)
 }
 
-// loadCount is the number of pins that are allocated to a peer by name.
+// loadCount returns the number of pins explicitly allocated to a peer.
 func loadCount(r pebble.Reader, number uint32) (uint64, error) {
 	value, found, err := layout.Get(r, layout.PeerKey(layout.PrefixPeerPins, number))
 	if err != nil || !found {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("count of peer %d has %d bytes", number, len(value))
+		return 0, fmt.Errorf("pin counter of peer number %d has %d bytes, want 8", number, len(value))
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// source yields CIDs. What it returns is valid until the next call.
-type source interface {
+// cidIterator yields binary CIDs, each valid until the next call.
+type cidIterator interface {
 	next() ([]byte, bool)
-	close() error // also tells of an error that ended it
+	close() error // also returns the error that ended the iteration
 }
 
-// cursor goes through the keys below a prefix whose rest is a CID.
+// cursor iterates over keys that consist of a prefix and a CID.
 type cursor struct {
 	it     *pebble.Iterator
 	prefix []byte
-	key    []byte // scratch
-	steps  int    // worth trying before a seek, as the last ones went
+	key    []byte // scratch buffer
+	steps  int    // steps to try before seeking, adapted to recent seeks
 }
 
-// newCursor stands at the first CID after last.
+// newCursor returns a cursor positioned at the first CID after last.
 func newCursor(r pebble.Reader, prefix []byte, last cid.Cid) (*cursor, error) {
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: layout.StartAfter(prefix, last), UpperBound: layout.After(prefix)})
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: layout.StartAfter(prefix, last), UpperBound: layout.PrefixEnd(prefix)})
 	if err != nil {
 		return nil, fmt.Errorf("list pins: %w", err)
 	}
@@ -39,8 +39,8 @@ func (c *cursor) valid() bool { return c.it.Valid() }
 
 func (c *cursor) cid() []byte { return c.it.Key()[len(c.prefix):] }
 
-// seek moves to a CID, or to the first after it. A step forward costs a tenth
-// of a seek, so some are tried as long as they lead there.
+// seek moves to the first CID at or after data. A step costs a tenth of a seek, so it tries a few
+// steps first.
 func (c *cursor) seek(data []byte) {
 	if c.valid() && string(c.cid()) <= string(data) {
 		for range c.steps {
@@ -61,16 +61,16 @@ func (c *cursor) seek(data []byte) {
 	c.it.SeekGE(c.key)
 }
 
-// maxSteps find what is in a list that holds a tenth of all.
+// maxSteps is enough to reach the next match without a seek when a tenth of the pins match.
 const maxSteps = 10
 
 func (c *cursor) close() error { return errors.Join(c.it.Error(), c.it.Close()) }
 
-// union is what is in any of some cursors. A pin is in one of them only.
+// union merges cursors over disjoint sets of CIDs.
 type union []*cursor
 
-// least is the cursor that stands at the smallest CID, nil at the end.
-func (u union) least() *cursor {
+// first returns the cursor at the smallest CID, or nil at the end.
+func (u union) first() *cursor {
 	var out *cursor
 	for _, c := range u {
 		if c.valid() && (out == nil || string(c.cid()) < string(out.cid())) {
@@ -80,7 +80,7 @@ func (u union) least() *cursor {
 	return out
 }
 
-// seek moves to a CID, or to the first after it.
+// seek moves to the first CID at or after data.
 func (u union) seek(data []byte) {
 	for _, c := range u {
 		if c.valid() && string(c.cid()) < string(data) {
@@ -89,23 +89,23 @@ func (u union) seek(data []byte) {
 	}
 }
 
-// all reads what is in every one of some unions: each is moved to where the
-// farthest stands, until all stand at one CID.
-type all struct {
-	unions []union
-	stop   func() error // an error: it shall end
-	last   []byte
-	begun  bool
-	err    error
+// intersection yields the CIDs that are in all unions. It advances each union to the largest
+// current CID until they agree.
+type intersection struct {
+	unions  []union
+	stop    func() error // an error aborts the iteration
+	last    []byte
+	started bool
+	err     error
 }
 
-func (a *all) next() ([]byte, bool) {
-	if a.begun {
-		if first := a.unions[0].least(); first != nil {
+func (a *intersection) next() ([]byte, bool) {
+	if a.started {
+		if first := a.unions[0].first(); first != nil {
 			first.it.Next()
 		}
 	}
-	a.begun = true
+	a.started = true
 	for agreed := 0; agreed < len(a.unions); {
 		if a.err = a.stop(); a.err != nil {
 			return nil, false
@@ -114,7 +114,7 @@ func (a *all) next() ([]byte, bool) {
 		if agreed > 0 {
 			u.seek(a.last)
 		}
-		at := u.least()
+		at := u.first()
 		switch {
 		case at == nil:
 			return nil, false
@@ -131,7 +131,7 @@ func (a *all) next() ([]byte, bool) {
 	return a.last, true
 }
 
-func (a *all) close() error {
+func (a *intersection) close() error {
 	err := a.err
 	for _, u := range a.unions {
 		for _, c := range u {
@@ -141,45 +141,43 @@ func (a *all) close() error {
 	return err
 }
 
-// keyRange is a part of an index in which CIDs are not in order.
+// keyRange is a part of an index that is not ordered by CID.
 type keyRange struct{ from, to []byte }
 
-func newRange(from, to []byte) keyRange { return keyRange{from: from, to: to} }
-
-// rangeSource reads the CIDs of a range in the order of its keys, or backwards.
-type rangeSource struct {
-	it    *pebble.Iterator
-	back  bool
-	last  string // CIDs up to this one are returned as none
-	begun bool
-	err   error
+// rangeIterator yields the CIDs of a keyRange in key order, or in reverse.
+type rangeIterator struct {
+	it      *pebble.Iterator
+	reverse bool
+	last    string // CIDs up to this one are yielded as nil
+	started bool
+	err     error
 }
 
-func (s *Selection) openRange(r keyRange, last cid.Cid) (*rangeSource, error) {
+func (s *Selection) openRange(r keyRange, last cid.Cid) (*rangeIterator, error) {
 	it, err := s.Reader.NewIter(&pebble.IterOptions{LowerBound: r.from, UpperBound: r.to})
 	if err != nil {
 		return nil, fmt.Errorf("list pins: %w", err)
 	}
-	return &rangeSource{it: it, last: last.KeyString()}, nil
+	return &rangeIterator{it: it, last: last.KeyString()}, nil
 }
 
-func (w *rangeSource) next() ([]byte, bool) {
+func (w *rangeIterator) next() ([]byte, bool) {
 	step := w.it.Next
 	switch {
-	case w.back && w.begun:
+	case w.reverse && w.started:
 		step = w.it.Prev
-	case w.back:
+	case w.reverse:
 		step = w.it.Last
-	case !w.begun:
+	case !w.started:
 		step = w.it.First
 	}
-	w.begun = true
+	w.started = true
 	if ok := step(); !ok || w.err != nil {
 		return nil, false
 	}
 	data, ok := layout.CidOf(w.it.Key())
 	if !ok {
-		w.err = fmt.Errorf("list pins: key %x of an index is damaged", w.it.Key())
+		w.err = fmt.Errorf("list pins: index key %x is corrupt", w.it.Key())
 		return nil, false
 	}
 	if w.last != "" && string(data) <= w.last {
@@ -188,12 +186,12 @@ func (w *rangeSource) next() ([]byte, bool) {
 	return data, true
 }
 
-func (w *rangeSource) close() error { return errors.Join(w.err, w.it.Error(), w.it.Close()) }
+func (w *rangeIterator) close() error { return errors.Join(w.err, w.it.Error(), w.it.Close()) }
 
-// listed reads CIDs that are in memory.
-type listed []string
+// sliceIterator yields CIDs from memory.
+type sliceIterator []string
 
-func (l *listed) next() ([]byte, bool) {
+func (l *sliceIterator) next() ([]byte, bool) {
 	if len(*l) == 0 {
 		return nil, false
 	}
@@ -202,12 +200,11 @@ func (l *listed) next() ([]byte, bool) {
 	return []byte(first), true
 }
 
-func (*listed) close() error { return nil }
+func (*sliceIterator) close() error { return nil }
 
-// shortest runs some sources side by side until one ends, and returns what that
-// one yielded, sorted. Nil: none ended within so many steps. It closes the
-// sources.
-func shortest(sources []source, steps int) (found *listed, err error) {
+// shortest advances the sources in lockstep and returns the sorted CIDs of the first that ends, or
+// nil if none ends within steps. It closes the sources.
+func shortest(sources []cidIterator, steps int) (found *sliceIterator, err error) {
 	defer func() {
 		for _, w := range sources {
 			err = errors.Join(err, w.close())
@@ -219,7 +216,7 @@ func shortest(sources []source, steps int) (found *listed, err error) {
 			data, ok := w.next()
 			if !ok {
 				slices.Sort(cids[i])
-				return (*listed)(&cids[i]), nil
+				return (*sliceIterator)(&cids[i]), nil
 			}
 			if data != nil {
 				cids[i] = append(cids[i], string(data))

@@ -11,38 +11,37 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Pins calls fn with the selected pins, in the order of their CIDs, until it returns
-// false.
+// Pins calls fn with the matching pins in CID order until it returns false.
 func (s *Selection) Pins(fn func(api.Pin) (bool, error)) error { return s.each(s.decoded(fn)) }
 
-// Newest is Pins with those of the latest second first.
+// Newest is like Pins but orders by creation second, newest first.
 func (s *Selection) Newest(fn func(api.Pin) (bool, error)) error {
-	return s.eachOf(timeRange(s.filter.CreatedAfter, s.filter.CreatedBefore), true, fn)
+	return s.eachInRange(timeRange(s.filter.CreatedAfter, s.filter.CreatedBefore), true, fn)
 }
 
-// Wanting calls fn with the pins that have fewer holders than their maximum, and fewer
-// than a number, those with the fewest first, until it returns false.
-func (s *Selection) Wanting(holders int, fn func(api.Pin) (bool, error)) error {
-	end := layout.PeerKey(layout.PrefixWanting, uint32(min(holders, maxHolders)))
-	return s.eachOf(newRange([]byte{layout.PrefixWanting}, end), false, fn)
+// BelowMax calls fn, until it returns false, with the pins that have fewer holders than both
+// their maximum and holders. Pins with the fewest come first.
+func (s *Selection) BelowMax(holders int, fn func(api.Pin) (bool, error)) error {
+	end := layout.PeerKey(layout.PrefixBelowMax, uint32(min(holders, maxHolders)))
+	return s.eachInRange(keyRange{[]byte{layout.PrefixBelowMax}, end}, false, fn)
 }
 
-// maxHolders is more than any pin has.
+// maxHolders exceeds the number of holders of any pin.
 const maxHolders = 1 << 30
 
-// eachOf calls fn with the selected pins that the keys of an index name, in their
-// order or backwards, until it returns false.
-func (s *Selection) eachOf(keys keyRange, back bool, fn func(api.Pin) (bool, error)) error {
+// eachInRange calls fn with the matching pins of an index range, in key order or in reverse, until
+// it returns false.
+func (s *Selection) eachInRange(keys keyRange, reverse bool, fn func(api.Pin) (bool, error)) error {
 	from, err := s.openRange(keys, cid.Undef)
 	if err != nil {
 		return err
 	}
-	from.back = back
+	from.reverse = reverse
 	err = s.visit(from, s.decoded(fn))
 	return errors.Join(err, from.close())
 }
 
-// decoded gives fn pins as others know them.
+// decoded adapts fn to take stored pins.
 func (s *Selection) decoded(fn func(api.Pin) (bool, error)) func(cid.Cid, *statepb.Pin) (bool, error) {
 	return func(c cid.Cid, stored *statepb.Pin) (bool, error) {
 		pin, err := layout.PinFromProto(c, stored, s.Peers)
@@ -53,9 +52,9 @@ func (s *Selection) decoded(fn func(api.Pin) (bool, error)) func(cid.Cid, *state
 	}
 }
 
-// visit reads the pins of some CIDs by seeking in one iterator, which is
-// nearly as cheap as a scan where they lie close together.
-func (s *Selection) visit(from source, fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
+// visit reads the pins of the given CIDs with one iterator, which is nearly as cheap as a scan if
+// they are close together.
+func (s *Selection) visit(from cidIterator, fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 	pins, err := newCursor(s.Reader, []byte{layout.PrefixPin}, cid.Undef)
 	if err != nil {
 		return err
@@ -67,18 +66,17 @@ func (s *Selection) visit(from source, fn func(cid.Cid, *statepb.Pin) (bool, err
 		}
 		pins.seek(data)
 		if !pins.valid() || string(pins.cid()) != string(data) {
-			return errors.Join(fmt.Errorf("an index names a pin that does not exist: %x", data), pins.close())
+			return errors.Join(fmt.Errorf("an index refers to a pin that does not exist: %x", data), pins.close())
 		}
-		more, err := s.offer(data, pins, fn)
+		more, err := s.yieldIfMatch(data, pins, fn)
 		if err != nil || !more {
 			return errors.Join(err, pins.close())
 		}
 	}
 }
 
-// offer decodes the pin that a cursor stands at, and calls fn if it meets the
-// conditions.
-func (s *Selection) offer(data []byte, pins *cursor, fn func(cid.Cid, *statepb.Pin) (bool, error)) (bool, error) {
+// yieldIfMatch decodes the pin at the cursor and calls fn if it matches.
+func (s *Selection) yieldIfMatch(data []byte, pins *cursor, fn func(cid.Cid, *statepb.Pin) (bool, error)) (bool, error) {
 	if err := s.Stop(); err != nil {
 		return false, err
 	}
