@@ -137,16 +137,14 @@ func (c *compactor) run(r *raft.Raft) {
 	for {
 		select {
 		case <-c.grown:
+			if c.backlog.due(c.store.Size()) {
+				c.snapshot(r, "the log has grown")
+			}
 		case <-c.store.NeedsSnapshot():
 			c.snapshot(r, "the latest snapshot is corrupt")
-			continue
 		case <-c.stopping:
 			return
 		}
-		if !c.backlog.due(c.store.Size()) {
-			continue
-		}
-		c.snapshot(r, "the log has grown")
 	}
 }
 

@@ -60,7 +60,7 @@ func TestLogIsBoundInBytes(t *testing.T) {
 			if p.log.Stats().SnapshotIndex == 0 {
 				t.Errorf("%s made no snapshot", p.id)
 			}
-			first, last, err := p.log.fenced.bounds()
+			first, last, err := logBounds(p.log.fenced)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -17,10 +18,12 @@ const checksumPrefix = "hfc1" // precedes the checksum in an entry's extensions
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func entryChecksum(entry *raft.Log) uint32 {
+// entryChecksum returns the extensions that hold the checksum of entry.
+func entryChecksum(entry *raft.Log) []byte {
 	head := binary.LittleEndian.AppendUint64(nil, entry.Index)
 	head = append(binary.LittleEndian.AppendUint64(head, entry.Term), byte(entry.Type))
-	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, entry.Data)
+	sum := crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, entry.Data)
+	return binary.LittleEndian.AppendUint32([]byte(checksumPrefix), sum)
 }
 
 // StoreLog stores an entry.
@@ -31,7 +34,7 @@ func (s checksumLogs) StoreLogs(entries []*raft.Log) error {
 	copies := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
 		withSum := *entry
-		withSum.Extensions = binary.LittleEndian.AppendUint32([]byte(checksumPrefix), entryChecksum(entry))
+		withSum.Extensions = entryChecksum(entry)
 		copies[i] = &withSum
 	}
 	return s.LogStore.StoreLogs(copies)
@@ -47,7 +50,7 @@ func (s checksumLogs) GetLog(index uint64, out *raft.Log) error {
 	if len(out.Extensions) == 0 && out.Index == index {
 		return nil
 	}
-	if out.Index != index || string(out.Extensions) != string(binary.LittleEndian.AppendUint32([]byte(checksumPrefix), entryChecksum(out))) {
+	if out.Index != index || !bytes.Equal(out.Extensions, entryChecksum(out)) {
 		return errEntryCorrupt
 	}
 	out.Extensions = nil

@@ -111,14 +111,14 @@ func (m *fakeMachine) Verify(dir string, _ bool) (uint64, error) {
 }
 
 func (m *fakeMachine) read(dir string) (state machineState, err error) {
-	data, err := seal.Read(m.fs, m.fs.PathJoin(dir, "commands"))
+	data, err := atomicfile.Read(m.fs, m.fs.PathJoin(dir, "commands"))
 	if err != nil {
 		return state, err
 	}
 	if err := errors.Join(seal.Check(data), json.Unmarshal(data, &state)); err != nil {
 		return state, err
 	}
-	padding, err := seal.Read(m.fs, m.fs.PathJoin(dir, "sub", "padding"))
+	padding, err := atomicfile.Read(m.fs, m.fs.PathJoin(dir, "sub", "padding"))
 	if err == nil && !bytes.Equal(padding, bytes.Repeat([]byte("x"), 70_000)) {
 		err = errors.New("the padding is another")
 	}

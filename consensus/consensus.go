@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,7 @@ func New(config Config, deps Deps) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configure consensus: %w", err)
 	}
-	logger := orDiscard(deps.Logger)
+	logger := cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	l := &Log{
 		handle:    &raftHandle{self: config.ID},
 		failure:   newFailure(logger),
@@ -92,9 +93,11 @@ func New(config Config, deps Deps) (*Log, error) {
 	l.compactor = &compactor{handle: l.handle, store: store, logger: logger, stopping: l.stopping, grown: make(chan struct{}, 1),
 		backlog: &backlog{minBytes: config.TrailingBytes, maxEntries: config.TrailingLogs}}
 	l.batcher = &batcher{handle: l.handle, maxCommands: config.MaxBatchCommands, maxBytes: config.MaxBatchBytes,
-		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight), idle: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
+		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight),
+		idle: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
 	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin}
-	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger, lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
+	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger,
+		lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
 	return l, nil
 }
 
@@ -135,7 +138,8 @@ func (l *Log) Reach() uint64 {
 }
 
 func isNoop(entry *raft.Log) bool {
-	return entry.Type == raft.LogNoop || entry.Type == raft.LogBarrier || entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil))
+	return entry.Type == raft.LogNoop || entry.Type == raft.LogBarrier ||
+		entry.Type == raft.LogCommand && bytes.Equal(entry.Data, encodeEntry(nil))
 }
 
 // Stats describes the log on this peer. All fields are zero before Ready.

@@ -84,7 +84,7 @@ func (d *disk) recover(machine *fsm) error {
 	}
 	applied := machine.machine.Applied()
 	d.applied.advance(applied)
-	first, last, err := d.fenced.bounds()
+	first, last, err := logBounds(d.fenced)
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (d *disk) appendForced(commands [][]byte) error {
 	if err != nil {
 		return err
 	}
-	_, last, err := d.fenced.bounds()
+	_, last, err := logBounds(d.fenced)
 	if err != nil {
 		return err
 	}

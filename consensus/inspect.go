@@ -29,11 +29,8 @@ func Inspect(fs vfs.FS, dir string, logs raft.LogStore, applied uint64, report f
 	if out.Snapshot, err = store.Inspect(report); err != nil {
 		return out, err
 	}
-	if out.First, err = logs.FirstIndex(); err != nil {
-		return out, fmt.Errorf("read first index of the log: %w", err)
-	}
-	if out.Last, err = logs.LastIndex(); err != nil {
-		return out, fmt.Errorf("read last index of the log: %w", err)
+	if out.First, out.Last, err = logBounds(logs); err != nil {
+		return out, err
 	}
 	if out.First > out.Snapshot+1 {
 		report(fmt.Sprintf("the log starts at entry %d, but the newest intact snapshot ends at %d", out.First, out.Snapshot))

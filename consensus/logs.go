@@ -28,7 +28,7 @@ type fencedLogs struct {
 // no-op entry instead. That is safe: the failure is recorded first, and from then on no entry is
 // applied, written or sent.
 func (f *fencedLogs) GetLog(index uint64, out *raft.Log) error {
-	first, last, err := f.bounds()
+	first, last, err := logBounds(f)
 	if err == nil {
 		err = raft.ErrLogNotFound
 		// raft-wal still returns entries truncated from the start of a segment.
@@ -77,7 +77,7 @@ func (f *fencedLogs) DeleteRange(low, high uint64) error {
 }
 
 func (f *fencedLogs) deleteRange(low, high uint64) error {
-	first, last, err := f.bounds()
+	first, last, err := logBounds(f)
 	if err != nil {
 		return err
 	}
@@ -91,12 +91,12 @@ func (f *fencedLogs) deleteRange(low, high uint64) error {
 	return nil
 }
 
-// bounds returns the first and last index, both 0 for an empty log.
-func (f *fencedLogs) bounds() (first, last uint64, err error) {
-	if first, err = f.FirstIndex(); err != nil {
+// logBounds returns the first and last index, both 0 for an empty log.
+func logBounds(logs raft.LogStore) (first, last uint64, err error) {
+	if first, err = logs.FirstIndex(); err != nil {
 		return 0, 0, fmt.Errorf("read first index of the log: %w", err)
 	}
-	if last, err = f.LastIndex(); err != nil {
+	if last, err = logs.LastIndex(); err != nil {
 		return 0, 0, fmt.Errorf("read last index of the log: %w", err)
 	}
 	return first, last, nil
@@ -105,7 +105,7 @@ func (f *fencedLogs) bounds() (first, last uint64, err error) {
 // has reports whether the log holds an entry with this index and term. It returns false on a read
 // error, which Raft's own read will report.
 func (f *fencedLogs) has(index, term uint64) bool {
-	first, last, err := f.bounds()
+	first, last, err := logBounds(f)
 	if err != nil || index < first || index > last {
 		return false
 	}
@@ -126,7 +126,7 @@ func (f *fencedLogs) reconcile(index, term uint64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.boundary = raft.Log{Index: index, Term: term, Type: raft.LogNoop}
-	first, last, err := f.bounds()
+	first, last, err := logBounds(f)
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func TestReconcile(t *testing.T) {
 					if err := f.reconcile(test.index, test.term); err != nil {
 						t.Fatal(err)
 					}
-					first, last, err := f.bounds()
+					first, last, err := logBounds(f)
 					if err != nil || first != test.first || last != test.last {
 						t.Fatalf("log from %d to %d, %v; want %d to %d", first, last, err, test.first, test.last)
 					}
@@ -74,7 +74,7 @@ func TestReconcile(t *testing.T) {
 				if err := errors.Join(f.DeleteRange(0, test.index-1), f.DeleteRange(test.index+1, 1000)); err != nil {
 					t.Fatal(err)
 				}
-				if _, last, _ := f.bounds(); last == 0 || last == test.index {
+				if _, last, _ := logBounds(f); last == 0 || last == test.index {
 					if err := f.StoreLogs(entries(test.index+1, test.index+3, 4)); err != nil {
 						t.Fatal(err)
 					}

@@ -62,11 +62,11 @@ type batcher struct {
 //
 // The error codes no_leader, unavailable and too_large mean that the command will never take
 // effect. After unknown_outcome it may or may not.
-func (q *batcher) Propose(ctx context.Context, command []byte) (index uint64, result any, err error) {
-	if len(command) > q.maxBytes {
-		return 0, nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes, which exceeds the log entry limit of %d", len(command), q.maxBytes)
+func (b *batcher) Propose(ctx context.Context, command []byte) (index uint64, result any, err error) {
+	if err := b.checkSize(command); err != nil {
+		return 0, nil, err
 	}
-	out := q.submit(ctx, newProposal(command))
+	out := b.submit(ctx, newProposal(command))
 	if out.err != nil {
 		return 0, nil, out.err
 	}
@@ -76,13 +76,13 @@ func (q *batcher) Propose(ctx context.Context, command []byte) (index uint64, re
 // ProposeAll appends commands in order, in as few entries as possible and with several entries in
 // flight, and returns their results in the same order. Other callers' commands may be interleaved.
 // The errors are those of Propose; after unknown_outcome any of the commands may take effect.
-func (q *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, error) {
-	proposals, err := q.split(commands)
+func (b *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, error) {
+	proposals, err := b.split(commands)
 	if err != nil {
 		return nil, err
 	}
 	for i, p := range proposals {
-		if err := q.enqueue(ctx, p); err != nil {
+		if err := b.enqueue(ctx, p); err != nil {
 			if i > 0 {
 				err = api.Errorf(api.CodeUnknownOutcome, "only some of the commands were submitted: %w", err)
 			}
@@ -91,7 +91,7 @@ func (q *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, err
 	}
 	results := make([]any, 0, len(commands))
 	for i, p := range proposals {
-		out := q.await(ctx, p)
+		out := b.await(ctx, p)
 		if out.err != nil {
 			if len(proposals) > 1 {
 				out.err = api.Errorf(api.CodeUnknownOutcome, "entry %d of %d: %w", i+1, len(proposals), out.err)
@@ -103,15 +103,22 @@ func (q *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, err
 	return results, nil
 }
 
+func (b *batcher) checkSize(command []byte) error {
+	if len(command) > b.maxBytes {
+		return api.Errorf(api.CodeTooLarge, "the command has %d bytes; the limit for a log entry is %d", len(command), b.maxBytes)
+	}
+	return nil
+}
+
 // split groups commands into proposals that each fit into one entry.
-func (q *batcher) split(commands [][]byte) ([]*proposal, error) {
+func (b *batcher) split(commands [][]byte) ([]*proposal, error) {
 	var out []*proposal
 	start, size := 0, 0
 	for i, command := range commands {
-		if len(command) > q.maxBytes {
-			return nil, api.Errorf(api.CodeTooLarge, "the command has %d bytes, which exceeds the log entry limit of %d", len(command), q.maxBytes)
+		if err := b.checkSize(command); err != nil {
+			return nil, err
 		}
-		if size+len(command) > q.maxBytes || i-start == q.maxCommands {
+		if size+len(command) > b.maxBytes || i-start == b.maxCommands {
 			out = append(out, newProposal(commands[start:i]...))
 			start, size = i, 0
 		}
@@ -125,80 +132,83 @@ func (q *batcher) split(commands [][]byte) ([]*proposal, error) {
 //
 // It commits an empty entry, which shares its fsync with concurrent proposals. raft.VerifyLeader
 // would be cheaper but counts learners, so a deposed leader with enough learners would pass.
-func (q *batcher) ReadIndex(ctx context.Context) (uint64, error) {
-	out := q.submit(ctx, newProposal())
+func (b *batcher) ReadIndex(ctx context.Context) (uint64, error) {
+	out := b.submit(ctx, newProposal())
 	return out.index, out.err
 }
 
-func (q *batcher) submit(ctx context.Context, p *proposal) outcome {
-	if err := q.enqueue(ctx, p); err != nil {
+func (b *batcher) submit(ctx context.Context, p *proposal) outcome {
+	if err := b.enqueue(ctx, p); err != nil {
 		return outcome{err: err}
 	}
-	return q.await(ctx, p)
+	return b.await(ctx, p)
 }
 
 // enqueue queues a proposal. After an error it is not queued.
-func (q *batcher) enqueue(ctx context.Context, p *proposal) error {
-	if !q.handle.elected() {
-		return q.handle.noLeader()
+func (b *batcher) enqueue(ctx context.Context, p *proposal) error {
+	if !b.handle.elected() {
+		return b.handle.noLeader()
 	}
 	select {
-	case q.queue <- p:
+	case b.queue <- p:
 		return nil
-	case <-q.stopping:
-		return q.handle.noLeader()
+	case <-b.stopping:
+		return b.handle.noLeader()
 	case <-ctx.Done():
-		return api.Errorf(api.CodeUnavailable, "the write queue is full (%d proposals); nothing was changed: %w", queueLength, context.Cause(ctx))
+		return api.Errorf(api.CodeUnavailable, "the write queue is full (%d proposals); nothing was changed: %w",
+			queueLength, context.Cause(ctx))
 	}
 }
 
 // await waits for the outcome of a queued proposal.
-func (q *batcher) await(ctx context.Context, p *proposal) outcome {
+func (b *batcher) await(ctx context.Context, p *proposal) outcome {
 	select {
 	case out := <-p.done:
 		return out
-	case <-q.done:
+	case <-b.done:
 		if p.withdraw() {
-			return outcome{err: q.handle.noLeader()}
+			return outcome{err: b.handle.noLeader()}
 		}
 		return <-p.done // completed before Run returned
 	case <-ctx.Done():
 		if p.withdraw() {
-			return outcome{err: api.Errorf(api.CodeUnavailable, "stopped waiting in the write queue; nothing was changed: %w", context.Cause(ctx))}
+			return outcome{err: api.Errorf(api.CodeUnavailable,
+				"stopped waiting in the write queue; nothing was changed: %w", context.Cause(ctx))}
 		}
-		return outcome{err: api.Errorf(api.CodeUnknownOutcome, "stopped waiting for the commit; the change may still take effect: %w", context.Cause(ctx))}
+		return outcome{err: api.Errorf(api.CodeUnknownOutcome,
+			"stopped waiting for the commit; the change may still take effect: %w", context.Cause(ctx))}
 	}
 }
 
 // run batches proposals into entries. Each entry takes what is queued at that moment, so an idle
 // cluster adds no delay and a busy one shares one fsync among many commands.
-func (q *batcher) run(r *raft.Raft) {
-	defer q.rejectQueued()
+func (b *batcher) run(r *raft.Raft) {
+	defer b.rejectQueued()
 	var next *proposal // did not fit into the previous entry
 	lastBatchSize := 0 // proposals in the previous entry
 	for {
 		if next == nil {
-			if next = q.next(r, lastBatchSize > 0); next == nil {
+			if next = b.next(r, lastBatchSize > 0); next == nil {
 				return
 			}
 			if lastBatchSize >= busyBatchSize {
-				q.waitForBatch()
+				b.waitForBatch()
 			}
 		}
 		select {
-		case q.slots <- struct{}{}:
-		case <-q.stopping:
-			q.reject(next)
+		case b.slots <- struct{}{}:
+		case <-b.stopping:
+			b.reject(next)
 			return
 		}
 		var batch []*proposal
-		batch, next = q.gather(next)
+		batch, next = b.gather(next)
 		if len(batch) == 0 {
-			<-q.slots
+			<-b.slots
 			continue
 		}
 		lastBatchSize = len(batch)
-		q.dispatch(r, batch)
+		b.dispatch(r, batch)
 	}
 }
 
@@ -208,23 +218,23 @@ func (q *batcher) run(r *raft.Raft) {
 // Followers learn of a commit with the next entry or after CommitTimeout, which delays their reads
 // and fetches. So when the log goes idle, next appends an empty entry to announce the commit
 // (docs/internals/decisions/raft-log.md).
-func (q *batcher) next(r *raft.Raft, unannounced bool) *proposal {
+func (b *batcher) next(r *raft.Raft, unannounced bool) *proposal {
 	var quiet <-chan time.Time
 	for {
 		select {
-		case p := <-q.queue:
+		case p := <-b.queue:
 			return p
-		case <-q.stopping:
+		case <-b.stopping:
 			return nil
-		case <-q.idle:
-			if unannounced && len(q.slots) == 0 { // otherwise the signal is stale
+		case <-b.idle:
+			if unannounced && len(b.slots) == 0 { // otherwise the signal is stale
 				quiet = time.After(announceDelay)
 			}
 		case <-quiet:
 			unannounced = false
-			if q.handle.elected() && len(r.GetConfiguration().Configuration().Servers) > 1 {
-				q.slots <- struct{}{} // does not block: nothing is in flight
-				q.dispatch(r, nil)
+			if b.handle.elected() && len(r.GetConfiguration().Configuration().Servers) > 1 {
+				b.slots <- struct{}{} // does not block: nothing is in flight
+				b.dispatch(r, nil)
 			}
 		}
 	}
@@ -232,28 +242,28 @@ func (q *batcher) next(r *raft.Raft, unannounced bool) *proposal {
 
 // waitForBatch waits until no entry is in flight, for at most busyBatchDelay. Under load this lets
 // a batch fill up; a small entry costs as much CPU and disk time as a full one.
-func (q *batcher) waitForBatch() {
+func (b *batcher) waitForBatch() {
 	select {
-	case <-q.idle: // drain a stale signal
+	case <-b.idle: // drain a stale signal
 	default:
 	}
-	if len(q.slots) == 0 {
+	if len(b.slots) == 0 {
 		return
 	}
 	timer := time.NewTimer(busyBatchDelay)
 	defer timer.Stop()
 	select {
-	case <-q.idle:
+	case <-b.idle:
 	case <-timer.C:
-	case <-q.stopping:
+	case <-b.stopping:
 	}
 }
 
 // gather returns a batch that starts with first, and the proposal that did not fit, if any.
-func (q *batcher) gather(first *proposal) (batch []*proposal, rest *proposal) {
+func (b *batcher) gather(first *proposal) (batch []*proposal, rest *proposal) {
 	size, count := 0, 0
 	for p := first; ; {
-		if len(batch) > 0 && (size+p.size > q.maxBytes || count+len(p.commands) > q.maxCommands) {
+		if len(batch) > 0 && (size+p.size > b.maxBytes || count+len(p.commands) > b.maxCommands) {
 			return batch, p
 		}
 		if p.take() {
@@ -261,11 +271,11 @@ func (q *batcher) gather(first *proposal) (batch []*proposal, rest *proposal) {
 			size += p.size
 			count += max(1, len(p.commands))
 		}
-		if count >= q.maxCommands {
+		if count >= b.maxCommands {
 			return batch, nil
 		}
 		select {
-		case p = <-q.queue:
+		case p = <-b.queue:
 		default:
 			return batch, nil
 		}
@@ -273,20 +283,20 @@ func (q *batcher) gather(first *proposal) (batch []*proposal, rest *proposal) {
 }
 
 // dispatch submits a batch as one entry and returns once Raft has accepted it.
-func (q *batcher) dispatch(r *raft.Raft, batch []*proposal) {
+func (b *batcher) dispatch(r *raft.Raft, batch []*proposal) {
 	var commands [][]byte
 	for _, p := range batch {
 		commands = append(commands, p.commands...)
 	}
 	future := r.Apply(encodeEntry(commands), 0)
-	q.handle.inFlight.add()
+	b.handle.inFlight.add()
 	go func() {
-		defer q.handle.inFlight.done()
-		q.complete(batch, future)
-		<-q.slots
-		if len(q.slots) == 0 {
+		defer b.handle.inFlight.done()
+		b.complete(batch, future)
+		<-b.slots
+		if len(b.slots) == 0 {
 			select {
-			case q.idle <- struct{}{}:
+			case b.idle <- struct{}{}:
 			default:
 			}
 		}
@@ -294,7 +304,7 @@ func (q *batcher) dispatch(r *raft.Raft, batch []*proposal) {
 }
 
 // complete waits for an entry's future and delivers the outcome to each proposal.
-func (q *batcher) complete(batch []*proposal, future raft.ApplyFuture) {
+func (b *batcher) complete(batch []*proposal, future raft.ApplyFuture) {
 	err := future.Error()
 	var answer applyResult
 	if err == nil {
@@ -303,7 +313,7 @@ func (q *batcher) complete(batch []*proposal, future raft.ApplyFuture) {
 			err = api.Errorf(api.CodeUnknownOutcome, "the entry was committed, but this peer could not apply it: %w", err)
 		}
 	} else {
-		err = q.handle.translate(err)
+		err = b.handle.translate(err)
 	}
 	for _, p := range batch {
 		out := outcome{err: err}
@@ -316,18 +326,18 @@ func (q *batcher) complete(batch []*proposal, future raft.ApplyFuture) {
 	}
 }
 
-func (q *batcher) reject(p *proposal) {
+func (b *batcher) reject(p *proposal) {
 	if p.take() {
-		p.done <- outcome{err: q.handle.noLeader()}
+		p.done <- outcome{err: b.handle.noLeader()}
 	}
 }
 
 // rejectQueued fails the proposals that are still queued at shutdown.
-func (q *batcher) rejectQueued() {
+func (b *batcher) rejectQueued() {
 	for {
 		select {
-		case p := <-q.queue:
-			q.reject(p)
+		case p := <-b.queue:
+			b.reject(p)
 		default:
 			return
 		}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-ipfs/holdfast/consensus/internal/seal"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
@@ -44,7 +43,7 @@ func TestStableReadFaults(t *testing.T) {
 		}
 		return hits > 0
 	})
-	data, err := seal.Read(mem, "/data/vote")
+	data, err := atomicfile.Read(mem, "/data/vote")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func (d *disk) discard() error {
 	if err := d.store.RemoveAll(); err != nil {
 		return err
 	}
-	first, last, err := d.fenced.bounds()
+	first, last, err := logBounds(d.fenced)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,8 @@ func (f *snapshotFence) rejectIfResyncing(rpc raft.RPC) bool {
 }
 
 // RequestVote asks for a vote, unless this peer is resyncing.
-func (f *snapshotFence) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (f *snapshotFence) RequestVote(id raft.ServerID, target raft.ServerAddress,
+	args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if f.resyncing.Load() {
 		return errResyncing
 	}
@@ -79,7 +80,8 @@ func (f *snapshotFence) RequestVote(id raft.ServerID, target raft.ServerAddress,
 }
 
 // RequestPreVote asks for a pre-vote, unless this peer is resyncing.
-func (f preVoteFence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (f preVoteFence) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
+	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if f.resyncing.Load() {
 		return errResyncing
 	}

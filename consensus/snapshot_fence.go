@@ -33,7 +33,8 @@ type snapshotFence struct {
 	quit      chan struct{} // closed to stop run
 }
 
-func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark, failure *failure, resyncing *atomic.Bool) *snapshotFence {
+func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark,
+	failure *failure, resyncing *atomic.Bool) *snapshotFence {
 	return &snapshotFence{closableTransport: transport, store: store, logs: logs, applied: mark, failure: failure, resyncing: resyncing,
 		rpcs: make(chan raft.RPC), quit: make(chan struct{})}
 }
@@ -57,7 +58,8 @@ func (f *snapshotFence) Consumer() <-chan raft.RPC { return f.rpcs }
 
 // AppendEntries sends entries unless this peer has failed, in which case one of them may be a
 // placeholder (see fencedLogs.GetLog).
-func (f *snapshotFence) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (f *snapshotFence) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if f.failure.failed() {
 		return errFailed
 	}

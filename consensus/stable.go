@@ -54,7 +54,7 @@ var _ raft.StableStore = (*Stable)(nil)
 func NewStable(fs vfs.FS, path string) (*Stable, error) {
 	s := &Stable{fs: fs, path: path, state: stableState{
 		Version: stableVersion, Numbers: map[string]uint64{}, Bytes: map[string][]byte{}}}
-	data, err := seal.Read(fs, path)
+	data, err := atomicfile.Read(fs, path)
 	if oserror.IsNotExist(err) {
 		return s, nil
 	}
@@ -70,7 +70,8 @@ func NewStable(fs vfs.FS, path string) (*Stable, error) {
 		return nil, fmt.Errorf("read term and vote in %s: corrupt file: %w; %s", path, err, rejoinAdvice)
 	}
 	if s.state.Version != stableVersion {
-		return nil, fmt.Errorf("read term and vote in %s: the file has version %d, but this release supports version %d", path, s.state.Version, stableVersion)
+		return nil, fmt.Errorf("read term and vote in %s: the file has version %d, but this release supports version %d",
+			path, s.state.Version, stableVersion)
 	}
 	if s.state.Numbers == nil || s.state.Bytes == nil {
 		return nil, fmt.Errorf("read term and vote in %s: corrupt file: fields are missing; %s", path, rejoinAdvice)

@@ -22,7 +22,8 @@ import (
 // OpenStores opens the log and the term-and-vote file in dir, creating them if needed. The caller
 // must call closeStores after Run returns; until then, other processes block when they open the
 // stores. If the disk is full, writes release diskReserve, which may be nil.
-func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore, closeStores func() error, err error) {
+func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore,
+	closeStores func() error, err error) {
 	logDir := filepath.Join(dir, "log")
 	if err := os.MkdirAll(logDir, 0o700); err != nil {
 		return nil, nil, nil, fmt.Errorf("create Raft log directory: %w", err)
@@ -74,7 +75,8 @@ func openLog(dir string, segments *metadb.BoltMetaDB, diskReserve *reserve.Reser
 			return nil, errors.Join(fmt.Errorf("the segment index %s is missing", metadb.FileName), err)
 		}
 	}
-	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}), wal.WithMetaStore(reserveMetaDB{segments, diskReserve}),
+	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}),
+		wal.WithMetaStore(reserveMetaDB{segments, diskReserve}),
 		wal.WithSegmentFiler(segment.NewFiler(dir, reserveVFS{walfs.New(), diskReserve})))
 }
 

@@ -31,7 +31,7 @@ type TransportConfig struct {
 // Log.Run closes it.
 func NewTransport(config TransportConfig) raft.Transport {
 	config.Timeout = cmp.Or(config.Timeout, defaultTransportTimeout)
-	logger := orDiscard(config.Logger)
+	logger := cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	layer := &closingLayer{StreamLayer: config.Layer, open: map[*closingConn]struct{}{}}
 	return fenceTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Logger:                  raftLogger{out: logger, name: "raft-net"},
@@ -152,13 +152,6 @@ func (c *closingConn) abort() error {
 		return stream.Reset()
 	}
 	return c.Conn.Close()
-}
-
-func orDiscard(logger *slog.Logger) *slog.Logger {
-	if logger == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return logger
 }
 
 // Alone returns a transport that is connected to no other peer, for operations that need only the

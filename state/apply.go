@@ -212,49 +212,6 @@ func (t *tx) finish() error {
 	return t.batch.Set(layout.KeyMeta, marshal(t.meta), nil)
 }
 
-// writeChanges appends the CIDs that this entry changed to the change feed.
-func (t *tx) writeChanges() error {
-	changed := t.pins.changes
-	if len(changed) == 0 {
-		return nil
-	}
-	changes := &statepb.Changes{Cids: make([][]byte, len(changed))}
-	for i, s := range changed {
-		changes.Cids[i] = s.cidBytes()
-	}
-	if err := t.batch.Set(layout.LogKey(layout.PrefixChange, t.index), marshal(changes), nil); err != nil {
-		return err
-	}
-	t.meta.Changes += uint64(len(changed))
-	t.meta.ChangeIndexes++
-	return t.trimChanges()
-}
-
-// trimChanges drops the oldest entries of the change feed if it exceeds its limits. The current
-// entry is always kept.
-func (t *tx) trimChanges() error {
-	by := func(slack uint64) bool {
-		return t.meta.Changes > t.limits.changes+slack*t.limits.changes/trimSlack ||
-			t.meta.ChangeIndexes > t.limits.indexes+slack*t.limits.indexes/trimSlack
-	}
-	if !by(1) {
-		return nil
-	}
-	return trim(t.g.db, t.batch, layout.PrefixChange, t.meta.ChangeFloor, func(index uint64, value []byte) (bool, error) {
-		if !by(0) {
-			return false, nil
-		}
-		changes := &statepb.Changes{}
-		if err := changes.UnmarshalVTUnsafe(value); err != nil {
-			return false, err
-		}
-		t.meta.Changes -= uint64(len(changes.Cids))
-		t.meta.ChangeIndexes--
-		t.meta.ChangeFloor = index
-		return true, nil
-	})
-}
-
 // trimSlack lets a table exceed its limit by 1/trimSlack before it is trimmed. Trimming in bulk is
 // cheaper than trimming in every Apply.
 const trimSlack = 64

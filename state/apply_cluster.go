@@ -85,11 +85,7 @@ func (t *tx) setMaintenance(op *statepb.SetMaintenanceOp) (Result, error) {
 }
 
 func (t *tx) setRebalance(op *statepb.SetRebalanceOp) (Result, error) {
-	last := int64(0)
-	if began := t.ops.rebalance.Since; !began.IsZero() {
-		last = began.Unix()
-	}
-	if op.Expect != last {
+	if op.Expect != layout.UnixOrZero(t.ops.rebalance.Since) {
 		return reject(api.CodeConflict, "another request started or stopped the rebalance at the same time"), nil
 	}
 	t.ops.rebalance = layout.RebalanceFromProto(op.Rebalance)
@@ -97,11 +93,7 @@ func (t *tx) setRebalance(op *statepb.SetRebalanceOp) (Result, error) {
 }
 
 func (t *tx) setPolicy(op *statepb.SetPolicyOp) (Result, error) {
-	last := int64(0)
-	if began := t.ops.policy.Since; !began.IsZero() {
-		last = began.Unix()
-	}
-	if op.Expect != last {
+	if op.Expect != layout.UnixOrZero(t.ops.policy.Since) {
 		return reject(api.CodeConflict, "another request applied or cancelled the policy at the same time"), nil
 	}
 	t.ops.policy = layout.PolicyFromProto(op.Policy)

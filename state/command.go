@@ -214,7 +214,8 @@ func (c InitClusterCommand) Encode() []byte {
 
 // Encode returns the command as stored in the log.
 func (c SetRoleCommand) Encode() []byte {
-	return encode(&statepb.Command{Op: &statepb.Command_SetRole{SetRole: &statepb.SetRoleOp{Id: []byte(c.ID), Role: layout.RoleNumbers[c.Role]}}})
+	op := &statepb.SetRoleOp{Id: []byte(c.ID), Role: layout.RoleNumbers[c.Role]}
+	return encode(&statepb.Command{Op: &statepb.Command_SetRole{SetRole: op}})
 }
 
 // Encode returns the command as stored in the log.
@@ -224,29 +225,25 @@ func (c RaiseVersionCommand) Encode() []byte {
 
 // Encode returns the command as stored in the log.
 func (c SetDrainingCommand) Encode() []byte {
-	return encode(&statepb.Command{Op: &statepb.Command_SetDraining{SetDraining: &statepb.SetDrainingOp{Id: []byte(c.ID), Draining: c.Draining}}})
+	op := &statepb.SetDrainingOp{Id: []byte(c.ID), Draining: c.Draining}
+	return encode(&statepb.Command{Op: &statepb.Command_SetDraining{SetDraining: op}})
 }
 
 // Encode returns the command as stored in the log.
 func (c SetMaintenanceCommand) Encode() []byte {
-	return encode(&statepb.Command{Op: &statepb.Command_SetMaintenance{SetMaintenance: &statepb.SetMaintenanceOp{Id: []byte(c.ID), Span: layout.SpanToProto(c.Span)}}})
+	op := &statepb.SetMaintenanceOp{Id: []byte(c.ID), Span: layout.SpanToProto(c.Span)}
+	return encode(&statepb.Command{Op: &statepb.Command_SetMaintenance{SetMaintenance: op}})
 }
 
 // Encode returns the command as stored in the log.
 func (c SetRebalanceCommand) Encode() []byte {
-	op := &statepb.SetRebalanceOp{Rebalance: layout.RebalanceToProto(c.Rebalance)}
-	if !c.Expect.IsZero() {
-		op.Expect = c.Expect.Unix()
-	}
+	op := &statepb.SetRebalanceOp{Rebalance: layout.RebalanceToProto(c.Rebalance), Expect: layout.UnixOrZero(c.Expect)}
 	return encode(&statepb.Command{Op: &statepb.Command_SetRebalance{SetRebalance: op}})
 }
 
 // Encode returns the command as stored in the log.
 func (c SetPolicyCommand) Encode() []byte {
-	op := &statepb.SetPolicyOp{Policy: layout.PolicyToProto(c.Policy)}
-	if !c.Expect.IsZero() {
-		op.Expect = c.Expect.Unix()
-	}
+	op := &statepb.SetPolicyOp{Policy: layout.PolicyToProto(c.Policy), Expect: layout.UnixOrZero(c.Expect)}
 	return encode(&statepb.Command{Op: &statepb.Command_SetPolicy{SetPolicy: op}})
 }
 

@@ -77,7 +77,8 @@ func (g *generation) loadDigest() error {
 	}
 	g.digest = digest{known: g.meta.Pins == 0, cluster: clusterSum(layout.EnabledVersion(g.meta), g.members, g.tokens)}
 	var stored storedDigest
-	if _, err := binary.Decode(value, binary.BigEndian, &stored); err == nil && stored.Format == DigestFormat && stored.Applied == g.meta.Applied {
+	_, err = binary.Decode(value, binary.BigEndian, &stored)
+	if err == nil && stored.Format == DigestFormat && stored.Applied == g.meta.Applied {
 		g.digest.known, g.digest.pins = true, stored.Pins
 		for i, s := range stored.Samples {
 			g.digest.samples[i] = sample{s.Index, s.Sum}

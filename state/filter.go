@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
@@ -80,9 +78,7 @@ func (s *filterBuilder) Survey(ctx context.Context) error {
 // upToDate reports whether the filter is complete and not stale.
 func (s *filterBuilder) upToDate() bool {
 	g := s.databases.current()
-	g.mu.RLock()
-	pins := g.meta.Pins
-	g.mu.RUnlock()
+	pins := g.cached().meta.Pins
 	g.filter.mu.RLock()
 	defer g.filter.mu.RUnlock()
 	return g.filter.set.Whole() && !g.filter.set.Stale(pins)
@@ -94,14 +90,8 @@ func (s *filterBuilder) recordMisses(g *generation, missed int) {
 		return
 	}
 	n := g.filter.missed.Add(uint64(missed))
-	if n < minMissesToBuild {
-		return
-	}
-	g.mu.RLock()
-	pins := g.meta.Pins
-	g.mu.RUnlock()
 	// A failed lookup costs about as much as scanning four keys.
-	if n >= pins/4 {
+	if n >= minMissesToBuild && n >= g.cached().meta.Pins/4 {
 		s.wake()
 	}
 }
@@ -142,7 +132,7 @@ func (s *filterBuilder) build(ctx context.Context) error {
 
 // fillFilter adds all pinned CIDs to the filter. It returns false if stop ended it early.
 func (g *generation) fillFilter(stop func() bool) (complete bool, err error) {
-	it, err := g.db.NewIter(&pebble.IterOptions{LowerBound: []byte{layout.PrefixPin}, UpperBound: layout.PrefixEnd([]byte{layout.PrefixPin})})
+	it, err := layout.NewPrefixIter(g.db, []byte{layout.PrefixPin})
 	if err != nil {
 		return false, err
 	}

@@ -81,7 +81,8 @@ func (t *tx) noteDepartures(c cid.Cid, old, next *statepb.Pin, at int64) {
 	}
 	giver, _ := t.ops.rebalance.Gives(api.NewCid(c), held)
 	for _, id := range gone {
-		t.departures = append(t.departures, departure{c.KeyString(), api.FormerHolder{Peer: id, Until: time.Unix(at, 0).UTC(), Reason: t.departureReason(id, id == giver)}})
+		holder := api.FormerHolder{Peer: id, Until: time.Unix(at, 0).UTC(), Reason: t.departureReason(id, id == giver)}
+		t.departures = append(t.departures, departure{c.KeyString(), holder})
 	}
 }
 

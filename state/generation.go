@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -63,15 +62,19 @@ type cachedState struct {
 	digest         digest
 }
 
+// cached returns the current cachedState. Apply never modifies the values that it refers to,
+// except peerPins, which may be read only with g.mu held.
+func (g *generation) cached() cachedState {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return g.cachedState
+}
+
 type token struct {
 	expiresAt int64 // unix seconds
 	usedBy    peer.ID
 	reusable  bool
 }
-
-// memTableBytes is the share of the cache reserved for each memtable. At worst, two memtables wait
-// while one is flushed.
-const memTableBytes = pebbledb.MemTableBytes
 
 // databaseConfig tunes Pebble for low memory use and for the pinset's workload: batches of up to a
 // thousand small values in random key order, point lookups of mostly absent keys, and occasional scans.
@@ -179,20 +182,10 @@ func (g *generation) load() error {
 	if g.requests, err = loadRequests(g.db); err != nil {
 		return err
 	}
-	if err := g.loadPeers(); err != nil {
-		return err
-	}
-	if err := g.loadMembers(); err != nil {
-		return err
-	}
-	if err := g.loadClusterOps(); err != nil {
-		return err
-	}
-	if err := g.loadTokens(); err != nil {
-		return err
-	}
-	if err := g.loadDigest(); err != nil {
-		return err
+	for _, step := range []func() error{g.loadPeers, g.loadMembers, g.loadClusterOps, g.loadTokens, g.loadDigest} {
+		if err := step(); err != nil {
+			return err
+		}
 	}
 	return g.checkFeed()
 }
@@ -280,9 +273,4 @@ func (g *generation) loadTokens() error {
 		g.tokens[[32]byte(key)] = token{expiresAt: stored.ExpiresAt, usedBy: peer.ID(stored.UsedBy), reusable: stored.Reusable}
 		return nil
 	})
-}
-
-// copyCounts returns copies of the counters. g.mu must be held.
-func (g *generation) copyCounts() (*statepb.Meta, map[uint32]uint64) {
-	return proto.Clone(g.meta).(*statepb.Meta), maps.Clone(g.peerPins)
 }

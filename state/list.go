@@ -33,7 +33,8 @@ func (r *reader) Select(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 }
 
 // list turns read into an iterator and applies filter.Limit.
-func (r *reader) list(ctx context.Context, filter api.PinFilter, read func(*listing.Selection, func(api.Pin) (bool, error)) error) iter.Seq2[api.Pin, error] {
+func (r *reader) list(ctx context.Context, filter api.PinFilter,
+	read func(*listing.Selection, func(api.Pin) (bool, error)) error) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		left, more := filter.Limit, true
 		err := r.withSelection(ctx, filter, func(s *listing.Selection) error {
@@ -76,7 +77,8 @@ func (r *reader) withSelection(ctx context.Context, filter api.PinFilter, fn fun
 		return err
 	}
 	// The peer table is append-only and published before its numbers are used, so it covers the snapshot.
-	return fn(listing.Select(listing.Source{Reader: snapshot, Meta: meta, Peers: *g.peers.Load(), SortLimit: r.sortLimit, Stop: r.databases.stopCheck(ctx)}, filter))
+	return fn(listing.Select(listing.Source{Reader: snapshot, Meta: meta, Peers: *g.peers.Load(),
+		SortLimit: r.sortLimit, Stop: r.databases.stopCheck(ctx)}, filter))
 }
 
 // Newest lists the pins that match filter, newest first. Pins created in the same second are in no

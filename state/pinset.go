@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
 // cacheBytes is the size of the block cache. It mainly holds table filters, about 15 MB for ten
@@ -44,7 +46,7 @@ func OpenKnowing(fs vfs.FS, dir string, known uint32) (*Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	cache := pebble.NewCache(cacheBytes + 3*memTableBytes)
+	cache := pebble.NewCache(cacheBytes + 3*pebbledb.MemTableBytes) // one memtable is flushed while two wait
 	dbDir := fs.PathJoin(dir, name)
 	create := name == firstGeneration
 	g, err := openGeneration(fs, dbDir, cache, create, known)

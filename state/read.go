@@ -1,10 +1,10 @@
 package state
 
 import (
-	"encoding/binary"
+	"bytes"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -111,72 +111,89 @@ func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 	return nil
 }
 
-// Changes returns the changes after the log index since, in order, with each CID at most once per
-// index. It returns false if the feed no longer covers since or has not reached it. The caller must
-// then read Applied, rescan the pinset and continue from that index.
-func (r *reader) Changes(since uint64) ([]api.Change, bool) {
-	out, err := r.SomeChanges(since, math.MaxInt)
-	return out, err == nil
-}
-
-// SomeChanges is like Changes but stops at the end of the log entry that brings the result to
-// enough changes. Continue from the index of the last change. It fails with code gone if the feed
-// no longer covers since, and with unavailable if the pinset has not reached it.
-func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
+// GetMany reads the pin of cids[i] into pins[i]. The pin of a CID that is not pinned has revision
+// 0. Recently changed pins come from memory and the rest from one iterator in key order, which is
+// much faster than calling Get for each.
+//
+// GetMany sees every Apply that has returned. During an Apply, Get may see newer values than GetMany.
+func (r *reader) GetMany(cids []cid.Cid, pins []api.Pin) error {
 	g, err := r.databases.acquire()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.databases.release(g)
-	// Return only published entries. An entry reaches the database just before GetMany sees it, so a
-	// caller that learned of it earlier would read the old pin and never read it again.
-	g.mu.RLock()
-	published := g.meta.Applied
-	g.mu.RUnlock()
-	snapshot := g.db.NewSnapshot()
-	defer snapshot.Close()
-	meta, err := layout.LoadMeta(snapshot)
-	switch {
-	case err != nil:
-		return nil, err
-	case since < meta.ChangeFloor:
-		return nil, api.Errorf(api.CodeGone, "changes after index %d are no longer kept; "+
-			"list the pinset, then follow the changes after index %d", since, published)
-	case since > published:
-		return nil, api.Errorf(api.CodeUnavailable, "this peer has not reached index %d yet, it is at %d; "+
-			"retry later or use another peer", since, published)
+	clear(pins)
+	rest, err := g.getRecent(cids, pins)
+	if err == nil && len(rest) > 0 {
+		var missed int
+		missed, err = g.getStored(cids, pins, rest)
+		r.filterBuilder.recordMisses(g, missed)
 	}
-	it, err := snapshot.NewIter(&pebble.IterOptions{
-		LowerBound: layout.LogKey(layout.PrefixChange, since+1), UpperBound: layout.LogKey(layout.PrefixChange, published+1)})
 	if err != nil {
-		return nil, fmt.Errorf("read changes: %w", err)
+		return fmt.Errorf("read pins: %w", err)
 	}
-	var out []api.Change
-	for ok := it.First(); ok && err == nil && len(out) < enough; ok = it.Next() {
-		out, err = appendChanges(out, it)
-	}
-	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
-		return nil, fmt.Errorf("read changes: %w", err)
-	}
-	return out, nil
+	return nil
 }
 
-func appendChanges(out []api.Change, it *pebble.Iterator) ([]api.Change, error) {
-	value, err := it.ValueAndErr()
-	if err != nil {
-		return nil, err
-	}
-	changes := &statepb.Changes{}
-	if err := changes.UnmarshalVTUnsafe(value); err != nil {
-		return nil, fmt.Errorf("decode changes: %w", err)
-	}
-	index := binary.BigEndian.Uint64(it.Key()[1:])
-	for _, data := range changes.Cids {
-		c, err := cid.Cast(data)
-		if err != nil {
-			return nil, fmt.Errorf("decode changes: %w", err)
+// pinLookup is a database key and the position of its pin in the result.
+type pinLookup struct {
+	key []byte
+	pos int
+}
+
+// getRecent fills in the cached pins and returns the lookups that need the database.
+func (g *generation) getRecent(cids []cid.Cid, pins []api.Pin) (rest []pinLookup, err error) {
+	values := make([][]byte, len(cids))
+	var uncached []int
+	g.mu.RLock()
+	for i, c := range cids {
+		value, known := g.recent.get(c.KeyString())
+		if !known {
+			uncached = append(uncached, i)
 		}
-		out = append(out, api.Change{Index: index, Cid: api.NewCid(c)})
+		values[i] = value
 	}
-	return out, nil
+	g.mu.RUnlock()
+	g.filter.mu.RLock()
+	for _, i := range uncached {
+		if g.filter.set.May(cids[i].KeyString()) {
+			rest = append(rest, pinLookup{key: layout.PinKey(cids[i].Bytes()), pos: i})
+		}
+	}
+	g.filter.mu.RUnlock()
+	for i, value := range values {
+		if value == nil {
+			continue
+		}
+		if pins[i], err = g.decodePin(cids[i], value); err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
+}
+
+// getStored performs the lookups in the database and returns how many found nothing.
+func (g *generation) getStored(cids []cid.Cid, pins []api.Pin, rest []pinLookup) (missed int, err error) {
+	slices.SortFunc(rest, func(a, b pinLookup) int { return bytes.Compare(a.key, b.key) })
+	it, err := g.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	if err != nil {
+		return 0, err
+	}
+	for _, w := range rest {
+		if !it.SeekPrefixGE(w.key) || !bytes.Equal(it.Key(), w.key) {
+			if err := it.Error(); err != nil { // the next seek clears the error
+				return 0, errors.Join(err, it.Close())
+			}
+			missed++
+			continue
+		}
+		value, err := it.ValueAndErr()
+		if err == nil {
+			pins[w.pos], err = g.decodePin(cids[w.pos], value)
+		}
+		if err != nil {
+			return 0, errors.Join(err, it.Close())
+		}
+	}
+	return missed, it.Close()
 }

@@ -13,20 +13,10 @@ import (
 )
 
 // Applied returns the index of the last applied log entry.
-func (r *reader) Applied() uint64 {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.meta.Applied
-}
+func (r *reader) Applied() uint64 { return r.databases.current().cached().meta.Applied }
 
 // ClusterID returns the cluster's ID, or "" before InitClusterCommand is applied.
-func (r *reader) ClusterID() string {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.cluster
-}
+func (r *reader) ClusterID() string { return r.databases.current().cached().cluster }
 
 // Stats holds the counters that Apply maintains.
 type Stats struct {
@@ -41,9 +31,8 @@ type Stats struct {
 func (r *reader) Stats() Stats {
 	g := r.databases.current()
 	g.mu.RLock()
-	meta, counts := g.copyCounts()
-	peers := *g.peers.Load()
-	g.mu.RUnlock()
+	defer g.mu.RUnlock()
+	meta, peers := g.meta, *g.peers.Load()
 	out := Stats{Applied: meta.Applied, Pins: meta.Pins, Everywhere: meta.Everywhere,
 		Types: map[api.PinType]uint64{}, Peers: map[peer.ID]uint64{}}
 	for number, count := range meta.Types {
@@ -51,7 +40,7 @@ func (r *reader) Stats() Stats {
 			out.Types[layout.TypeNames[statepb.Type(number)]] = count
 		}
 	}
-	for number, count := range counts {
+	for number, count := range g.peerPins {
 		if count > 0 {
 			out.Peers[peers[number-1]] = count
 		}
@@ -60,45 +49,20 @@ func (r *reader) Stats() Stats {
 }
 
 // Size returns the number of pins.
-func (r *reader) Size() uint64 {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.meta.Pins
-}
+func (r *reader) Size() uint64 { return r.databases.current().cached().meta.Pins }
 
 // Version returns the highest command version that the cluster has enabled.
-func (r *reader) Version() uint32 {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return layout.EnabledVersion(g.meta)
-}
+func (r *reader) Version() uint32 { return layout.EnabledVersion(r.databases.current().cached().meta) }
 
 // Maintenance returns the cluster-wide maintenance period, or the zero Span if none is set. Each
 // member also has its own.
-func (r *reader) Maintenance() api.Span {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.ops.maintenance
-}
+func (r *reader) Maintenance() api.Span { return r.databases.current().cached().ops.maintenance }
 
 // Rebalance returns the most recently requested rebalance. The caller must not modify it.
-func (r *reader) Rebalance() api.RebalanceOrder {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.ops.rebalance
-}
+func (r *reader) Rebalance() api.RebalanceOrder { return r.databases.current().cached().ops.rebalance }
 
 // Policy returns the most recent request to apply a policy to existing pins. The caller must not modify it.
-func (r *reader) Policy() api.PolicyOrder {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.ops.policy
-}
+func (r *reader) Policy() api.PolicyOrder { return r.databases.current().cached().ops.policy }
 
 // Members returns the members, sorted by ID.
 func (r *reader) Members() ([]api.Member, error) {
@@ -118,12 +82,7 @@ func (r *reader) Members() ([]api.Member, error) {
 }
 
 // MembersChanged returns a log index that increases whenever the result of Members changes.
-func (r *reader) MembersChanged() uint64 {
-	g := r.databases.current()
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.membersChanged
-}
+func (r *reader) MembersChanged() uint64 { return r.databases.current().cached().membersChanged }
 
 // Member returns the record of a member and whether the peer is one.
 func (r *reader) Member(id peer.ID) (api.Member, bool, error) {

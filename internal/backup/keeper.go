@@ -56,7 +56,8 @@ type Keeper struct {
 // NewKeeper returns a Keeper. Call Run to start it.
 func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logger) (*Keeper, error) {
 	if config.Folder == "" || config.Interval <= 0 || config.Keep < 1 {
-		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d", config.Folder, config.Interval, config.Keep)
+		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d",
+			config.Folder, config.Interval, config.Keep)
 	}
 	return &Keeper{config: config, source: source, fs: fs, logger: logger}, nil
 }
@@ -293,4 +294,50 @@ func parseName(name, cluster string) (backupFile, bool) {
 	index, err2 := strconv.ParseUint(chunks[1], 10, 64)
 	pins, err3 := strconv.ParseUint(chunks[2], 10, 64)
 	return backupFile{name: name, at: at, index: index, pins: pins}, errors.Join(err1, err2, err3) == nil
+}
+
+// Report returns the status of the scheduled backups.
+func (k *Keeper) Report() api.BackupReport {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	report := k.report
+	if !k.started.IsZero() && time.Since(k.started) >= stuckAfter {
+		report.Error = fmt.Sprintf("the backup started at %s has not finished; check that the disk of %s is responding",
+			k.started.UTC().Format(time.RFC3339), k.config.Folder)
+		if report.Since.IsZero() {
+			report.Since = k.started.UTC()
+		}
+	}
+	return report
+}
+
+// setStarted records the start of an attempt, or its end if at is zero.
+func (k *Keeper) setStarted(at time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.started = at
+}
+
+// noteExisting records the time of a backup found on disk, unless one is already known.
+func (k *Keeper) noteExisting(at time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.report.LastGood.IsZero() {
+		k.report.LastGood = at
+	}
+}
+
+func (k *Keeper) succeeded(at time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.report = api.BackupReport{LastGood: at.UTC().Truncate(time.Second)}
+}
+
+func (k *Keeper) failed(err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.report.Error == "" {
+		k.report.Since = time.Now().UTC()
+	}
+	k.report.Error = err.Error()
 }

@@ -1,6 +1,6 @@
-// Package statepb holds the encoding of the pinset's commands and values.
+// Package statepb defines the protobuf encoding of the pinset's commands and stored values.
 //
-// After a change of state.proto run the following in the root of the
+// After changing state.proto, run the following in the root of the
 // repository, with protoc 21.12 (Debian's protobuf-compiler), protoc-gen-go
 // v1.36.12 and protoc-gen-go-vtproto at the version of vtprotobuf in go.mod:
 //
@@ -8,8 +8,8 @@
 //	  --go-vtproto_opt=module=github.com/holdfast-ipfs/holdfast,features=marshal+unmarshal_unsafe+size \
 //	  state/statepb/state.proto
 //
-// UnmarshalVTUnsafe shares the memory of what it decodes, which must not change
-// as long as the message is used.
+// UnmarshalVTUnsafe aliases its input, which must not change while the message is
+// in use.
 //
 // The generated files are committed, so that a clean clone builds.
 package statepb

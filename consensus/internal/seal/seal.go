@@ -6,9 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // Add appends a SHA-256 as the last field of a JSON object, because a flipped bit in a number is
@@ -34,14 +31,4 @@ func Check(object []byte) error {
 		return errChecksum
 	}
 	return nil
-}
-
-// Read returns the content of a file without verifying it.
-func Read(fs vfs.FS, path string) (_ []byte, err error) {
-	file, err := fs.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	return io.ReadAll(file)
 }

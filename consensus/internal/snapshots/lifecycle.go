@@ -78,7 +78,7 @@ func (s *Store) verifyBeforeSend(meta Meta) error {
 
 func (s *Store) readMeta(id string) (Meta, error) {
 	var meta Meta
-	data, err := seal.Read(s.fs, s.path(id, metaFile))
+	data, err := atomicfile.Read(s.fs, s.path(id, metaFile))
 	if err != nil {
 		return meta, fmt.Errorf("read %s: %w", metaFile, markUnreadable(err))
 	}
@@ -89,7 +89,8 @@ func (s *Store) readMeta(id string) (Meta, error) {
 		return meta, fmt.Errorf("read %s: %w", metaFile, err)
 	}
 	if meta.Version != metaVersion {
-		return meta, fmt.Errorf("read %s: the file has version %d, but this release supports version %d", metaFile, meta.Version, metaVersion)
+		return meta, fmt.Errorf("read %s: the file has version %d, but this release supports version %d",
+			metaFile, meta.Version, metaVersion)
 	}
 	if meta.ID != id {
 		return meta, fmt.Errorf("read %s: the file describes another snapshot, %q", metaFile, meta.ID)
@@ -204,4 +205,22 @@ func (s *Store) remove(id string) {
 	delete(s.known, id)
 	delete(s.corrupt, id)
 	s.mu.Unlock()
+}
+
+// Inspect checks the meta file and the file sizes of every snapshot and calls report for each
+// problem. It returns the index of the newest intact snapshot.
+func (s *Store) Inspect(report func(problem string)) (newest uint64, err error) {
+	names, err := s.names()
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
+		meta, err := s.readMeta(name)
+		if err != nil {
+			report(fmt.Sprintf("snapshot %s: %v", name, err))
+			continue
+		}
+		newest = max(newest, meta.Index)
+	}
+	return newest, nil
 }

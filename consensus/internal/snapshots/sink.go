@@ -104,7 +104,7 @@ func (s *sink) finish() error {
 		s.store.remove(s.meta.ID)
 		return err
 	}
-	s.store.set(s.meta)
+	s.store.setNewest(s.meta)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/errors/oserror"
@@ -72,14 +73,25 @@ type Store struct {
 	Verify        func(dir string, full bool) (applied uint64, err error)
 	needsSnapshot chan struct{} // signalled when a snapshot to be sent is corrupt
 
-	newest
+	// The newest snapshot, cached to serve frequent queries without disk access.
+	newestIndex atomic.Uint64 // 0 if there is none
+	newestSize  atomic.Int64
+	newestID    atomic.Pointer[string]
 }
 
 var _ raft.SnapshotStore = (*Store)(nil)
 
 // New returns a Store without accessing the disk. Call Prepare before writing to it.
 func New(fs vfs.FS, dir string, logger *slog.Logger) *Store {
-	return &Store{fs: fs, dir: dir, logger: logger, limiter: rate.NewLimiter(streamRate, streamBurst), inUse: map[string]int{}, obsolete: map[string]bool{}, corrupt: map[string]error{}, known: map[string]Meta{}, needsSnapshot: make(chan struct{}, 1)}
+	return &Store{
+		fs: fs, dir: dir, logger: logger,
+		limiter:       rate.NewLimiter(streamRate, streamBurst),
+		inUse:         map[string]int{},
+		obsolete:      map[string]bool{},
+		corrupt:       map[string]error{},
+		known:         map[string]Meta{},
+		needsSnapshot: make(chan struct{}, 1),
+	}
 }
 
 // Prepare creates the directory and removes the leftovers of a crash.
@@ -136,7 +148,8 @@ func (s *Store) Create(_ raft.SnapshotVersion, index, term uint64, configuration
 	configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	meta := Meta{Version: metaVersion, ID: s.newID(index), Index: index, Term: term, ConfigurationIndex: configurationIndex}
 	for _, server := range configuration.Servers {
-		meta.Servers = append(meta.Servers, Peer{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter})
+		meta.Servers = append(meta.Servers,
+			Peer{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter})
 	}
 	return &sink{store: s, meta: meta}, nil
 }
@@ -189,7 +202,7 @@ func (s *Store) StateDir(id string) string { return s.path(id, stateDir) }
 
 // ModTime returns when the newest snapshot was written, or the zero time if that is unknown.
 func (s *Store) ModTime() time.Time {
-	id := s.id.Load()
+	id := s.newestID.Load()
 	if id == nil {
 		return time.Time{}
 	}
@@ -253,7 +266,7 @@ func (s *Store) metas() ([]Meta, error) {
 		out = append(out, meta)
 	}
 	if len(out) > 0 {
-		s.set(out[0])
+		s.setNewest(out[0])
 	}
 	return out, nil
 }
@@ -284,7 +297,8 @@ func (m Meta) configuration() raft.Configuration {
 		if server.Voter {
 			suffrage = raft.Voter
 		}
-		out.Servers = append(out.Servers, raft.Server{ID: raft.ServerID(server.ID), Address: raft.ServerAddress(server.Address), Suffrage: suffrage})
+		out.Servers = append(out.Servers,
+			raft.Server{ID: raft.ServerID(server.ID), Address: raft.ServerAddress(server.Address), Suffrage: suffrage})
 	}
 	return out
 }
@@ -314,3 +328,26 @@ func listFiles(fs vfs.FS, dir, prefix string) ([]File, error) {
 	}
 	return out, nil
 }
+
+// setNewest records meta as the newest snapshot.
+func (s *Store) setNewest(meta Meta) {
+	last := s.newestIndex.Load()
+	for last < meta.Index && !s.newestIndex.CompareAndSwap(last, meta.Index) {
+		last = s.newestIndex.Load()
+	}
+	var size int64
+	for _, file := range meta.Files {
+		size += file.Size
+	}
+	s.newestSize.Store(size)
+	s.newestID.Store(&meta.ID)
+}
+
+// Last returns the index of the newest snapshot, or 0 if there is none.
+func (s *Store) Last() uint64 { return s.newestIndex.Load() }
+
+// ResetLast sets Last to 0. It is safe only before Raft has started.
+func (s *Store) ResetLast() { s.newestIndex.Store(0) }
+
+// Size returns the size of the newest snapshot in bytes.
+func (s *Store) Size() int64 { return s.newestSize.Load() }

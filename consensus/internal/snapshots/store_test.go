@@ -89,7 +89,7 @@ func (m *machine) Checkpoint(dir string) error {
 }
 
 func (m *machine) Verify(dir string, _ bool) (applied uint64, err error) {
-	data, err := seal.Read(m.fs, m.fs.PathJoin(dir, "commands"))
+	data, err := atomicfile.Read(m.fs, m.fs.PathJoin(dir, "commands"))
 	if err != nil {
 		return 0, err
 	}
@@ -97,7 +97,7 @@ func (m *machine) Verify(dir string, _ bool) (applied uint64, err error) {
 	if err := errors.Join(seal.Check(data), json.Unmarshal(data, &state)); err != nil {
 		return 0, err
 	}
-	padding, err := seal.Read(m.fs, m.fs.PathJoin(dir, "sub", "padding"))
+	padding, err := atomicfile.Read(m.fs, m.fs.PathJoin(dir, "sub", "padding"))
 	if err == nil && !bytes.Equal(padding, bytes.Repeat([]byte("x"), 70_000)) {
 		err = errors.New("the padding is another")
 	}
@@ -298,7 +298,7 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 		"no file":    func(s *Store, id string) error { return s.fs.Remove(s.path(id, stateDir, "a")) },
 		"short file": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, stateDir, "a"), nil) },
 		"other id": func(s *Store, id string) error {
-			data, err := seal.Read(s.fs, s.path(id, metaFile))
+			data, err := atomicfile.Read(s.fs, s.path(id, metaFile))
 			return errors.Join(err, atomicfile.Create(s.fs, s.path(id, metaFile), bytes.Replace(data, []byte(id), []byte("x"), 1)))
 		},
 	} {

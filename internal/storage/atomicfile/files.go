@@ -16,10 +16,7 @@ const temporarySuffix = ".tmp"
 // Replace atomically and durably sets the content of path. After a crash or an error the file has
 // either the old or the new content. It must not be called concurrently for one path.
 func Replace(fs vfs.FS, path string, data []byte) error {
-	return ReplaceWith(fs, path, func(out io.Writer) error {
-		_, err := out.Write(bytes.Clone(data)) // a vfs.File may modify the buffer
-		return err
-	})
+	return ReplaceWith(fs, path, writeBytes(data))
 }
 
 // ReplaceWith is like Replace but streams the content from write. If write fails, the old content is kept.
@@ -39,10 +36,14 @@ func ReplaceWith(fs vfs.FS, path string, write func(io.Writer) error) error {
 // Create writes and syncs a file, but not its directory. It is not atomic, and is meant for
 // directories that are not read until they are complete.
 func Create(fs vfs.FS, path string, data []byte) error {
-	return create(fs, path, func(out io.Writer) error {
+	return create(fs, path, writeBytes(data))
+}
+
+func writeBytes(data []byte) func(io.Writer) error {
+	return func(out io.Writer) error {
 		_, err := out.Write(bytes.Clone(data)) // a vfs.File may modify the buffer
 		return err
-	})
+	}
 }
 
 func create(fs vfs.FS, path string, write func(io.Writer) error) error {
@@ -54,6 +55,16 @@ func create(fs vfs.FS, path string, write func(io.Writer) error) error {
 		return errors.Join(err, file.Close())
 	}
 	return errors.Join(file.Sync(), file.Close())
+}
+
+// Read returns the content of a file.
+func Read(fs vfs.FS, path string) ([]byte, error) {
+	file, err := fs.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	data, err := io.ReadAll(file)
+	return data, errors.Join(err, file.Close())
 }
 
 // SyncDir makes the entries of a directory durable.

@@ -85,7 +85,8 @@ func (b *Bursts) grant() (deferred bool) {
 			b.noteIdle()
 			return false
 		}
-		if db, ok := b.db.(interface{ Metrics() *pebble.Metrics }); ok && b.inBurst() && db.Metrics().Levels[0].Sublevels >= burstSublevels {
+		if db, ok := b.db.(interface{ Metrics() *pebble.Metrics }); ok && b.inBurst() &&
+			db.Metrics().Levels[0].Sublevels >= burstSublevels {
 			b.startCatchingUp()
 		}
 		if granted, deferred := b.tryAcquire(); !granted {

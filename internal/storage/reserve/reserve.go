@@ -182,7 +182,8 @@ func (r *Reserve) resizeLocked(size, had uint64) bool {
 	r.backOffLocked()
 	if had > 0 && r.allocateLocked(had) == nil {
 		r.createdSize = had
-		r.logger.Warn("cannot grow the disk reserve; keeping its previous size", "size", humanize.IBytes(had), "asked_for", humanize.IBytes(size), "err", err)
+		r.logger.Warn("cannot grow the disk reserve; keeping its previous size",
+			"size", humanize.IBytes(had), "asked_for", humanize.IBytes(size), "err", err)
 		return false
 	}
 	r.logger.Warn("cannot create the disk reserve; the peer will stop if the disk fills up", "err", err)
@@ -271,7 +272,8 @@ func (r *Reserve) Missing(dir string) uint64 {
 	defer r.mu.Unlock()
 	var here, there syscall.Stat_t
 	_, total, err := r.diskSpace(filepath.Dir(r.path))
-	if err = errors.Join(err, syscall.Stat(filepath.Dir(r.path), &here), syscall.Stat(dir, &there)); err != nil || here.Dev != there.Dev || r.unsupported {
+	err = errors.Join(err, syscall.Stat(filepath.Dir(r.path), &here), syscall.Stat(dir, &there))
+	if err != nil || here.Dev != there.Dev || r.unsupported {
 		return 0
 	}
 	size := min(r.size, total/diskFraction)
@@ -293,11 +295,13 @@ func (r *Reserve) Conditions() []api.Condition {
 	if free, total, err := r.diskSpace(dir); err == nil {
 		left = humanize.IBytes(free)
 		if free >= createMargin(total) && time.Now().Before(r.retryAt) {
-			return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("a write under %s ran out of space although %s is free: the user's quota or the disk's inodes may be used up. "+
-				"The peer is running on its disk reserve and stops when that is gone. "+
-				"Raise the limit and restart the peer; without a restart this alert may stay for a day", dir, left)}}
+			return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf(
+				"a write under %s ran out of space although %s is free: the user's quota or the disk's inodes may be used up. "+
+					"The peer is running on its disk reserve and stops when that is gone. "+
+					"Raise the limit and restart the peer; without a restart this alert may stay for a day", dir, left)}}
 		}
 	}
-	return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf("the disk of %s is full. The peer is running on its disk reserve (%s left) and stops when that is gone. "+
-		"Delete or move other files on that disk, or unpin content and run 'cluster-ctl ipfs gc'", dir, left)}}
+	return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf(
+		"the disk of %s is full. The peer is running on its disk reserve (%s left) and stops when that is gone. "+
+			"Delete or move other files on that disk, or unpin content and run 'cluster-ctl ipfs gc'", dir, left)}}
 }

@@ -1,11 +1,11 @@
 package faultfs
 
 import (
-	"errors"
 	"fmt"
-	"io"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // Losses lists the ways in which Lose can corrupt a file.
@@ -14,12 +14,8 @@ var Losses = []string{"gone", "empty", "first half", "one bit"}
 // Lose corrupts a file in one of the ways in Losses. It returns false if the file is empty and so
 // cannot be corrupted that way.
 func Lose(fs vfs.FS, path, loss string) (lost bool, err error) {
-	file, err := fs.Open(path)
+	data, err := atomicfile.Read(fs, path)
 	if err != nil {
-		return false, err
-	}
-	data, err := io.ReadAll(file)
-	if err = errors.Join(err, file.Close()); err != nil {
 		return false, err
 	}
 	switch {
@@ -36,10 +32,5 @@ func Lose(fs vfs.FS, path, loss string) (lost bool, err error) {
 	default:
 		return false, fmt.Errorf("unknown kind of loss %q", loss)
 	}
-	out, err := fs.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return false, err
-	}
-	_, err = out.Write(data)
-	return true, errors.Join(err, out.Sync(), out.Close())
+	return true, atomicfile.Create(fs, path, data)
 }

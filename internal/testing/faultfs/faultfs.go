@@ -118,29 +118,19 @@ func (f *FS) due(path string, can func(Kind) bool) bool {
 	return true
 }
 
-// openFault returns EMFILE if opening path should fail.
-func (f *FS) openFault(op, path string) error {
+// fail returns EMFILE or EIO, depending on kind, if this operation should fail.
+func (f *FS) fail(kind Kind, op, path string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.due(path, func(k Kind) bool { return k == EMFILE }) {
-		return fmt.Errorf("%s %s: %w", op, path, syscall.EMFILE)
+	if !f.due(path, func(k Kind) bool { return k == kind }) {
+		return nil
 	}
-	return nil
-}
-
-// metadataFault returns EIO if a list or stat of path should fail.
-func (f *FS) metadataFault(op, path string) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.due(path, func(k Kind) bool { return k == EIO }) {
-		return fmt.Errorf("%s %s: %w", op, path, syscall.EIO)
-	}
-	return nil
+	return fmt.Errorf("%s %s: %w", op, path, map[Kind]error{EMFILE: syscall.EMFILE, EIO: syscall.EIO}[kind])
 }
 
 // Open opens a file whose reads may fail.
 func (f *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	if err := f.openFault("open", name); err != nil {
+	if err := f.fail(EMFILE, "open", name); err != nil {
 		return nil, err
 	}
 	inner, err := f.FS.Open(name, opts...)
@@ -152,7 +142,7 @@ func (f *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 
 // OpenReadWrite opens a file whose reads may fail.
 func (f *FS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	if err := f.openFault("open", name); err != nil {
+	if err := f.fail(EMFILE, "open", name); err != nil {
 		return nil, err
 	}
 	inner, err := f.FS.OpenReadWrite(name, category, opts...)
@@ -185,7 +175,7 @@ func (f *FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs
 
 // OpenDir implements vfs.FS.
 func (f *FS) OpenDir(name string) (vfs.File, error) {
-	if err := f.openFault("open", name); err != nil {
+	if err := f.fail(EMFILE, "open", name); err != nil {
 		return nil, err
 	}
 	return f.FS.OpenDir(name)
@@ -193,10 +183,10 @@ func (f *FS) OpenDir(name string) (vfs.File, error) {
 
 // List implements vfs.FS.
 func (f *FS) List(dir string) ([]string, error) {
-	if err := f.openFault("open", dir); err != nil {
+	if err := f.fail(EMFILE, "open", dir); err != nil {
 		return nil, err
 	}
-	if err := f.metadataFault("list", dir); err != nil {
+	if err := f.fail(EIO, "list", dir); err != nil {
 		return nil, err
 	}
 	return f.FS.List(dir)
@@ -204,7 +194,7 @@ func (f *FS) List(dir string) ([]string, error) {
 
 // Stat implements vfs.FS.
 func (f *FS) Stat(name string) (vfs.FileInfo, error) {
-	if err := f.metadataFault("stat", name); err != nil {
+	if err := f.fail(EIO, "stat", name); err != nil {
 		return nil, err
 	}
 	return f.FS.Stat(name)

@@ -199,7 +199,8 @@ func (k *checker) checkStatus(members []*Peer, pins []api.Pin) error {
 					want = api.StatusPinned
 				}
 				if got := info.PeerMap[other.ID.String()]; got.Status != want {
-					return violated("INV-STATUS", "%s says that %s is %s on %s (%s), it should be %s", p.Name, pin.Cid, got.Status, other.Name, got.Error, want)
+					return violated("INV-STATUS", "%s says that %s is %s on %s (%s), it should be %s",
+						p.Name, pin.Cid, got.Status, other.Name, got.Error, want)
 				}
 			}
 		}

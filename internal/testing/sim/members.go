@@ -52,7 +52,8 @@ func (w *world) admit(p *Peer) error {
 		var reply api.JoinReply
 		err = withTimeout(20*time.Second, func(ctx context.Context) (err error) {
 			reply, err = client.AskToJoin(ctx, member.ID, api.JoinRequest{Credential: token.Credential, Version: "sim",
-				Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.commandVersion, state.CommandVersion)}})
+				Protocol: api.RPCProtocol, Time: time.Now(),
+				Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.commandVersion, state.CommandVersion)}})
 			return err
 		})
 		if err == nil {

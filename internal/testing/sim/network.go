@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"hash/fnv"
 	"math/rand/v2"
 	"sync"
@@ -42,7 +43,8 @@ const baseDelay = 2 * time.Millisecond
 
 func newNetwork(seed uint64) *network {
 	return &network{seed: seed, blocked: map[link]bool{}, loss: map[link]float64{}, slow: map[link]time.Duration{},
-		rngs: map[link]*rand.Rand{}, running: map[peer.ID]*process{}, stoppedAt: map[peer.ID]time.Time{}, changedAt: map[link]time.Time{}, leaders: map[uint64]peer.ID{}}
+		rngs: map[link]*rand.Rand{}, running: map[peer.ID]*process{}, stoppedAt: map[peer.ID]time.Time{},
+		changedAt: map[link]time.Time{}, leaders: map[uint64]peer.ID{}}
 }
 
 // fate returns the delay of a message and whether it is lost.
@@ -57,10 +59,7 @@ func (n *network) fate(from, to peer.ID) (delay time.Duration, lost bool) {
 		rng = rand.New(rand.NewPCG(n.seed, h.Sum64()))
 		n.rngs[l] = rng
 	}
-	maxDelay := n.slow[l]
-	if maxDelay == 0 {
-		maxDelay = baseDelay
-	}
+	maxDelay := cmp.Or(n.slow[l], baseDelay)
 	delay = time.Duration(rng.Int64N(int64(maxDelay)))
 	vanishes := rng.Float64() < n.loss[l]
 	return delay, vanishes || n.blocked[l]

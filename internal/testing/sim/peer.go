@@ -37,18 +37,18 @@ type Peer struct {
 	IPFS           peer.ID    // identity of its IPFS node
 	Disk           *fake.Disk // of its IPFS node
 
-	world       *world
-	config      config.Config
-	info        datadir.ClusterInfo
-	fs          *vfs.MemFS
-	logs        *raft.InmemStore
-	fault       atomic.Pointer[func(fake.Op) error]
-	skew        atomic.Int64            // clock offset, a time.Duration
-	slow        atomic.Int64            // maximum latency of a Raft write, a time.Duration
-	startFaults *faultfs.Plan           // read faults for the next start
-	minApplied  uint64                  // minimum applied index at the next start
-	slanders    atomic.Bool             // falsely reports that every storage proof failed
-	proc        atomic.Pointer[process] // nil if not running
+	world              *world
+	config             config.Config
+	info               datadir.ClusterInfo
+	fs                 *vfs.MemFS
+	logs               *raft.InmemStore
+	fault              atomic.Pointer[func(fake.Op) error]
+	skew               atomic.Int64            // clock offset, a time.Duration
+	slow               atomic.Int64            // maximum latency of a Raft write, a time.Duration
+	startFaults        *faultfs.Plan           // read faults for the next start
+	minApplied         uint64                  // minimum applied index at the next start
+	fakesProofFailures atomic.Bool             // falsely reports that every storage proof failed
+	proc               atomic.Pointer[process] // nil if not running
 }
 
 // process is one run of a peer, from start to crash or stop.
@@ -97,7 +97,8 @@ const dir = "peer"
 // start starts a process on the peer's disks.
 func (p *Peer) start() error {
 	life, kill := context.WithCancel(context.Background())
-	proc := &process{peer: p, logs: &durableLogs{disk: p.logs, slow: p.diskDelay()}, done: make(chan struct{}), dead: life.Done(), kill: kill,
+	proc := &process{peer: p, logs: &durableLogs{disk: p.logs, slow: p.diskDelay()}, done: make(chan struct{}),
+		dead: life.Done(), kill: kill,
 		onKill: func(do func()) func() bool { return context.AfterFunc(life, do) }}
 	proc.raft = newRaftLink(p.world.net, proc)
 	proc.writes.Store(-1)
@@ -151,7 +152,8 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		Agreement: func(allowed func(peer.ID) bool) (daemon.Agreement, error) {
 			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))
-			return daemon.Agreement{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()}, Close: func() error { return nil }}, err
+			return daemon.Agreement{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()},
+				Close: func() error { return nil }}, err
 		},
 		RPC: func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {
 			if proc.crashed() {
@@ -160,15 +162,16 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, proc}, nil
 		},
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
-			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay, Fault: func(op fake.Op) error {
-				if proc.crashed() {
-					return errCrashed
-				}
-				if fault := p.fault.Load(); fault != nil {
-					return (*fault)(op)
-				}
-				return nil
-			}})
+			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
+				Fault: func(op fake.Op) error {
+					if proc.crashed() {
+						return errCrashed
+					}
+					if fault := p.fault.Load(); fault != nil {
+						return (*fault)(op)
+					}
+					return nil
+				}})
 		},
 		Wall:    func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
 		Refuses: func(other peer.ID) time.Duration { return p.world.net.refusedFor(p.ID, other) },

@@ -145,7 +145,7 @@ func TestSlander(t *testing.T) {
 			c.Pin(c.Leader(), drained+i, replicas(2, 3))
 		}
 		c.AwaitSettled()
-		c.Follower().slanders.Store(true)
+		c.Follower().fakesProofFailures.Store(true)
 		before := c.revisions()
 		time.Sleep(30 * time.Minute)
 		accused := 0

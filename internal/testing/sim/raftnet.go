@@ -16,7 +16,7 @@ import (
 // requests and responses independently, and a crashed process does not respond even to earlier requests.
 type raftLink struct {
 	net      *network
-	inc      *process
+	proc     *process
 	consumer chan raft.RPC
 	allowed  atomic.Pointer[func(peer.ID) bool] // nil until the peer is listening
 	names    map[raft.ServerAddress]peer.ID     // cache of decoded addresses; guarded by namesMu
@@ -39,10 +39,11 @@ var (
 )
 
 func newRaftLink(net *network, proc *process) *raftLink {
-	return &raftLink{net: net, inc: proc, consumer: make(chan raft.RPC), names: map[raft.ServerAddress]peer.ID{}, closed: make(chan struct{})}
+	return &raftLink{net: net, proc: proc, consumer: make(chan raft.RPC), names: map[raft.ServerAddress]peer.ID{},
+		closed: make(chan struct{})}
 }
 
-func (l *raftLink) id() peer.ID { return l.inc.peer.ID }
+func (l *raftLink) id() peer.ID { return l.proc.peer.ID }
 
 // decode returns the peer ID of an address.
 func (l *raftLink) decode(address raft.ServerAddress) (peer.ID, error) {
@@ -66,7 +67,7 @@ func (l *raftLink) Close() error {
 }
 
 func (l *raftLink) Consumer() <-chan raft.RPC          { return l.consumer }
-func (l *raftLink) LocalAddr() raft.ServerAddress      { return l.inc.peer.address }
+func (l *raftLink) LocalAddr() raft.ServerAddress      { return l.proc.peer.address }
 func (l *raftLink) SetHeartbeatHandler(func(raft.RPC)) {}
 
 func (l *raftLink) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
@@ -90,7 +91,8 @@ func (l *raftLink) message(target raft.ServerAddress, command any, reader io.Rea
 	if err != nil {
 		return nil, err
 	}
-	return &message{to: to, command: command, reader: reader, answer: make(chan raft.RPCResponse, 1), deadline: time.Now().Add(timeout)}, nil
+	return &message{to: to, command: command, reader: reader, answer: make(chan raft.RPCResponse, 1),
+		deadline: time.Now().Add(timeout)}, nil
 }
 
 // after resets the message's timer and returns its channel.
@@ -179,7 +181,7 @@ func (l *raftLink) receive(m *message) (any, error) {
 		return nil, errClosed
 	}
 	delay, lost := l.net.fate(m.to, l.id())
-	if m.target.inc.crashed() {
+	if m.target.proc.crashed() {
 		return nil, errReset
 	}
 	if err := l.wait(m, delay, lost); err != nil {
@@ -200,24 +202,29 @@ func (l *raftLink) call(target raft.ServerAddress, command any, reader io.Reader
 	return l.receive(m)
 }
 
-func (l *raftLink) AppendEntries(_ raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (l *raftLink) AppendEntries(_ raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	l.net.noteLeader(args.Term, l.id())
 	return into(resp)(l.call(target, args, nil, raftTimeout))
 }
 
-func (l *raftLink) RequestVote(_ raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (l *raftLink) RequestVote(_ raft.ServerID, target raft.ServerAddress,
+	args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	return into(resp)(l.call(target, args, nil, raftTimeout))
 }
 
-func (l *raftLink) RequestPreVote(_ raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (l *raftLink) RequestPreVote(_ raft.ServerID, target raft.ServerAddress,
+	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	return into(resp)(l.call(target, args, nil, raftTimeout))
 }
 
-func (l *raftLink) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (l *raftLink) TimeoutNow(_ raft.ServerID, target raft.ServerAddress,
+	args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	return into(resp)(l.call(target, args, nil, raftTimeout))
 }
 
-func (l *raftLink) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (l *raftLink) InstallSnapshot(_ raft.ServerID, target raft.ServerAddress,
+	args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	to, err := l.decode(target)
 	if err != nil {
 		return err
@@ -238,7 +245,7 @@ func (s *snapshotStream) Read(p []byte) (int, error) {
 	if len(p) > 4096 {
 		p = p[:4096]
 	}
-	if _, lost := s.link.net.fate(s.link.id(), s.to); lost || s.link.inc.crashed() {
+	if _, lost := s.link.net.fate(s.link.id(), s.to); lost || s.link.proc.crashed() {
 		return 0, errTimeout
 	}
 	return s.Reader.Read(p)
@@ -261,7 +268,8 @@ func into[T any](resp *T) func(any, error) error {
 
 // AppendEntriesPipeline opens a pipeline that sends entries in order without waiting for responses.
 func (l *raftLink) AppendEntriesPipeline(_ raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	p := &pipeline{link: l, target: target, outgoing: make(chan *appendFuture, pipelineDepth), sent: make(chan *appendFuture, pipelineDepth),
+	p := &pipeline{link: l, target: target, outgoing: make(chan *appendFuture, pipelineDepth),
+		sent: make(chan *appendFuture, pipelineDepth),
 		done: make(chan raft.AppendFuture, pipelineDepth), stop: make(chan struct{})}
 	p.running.Go(p.send)
 	p.running.Go(p.receive)

@@ -12,13 +12,13 @@ import (
 // rpcLink is the RPC transport of one process. A crashed process can neither send nor receive.
 type rpcLink struct {
 	rpc.Transport
-	net *network
-	inc *process
+	net  *network
+	proc *process
 }
 
 func (l rpcLink) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
 	err := l.guard(ctx, to, func(ctx context.Context) error { return l.Transport.Call(ctx, to, service, method, in, out) })
-	if answer, proves := out.(*rpc.Reply[api.ChallengeAnswer]); proves && err == nil && l.inc.peer.slanders.Load() {
+	if answer, proves := out.(*rpc.Reply[api.ChallengeAnswer]); proves && err == nil && l.proc.peer.fakesProofFailures.Load() {
 		answer.Value = api.ChallengeAnswer{Status: api.StatusPinned, Missing: in.(api.Challenge).Cid}
 	}
 	return err
@@ -32,13 +32,13 @@ func (l rpcLink) Stream(ctx context.Context, to peer.ID, service, method string,
 func (l rpcLink) guard(ctx context.Context, to peer.ID, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer l.inc.onKill(cancel)()
+	defer l.proc.onKill(cancel)()
 	target := l.net.find(to)
 	if target != nil {
 		defer target.onKill(cancel)()
 	}
 	err := do(ctx)
-	if l.inc.crashed() || target != nil && target.crashed() {
+	if l.proc.crashed() || target != nil && target.crashed() {
 		return api.Errorf(api.CodeUnavailable, "peer %s: connection reset", to)
 	}
 	return err

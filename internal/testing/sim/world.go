@@ -111,7 +111,8 @@ func (w *world) addPeer() *Peer {
 	w.must(err)
 	self, err := identity(number, "peer")
 	w.must(err)
-	p := &Peer{Identity: self, address: raft.ServerAddress(self.ID.String()), Name: settings.PeerName, number: number, commandVersion: w.options.CommandVersion, IPFS: ipfs.ID, Disk: fake.NewDisk(ipfs.ID),
+	p := &Peer{Identity: self, address: raft.ServerAddress(self.ID.String()), Name: settings.PeerName, number: number,
+		commandVersion: w.options.CommandVersion, IPFS: ipfs.ID, Disk: fake.NewDisk(ipfs.ID),
 		world: w, config: settings, fs: vfs.NewCrashableMem(), logs: raft.NewInmemStore()}
 	all := append(slices.Clone(w.Peers()), p)
 	w.peers.Store(&all)
@@ -347,7 +348,8 @@ func (w *world) describePeers() string {
 			fmt.Fprintf(&out, "%s is not ready\n", p.Name)
 		default:
 			s := proc.daemon.Log().Stats()
-			fmt.Fprintf(&out, "%s %s: removed %v, %s in term %d, log up to %d, committed %d, applied %d, members", p.Name, p.ID, p.removed, s.State, s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex)
+			fmt.Fprintf(&out, "%s %s: removed %v, %s in term %d, log up to %d, committed %d, applied %d, members",
+				p.Name, p.ID, p.removed, s.State, s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex)
 			for _, m := range proc.daemon.Log().Members() {
 				fmt.Fprintf(&out, " %s:%v", w.ByID(m.ID).Name, m.Voter)
 			}

@@ -223,7 +223,7 @@ func (k *checker) checkIndexes() error {
 
 // reportMissing reports the keys that the pins require and the index lacks.
 func (k *checker) reportMissing(prefix byte, name string) error {
-	it, err := k.r.NewIter(&pebble.IterOptions{LowerBound: []byte{prefix}, UpperBound: layout.PrefixEnd([]byte{prefix})})
+	it, err := layout.NewPrefixIter(k.r, []byte{prefix})
 	if err != nil {
 		return err
 	}

@@ -225,6 +225,14 @@ func timeOf(s *int64) time.Time {
 	return time.Unix(*s, 0).UTC()
 }
 
+// UnixOrZero returns t in Unix seconds, or 0 for the zero time.
+func UnixOrZero(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.Unix()
+}
+
 // CreatedAt returns the creation time of a pin.
 func CreatedAt(pin *statepb.Pin) time.Time {
 	return timeOf(pin.Timestamp).Add(time.Duration(pin.Micros) * time.Microsecond)
@@ -250,10 +258,7 @@ func RebalanceToProto(r api.RebalanceOrder) *statepb.Rebalance {
 	if r.Since.IsZero() {
 		return nil
 	}
-	out := &statepb.Rebalance{Since: r.Since.Unix()}
-	if !r.Ended.IsZero() {
-		out.Ended = r.Ended.Unix()
-	}
+	out := &statepb.Rebalance{Since: r.Since.Unix(), Ended: UnixOrZero(r.Ended)}
 	for _, share := range r.Shares {
 		out.Shares = append(out.Shares, &statepb.Share{Id: []byte(share.Peer), Bytes: share.Bytes})
 	}
@@ -279,12 +284,12 @@ func PolicyToProto(o api.PolicyOrder) *statepb.Policy {
 	if o.Since.IsZero() {
 		return nil
 	}
-	out := &statepb.Policy{Since: o.Since.Unix(), ReplicationMin: int32(o.ReplicationFactorMin), ReplicationMax: int32(o.ReplicationFactorMax),
-		Require: bytesOf(o.Require), Avoid: bytesOf(o.Avoid), SpreadBy: bytesOf(o.SpreadBy), FromMin: int32(o.FromMin), FromMax: int32(o.FromMax)}
-	if !o.Ended.IsZero() {
-		out.Ended = o.Ended.Unix()
+	return &statepb.Policy{
+		Since: o.Since.Unix(), Ended: UnixOrZero(o.Ended),
+		ReplicationMin: int32(o.ReplicationFactorMin), ReplicationMax: int32(o.ReplicationFactorMax),
+		Require: bytesOf(o.Require), Avoid: bytesOf(o.Avoid), SpreadBy: bytesOf(o.SpreadBy),
+		FromMin: int32(o.FromMin), FromMax: int32(o.FromMax),
 	}
-	return out
 }
 
 func PolicyFromProto(in *statepb.Policy) api.PolicyOrder {

@@ -194,12 +194,8 @@ func (s *Selection) matches(pin *statepb.Pin) bool {
 }
 
 func (s *Selection) allocated(pin *statepb.Pin) bool {
-	for _, number := range layout.Holders(pin) {
-		if number == layout.EveryPeer || number == s.number {
-			return true
-		}
-	}
-	return false
+	holders := layout.Holders(pin)
+	return slices.Contains(holders, layout.EveryPeer) || slices.Contains(holders, s.number)
 }
 
 func hasMeta(pin *statepb.Pin, want map[string]string) bool {

@@ -5,6 +5,9 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // Get returns a copy of a key's value and whether the key exists.
@@ -20,9 +23,14 @@ func Get(r pebble.Reader, key []byte) ([]byte, bool, error) {
 	return value, true, closer.Close()
 }
 
+// NewPrefixIter returns an iterator over the keys with the prefix.
+func NewPrefixIter(r pebble.Reader, prefix []byte) (*pebble.Iterator, error) {
+	return r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: PrefixEnd(prefix)})
+}
+
 // Scan calls fn for every key with the prefix, in order. The slices are valid only during the call.
 func Scan(r pebble.Reader, prefix []byte, fn func(key, value []byte) error) error {
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: PrefixEnd(prefix)})
+	it, err := NewPrefixIter(r, prefix)
 	if err != nil {
 		return fmt.Errorf("read %q: %w", prefix[:1], err)
 	}
@@ -47,4 +55,26 @@ func ScanFixed(r pebble.Reader, prefix byte, size int, fn func(key, value []byte
 		}
 		return fn(key[1:], value)
 	})
+}
+
+// FirstVersion is the command version of clusters and members that record none.
+const FirstVersion uint32 = 1
+
+// EnabledVersion returns the highest command version that the cluster has enabled.
+func EnabledVersion(meta *statepb.Meta) uint32 { return max(FirstVersion, meta.CommandVersion) }
+
+// LoadMeta reads the counters.
+func LoadMeta(r pebble.Reader) (*statepb.Meta, error) {
+	m := &statepb.Meta{}
+	value, _, err := Get(r, KeyMeta)
+	if err != nil {
+		return nil, err
+	}
+	if err := proto.Unmarshal(value, m); err != nil {
+		return nil, fmt.Errorf("decode meta: %w", err)
+	}
+	for len(m.Types) < len(TypeNames) {
+		m.Types = append(m.Types, 0)
+	}
+	return m, nil
 }
