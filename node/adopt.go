@@ -23,26 +23,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Existing is what Inspect finds in a repository of Kubo's.
+// Existing describes a Kubo repository, as found by Inspect.
 type Existing struct {
 	ID   peer.ID
-	Pins int // that users have made
-	// Listen and Announce are the addresses of its swarm, where they are not those
-	// that Kubo gives everybody.
+	Pins int // number of pins made by users
+	// Listen and Announce are the repository's swarm addresses, if they differ from Kubo's defaults.
 	Listen, Announce []string
-	Private          bool // its swarm has a key
+	Private          bool // the repository has a swarm key
 	Network          ExistingNetwork
 }
 
-// Inspect opens a repository that a node is to use in place, looks at it, and closes
-// it. Kubo can open it as before. The error says what keeps it from being used:
-// not_found, conflict (a running program has it), unsupported, invalid.
+// Inspect checks that a node can use the Kubo repository in dir in place, and describes it. The
+// repository remains usable by Kubo. The error code is not_found, conflict (another program has it
+// open), unsupported or invalid.
 func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 	if err := registerDatastores(); err != nil {
 		return Existing{}, fmt.Errorf("register datastores: %w", err)
 	}
 	if !fsrepo.IsInitialized(dir) {
-		return Existing{}, api.Errorf(api.CodeNotFound, "%s holds no IPFS repository: there is no config or no datastore in it", dir)
+		return Existing{}, api.Errorf(api.CodeNotFound, "%s is not an IPFS repository: it has no config or no datastore", dir)
 	}
 	lock, err := lockRepo(dir)
 	if err != nil {
@@ -84,18 +83,18 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 	return out, ctx.Err()
 }
 
-// InPrivateSwarm says whether a repository is of a node whose swarm has a key.
+// InPrivateSwarm reports whether the repository in dir has a swarm key.
 func InPrivateSwarm(dir string) bool {
 	info, err := os.Stat(filepath.Join(dir, swarmKeyFile))
 	return err == nil && info.Size() > 0
 }
 
-// refuseReferences tells of blocks that 'ipfs add --nocopy' has left in files
-// elsewhere. The cluster's node would miss them, and pins with them.
+// rejectFilestore returns an error if the repository refers to files outside it ('ipfs add
+// --nocopy'). The embedded node cannot read those blocks, so their pins would be incomplete.
 func refuseReferences(ctx context.Context, repo *overlaidRepo) error {
 	found, err := repo.Datastore().Query(ctx, query.Query{Prefix: filestore.FilestorePrefix.String(), KeysOnly: true, Limit: 1})
 	if err != nil {
-		return fmt.Errorf("look for references to files: %w", err)
+		return fmt.Errorf("list filestore references: %w", err)
 	}
 	defer found.Close()
 	r, more := found.NextSync()
@@ -103,13 +102,14 @@ func refuseReferences(ctx context.Context, repo *overlaidRepo) error {
 	case !more:
 		return nil
 	case r.Error != nil:
-		return fmt.Errorf("look for references to files: %w", r.Error)
+		return fmt.Errorf("list filestore references: %w", r.Error)
 	}
-	return api.Errorf(api.CodeUnsupported, "content of this repository lies in files outside of it ('ipfs add --nocopy', 'ipfs urlstore'), where others may change it. "+
-		"Keep Kubo running and bring its pins over with 'cluster-ctl import-pins --from URL', or copy the content into the repository first: 'ipfs filestore ls' names the files")
+	return api.Errorf(api.CodeUnsupported, "this repository refers to files outside it ('ipfs add --nocopy', 'ipfs urlstore'), which can change at any time. "+
+		"Keep Kubo running and import its pins with 'cluster-ctl import-pins --from URL', "+
+		"or copy the content into the repository first: 'ipfs filestore ls' lists the files")
 }
 
-// ownAddresses are those of the swarm that the owner of a repository has set.
+// customAddresses returns the swarm addresses in k that are not Kubo's defaults.
 func ownAddresses(k *kubo.Config) (listen, announce []string) {
 	usual, err := kubo.InitWithIdentity(k.Identity)
 	if err != nil || !slices.Equal(k.Addresses.Swarm, usual.Addresses.Swarm) {
@@ -118,29 +118,33 @@ func ownAddresses(k *kubo.Config) (listen, announce []string) {
 	return listen, k.Addresses.Announce
 }
 
-// checkVersion tells what to do with a repository that another version of Kubo made.
+// checkVersion returns an error that names the fix if the repository's version is not the supported one.
 func checkVersion(dir string) error {
 	has, err := migrations.RepoVersion(dir)
 	switch {
 	case err != nil:
-		return fmt.Errorf("read the version of %s: %w; restore its file version from a copy, or write %d into it if this version of the program has used the repository", dir, err, fsrepo.RepoVersion)
+		return fmt.Errorf("read the version of %s: %w; restore its 'version' file from a backup, "+
+			"or write %d to that file if this release has already used the repository", dir, err, fsrepo.RepoVersion)
 	case has < fsrepo.RepoVersion:
-		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s has version %d, and %d is needed. Migrate it with Kubo %s: 'ipfs --repo-dir %s repo migrate --to=%d'. If its file version is damaged, restore that from a copy",
+		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s has version %d, but %d is required. "+
+			"Migrate it with Kubo %s: 'ipfs --repo-dir %s repo migrate --to=%d'. If its 'version' file is corrupt, restore it from a backup",
 			dir, has, fsrepo.RepoVersion, version.CurrentVersionNumber, dir, fsrepo.RepoVersion)
 	case has > fsrepo.RepoVersion:
-		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s has version %d, of a later Kubo than the %s of this program, which knows %d. Use a later cluster-service, or go back with 'ipfs --repo-dir %s repo migrate --to=%d --allow-downgrade'",
+		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s has version %d, but the embedded Kubo %s supports only %d. "+
+			"Upgrade cluster-service, or downgrade the repository with 'ipfs --repo-dir %s repo migrate --to=%d --allow-downgrade'",
 			dir, has, version.CurrentVersionNumber, fsrepo.RepoVersion, dir, fsrepo.RepoVersion)
 	}
 	return nil
 }
 
-// checkDatastore refuses kinds of datastores that are not built in.
+// checkDatastore rejects datastore types that are not compiled in.
 func checkDatastore(dir string, spec map[string]any) error {
 	kind, _ := spec["type"].(string)
 	switch kind {
 	case "", "mount", "measure", "log", "mem", "flatfs", "levelds", "pebbleds":
 	default:
-		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s keeps its content in %q, which this program cannot open. Keep Kubo running and bring its pins over with 'cluster-ctl import-pins --from URL'", dir, kind)
+		return api.Errorf(api.CodeUnsupported, "the IPFS repository %s uses the unsupported datastore %q. "+
+			"Keep Kubo running and import its pins with 'cluster-ctl import-pins --from URL'", dir, kind)
 	}
 	inner := []any{spec["child"]}
 	if mounts, ok := spec["mounts"].([]any); ok {

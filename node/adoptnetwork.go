@@ -9,13 +9,13 @@ import (
 	kubo "github.com/ipfs/kubo/config"
 )
 
-// ExistingNetwork is how the config of a Kubo repository uses the network. It leaves out the
-// routers and resolvers named "auto", which Kubo gets from its AutoConf service.
+// ExistingNetwork holds the network settings of a Kubo repository. It omits the routers and
+// resolvers named "auto", which Kubo gets from its AutoConf service.
 type ExistingNetwork struct {
-	// NotPublic are the reasons to keep the node out of the public network: Kubo did not
-	// connect to it, or did not announce its pins there.
+	// NotPublic lists the reasons to keep the node off the public network: Kubo did not connect to it,
+	// or did not announce its pins there.
 	NotPublic []string
-	// DefaultBootstrap is true if the config has built-in bootstrap peers. Bootstrap are its others.
+	// DefaultBootstrap is true if the config has built-in bootstrap peers. Bootstrap lists the others.
 	DefaultBootstrap bool
 	Bootstrap        []string
 	Peering          []string
@@ -28,7 +28,7 @@ type ExistingNetwork struct {
 
 func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 	out := ExistingNetwork{DNSResolvers: maps.Clone(k.DNS.Resolvers), Ignored: ignoredSettings(k)}
-	builtIn, _ := kubo.ParseBootstrapPeers(autoconf.FallbackBootstrapPeers) // they are constants
+	builtIn, _ := kubo.ParseBootstrapPeers(autoconf.FallbackBootstrapPeers) // constants, so they parse
 	mainnet := k.AutoConf.Enabled.WithDefault(true) && k.AutoConf.URL.WithDefault(autoconf.MainnetAutoConfURL) == autoconf.MainnetAutoConfURL
 	for _, addr := range k.Bootstrap {
 		infos, err := kubo.ParseBootstrapPeers([]string{addr})
@@ -86,7 +86,7 @@ type statement struct {
 	text    string
 }
 
-// applying returns the texts of the statements that apply.
+// matchingTexts returns the texts of the notes that apply.
 func applying(all []statement) []string {
 	var out []string
 	for _, s := range all {

@@ -13,40 +13,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// looking at what lies here, which changes nothing and asks nobody else.
 type looking struct {
 	*operations
-	descents chan struct{} // has room for those that may go on at a time
+	descents chan struct{}
 }
 
-// maxDescents bounds the memory of all.
+// maxDescents limits concurrent calls of Below, to bound their memory.
 const maxDescents = 3
 
 func newLooking(at *operations) looking {
 	return looking{operations: at, descents: make(chan struct{}, maxDescents)}
 }
 
-// Check looks at so many blocks, or reads so many bytes, between two calls of pace.
+// Check calls pace after checkBatchBlocks blocks or checkBatchBytes bytes, whichever comes first.
 const (
 	checkStep  = 64
 	checkBytes = 1 << 20
 )
 
-// lookFurther is how many blocks Check looks at behind the first one that is missing: the large
-// blocks of a pack, which one hole in a disk may have hit.
+// lookaheadBlocks is how many blocks Check examines after the first missing one. It is about the
+// number of large blocks in a pack, which one disk fault can destroy together.
 const lookFurther = 256
 
-// lookFurtherFor is how long that may take: who looks is not told of the first one before, and a
-// disk that dies takes seconds for a read.
+// lookaheadTimeout bounds that search. It delays the report of the first missing block, and a
+// failing disk can take seconds per read.
 const lookFurtherFor = time.Second
 
-// Check walks what a pin keeps, reading every block, and asks nobody for it. It
-// returns the first block that is not in the local store, or is damaged there,
-// or the undefined CID if all are well. What a pin of ours lacks is damage from then on: that
-// block, and what is missing soon behind it. Of the first from blocks, in the order of the
-// walk, it reads only those that have links: they were read before. pace, which may be
-// nil, is told how many others and their bytes were read since its last call, and may
-// wait; its error ends the walk.
+// Check reads and verifies every block of a pin in the local store, without using the network. It
+// returns the first missing or corrupt block, or cid.Undef if the pin is complete. If the cluster
+// has pinned it on this node, that block and any missing ones shortly after it are recorded for repair.
+//
+// from resumes an earlier check: of the first from blocks in traversal order, only those with links
+// are read. pace, if not nil, is called regularly with the number of blocks and bytes verified
+// since its last call. It may block, and its error ends the check.
 func (n *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
 	w, err := dag.NewWalk(pin.Cid.Cid, pin.Mode.MaxDepth())
 	if err != nil {
@@ -80,8 +79,8 @@ func (n *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func
 	}
 }
 
-// lackMore is lacks for a block and those that are missing soon behind it in the walk, so that one
-// fetch mends them all.
+// recordMissingFrom records c and the missing blocks that follow it closely in the traversal, so
+// that one fetch repairs them all.
 func (o *opened) lackMore(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.Cid) error {
 	if err := o.lacks(ctx, pin, c); err != nil {
 		return err
@@ -98,14 +97,14 @@ func (o *opened) lackMore(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.C
 			err = o.lacks(ctx, pin, c)
 		}
 		if err != nil {
-			break // what else is wrong is met again when this is mended
+			break // the check after the repair finds the rest
 		}
 	}
 	return nil
 }
 
-// lacks records that a block is gone that a pin keeps, if it is pinned by us: other pins may
-// need it, too.
+// recordMissing records c as missing if the cluster has pinned pin on this node. Other pins may
+// need the block too.
 func (o *opened) lacks(ctx context.Context, pin api.Pin, c cid.Cid) error {
 	kept, err := o.keeps(ctx, pin.Cid.Cid, pin.Mode)
 	if err == nil && kept {
@@ -117,15 +116,15 @@ func (o *opened) lacks(ctx context.Context, pin api.Pin, c cid.Cid) error {
 	return nil
 }
 
-// steps tell a pace how far a walk is, every now and then.
+// checkPacer reports the progress of Check to its pace callback in batches.
 type steps struct {
 	pace          func(ctx context.Context, blocks int, bytes uint64) error
-	from          uint64 // the first blocks of which nothing is told
-	blocks, bytes uint64 // told of
-	looks         int    // since then
+	from          uint64 // number of leading blocks that are not reported
+	blocks, bytes uint64 // totals at the last report
+	looks         int    // calls of step since the last report
 }
 
-// take is called before each block, and at the end.
+// step is called before each block and once at the end.
 func (s *steps) take(ctx context.Context, w *dag.Walk, last bool) error {
 	blocks, bytes := w.Progress()
 	if blocks <= s.from {
@@ -142,13 +141,13 @@ func (s *steps) take(ctx context.Context, w *dag.Walk, last bool) error {
 	return s.pace(ctx, int(read), size)
 }
 
-// Complete is Check without a pace.
+// Complete reports whether all blocks of a pin are local and intact. It is Check without pacing.
 func (n *looking) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
 	missing, err = n.Check(ctx, pin, 0, nil)
 	return err == nil && !missing.Defined(), missing, err
 }
 
-// Has says which of some blocks are here. It does not read them.
+// Has reports for each CID whether its block is in the local store. It does not read the blocks.
 func (n *looking) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	o, ctx, done, err := n.begin(ctx, "look for blocks")
 	if err != nil {
@@ -166,10 +165,10 @@ func (n *looking) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return has, nil
 }
 
-// Below calls visit with what some pins keep below their roots, as far as it is here, until that
-// returns false. What is linked more than once may come more than once.
+// Below calls visit for each local block below the roots of the given pins, until visit returns
+// false. A block that is linked several times may be visited several times.
 func (n *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
-	o, ctx, done, err := n.begin(ctx, "look below pins")
+	o, ctx, done, err := n.begin(ctx, "list blocks below pins")
 	if err != nil {
 		return err
 	}
@@ -193,7 +192,7 @@ func (n *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vi
 	return nil
 }
 
-// sizeOf is the size of a block, negative if it is not here.
+// blockSize returns the size of a block, or -1 if it is not local.
 func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
 	if b, ok := dag.Identity(c); ok {
 		return len(b.RawData()), nil
@@ -205,7 +204,7 @@ func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
 	return size, err
 }
 
-// readLocal is read that returns nil for a block that is not here.
+// readIfLocal is like read but returns nil if the block is missing.
 func (o *opened) readLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	b, err := o.read(ctx, c)
 	if blockrepo.IsMissing(err) {

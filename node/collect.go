@@ -22,17 +22,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// garbageAtOnce is how many blocks are removed while everybody else waits: seconds of work,
-// and 7 MB of memory for their names.
+// gcBatchSize is how many blocks GC removes while holding the GC lock. A batch takes a few seconds,
+// and its CIDs take 7 MB.
 const garbageAtOnce = 1 << 16
 
-// findings are what a collection knows of what must be kept.
+// gcMarks are the results of the mark phase.
 type findings struct {
 	pinned *mark.Mark
-	others *mark.Mark // what may be here in part: files, fetches, and what is wanted
+	others *mark.Mark // DAGs that may be incomplete: MFS, fetches and Config.Wanted
 }
 
-// feed lists the roots of one kind.
+// rootSource lists one kind of GC roots.
 type feed struct {
 	what string
 	of   func(context.Context, *opened, func(mark.Root) bool) error
@@ -43,10 +43,10 @@ func (g *collection) pinned() []feed {
 }
 
 func (g *collection) others() []feed {
-	return []feed{{"read MFS root", fileRoots}, {"list what is wanted", g.wantedRoots}}
+	return []feed{{"read MFS root", fileRoots}, {"list wanted pins", g.wantedRoots}}
 }
 
-// markedStore is what a marking reads.
+// markStore adapts an open node to mark.Store.
 type markedStore struct{ *opened }
 
 func (s markedStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
@@ -57,7 +57,7 @@ func (s markedStore) DataAlone(ctx context.Context, c cid.Cid) bool {
 	return s.store.DataAlone(ctx, blockrepo.Key(c))
 }
 
-// run marks from some roots.
+// mark adds everything reachable from the roots of sources to m.
 func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error {
 	for _, roots := range feeds {
 		err := m.Run(ctx, func(add func(mark.Root) bool) error {
@@ -73,8 +73,8 @@ func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error 
 	return nil
 }
 
-// find marks what must be kept, while everybody works on. A pin that goes meanwhile may
-// leave a hole, so that one is believed when it is found twice.
+// markAll runs the mark phase concurrently with writers. A concurrent unpin can make a block appear
+// to be missing, so a missing block is an error only on the second attempt.
 func (g *collection) find(ctx context.Context) (f findings, err error) {
 	if g.node.config.Wanted != nil {
 		g.wanted = g.node.config.Wanted()
@@ -93,20 +93,20 @@ func (g *collection) find(ctx context.Context) (f findings, err error) {
 	return f, g.told(ctx, err)
 }
 
-// told records a hole that a marking has ended at. It is fetched again like any other
-// damage, and also on a full disk: until it was, nothing can be collected.
+// markError wraps an error of the mark phase. If a block is missing, it records the block for
+// repair, which works even on a full disk. GC cannot proceed until then.
 func (g *collection) told(ctx context.Context, err error) error {
 	var hole *mark.HoleError
 	if errors.As(err, &hole) {
 		err = errors.Join(err, g.opened.damage.Hole(ctx, blockrepo.Key(hole.Cid)))
 	}
 	if err != nil {
-		return fmt.Errorf("nothing more is removed, as it is not known what must be kept: %w", err)
+		return fmt.Errorf("stopped because the blocks in use cannot be determined: %w", err)
 	}
 	return nil
 }
 
-// pinnedRoots are those of Kubo's pins that were not marked yet.
+// kuboPinRoots adds the Kubo pins that this run has not listed yet.
 func (g *collection) pinnedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
 	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
 		if !recursive {
@@ -116,9 +116,9 @@ func (g *collection) pinnedRoots(ctx context.Context, _ *opened, add func(mark.R
 	})
 }
 
-// sweep removes what nothing keeps, and tells how many blocks of how many. Others wait only
-// while it removes what it has found, a part at a time, and as long again they do not. Nothing
-// is removed unless all that must be kept is known for sure.
+// sweep marks, removes the unmarked blocks, and returns how many it removed out of how many. It
+// removes them in batches under the GC lock, and after each batch lets writers run for as long as
+// the batch took. It removes nothing unless marking succeeded.
 func (g *collection) sweep(ctx context.Context) (removed, total int, err error) {
 	found, err := g.find(ctx)
 	defer g.pins.Close()
@@ -154,10 +154,11 @@ func (g *collection) sweep(ctx context.Context) (removed, total int, err error) 
 	return removed + n, total, err
 }
 
-// clear removes those of some blocks that nothing keeps by now, while everybody else waits.
+// removeBatch takes the GC lock, marks the roots added since markAll, and removes the blocks in
+// garbage that are still unmarked.
 func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Cid) (removed int, err error) {
 	var gone []api.RepoGCKey
-	defer func() { // who is told may take his time
+	defer func() { // after unlocking, because report may be slow
 		for _, key := range gone {
 			g.report(key)
 		}
@@ -168,12 +169,12 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 		return 0, err
 	}
 	defer reopen()
-	// Those who do not know the gate: MFS, and Kubo's own commands.
+	// MFS and Kubo's commands use Kubo's lock, not gcLock.
 	defer o.core.Blockstore.GCLock(ctx).Unlock(ctx)
-	// What an add has written is forgotten when its pin must have arrived, so this comes before
-	// the pins are listed.
+	// Check recent writes before listing the pins: a block expires from recentWrites only after its pin
+	// has arrived.
 	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.written.Has(dag.Key(c)) })
-	if err := g.run(ctx, found.pinned, g.pinned()); err != nil { // those that were made meanwhile
+	if err := g.run(ctx, found.pinned, g.pinned()); err != nil { // pins added since the last listing
 		return 0, g.told(ctx, err)
 	}
 	kept := mark.New(markedStore{o}, found.others)
@@ -187,7 +188,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 		if ctx.Err() != nil {
 			break
 		}
-		size, _ := o.store.Datastore.GetSize(ctx, blockrepo.Key(c)) // a damaged one may have none
+		size, _ := o.store.Datastore.GetSize(ctx, blockrepo.Key(c)) // may fail for a corrupt block
 		if failed := o.remove(ctx, c); failed != nil {
 			err = fmt.Errorf("remove block %s: %w", c, failed)
 			gone = append(gone, api.RepoGCKey{Key: api.NewCid(c), Error: failed.Error()})
@@ -197,7 +198,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 		g.node.counters.removed(size)
 		gone = append(gone, api.RepoGCKey{Key: api.NewCid(c), Size: uint64(max(size, 0))})
 	}
-	for _, c := range o.damage.List() { // what is not even listed
+	for _, c := range o.damage.List() { // includes lost blocks, which the store does not list
 		if !kept.Keeps(c) && !g.node.written.Has(dag.Key(c)) {
 			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
 		}
@@ -205,8 +206,8 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 	return removed, errors.Join(err, ctx.Err())
 }
 
-// blocks lists what is in the store, under the raw codec. An error ends the list,
-// which Kubo's own does not tell of.
+// blocks yields the CIDs of all stored blocks, with the raw codec. Unlike Kubo's listing, it
+// reports an error that ends the list early.
 func (o *opened) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
 		found, err := o.store.Query(ctx, query.Query{Prefix: blockstore.BlockPrefix.String(), KeysOnly: true})
@@ -227,7 +228,7 @@ func (o *opened) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	}
 }
 
-// remove deletes a block, also one that counts as missing already.
+// remove deletes a block, even one that Kubo cannot see because it is recorded as corrupt.
 func (o *opened) remove(ctx context.Context, c cid.Cid) error {
 	err := o.core.Blockstore.DeleteBlock(ctx, c)
 	if err == nil && o.damage.Known(blockrepo.Key(c)) != nil {

@@ -15,61 +15,61 @@ import (
 )
 
 const (
-	// lookEvery is the shortest time between two looks at the repository's size, which can
-	// be twice as long by chance: peers that were started together shall not go on together.
+	// gcPollInterval is the minimum time between two checks of the repository's size. Up to 100% jitter
+	// is added so that peers started together do not collect together.
 	lookEvery = time.Minute
-	// fullBytes, or a hundredth of all if that is less, are left of a full disk.
+	// A disk counts as full when its free space is at most fullThreshold bytes and 1% of the capacity.
 	fullBytes = 64 << 20
-	// restTime is how long a full disk waits after a collection that was in vain. It is
-	// doubled each time, up to GCPeriod.
+	// minGCBackoff is the initial delay after a GC run that freed nothing on a full disk. It doubles up
+	// to GCPeriod.
 	restTime = 5 * time.Minute
 )
 
-// collector collects garbage by the clock.
+// gcScheduler runs GC automatically and remembers failures for the gc alert.
 type collector struct {
 	node     *Node
-	turn     chan struct{}                     // has room for one collection, whoever wants it
-	atOnce   int                               // see garbageAtOnce
-	draw     func(time.Duration) time.Duration // less than its argument, by chance
-	unpinned atomic.Bool                       // something was, since the last collection began
+	turn     chan struct{}                     // semaphore: one GC run at a time, scheduled or manual
+	atOnce   int                               // gcBatchSize, except in tests
+	draw     func(time.Duration) time.Duration // returns a random duration below its argument
+	unpinned atomic.Bool                       // there may be new garbage since the last run began
 
 	mu     sync.Mutex
-	failed error                 // of the last time
-	table  *blockrepo.TableError // what any collection met since the last that ended well; nil: none
+	failed error                 // error of the last scheduled run
+	table  *blockrepo.TableError // unreadable table seen since the last successful run, or nil
 }
 
 func newCollector(n *Node) *collector {
 	return &collector{node: n, turn: make(chan struct{}, 1), atOnce: garbageAtOnce, draw: rand.N[time.Duration]}
 }
 
-// Littered says that what was wanted is garbage by now, though nothing was unpinned: a full disk
-// is collected again.
+// Littered notifies the node that it has new garbage although nothing was unpinned, such as a
+// partly fetched pin that is no longer wanted. A full disk then triggers GC again.
 func (n *Node) Littered() { n.collector.unpinned.Store(true) }
 
-// Conditions tells why garbage is not collected: the last collection by the clock has failed, or
-// one that somebody wanted has met what will be in the way of all.
+// conditions returns the gc alert if the last scheduled run failed, or if any run hit an unreadable
+// table, which blocks all later runs too.
 func (c *collector) Conditions() []api.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.table != nil:
 		return []api.Condition{{Name: api.AlertGC, Message: fmt.Sprintf(
-			"a table in the database of this peer's blocks cannot be read (%v), so garbage stays and the disk fills: check the disk, "+
-				"then drain the peer and have it make the database anew, as \"When garbage stays\" in docs/deployment.md says", c.table)}}
+			"a table in this peer's block database is unreadable (%v), so garbage collection fails and the disk will fill up: "+
+				"check the disk, then drain the peer and rebuild the database (see docs/operations/recovery.md)", c.table)}}
 	case c.failed != nil:
-		return []api.Condition{{Name: api.AlertGC, Message: "garbage is not collected, so space is not given back: " + c.failed.Error()}}
+		return []api.Condition{{Name: api.AlertGC, Message: "garbage collection failed, so disk space is not reclaimed: " + c.failed.Error()}}
 	}
 	return nil
 }
 
-// ended takes how a collection has ended, whoever wanted it.
+// recordRun records the result of any GC run, scheduled or manual.
 func (c *collector) ended(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {
 		c.failed, c.table = nil, nil
 	}
-	_ = errors.As(err, &c.table) // another error says nothing of the tables
+	_ = errors.As(err, &c.table) // other errors leave tableErr unchanged
 }
 
 func (c *collector) note(err error) {
@@ -78,25 +78,22 @@ func (c *collector) note(err error) {
 	c.failed = err
 }
 
-// filled is how much the repository takes, and may take besides.
+// repoUsage is the size of the repository and the space left for it, in bytes.
 type filled struct{ used, free uint64 }
 
 func (f filled) all() uint64 { return f.used + f.free }
 func (f filled) full() bool  { return f.free <= min(f.all()/100, fullBytes) }
 
-// collected is what the collector remembers of its last collection. Its zero value is that
-// there was none.
+// lastGC describes the previous scheduled run. The zero value means there was none.
 type collected struct {
-	left uint64        // bytes of the repository after it
-	took time.Duration // it
-	rest time.Duration // that a full disk waits after it; 0: it has freed something
+	left uint64 // repository size after the run, in bytes
+	took time.Duration
+	rest time.Duration // delay before the next run on a full disk; 0 if the run freed space
 }
 
-// due says whether garbage is to be collected, so long after the last time. A collection
-// reads what leads from pins to their blocks, so that where all is needed it must not begin
-// again and again: not before the repository has grown by a hundredth, or, when the disk is
-// full and it cannot grow, before something was unpinned. A full disk does not wait for the
-// period, but is at work for a quarter of the time at most.
+// due reports whether GC should run, idle after the previous run. Marking is expensive, so GC does
+// not repeat until the repository has grown by 1%, or, on a full disk, until something was
+// unpinned. A full disk does not wait for the period, but spends at most a quarter of the time in GC.
 func (l collected) due(now filled, watermark int, idle, period time.Duration, unpinned bool) bool {
 	grown := now.used >= l.left+l.left/100
 	if now.full() && (grown || unpinned) && idle >= max(l.rest, 3*l.took) {
@@ -105,7 +102,7 @@ func (l collected) due(now filled, watermark int, idle, period time.Duration, un
 	return now.used >= now.all()/100*uint64(watermark) && grown && idle >= period
 }
 
-// next is what is remembered of a collection that began with so much.
+// next returns the state after a run that changed the usage from before to after.
 func (l collected) next(before, after filled, took, period time.Duration, err error) collected {
 	next := collected{left: after.used, took: took}
 	if err != nil {
@@ -117,7 +114,7 @@ func (l collected) next(before, after filled, took, period time.Duration, err er
 	return next
 }
 
-// run keeps the repository below its size.
+// run starts GC whenever it is due, until ctx ends.
 func (c *collector) run(ctx context.Context) {
 	period := c.node.config.GCPeriod
 	if period < 0 {
@@ -131,7 +128,7 @@ func (c *collector) run(ctx context.Context) {
 		case err != nil:
 		case !last.due(now, c.node.config.GCWatermark, time.Since(ended), period, c.unpinned.Load()):
 			if !now.full() && now.used < now.all()/100*uint64(c.node.config.GCWatermark) {
-				c.note(nil) // what could not be collected is no longer missed
+				c.note(nil) // below the watermark, an earlier failure no longer matters
 			}
 			continue
 		default:
@@ -159,16 +156,15 @@ func (c *collector) collect(ctx context.Context, now filled) (filled, error) {
 	c.node.logger.Info("repository is over its watermark; collecting garbage", "used", now.used, "free", now.free)
 	c.unpinned.Store(false)
 	if err := c.node.GC(ctx, nil); err != nil {
-		c.unpinned.Store(true) // it may have been, and what was is still there
+		c.unpinned.Store(true) // the garbage is still there
 		return filled{}, err
 	}
 	after, err := c.look(ctx)
-	c.node.logger.Info("garbage is collected", "used", after.used, "free", after.free)
+	c.node.logger.Info("garbage collection finished", "used", after.used, "free", after.free)
 	return after, err
 }
 
-// look asks for what the repository takes and may take: up to StorageMax, or all that the
-// disk has for it.
+// usage measures the repository against StorageMax, or against the disk if that is the lower limit.
 func (c *collector) look(ctx context.Context) (filled, error) {
 	used, err := c.node.RepoSize(ctx)
 	if err != nil {

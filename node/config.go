@@ -19,72 +19,72 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Routing says how content is found beyond connected peers.
+// Routing selects how a node finds content beyond its connected peers.
 type Routing string
 
-// The kinds of routing.
+// Routing modes.
 const (
 	RoutingNone Routing = "none" // connected peers only
 	RoutingAuto Routing = "auto" // DHT, client or server as reachability allows
 	RoutingDHT  Routing = "dht"  // DHT server
 )
 
-// Provide says which CIDs a node announces. Who knows one of a DAG that is announced finds
-// the others through the same node.
+// Provide selects which CIDs a node announces. A client that finds one CID of a DAG gets the rest
+// from the same node.
 type Provide string
 
-// What is announced.
+// Provide strategies.
 const (
-	ProvideRoots  Provide = "roots"  // of pins
-	ProvidePinned Provide = "pinned" // every block of pins
-	ProvideAll    Provide = "all"    // every block
+	ProvideRoots  Provide = "roots"  // roots of pins
+	ProvidePinned Provide = "pinned" // all blocks of pins
+	ProvideAll    Provide = "all"    // all blocks
 )
 
-// BlockStore says what a new repository keeps its blocks in; see DESIGN.md.
+// BlockStore selects the block storage of a new repository; see DESIGN.md.
 type BlockStore string
 
-// The block stores.
+// Block stores.
 const (
 	BlocksPebble BlockStore = "pebble"
 	BlocksFlatfs BlockStore = "flatfs"
 )
 
-// Config says how the node runs. The zero value but for Dir is a node that
-// listens nowhere and speaks to configured peers only.
+// Config configures a Node. Only Dir is required. By default the node does not listen and connects
+// only to configured peers.
 type Config struct {
-	// Dir is the repository. An existing one of Kubo's is used in place: its
-	// config file is read, never rewritten, and overruled by what is set here.
+	// Dir is the repository directory. An existing Kubo repository is used in place: its config file is
+	// never rewritten, and this Config overrides it in memory.
 	Dir string
-	// SwarmListen are the multiaddrs of the IPFS swarm; none: listen nowhere.
+	// SwarmListen lists the multiaddrs of the IPFS swarm. If it is empty the node does not listen.
 	SwarmListen []string
-	// Announce replaces the addresses told to others; none: those listened on.
+	// Announce lists the addresses to advertise. The default is the listen addresses.
 	Announce []string
-	// Public joins the public IPFS network: DHT, bootstrap peers, relays, port
-	// mapping. Otherwise, unless Private, the swarm connects with no others than
-	// the nodes given to Peer, those of Admit, and Bootstrap: whoever dials.
+	// Public joins the public IPFS network: DHT, bootstrap peers, relays and port mapping. A node that
+	// is neither Public nor Private makes and accepts connections only with the nodes in Admit and
+	// Bootstrap and those passed to Node.Peer.
 	Public bool
-	// Admit are further nodes that a node which is not Public connects with.
+	// Admit lists additional nodes that a non-public node may connect with.
 	Admit []peer.ID
-	// Origins are web pages that may use the RPC handler, besides Kubo's browser
-	// extension, such as https://webui.ipfs.io; "*" is all of them.
+	// Origins lists the CORS origins that may use the RPC handler, such as https://webui.ipfs.io, or
+	// "*" for all. Kubo's browser extension is always allowed.
 	Origins []string
-	// RPCAt and GatewayAt are the multiaddrs at which others serve the node's
-	// handlers. Clients read them in Kubo's config: the web UI makes its links so.
+	// RPCAt and GatewayAt are the multiaddrs at which the caller serves the node's handlers. They only
+	// appear in Kubo's config, from which the web UI builds its links.
 	RPCAt, GatewayAt []string
-	// Private admits only peers with SwarmKey (a swarm.key file's content;
-	// empty: the repository already holds one). It excludes Public.
+	// Private admits only peers that have SwarmKey, the content of a swarm.key file. SwarmKey may be
+	// empty if the repository already has that file. Private excludes Public.
 	Private  bool
 	SwarmKey []byte
-	// Bootstrap are multiaddrs to dial at start and when alone. None and
-	// Public: those of the public network, unless NoDefaultBootstrap. In the list
-	// "auto" stands for those.
+	// Bootstrap lists multiaddrs to dial at start and whenever the node has too few connections. The
+	// entry "auto" means the public network's bootstrap peers. A Public node uses those if the list is
+	// empty, unless NoDefaultBootstrap is set.
 	Bootstrap          []string
 	NoDefaultBootstrap bool
-	// Peering are multiaddrs with peer IDs of further nodes to stay connected with.
-	// A node that is neither Public nor Private dials only those of Admit.
+	// Peering lists multiaddrs, with peer IDs, of additional nodes to stay connected to. A node that is
+	// neither Public nor Private dials them only if they are in Admit.
 	Peering []string
-	// DelegatedRouters are URLs of Routing V1 servers that RoutingAuto asks in addition
-	// to the DHT. Like HTTPRetrieval and DNSResolvers, they apply only when Public.
+	// DelegatedRouters lists URLs of Routing V1 servers that RoutingAuto queries in addition to the
+	// DHT. Like HTTPRetrieval and DNSResolvers, it applies only to a Public node.
 	DelegatedRouters []string
 	// HTTPRetrieval also fetches blocks from providers that have an HTTP address.
 	HTTPRetrieval bool
@@ -92,66 +92,63 @@ type Config struct {
 	DNSResolvers map[string]string
 	// Routing defaults to none, or to auto when Public.
 	Routing Routing
-	// Provide is what a node that is Public announces to the network, and again every
-	// ProvideInterval (0: 22 h), as others forget it after two days. "" is roots.
+	// Provide selects what a Public node announces (default: roots). It announces again every
+	// ProvideInterval (default: 22h), because provider records expire after two days.
 	Provide         Provide
 	ProvideInterval time.Duration
-	// BlockStore of a new repository; "" is pebble.
+	// BlockStore applies to a new repository. The default is pebble.
 	BlockStore BlockStore
-	// StorageMax is how many bytes the repository may take; 0: what the disk has.
+	// StorageMax limits the repository's size in bytes. Zero means that only the disk limits it.
 	StorageMax uint64
-	// Reserve is how many bytes of the disk stay free: block writes are refused
-	// below it. 0: 1 % of the disk, at least 160 MiB and at most 2 GiB. Too small
-	// a reserve ends the process when the disk is full (Pebble cannot go on).
+	// Reserve is how many bytes of the disk must stay free; block writes that would use them fail. The
+	// default is 1% of the disk, between 160 MiB and 2 GiB. If it is too small, a full disk terminates
+	// the process, because Pebble cannot recover from a failed log write.
 	Reserve uint64
-	// Aside is how many more bytes of the disk below a folder are free and not for blocks;
-	// nil: none.
+	// Aside, if set, returns how many more free bytes on the disk of dir are reserved for other uses.
 	Aside func(dir string) uint64
-	// MaxConnections bounds the connections of the swarm that take a file
-	// descriptor each; 0: what Kubo makes of the process's limit.
+	// MaxConnections limits the swarm connections that use a file descriptor. If it is zero, Kubo
+	// derives a limit from the process's.
 	MaxConnections int
-	// GatewayFetch lets the gateway look in the node's network for what is not local.
+	// GatewayFetch lets the gateway fetch missing blocks from the node's IPFS network.
 	GatewayFetch bool
-	// GatewayDomains have a subdomain for each CID and name that the gateway serves.
+	// GatewayDomains lists the domains under which the gateway serves each CID and name on its own subdomain.
 	GatewayDomains []string
-	// Denied is what the gateway and the RPC handler do not serve, nor bitswap to nodes
-	// other than those given to Peer; nil: nothing.
+	// Denied, if set, lists content that the gateway and the RPC handler refuse to serve. Bitswap
+	// serves it only to the nodes passed to Node.Peer.
 	Denied *denylist.Lists
-	// Mount is the folder in which the content is mounted, in ipfs, ipns and mfs; "": none.
-	// MountAllowOther lets all users of the machine read there.
+	// Mount, if set, is the directory in which ipfs, ipns and mfs are mounted with FUSE.
+	// MountAllowOther lets all local users read them.
 	Mount           string
 	MountAllowOther bool
-	// GCPeriod is the time between two collections of garbage by the clock (0: an hour;
-	// negative: there are none). They begin above GCWatermark percent (0: 90) of StorageMax, or
-	// of what the disk has for the repository. Where nothing is left of that they begin
-	// within minutes, as far as there may be garbage.
+	// GCPeriod is the minimum time between automatic GC runs (default: 1h; negative disables them). GC
+	// runs when usage exceeds GCWatermark percent (default: 90) of StorageMax, or of the disk space
+	// available to the repository. When no space is left and there may be garbage, it runs within minutes.
 	GCPeriod    time.Duration
 	GCWatermark int
-	// Turn begins such a collection and returns what ends it, or nil: this is not the moment, and
-	// it is asked again in a minute or two. urgent: no space is left. nil: nobody waits for others.
+	// Turn, if set, coordinates automatic GC with other peers. It returns a function to call after the
+	// run, or nil to postpone the run by a minute or two. urgent is true if no space is left.
 	Turn func(ctx context.Context, urgent bool) (end func())
-	// FetchRate is how many bytes Fetch gets from other nodes in a second at most, for all
-	// pins together; 0: no limit.
+	// FetchRate limits all fetches together, in bytes per second. Zero means no limit.
 	FetchRate uint64
-	// PinMost is how many bytes a pin may have that was never here as a whole; 0: no limit.
-	// Fetch stops there.
+	// PinMost is the size in bytes at which Fetch gives up on a pin. Zero means no limit. It does not
+	// apply to pins that are already complete or pinned on this node.
 	PinMost uint64
-	// StallTimeout ends a fetch session to which no block comes; 0: 20 s.
+	// StallTimeout ends a fetch session that receives no block for this long (default: 20s).
 	StallTimeout time.Duration
-	// StallLimit is after how many sessions without any block a fetch gives up; 0: 3.
+	// StallLimit is the number of stalled sessions after which a fetch fails (default: 3).
 	StallLimit int
-	// LeaseLinger is how long garbage collection leaves alone what an add has written, and is
-	// held off by what was put through Kubo, after their ends, so that the pins can arrive here;
-	// 0: 10 s.
+	// LeaseLinger is how long Lease and HoldOff stay in effect after their release, so that the pin for
+	// the new blocks can reach this peer (default: 10s).
 	LeaseLinger time.Duration
-	// ShutdownTimeout bounds the closing of the node; 0: 20 s.
+	// ShutdownTimeout bounds each phase of closing the node (default: 20s).
 	ShutdownTimeout time.Duration
-	// Lend yields what the member with an IPFS node has of some blocks, compared with their
-	// CIDs. An error ends it: the member cannot be asked, or broke off. nil: Fetch asks over bitswap alone.
+	// Lend, if set, requests blocks from the cluster member that runs the given IPFS node. It yields
+	// the blocks that the member has, verified against their CIDs, and ends with an error if the
+	// request fails. If it is nil, Fetch uses only bitswap.
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
-	// Wanted, when set, returns what one collection calls for the pins of which it keeps what is
-	// local. After its first call, for which nobody waits, that may leave out the pins which it had
-	// then, unless they changed.
+	// Wanted, if set, is called once per GC run. The function it returns lists the pins whose local
+	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
+	// that have not changed since the first.
 	Wanted func() contract.Wanted
 }
 
@@ -159,7 +156,7 @@ type Config struct {
 func (c Config) Validate() error {
 	var errs []error
 	if c.Dir == "" {
-		errs = append(errs, errors.New("Dir is empty; it is the folder of the IPFS repository"))
+		errs = append(errs, errors.New("Dir is empty; set it to the directory of the IPFS repository"))
 	}
 	for _, group := range []struct {
 		name  string
@@ -175,7 +172,7 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	if c.Private && c.Public {
-		errs = append(errs, errors.New("Private and Public exclude one another"))
+		errs = append(errs, errors.New("Private and Public are mutually exclusive"))
 	}
 	switch c.Routing {
 	case "", RoutingNone:
@@ -184,17 +181,17 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("routing %q needs Public, or Private with Bootstrap peers", c.Routing))
 		}
 	default:
-		errs = append(errs, fmt.Errorf("unknown routing %q; it is none, auto or dht", c.Routing))
+		errs = append(errs, fmt.Errorf("unknown routing %q; use none, auto or dht", c.Routing))
 	}
 	switch c.BlockStore {
 	case "", BlocksPebble, BlocksFlatfs:
 	default:
-		errs = append(errs, fmt.Errorf("unknown block store %q; it is pebble or flatfs", c.BlockStore))
+		errs = append(errs, fmt.Errorf("unknown block store %q; use pebble or flatfs", c.BlockStore))
 	}
 	switch c.Provide {
 	case "", ProvideRoots, ProvidePinned, ProvideAll:
 	default:
-		errs = append(errs, fmt.Errorf("unknown Provide %q; it is roots, pinned or all", c.Provide))
+		errs = append(errs, fmt.Errorf("unknown Provide %q; use roots, pinned or all", c.Provide))
 	}
 	if c.GCWatermark < 0 || c.GCWatermark > 100 {
 		errs = append(errs, fmt.Errorf("GCWatermark is a percentage; got %d", c.GCWatermark))
@@ -229,9 +226,9 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// released makes the functions of a config let go of what is behind them, which is the
-// whole peer, once release was called. Kubo leaves goroutines behind which hold its node
-// for ever, and all that the node leads to.
+// withDetachableCallbacks returns a copy of c whose callbacks drop their references to the caller
+// once detach is called. Kubo leaks goroutines that keep a closed node reachable, and through the
+// callbacks they would keep the entire peer in memory.
 func (c Config) released() (out Config, release func()) {
 	var behind atomic.Pointer[Config]
 	before := c

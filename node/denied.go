@@ -85,7 +85,7 @@ type readCheck struct {
 
 type readCheckKey struct{}
 
-// checkOf returns the check of a request, or one that denies nothing.
+// readCheckFrom returns the request's readCheck, or one that denies nothing.
 func checkOf(ctx context.Context) readCheck {
 	check, _ := ctx.Value(readCheckKey{}).(readCheck)
 	return check
@@ -128,7 +128,7 @@ func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...n
 	return n.NameSystem.Resolve(ctx, p, options...)
 }
 
-// readsContent are the RPC commands that denylists apply to.
+// readsContent is the set of RPC commands that denylists apply to.
 var readsContent = map[string]bool{"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
 	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true}
 
@@ -170,7 +170,7 @@ func (o *opened) contentPath(command, arg string) string {
 	return "/ipfs/" + arg
 }
 
-// checkedAnswer discards what a command writes after a denial, and reports the denial instead.
+// checkedResponse discards what a command writes after a denial, and reports the denial instead.
 type checkedAnswer struct {
 	http.ResponseWriter
 	denial func() *denylist.Denial
@@ -192,7 +192,7 @@ func (a *checkedAnswer) Write(data []byte) (int, error) {
 	return a.ResponseWriter.Write(data)
 }
 
-// Flush sends what was written.
+// Flush implements http.Flusher.
 func (a *checkedAnswer) Flush() {
 	if a.WriteHeader(http.StatusOK); a.begun {
 		_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects ends the context

@@ -17,12 +17,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 )
 
-// closed says that the swarm admits those it knows only: it is not open to the
-// public network, and no key of its own decides who comes in.
+// membersOnly reports whether the swarm accepts only known peers, because it is neither public nor
+// protected by a swarm key.
 func (c Config) closed() bool { return !c.Public && !c.Private }
 
-// admits says whether a connection with a peer may be. Whoever is connected
-// gets any block by its CID, whichever side dialled.
+// admits reports whether a connection with id is allowed. The direction does not matter: any
+// connected peer can request any block by its CID.
 func (n *neighbours) admits(id peer.ID) bool {
 	if !n.config.closed() || slices.Contains(n.config.Admit, id) {
 		return true
@@ -36,13 +36,14 @@ func (n *neighbours) admits(id peer.ID) bool {
 	})
 }
 
-// notAdmitted is what is said about a peer that may not be connected with.
+// errNotAdmitted explains why a connection with id is refused.
 func notAdmitted(id peer.ID) error {
-	return api.Errorf(api.CodeForbidden, "%s is no IPFS node of this cluster, and this peer is private (ipfs.public is false): it speaks to the cluster's own nodes and to those of ipfs.admit only", id)
+	return api.Errorf(api.CodeForbidden, "%s is not an IPFS node of this cluster, and this peer is private (ipfs.public is false): "+
+		"it connects only to the cluster's nodes and to those in ipfs.admit", id)
 }
 
-// buildHost makes the swarm's host as Kubo does, with our door before it, and patient with
-// busy neighbours.
+// buildHost builds Kubo's libp2p host with the connection gater and with a stream muxer that
+// tolerates busy peers.
 func (n *neighbours) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
 	options = append(options, func(c *libp2p.Config) error {
 		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
@@ -57,23 +58,23 @@ func (n *neighbours) buildHost(id peer.ID, ps peerstore.Peerstore, options ...li
 	return kubop2p.DefaultHostOption(id, ps, options...)
 }
 
-// door lets in those whom it is told to, as far as Kubo's own gater does.
+// connGater allows a connection only if both admits and Kubo's gater do.
 type door struct {
-	connmgr.ConnectionGater // of Swarm.AddrFilters
+	connmgr.ConnectionGater // Kubo's, which applies Swarm.AddrFilters
 	admits                  func(peer.ID) bool
 }
 
-// InterceptPeerDial keeps us from dialling others.
+// InterceptPeerDial rejects outgoing connections.
 func (d *door) InterceptPeerDial(id peer.ID) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptPeerDial(id)
 }
 
-// InterceptSecured refuses as soon as the other side has proved who it is.
+// InterceptSecured rejects a connection as soon as the remote peer is authenticated.
 func (d *door) InterceptSecured(dir network.Direction, id peer.ID, addrs network.ConnMultiaddrs) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptSecured(dir, id, addrs)
 }
 
-// InterceptUpgraded is asked by the swarm itself, whatever the transport.
+// InterceptUpgraded is the final check. The swarm calls it for every transport.
 func (d *door) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
 	if !d.admits(c.RemotePeer()) {
 		return false, 0
@@ -81,19 +82,19 @@ func (d *door) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason
 	return d.ConnectionGater.InterceptUpgraded(c)
 }
 
-// turnOut ends the connections with those who are not admitted any more.
+// closeUnadmitted closes the connections to peers that are no longer admitted.
 func (n *neighbours) turnOut(o *opened) {
 	for _, id := range o.core.PeerHost.Network().Peers() {
 		if n.admits(id) {
 			continue
 		}
-		n.logger.Info("IPFS node is not of this cluster any more; its connections end", "id", id)
-		_ = o.core.PeerHost.Network().ClosePeer(id) // it is gone, whatever the error
+		n.logger.Info("disconnecting from an IPFS node that is no longer in the cluster", "id", id)
+		_ = o.core.PeerHost.Network().ClosePeer(id) // the connection is closed even on error
 	}
 }
 
-// unasked tells of the holders of a fetch that were not asked, being no nodes
-// of a private cluster; "" when there are none.
+// unadmittedHint returns an error suffix that names a holder the fetch could not contact because it
+// is outside this private cluster, or "" if there is none.
 func (n *neighbours) unasked(holders []peer.AddrInfo) string {
 	for _, h := range holders {
 		if h.ID != "" && h.ID != n.identity() && !n.admits(h.ID) {

@@ -16,37 +16,36 @@ import (
 )
 
 const (
-	// fetchWindow is how many blocks one fetch has asked for at a time. Peers
-	// send about a megabyte ahead of its acknowledgement, so a window of big
-	// blocks is not all in memory.
+	// fetchWindow is the maximum number of outstanding block requests per fetch. Peers send only about
+	// a megabyte ahead, so a window of large blocks is never in memory at once.
 	fetchWindow = 512
-	// storeBlocks and storeBytes bound what is written in one batch.
+	// writeBatchBlocks and writeBatchBytes limit one write to the store.
 	storeBlocks = 256
 	storeBytes  = 8 << 20
-	// arrivalBuffer lets blocks gather while others are written.
+	// arrivalBuffer is how many received blocks can queue up during a write.
 	arrivalBuffer = 32
 )
 
-// Fetch brings every block of a pin into the local store: the whole DAG, or as many
-// levels of it as the pin has. holders are who likely has it; content is asked of
-// every connected peer. progress, which may be nil, is told how many blocks and
-// bytes of the pin are local so far, from any goroutine. While the fetch waits for its turn
-// within FetchRate it is told the same again.
+// Fetch downloads the blocks of a pin, down to its depth, into the local store. holders are the
+// nodes likely to have it, but all connected peers are queried. The blocks are protected from GC
+// until Pin is called, or for an hour.
 //
-// more, which may be nil, is called once, before anything but the first block is asked for, or
-// much read that is here. It returns when the fetch may go on, or with the error that ends it.
+// progress, if not nil, is called from any goroutine with the number of blocks and bytes that are
+// local so far. It is also called, with unchanged values, while FetchRate delays the fetch.
 //
-// A session to which no block comes for StallTimeout is dropped and another
-// begun; after StallLimit of them in a row the error is unavailable. Others are
-// no_space, invalid (a block that cannot be decoded) and too_large (see PinMost, and MaxSize of the
-// pin). What was fetched is kept from garbage collection until Pin, or for an hour.
+// more, if not nil, is called once before the fetch requests anything beyond the root block or
+// reads many local blocks. It may block, and its error ends the fetch.
+//
+// A session that receives no block for StallTimeout is restarted. After StallLimit stalls in a row
+// the error code is unavailable. Other codes are no_space, invalid (a block cannot be decoded) and
+// too_large (see Config.PinMost and the pin's MaxSize).
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	return fetchPin(ctx, n, pin, nil, holders, progress, more)
 }
 
-// FetchUpdate is Fetch of a recursive pin that was made from another one (its PinUpdate), which
-// the caller knows to be pinned here as a whole, with so many blocks and bytes. What both have
-// is not looked at again. progress tells the total at the end, and before that what was looked at.
+// FetchUpdate is Fetch for a recursive pin derived from pin.PinUpdate, which the caller knows to be
+// complete on this node with the size was. Subtrees that the two pins share are skipped. progress
+// reports only the visited blocks at first, and the pin's total at the end.
 func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	asked := false
 	once := func(ctx context.Context) error {
@@ -58,13 +57,13 @@ func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, hol
 	}
 	err := fetchPin(ctx, n, pin, &was, holders, progress, once)
 	if errors.Is(err, dag.ErrFormer) {
-		n.logger.Info("an updated pin is looked at as a whole", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
+		n.logger.Info("cannot reuse the previous pin of an update; checking all blocks", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
 		return fetchPin(ctx, n, pin, nil, holders, progress, once)
 	}
 	return err
 }
 
-// fetchPin is FetchUpdate, or Fetch where was is nil.
+// fetchPin implements FetchUpdate, or Fetch if was is nil.
 func fetchPin(ctx context.Context, n *Node, pin api.Pin, was *api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
@@ -90,7 +89,7 @@ func fetchPin(ctx context.Context, n *Node, pin api.Pin, was *api.Amount, holder
 	}
 	f := &fetch{node: n, opened: o, walk: w, root: c, most: most, own: own, holders: holders, progress: progress, more: more, purse: n.budget.Purse(isOld(pin)), held: n.counters.holding()}
 	defer f.purse.Close()
-	if was != nil && most == 0 { // or it is to be known how large it is
+	if was != nil && most == 0 { // a size limit needs the full traversal
 		release, err := f.lean(ctx, pin.PinUpdate.Cid, *was)
 		if err != nil {
 			unprotect(false)
@@ -114,14 +113,15 @@ func fetchPin(ctx context.Context, n *Node, pin api.Pin, was *api.Amount, holder
 	return nil
 }
 
-// isOld says whether nobody waits for a pin: it was asked for more than a day ago, and is
-// fetched again or elsewhere, or it may take its time.
+// isBackground reports whether a pin is fetched in the rate limiter's background lane: it has low
+// priority, or it has normal priority and is over a day old, which implies repair or rebalancing.
 func isOld(pin api.Pin) bool {
 	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && time.Since(pin.Timestamp) > 24*time.Hour
 }
 
-// most is how many bytes a pin may have to be fetched, within a limit, and own to be pinned at all;
-// 0: any number. What is pinned here was whole, and is mended whatever its size.
+// sizeLimits returns the size at which fetching pin stops, given the peer's limit, and the pin's
+// own MaxSize. Zero means no limit. A pin that is already pinned here has no limits, so that it can
+// always be repaired.
 func (o *opened) most(ctx context.Context, limit uint64, pin *api.Pin) (most, own uint64, err error) {
 	if most = pin.Most(limit); most == 0 {
 		return 0, 0, nil
@@ -132,38 +132,38 @@ func (o *opened) most(ctx context.Context, limit uint64, pin *api.Pin) (most, ow
 	return most, uint64(pin.MaxSize), nil
 }
 
-// fetch is one call of Fetch.
+// fetch is the state of one Fetch call.
 type fetch struct {
 	node     *Node
 	opened   *opened
 	walk     *dag.Walk
 	root     cid.Cid
-	most     uint64 // bytes of the pin, if something of it is to be fetched; 0: no limit
-	own      uint64 // the same whatever is here
+	most     uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
+	own      uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
 	holders  []peer.AddrInfo
 	progress func(blocks, bytes uint64)
-	more     func(context.Context) error // nil: it may get all
+	more     func(context.Context) error // see Fetch; nil once it has been called
 	purse    *ratelimit.Purse
 	held     *holding
-	former   *former // nil: all of it is looked at
-	stalled  bool    // bitswap has brought nothing for a while
+	former   *former // nil: traverse the entire DAG
+	stalled  bool    // a bitswap session has stalled
 
-	missing []cid.Cid          // found missing, not asked for yet
-	lacking []cid.Cid          // that no member has who was asked
-	pending map[string]cid.Cid // asked for, by multihash
-	repeats map[string]int     // how many more links led to a raw leaf while it was asked for
+	missing []cid.Cid          // not requested yet
+	lacking []cid.Cid          // not available from the members that were tried
+	pending map[string]cid.Cid // requested, by multihash
+	repeats map[string]int     // additional links to pending raw leaves, by multihash
 }
 
-// former is the pin that another one was made from.
+// basePin is the pin that an updated pin was derived from.
 type former struct {
 	dag  *dag.Former
 	was  api.Amount
-	hurt uint64 // how many blocks had been found damaged when the fetch began
+	hurt uint64 // count of corrupt blocks found when the fetch began
 }
 
-// lean has a fetch leave out what another pin has, if that is pinned and nothing here is damaged.
-// Until released its blocks stay, also when it is unpinned: those of the new pin that
-// lead to them may be missing yet.
+// useBase makes the fetch skip subtrees shared with the pin from, provided that it is pinned and no
+// local block is corrupt. Until release is called, that pin's blocks are protected from GC even if
+// it is unpinned, because the new pin's links to them may not have arrived yet.
 func (f *fetch) lean(ctx context.Context, from cid.Cid, was api.Amount) (release func(), err error) {
 	unprotect, err := f.node.protect(ctx, from)
 	if err != nil {
@@ -186,21 +186,22 @@ func (f *fetch) lean(ctx context.Context, from cid.Cid, was api.Amount) (release
 	return release, nil
 }
 
-// goneLimit is how many blocks that went are looked at to tell how much a pin has, besides some
-// for each new one: a second of work. Beyond that all of the pin may well be less.
+// maxRemovedBlocks, plus four per new block, limits how many blocks dropped by an update are
+// visited to compute the new size. It is about a second of work; beyond it a full traversal is
+// likely to be cheaper.
 const goneLimit = 1 << 16
 
-// total tells how much a pin has of which only what is new was looked at. The error is
-// dag.ErrFormer when it may lack something.
+// reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
+// the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
 func (o *former) total(ctx context.Context, f *fetch) error {
 	gone, err := o.dag.Gone()
-	if err != nil || gone == nil { // nothing was left out
+	if err != nil || gone == nil { // nothing was skipped
 		return err
 	}
 	blocks, bytes := f.walk.Progress()
 	for n := uint64(0); ; n++ {
 		if n > goneLimit+4*blocks {
-			return fmt.Errorf("%w: more than %d blocks of it went", dag.ErrFormer, n)
+			return fmt.Errorf("%w: the update drops more than %d blocks", dag.ErrFormer, n)
 		}
 		if n%256 == 255 {
 			if err := f.step(ctx); err != nil {
@@ -218,7 +219,7 @@ func (o *former) total(ctx context.Context, f *fetch) error {
 		}
 	}
 	if _, hurt, _ := f.opened.damage.Counts(); hurt != o.hurt {
-		return fmt.Errorf("%w: a block was found damaged meanwhile", dag.ErrFormer)
+		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrFormer)
 	}
 	lessBlocks, lessBytes := gone.Progress()
 	f.progress(blocks+o.was.Blocks-min(lessBlocks, o.was.Blocks), bytes+o.was.Bytes-min(lessBytes, o.was.Bytes))
@@ -233,7 +234,7 @@ func (f *fetch) run(ctx context.Context) error {
 	}
 	defer f.node.reachOrigins(ctx, f.opened, f.holders)()
 	f.node.connect(ctx, f.opened, f.holders)
-	// Most pins are one small block: those of many callers are asked for together.
+	// Most pins are a single small block, so the roots of concurrent fetches are requested in batches.
 	if f.atRoot() {
 		if b, ok := f.node.roots.get(ctx, f.root, f.holders); ok {
 			f.missing = nil
@@ -247,7 +248,7 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 	}
 	for stalls := 0; len(f.missing) > 0; {
-		if err := f.beyondRoot(ctx); err != nil { // a session costs memory while it waits
+		if err := f.beyondRoot(ctx); err != nil { // wait before opening a session, which costs memory
 			return err
 		}
 		before, _ := f.walk.Progress()
@@ -265,10 +266,10 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 		f.opened.bitswapPeers.restore(append(idsOf(f.holders), f.node.known()...))
 		if stalls >= f.node.config.StallLimit {
-			return api.Errorf(api.CodeUnavailable, "no peer sent block %s within %s; it is not to be had from any connected peer now%s",
+			return api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout, f.node.unasked(f.holders)).Because(api.ReasonOfSilence(after))
 		}
-		f.node.logger.Debug("fetch stalled; starting again", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
+		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
 		f.node.connect(ctx, f.opened, f.holders)
 		if err := f.recheck(ctx); err != nil {
 			return err
@@ -278,14 +279,14 @@ func (f *fetch) run(ctx context.Context) error {
 }
 
 var (
-	errStalled = errors.New("no block came")
-	errRound   = errors.New("there is more to fetch in another way")
+	errStalled = errors.New("fetch stalled")
+	errRound   = errors.New("fetch needs another round")
 )
 
-// atRoot says that the root itself is missing.
+// atRoot reports whether the root block is still missing.
 func (f *fetch) atRoot() bool { return len(f.missing) > 0 && f.missing[0] == f.root }
 
-// beyondRoot waits, the first time that more than the root is needed, until the fetch may get it.
+// awaitPermit calls the permit callback the first time that the fetch needs more than the root.
 func (f *fetch) beyondRoot(ctx context.Context) error {
 	more := f.more
 	if more == nil || f.atRoot() {
@@ -296,11 +297,11 @@ func (f *fetch) beyondRoot(ctx context.Context) error {
 	if err := more(ctx); err != nil {
 		return err
 	}
-	f.node.connect(ctx, f.opened, f.holders) // it may have been hours
+	f.node.connect(ctx, f.opened, f.holders) // the wait may have taken hours
 	return nil
 }
 
-// step is taken every 256 blocks that are looked at.
+// checkpoint runs every 256 visited blocks. It reports progress and checks the limits.
 func (f *fetch) step(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -312,8 +313,7 @@ func (f *fetch) step(ctx context.Context) error {
 	return f.beyondRoot(ctx)
 }
 
-// advance walks what is local until the window is full of missing blocks or
-// nothing is left to look at.
+// advance traverses local blocks until the window is full of missing blocks or the traversal ends.
 func (f *fetch) advance(ctx context.Context) error {
 	for n := 0; len(f.missing)+len(f.pending) < fetchWindow; n++ {
 		if n%256 == 255 {
@@ -326,9 +326,8 @@ func (f *fetch) advance(ctx context.Context) error {
 			return nil
 		}
 		if one, asked := f.pending[dag.Key(c)]; asked {
-			if f.walk.NeedsContent(c) && !one.Equals(c) { // else the walk only goes further below it
-				// The same bytes were asked for under another codec: wait for
-				// them, then look again.
+			if f.walk.NeedsContent(c) && !one.Equals(c) { // an equal CID only extends the depth of the traversal
+				// The same multihash is pending under another codec. Visit c once the block has arrived.
 				f.missing = append(f.missing, c)
 			}
 			f.repeat(c)
@@ -345,7 +344,7 @@ func (f *fetch) advance(ctx context.Context) error {
 	return nil
 }
 
-// recheck looks for what was missing again: it may have come by other ways.
+// recheck looks up the missing blocks again, because another fetch or an add may have stored them.
 func (f *fetch) recheck(ctx context.Context) error {
 	missing := f.missing
 	f.missing = nil

@@ -13,18 +13,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
-// fileTree is the node's tree of files (MFS) as others see it.
 type fileTree struct {
 	*operations
 	gate    *gclock.Gate
-	changed chan struct{} // has room for one
+	changed chan struct{} // capacity 1
 }
 
 func newFileTree(at *operations, between *gclock.Gate) fileTree {
 	return fileTree{operations: at, gate: between, changed: make(chan struct{}, 1)}
 }
 
-// FilesChanged receives after the tree was changed. It has room for one signal.
+// FilesChanged returns a channel that receives after MFS changes. Notifications are coalesced.
 func (t *fileTree) FilesChanged() <-chan struct{} { return t.changed }
 
 func (t *fileTree) touched() {
@@ -34,15 +33,13 @@ func (t *fileTree) touched() {
 	}
 }
 
-// mounting shows the node's content in the file system of its machine.
 type mounting struct {
 	running *operations
-	folder  string // where no other is named
+	folder  string
 }
 
-// Mount makes the folders ipfs, ipns and mfs in a folder: what is below a CID, what a name
-// leads to, and the tree of files, which can be written to. "" is the folder of the
-// config, or /.
+// Mount mounts three FUSE file systems in folder: ipfs (content by CID), ipns (content by name) and
+// the writable mfs. An empty folder means Config.Mount, or "/" if that is empty too.
 func (m *mounting) Mount(ctx context.Context, folder string) (api.Mounts, error) {
 	folder = cmp.Or(folder, m.folder, "/")
 	o, _, done, err := m.running.begin(ctx, "mount in "+folder)
@@ -56,7 +53,7 @@ func (m *mounting) Mount(ctx context.Context, folder string) (api.Mounts, error)
 	return o.mounts.Mount(folder)
 }
 
-// Unmount takes them away, also from those who use them.
+// Unmount removes the mounts, even if they are in use.
 func (m *mounting) Unmount(ctx context.Context) error {
 	o, _, done, err := m.running.begin(ctx, "unmount")
 	if err != nil {
@@ -67,16 +64,16 @@ func (m *mounting) Unmount(ctx context.Context) error {
 	return nil
 }
 
-// mountsOf are the mounts of an open node.
+// newMounts returns the FUSE mounts of an open node, not yet mounted.
 func (n *Node) mountsOf(o *opened) *fusemount.Mounts {
-	const little = 4 << 20 // less than the kernel writes at once, twice
+	const little = 4 << 20 // with less free space, a failed write is reported as ENOSPC
 	return fusemount.New(fusemount.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, MakeRoom: func() func() { return o.space.Clear() },
 		Begin: func() (context.Context, func(), error) {
-			_, ctx, done, err := n.begin(context.Background(), "a request for what is mounted")
+			_, ctx, done, err := n.begin(context.Background(), "FUSE request")
 			return ctx, done, err
 		},
 		Lease: func(ctx context.Context) (func(), error) {
-			return n.gate.Lease(ctx, "a file below mfs that is written and not closed", 0)
+			return n.gate.Lease(ctx, "write to an open file in the mfs mount", 0)
 		},
 		Full: func() bool {
 			free, err := o.space.Free(context.Background())
@@ -84,12 +81,11 @@ func (n *Node) mountsOf(o *opened) *fusemount.Mounts {
 		}})
 }
 
-// Files is a root that leads to the whole tree; undefined: it is empty. The root
-// is a folder with the tree under the node's name, so that no two nodes have the
-// same, nor anybody pins it for another reason. It is within its CID, and so needs
-// no block, for which a full disk has no room.
+// Files returns a root CID that covers all of MFS, or cid.Undef if MFS is empty. The root is a
+// directory that holds the MFS root under the node's ID, so no other node or user pins the same
+// CID. It is an identity CID and needs no block, so it works on a full disk.
 func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
-	o, ctx, done, err := t.begin(ctx, "read the tree of files")
+	o, ctx, done, err := t.begin(ctx, "read MFS root")
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -97,7 +93,7 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return cid.Undef, err
 	}
-	release, err := t.gate.Touch(ctx) // Kubo writes what it has in memory of it
+	release, err := t.gate.Touch(ctx) // Kubo flushes its cached directories
 	if err != nil {
 		return cid.Undef, ended(ctx, err)
 	}
@@ -105,14 +101,14 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 	defer o.space.Clear()()
 	top, err := o.core.FilesRoot.GetDirectory().GetNode()
 	if err != nil {
-		return cid.Undef, fmt.Errorf("read the tree of files: %w", ended(ctx, err))
+		return cid.Undef, fmt.Errorf("read MFS root: %w", ended(ctx, err))
 	}
 	if len(top.Links()) == 0 {
 		return cid.Undef, nil
 	}
 	size, err := top.Size()
 	if err != nil {
-		return cid.Undef, fmt.Errorf("measure the tree of files: %w", err)
+		return cid.Undef, fmt.Errorf("read MFS size: %w", err)
 	}
 	return inlinecid.Folder(o.core.Identity.String(), top.Cid(), size)
 }

@@ -19,16 +19,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// filesRootRetry is the pause between two attempts to fetch the root block of MFS.
+// mfsRootRetry is the delay between attempts to fetch the root block of MFS.
 const filesRootRetry = time.Second
 
-// missingRoot is a root block of MFS that was missing or damaged when the node opened. Kubo does
-// not start without it, so Kubo starts with an empty placeholder while the stored root CID stays
+// missingRoot represents an MFS root block that was missing or corrupt when the node opened. Kubo
+// cannot start without one, so it starts with an empty placeholder while the stored root CID stays
 // unchanged. Nothing may use the placeholder: see await. A nil missingRoot means that MFS is usable.
 type missingRoot struct {
 	cid      cid.Cid
-	patience time.Duration // of await
-	reveal   func()        // ends hiding the root CID from Kubo
+	patience time.Duration // for await
+	reveal   func()        // stops hiding the root CID from Kubo
 	restored chan struct{} // closed when the real root has replaced the placeholder
 }
 
@@ -61,7 +61,7 @@ func hideMissingRoot(ctx context.Context, store *blockrepo.Store, patience time.
 	return &missingRoot{cid: root, patience: patience, reveal: store.Hide(kubonode.FilesRootDatastoreKey), restored: make(chan struct{})}, nil
 }
 
-// err says why MFS cannot be used now, or is nil.
+// err returns the reason why MFS is unusable, or nil.
 func (m *missingRoot) err() error {
 	if m == nil {
 		return nil
@@ -71,11 +71,13 @@ func (m *missingRoot) err() error {
 		return nil
 	default:
 	}
-	return api.Errorf(api.CodeUnavailable, "the root block %s of MFS is missing on this peer and is being fetched; until it arrives, 'ipfs files' commands, mounts and garbage collection are refused. "+
-		"If no peer has it, add it with 'ipfs block put', or stop the peer and set another root with Kubo's 'ipfs --repo-dir REPOSITORY files chroot'", m.cid)
+	return api.Errorf(api.CodeUnavailable, "the root block %s of MFS is missing on this peer and is being fetched; "+
+		"until it arrives, 'ipfs files' commands, mounts and garbage collection are refused. "+
+		"If no peer has it, add it with 'ipfs block put', "+
+		"or stop the peer and set another root with Kubo's 'ipfs --repo-dir REPOSITORY files chroot'", m.cid)
 }
 
-// await is err after a short wait for the block. Everything that reads or writes MFS calls it first.
+// await waits briefly for the root block and then returns m.err(). Call it before any use of MFS.
 func (m *missingRoot) await(ctx context.Context) error {
 	if m.err() == nil {
 		return nil
@@ -96,27 +98,28 @@ func (m *missingRoot) conditions() []api.Condition {
 	return nil
 }
 
-// restoreFilesRoot returns true once MFS is usable, and false if ctx ends first.
+// restoreMFSRoot fetches a missing MFS root. It returns true once MFS is usable, and false if ctx ends
+// first.
 func (n *Node) restoreFilesRoot(ctx context.Context, o *opened) bool {
 	m := o.missingRoot
 	if m == nil {
 		return true
 	}
 	m.reveal()
-	n.logger.Error("the root block of MFS is missing; it is fetched from other peers", "cid", m.cid)
+	n.logger.Error("the root block of MFS is missing; fetching it from other peers", "cid", m.cid)
 	for err := o.loadFilesRoot(ctx, m.cid); err != nil; err = o.loadFilesRoot(ctx, m.cid) {
-		n.logger.Debug("the root block of MFS was not fetched", "cid", m.cid, "err", err)
+		n.logger.Debug("cannot fetch the root block of MFS", "cid", m.cid, "err", err)
 		if gclock.Sleep(ctx, filesRootRetry) != nil {
 			return false
 		}
 	}
 	close(m.restored)
 	n.touched()
-	n.logger.Info("the root block of MFS is restored", "cid", m.cid)
+	n.logger.Info("restored the root block of MFS", "cid", m.cid)
 	return true
 }
 
-// loadFilesRoot fetches the root block and replaces Kubo's placeholder with it.
+// loadMFSRoot fetches the root block and replaces Kubo's placeholder with it.
 func (o *opened) loadFilesRoot(ctx context.Context, c cid.Cid) error {
 	fetch, cancel := context.WithTimeout(ctx, blockWait)
 	defer cancel()

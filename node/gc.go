@@ -20,14 +20,13 @@ import (
 )
 
 const (
-	gcPatience = 5 * time.Second // keeps adds waiting at most so long at a time
-	gcLimit    = 2 * time.Minute // then the collection is given up
+	gcPatience = 5 * time.Second // how long one attempt to take the GC lock may block writers
+	gcLimit    = 2 * time.Minute // how long GC tries to take the lock before it fails
 )
 
-// GC removes the blocks that no pin, no running fetch, no add and nothing in
-// MFS needs, and tells report (which may be nil) of each. Writers wait for seconds at a time
-// while it removes some. It gives up with unavailable when something holds it off for two
-// minutes (see HoldOff). One runs at a time, and the next one waits for it.
+// GC removes the blocks that no pin, running fetch, add or MFS entry needs, and calls report, if
+// not nil, for each. Writers are blocked for a few seconds per batch of removals. GC fails with
+// unavailable if it is held off for two minutes (see HoldOff). Concurrent calls run one at a time.
 func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	o, ctx, done, err := n.begin(ctx, "collect garbage")
 	if err != nil {
@@ -65,18 +64,18 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	return nil
 }
 
-// collection is one call of GC.
+// gcRun is the state of one GC call.
 type collection struct {
 	node   *Node
 	opened *opened
 	report func(api.RepoGCKey)
 	pins   *blockrepo.PinList
-	wanted contract.Wanted // see Config.Wanted; nil: nothing is
+	wanted contract.Wanted // from Config.Wanted; may be nil
 }
 
-// compact frees the space of removed blocks, where the store does not at once. Our own
-// does some of that also after few. Kubo's collection would do so while it keeps
-// everybody out, hence it gets no store that can.
+// compact reclaims the disk space of removed blocks. many is true if a large share was removed; the
+// Pebble store compacts its packs even otherwise. blockrepo.Store hides this ability from Kubo,
+// which would compact while holding its lock.
 func (o *opened) compact(ctx context.Context, many bool) error {
 	c, ok := o.store.Datastore.(ds.GCDatastore)
 	if !ok || !many && !o.store.OneLog() {
@@ -88,13 +87,12 @@ func (o *opened) compact(ctx context.Context, many bool) error {
 	return o.damage.Unreadable(ctx, c.CollectGarbage(ctx))
 }
 
-// rootOf is where a marking begins for a pin.
+// rootOf returns the GC root for a pin.
 func rootOf(c cid.Cid, mode api.PinMode) mark.Root {
 	return mark.Root{Cid: keepRoot(c, mode != api.ModeDirect), Levels: dag.LevelsOf(mode.MaxDepth())}
 }
 
-// lentRoots are pins of ours that rest on one of the user's, which may be gone, and those that
-// Kubo cannot have.
+// unbackedRoots adds the cluster's pins that have no Kubo pin of their own; see unbackedPrefix.
 func lentRoots(ctx context.Context, o *opened, add func(mark.Root) bool) error {
 	return eachLent(ctx, o.core.Repo.Datastore(), func(c cid.Cid, mode api.PinMode) bool {
 		root := rootOf(c, mode)
@@ -124,7 +122,7 @@ func eachLent(ctx context.Context, store ds.Datastore, add func(cid.Cid, api.Pin
 	return nil
 }
 
-// fileRoots are MFS, and the block that bears the repository's name.
+// mfsRoots adds the MFS root and the repository's marker block.
 func fileRoots(_ context.Context, o *opened, add func(mark.Root) bool) error {
 	defer o.space.Clear()()
 	files, err := corerepo.BestEffortRoots(o.core)
@@ -140,7 +138,7 @@ func fileRoots(_ context.Context, o *opened, add func(mark.Root) bool) error {
 	return nil
 }
 
-// wantedRoots are what is being fetched, and what the peer is asked to keep.
+// wantedRoots adds the roots of fetches and the pins of Config.Wanted.
 func (g *collection) wantedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
 	for _, c := range g.node.protected(time.Now()) {
 		add(mark.Root{Cid: c, Wanted: true})
@@ -159,18 +157,18 @@ func (g *collection) wantedRoots(ctx context.Context, _ *opened, add func(mark.R
 func cidOfKey(text string) (cid.Cid, error) {
 	raw, err := dshelp.BinaryFromDsKey(ds.RawKey("/" + ds.RawKey(text).BaseNamespace()))
 	if err != nil {
-		return cid.Undef, fmt.Errorf("record %s of a pin: %w", text, err)
+		return cid.Undef, fmt.Errorf("decode pin record %s: %w", text, err)
 	}
 	c, err := cid.Cast(raw)
 	if err != nil {
-		return cid.Undef, fmt.Errorf("record %s of a pin: %w", text, err)
+		return cid.Undef, fmt.Errorf("decode pin record %s: %w", text, err)
 	}
 	return c, nil
 }
 
-// RepoSize is how many bytes the repository takes.
+// RepoSize returns the size of the repository in bytes.
 func (n *Node) RepoSize(ctx context.Context) (uint64, error) {
-	o, ctx, done, err := n.begin(ctx, "ask for size of repository")
+	o, ctx, done, err := n.begin(ctx, "read repository size")
 	if err != nil {
 		return 0, err
 	}
@@ -178,17 +176,17 @@ func (n *Node) RepoSize(ctx context.Context) (uint64, error) {
 	return o.core.Repo.GetStorageUsage(ctx)
 }
 
-// RepoStat is the size of the repository. It counts every block, which takes
-// a second per million; RepoSize and Free do not.
+// RepoStat returns the repository's size, limit and block count. Counting takes about a second per
+// million blocks; RepoSize and Free do not count.
 func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
-	o, ctx, done, err := n.begin(ctx, "repository statistics")
+	o, ctx, done, err := n.begin(ctx, "read repository statistics")
 	if err != nil {
 		return api.RepoStat{}, err
 	}
 	defer done()
 	size, err := o.core.Repo.GetStorageUsage(ctx)
 	if err != nil {
-		return api.RepoStat{}, fmt.Errorf("size of repository: %w", ended(ctx, err))
+		return api.RepoStat{}, fmt.Errorf("read repository size: %w", ended(ctx, err))
 	}
 	stat := api.RepoStat{RepoSize: size, StorageMax: n.config.StorageMax}
 	if stat.StorageMax == 0 {
@@ -207,11 +205,10 @@ func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	return stat, nil
 }
 
-// Free is how many bytes of blocks may still be written: what the disk has
-// above the reserve, at most what is missing to StorageMax. It is at most a
-// second old. Errors: as RepoID.
+// Free returns how many bytes of blocks may still be written, given the disk's reserve and
+// StorageMax. The value is at most a second old. It fails in the same cases as RepoID.
 func (n *Node) Free(ctx context.Context) (uint64, error) {
-	o, ctx, done, err := n.begin(ctx, "ask for free space")
+	o, ctx, done, err := n.begin(ctx, "read free space")
 	if err != nil {
 		return 0, err
 	}

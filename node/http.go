@@ -20,23 +20,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/webui"
 )
 
-// noListener stands for the listener that Kubo's handlers ask for an address.
+// noListener is a stub for the listener whose address Kubo's handlers require.
 type noListener struct{}
 
 func (noListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
 func (noListener) Close() error              { return nil }
 func (noListener) Addr() net.Addr            { return &net.UnixAddr{Name: "in-process", Net: "unix"} }
 
-// makeHandlers makes those of Kubo, and the gateway.
+// makeHandlers builds the RPC, gateway and web UI handlers.
 func (o *opened) makeHandlers(c Config) error {
 	command := oldcmds.Context{
 		ConfigRoot:    c.Dir,
 		ReqLog:        &oldcmds.ReqLog{},
 		ConstructNode: func() (*core.IpfsNode, error) { return o.core, nil },
 	}
-	// It keeps what it makes without a lock: make it before requests come.
+	// GetAPI caches its result without locking, so call it before requests arrive.
 	if _, err := command.GetAPI(); err != nil {
-		return fmt.Errorf("make command context: %w", err)
+		return fmt.Errorf("create command context: %w", err)
 	}
 	k, err := o.core.Repo.Config()
 	if err != nil {
@@ -46,25 +46,24 @@ func (o *opened) makeHandlers(c Config) error {
 		return fmt.Errorf("encode the node's config: %w", err)
 	}
 	if o.rpc, err = corehttp.MakeHandler(o.core, noListener{}, corehttp.CommandsOption(command)); err != nil {
-		return fmt.Errorf("make RPC handler: %w", err)
+		return fmt.Errorf("create RPC handler: %w", err)
 	}
 	o.gateway, err = gateway.New(gateway.Config{Blocks: o.core.Blocks, Network: c.GatewayFetch, Names: o.core.Namesys, Records: o.core.Routing, Domains: c.GatewayDomains, Denied: c.Denied})
 	if err != nil {
-		return fmt.Errorf("make gateway handler: %w", err)
+		return fmt.Errorf("create gateway handler: %w", err)
 	}
 	o.webui, err = webui.New(o.core.Blocks, o.core.UnixFSPathResolver)
 	return err
 }
 
-// RPC serves the commands of Kubo's /api/v0 that are the node's. Whoever lets
-// requests in checks Host and credentials; Kubo checks the pages that they come
-// from, by Config.Origins. Refused are the cluster's commands
-// and those that would end, open or rebuild the node under us, however their
-// path is written: only the canonical form of a request reaches Kubo. repo/gc
-// is ours, as Kubo's knows nothing of running fetches.
+// RPC returns a handler for the commands of Kubo's /api/v0 that the node serves. The caller must
+// check the Host header and credentials; Kubo checks the origin against Config.Origins.
+//
+// The handler refuses commands that belong to the cluster or that would stop, expose or rebuild the
+// node. Kubo sees only the canonical form of a request, so an unusual path cannot bypass this.
+// repo/gc runs Node.GC, because Kubo's GC does not protect running fetches.
 func (n *Node) RPC() http.Handler { return rpcHandler{n} }
 
-// rpcHandler answers the RPC commands that are the node's.
 type rpcHandler struct{ *Node }
 
 func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -82,14 +81,14 @@ func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case call.By == kuborpc.Node:
 		n.command(w, call.Request(r), call)
 	case call.By == kuborpc.Cluster:
-		call.Why = "the cluster decides what its nodes keep; ask the IPFS API proxy"
+		call.Why = "the cluster manages the pins of its nodes; use the IPFS API proxy"
 		call.Refuse(w)
 	default:
 		call.Refuse(w)
 	}
 }
 
-// command lets Kubo answer a request in canonical form.
+// serveCommand passes a request in canonical form to Kubo.
 func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc.Call) {
 	o, ctx, done, err := n.begin(r.Context(), "RPC "+call.Name)
 	if err != nil {
@@ -104,7 +103,7 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 		}
 	}
 	if call.Locks {
-		// Kubo's pin lock is taken: garbage collection must be kept off before.
+		// The command takes Kubo's pin lock, which must be taken after gcLock.
 		release, err := n.gate.Lease(ctx, "RPC "+call.Name, 0)
 		if err != nil {
 			rpcError(w, http.StatusServiceUnavailable, ended(ctx, err).Error())
@@ -135,17 +134,17 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 	o.rpc.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// bulk are the commands that answer with the bytes of files or blocks.
+// bulkCommands is the set of commands that respond with file or block data.
 var bulk = map[string]bool{"block/get": true, "cat": true, "dag/export": true, "files/read": true, "get": true}
 
-// unflushed is a response that Kubo cannot flush. Where it can, it does so every
-// 4 KiB, and sending a file costs several times what reading and hashing it does.
-// What leaves is whole blocks now; at most 6 KiB wait for the next or the end.
+// noFlushWriter hides http.Flusher from Kubo, which would flush every 4 KiB and so make sending a
+// file cost several times as much as reading and hashing it. At most 6 KiB stay buffered until the
+// next block or the end of the response.
 type unflushed struct{ http.ResponseWriter }
 
-// Gateway serves /ipfs and /ipns, read-only: what is local, what elsewhere has, which
-// is called for each request and may be nil, and with GatewayFetch what the network
-// has instead.
+// Gateway returns a read-only handler for /ipfs and /ipns. With GatewayFetch, blocks that are not
+// local come from the IPFS network. Otherwise they come from elsewhere, which is called once per
+// request and may be nil.
 func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		o, ctx, done, err := n.begin(r.Context(), "gateway "+r.URL.Path)
@@ -166,8 +165,8 @@ func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 	})
 }
 
-// WebUI serves Kubo's web UI at /webui, if this node or a connected one has it.
-// It uses the RPC API of the same address.
+// WebUI returns a handler that serves Kubo's web UI at /webui, if this node or a connected one has
+// it. The UI uses the RPC API at the same address.
 func (n *Node) WebUI() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		o, ctx, done, err := n.begin(r.Context(), "web UI "+r.URL.Path)
@@ -182,8 +181,8 @@ func (n *Node) WebUI() http.Handler {
 	})
 }
 
-// refuseConnect answers a swarm/connect with a peer that is not admitted.
-// Kubo's answer would not say why.
+// refuseConnect rejects a swarm/connect to a peer that is not admitted, and reports whether it did.
+// Kubo's own error would not give the reason.
 func (n rpcHandler) refuseConnect(w http.ResponseWriter, r *http.Request) bool {
 	for _, arg := range r.URL.Query()["arg"] {
 		info, err := peer.AddrInfoFromString(arg)
@@ -195,15 +194,15 @@ func (n rpcHandler) refuseConnect(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// rpcError answers as Kubo's command handler does.
+// rpcError writes an error response in Kubo's format.
 func rpcError(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]any{"Message": message, "Code": 0, "Type": "error"})
 }
 
-// collect is repo/gc in Kubo's form: a line for each removed block. With
-// stream-errors, errors are lines too; otherwise the first ends it.
+// serveGC implements repo/gc in Kubo's format, with one line per removed block. With stream-errors,
+// each failed removal gets a line too; otherwise only the final error is reported.
 func (n rpcHandler) collect(w http.ResponseWriter, r *http.Request) {
 	type link struct {
 		Cid string `json:"/"`
@@ -233,7 +232,7 @@ func (n rpcHandler) collect(w http.ResponseWriter, r *http.Request) {
 		if k.Key.Defined() {
 			l.Key = &link{k.Key.String()}
 		}
-		_ = out.Encode(l) // a client that went away ends r.Context()
+		_ = out.Encode(l) // a client that disconnects cancels r.Context()
 		if time.Since(flushed) > 200*time.Millisecond {
 			flushed = time.Now()
 			_ = http.NewResponseController(w).Flush()

@@ -22,13 +22,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// RepoID names the repository that the node has open: a random text, written
-// into the repository's datastore when that was made (or first opened by a
-// version that knows of it). A repository that was emptied, deleted or
-// exchanged has another one: what was in the old one is not in it. The error has
-// api.ErrNodeAway while the repository is gone from below the open node.
+// RepoID returns the random ID stored in the repository when it was first opened. A repository that
+// was emptied, deleted or replaced has a new ID, so callers know that its earlier content is gone.
+// The error wraps api.ErrNodeAway while the directory of the open repository is missing or replaced.
 func (n *Node) RepoID(ctx context.Context) (string, error) {
-	o, _, done, err := n.begin(ctx, "name the repository")
+	o, _, done, err := n.begin(ctx, "read repository ID")
 	if err != nil {
 		return "", err
 	}
@@ -36,27 +34,27 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 	return o.repoID, o.ground.check()
 }
 
-// ground is the folder of an open repository. Files that are open outlive it, so a node whose
-// disk was taken away, or whose folder was removed, would go on for long as if it had everything.
+// repoDir detects that the directory of an open repository was removed or unmounted. Open files
+// outlive their directory, so the node would otherwise appear healthy for a long time.
 type ground struct {
 	dir    string
 	folder os.FileInfo
 
 	looking sync.Mutex
-	last    atomic.Pointer[api.Error] // what the last look found; nil: all is well
+	last    atomic.Pointer[api.Error] // result of the last stat; nil if healthy
 }
 
 func groundOf(dir string) (*ground, error) {
 	folder, err := os.Stat(dir)
 	if err != nil {
-		return nil, fmt.Errorf("look at the folder of the IPFS repository: %w", err)
+		return nil, fmt.Errorf("stat IPFS repository: %w", err)
 	}
 	return &ground{dir: dir, folder: folder}, nil
 }
 
-// check is an error unless the folder is there as it was when the node opened. One looks at a
-// time, and others have what was found last: a network disk that is gone may never answer, and
-// whoever asks for a status would wait, each with a thread of its own.
+// check returns an error if the directory is not the one that the node opened. Only one caller
+// stats it at a time and the others get the previous result, because a stat on a dead network disk
+// can block its thread forever.
 func (g *ground) check() error {
 	if g.looking.TryLock() {
 		g.last.Store(g.look())
@@ -71,21 +69,23 @@ func (g *ground) check() error {
 func (g *ground) look() *api.Error {
 	folder, err := os.Stat(g.dir)
 	if err == nil && !os.SameFile(folder, g.folder) {
-		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: the repository %s was exchanged below it, or its disk is not mounted; put it back, or restart the peer", api.ErrNodeAway, g.dir)
+		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: the repository %s was replaced while in use, or its disk is not mounted; "+
+			"restore it, or restart the peer", api.ErrNodeAway, g.dir)
 	}
-	if err == nil { // it may have been emptied; unlike a lock, nobody removes this file alone
+	if err == nil { // detect an emptied directory; unlike a lock file, this file is never removed on its own
 		_, err = os.Stat(filepath.Join(g.dir, "version"))
 	}
 	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: its repository is gone: %s; is its disk mounted? Put it back, or restart the peer, which then fetches its pins again", api.ErrNodeAway, err)
+		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: its repository is gone: %s; is its disk mounted? "+
+			"Restore it, or restart the peer, which then fetches its pins again", api.ErrNodeAway, err)
 	}
 	return nil
 }
 
-// openRepoID reads the repository's name, or gives it one. Where blocks lie
-// apart from the metadata a block bears the name too, since either can be lost
-// without the other; marker is its CID then. Only what is not there makes another
-// name: what cannot be read is an error, as all pins would be fetched again.
+// openRepoID reads the repository ID, or creates one. If blocks and metadata are in separate
+// stores, either can be lost alone, so a marker block holds the ID too, and marker is its CID. A
+// new ID makes the peer fetch all pins again, so it is created only if the old one is absent, never
+// after a read error.
 func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker cid.Cid, err error) {
 	raw, err := store.Get(ctx, blockrepo.RepoIDKey)
 	switch {
@@ -94,7 +94,8 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 	case err != nil:
 		return "", cid.Undef, fmt.Errorf("read the repository's ID: %w", err)
 	case !repoIDForm.Match(raw):
-		return "", cid.Undef, api.Errorf(api.CodeInternal, "the repository's ID is damaged on this peer's disk: it reads %.40q; check the disk, and put back a copy of the repository, or move it away: the peer then makes a new one and fetches its pins again", raw)
+		return "", cid.Undef, api.Errorf(api.CodeInternal, "the repository's ID is corrupt on this peer's disk: it reads %.40q; check the disk, "+
+			"then restore the repository from a backup or move it away: the peer then creates a new one and fetches its pins again", raw)
 	}
 	id = string(raw)
 	if store.OneLog() {
@@ -111,28 +112,27 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 	return id, mark.Cid(), err
 }
 
-// errNoMarker says that the blocks are not those of the repository's ID.
-var errNoMarker = errors.New("the repository's ID is not among the blocks")
+// errNoMarker means that the block store does not belong to the repository ID.
+var errNoMarker = errors.New("the repository's marker block is missing")
 
-// checkMarker looks for the block that bears the repository's name. One with
-// other bytes is written anew: it is there, and what was in it is known.
+// checkMarker checks that the marker block exists, and rewrites it if it is corrupt.
 func checkMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block) error {
 	key := blockrepo.Key(mark.Cid())
-	// Of the store itself: what is known to be damaged may be gone by now.
+	// Bypass the corruption records: a block recorded as corrupt may be gone by now.
 	data, err := store.Datastore.Get(ctx, key)
 	switch {
 	case errors.Is(err, ds.ErrNotFound):
 		return errNoMarker
 	case err != nil:
-		return fmt.Errorf("read the repository's ID among the blocks: %w", err)
+		return fmt.Errorf("read the repository's marker block: %w", err)
 	case bytes.Equal(data, mark.RawData()):
 		return nil
 	}
-	_ = store.Damage().Add(ctx, key, pack.ErrOtherBytes.Error()) // the error is for readers
+	_ = store.Damage().Add(ctx, key, pack.ErrOtherBytes.Error()) // the returned error is meant for readers of the block
 	return writeMarker(ctx, store, mark)
 }
 
-// repoIDForm is what rand.Text makes.
+// repoIDPattern matches the output of rand.Text.
 var repoIDForm = regexp.MustCompile(`^[A-Z2-7]{26}$`)
 
 func newRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker cid.Cid, err error) {
@@ -155,17 +155,17 @@ func newRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker c
 
 func writeMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block) error {
 	if err := blockrepo.WriteSynced(ctx, store, blockrepo.Key(mark.Cid()), mark.RawData()); err != nil {
-		return fmt.Errorf("write the repository's ID among the blocks: %w", err)
+		return fmt.Errorf("write the repository's marker block: %w", err)
 	}
 	return nil
 }
 
-// repoMarker is the block that bears a repository's name.
+// repoMarker returns the marker block for a repository ID.
 func repoMarker(id string) (blocks.Block, error) {
 	data := []byte("holdfast repository " + id)
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum(data)
 	if err != nil {
-		return nil, fmt.Errorf("make the repository's ID: %w", err)
+		return nil, fmt.Errorf("create the repository's marker block: %w", err)
 	}
 	return blocks.NewBlockWithCid(data, c)
 }

@@ -12,32 +12,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// fetchedGrace is how long what was fetched is kept without a pin.
+// fetchedGrace is how long fetched blocks are protected from GC without a pin.
 const fetchedGrace = time.Hour
 
-// keeping knows what a collection must leave alone though nothing has pinned it yet.
+// fetchRoots tracks the roots of fetches, which GC must keep although they are not pinned yet.
 type keeping struct {
 	running *operations
 	gate    *gclock.Gate
-	written *gclock.Written // by adds
-	linger  time.Duration   // see Config.LeaseLinger
+	written *gclock.Written
+	linger  time.Duration
 
 	keepMu   sync.Mutex
-	fetching map[cid.Cid]int       // roots that are being fetched
-	fetched  map[cid.Cid]time.Time // roots that were fetched and not pinned yet
+	fetching map[cid.Cid]int       // number of running fetches per root
+	fetched  map[cid.Cid]time.Time // fetched but not pinned yet, with the time when protection ends
 }
 
-// Lease has garbage collection leave alone what PutBlocks writes until released, and for
-// LeaseLinger longer, so that blocks can be written before the pin that keeps them.
+// Lease protects the blocks written by PutBlocks from GC until LeaseLinger after release is called,
+// so that an add can write its blocks before their pin exists. It does not block GC.
 func (k *keeping) Lease(context.Context) (release func(), err error) {
 	if k.running.current() == nil {
-		return nil, api.Errorf(api.CodeUnavailable, "begin an add: the IPFS node is not open")
+		return nil, api.Errorf(api.CodeUnavailable, "start an add: the IPFS node is not open")
 	}
 	return k.written.Begin(), nil
 }
 
-// HoldOff holds off garbage collection until released, and for LeaseLinger longer, for
-// those who write past PutBlocks.
+// HoldOff blocks GC until LeaseLinger after release is called. It is for writers that bypass PutBlocks.
 func (k *keeping) HoldOff(ctx context.Context) (release func(), err error) {
 	_, ctx, done, err := k.running.begin(ctx, "hold off garbage collection")
 	if err != nil {
@@ -48,10 +47,10 @@ func (k *keeping) HoldOff(ctx context.Context) (release func(), err error) {
 	return release, ended(ctx, err)
 }
 
-// protect keeps what is below a root from garbage collection while it is being
-// fetched, and, when that went well, until it is pinned.
+// protect keeps the DAG under root from GC during a fetch. If unprotect is called with true,
+// protection continues until the root is pinned or fetchedGrace has passed.
 func (k *keeping) protect(ctx context.Context, root cid.Cid) (unprotect func(fetched bool), err error) {
-	release, err := k.gate.Touch(ctx) // not in the middle of a collection
+	release, err := k.gate.Touch(ctx) // wait for a running batch of removals
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +70,7 @@ func (k *keeping) protect(ctx context.Context, root cid.Cid) (unprotect func(fet
 	}, nil
 }
 
-// settled forgets a root that needs no protection any longer.
+// forget ends the protection of a fetched root.
 func (k *keeping) settled(c cid.Cid) {
 	k.keepMu.Lock()
 	defer k.keepMu.Unlock()
@@ -79,9 +78,8 @@ func (k *keeping) settled(c cid.Cid) {
 	delete(k.fetched, keepRoot(c, false))
 }
 
-// keepRoot is the CID that makes garbage collection keep a pin: it walks from
-// there. Under the raw codec a block has no links, which is what a direct pin
-// means, and what must be said of blocks that collection could not decode.
+// gcRootCid returns the CID from which GC marks a pin. For a direct pin, or a codec that GC cannot
+// decode, that is the raw CID, which has no links.
 func keepRoot(c cid.Cid, recursive bool) cid.Cid {
 	if recursive && dag.CheckCodec(c) == nil {
 		return c
@@ -89,7 +87,7 @@ func keepRoot(c cid.Cid, recursive bool) cid.Cid {
 	return cid.NewCidV1(cid.Raw, c.Hash())
 }
 
-// protected returns the roots that a collection must keep without a pin.
+// list returns the protected roots and drops the expired ones.
 func (k *keeping) protected(now time.Time) []cid.Cid {
 	k.keepMu.Lock()
 	defer k.keepMu.Unlock()

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// Kept says of each CID whether the node has a pin of ours for it. It reads no blocks, and is cheap.
+// Kept reports for each CID whether the cluster has pinned it on this node. It is cheap and reads no
+// blocks.
 func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	o, ctx, done, err := n.begin(ctx, "look up pins")
 	if err != nil {
@@ -37,9 +38,9 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return kept, nil
 }
 
-// kept says whether a CID has a record of ours, and whether that record is still true. Kubo does
-// not update the records when it is run on the repository: 'ipfs pin rm' removes only its own pin,
-// and 'ipfs repo gc' removes the blocks of a pin of some levels, for which Kubo has no pin.
+// pinState reports whether c has a cluster pin record, and whether the pin is still in effect. Kubo
+// does not update the records when it is run on the repository: 'ipfs pin rm' removes only its own
+// pin, and 'ipfs repo gc' removes the blocks of a depth-limited pin, for which Kubo has no pin.
 func (o *opened) kept(ctx context.Context, c cid.Cid) (recorded, kept bool, err error) {
 	record, err := o.store.Get(ctx, ownKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
@@ -54,7 +55,7 @@ func (o *opened) kept(ctx context.Context, c cid.Cid) (recorded, kept bool, err 
 			return true, true, nil
 		}
 		has, err := o.store.Datastore.Has(ctx, blockrepo.Key(c))
-		return true, has || err != nil, nil // a root that cannot be read is for Check to report
+		return true, has || err != nil, nil // Check reports an unreadable root
 	}
 	kept, err = o.pinnedAs(ctx, c, pinner.Recursive)
 	if err == nil && !kept && mode == api.ModeDirect {

@@ -16,32 +16,32 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// unlimited stands for "no StorageMax" in Kubo's config, which knows no zero.
+// unlimited represents "no StorageMax" in Kubo's config, which does not accept zero.
 const unlimited = uint64(1) << 60
 
-// overlay sets in a Kubo config all that decides whom the node speaks to and
-// what it keeps, so that neither Kubo's defaults (which change, and call home)
-// nor an existing file do.
+// overlay overrides every setting in k that determines which peers the node contacts and what it
+// stores. Neither an existing config file nor Kubo's defaults, which change and contact outside
+// services, may decide that.
 func (c Config) overlay(k *kubo.Config) {
 	mend(k)
 	k.AutoConf.Enabled = kubo.False
 	k.AutoTLS.Enabled = kubo.False
 	k.Discovery.MDNS.Enabled = false // two nodes that dial each other at once can wedge bitswap
 	k.Plugins = kubo.Plugins{}
-	k.API.HTTPHeaders = nil // no other origin is allowed, whatever the file says
+	k.API.HTTPHeaders = nil // ignore the origins allowed by the file
 	if len(c.Origins) > 0 {
 		k.API.HTTPHeaders = map[string][]string{"Access-Control-Allow-Origin": slices.Clone(c.Origins)}
 	}
 	k.API.Authorizations = nil
-	k.Addresses.API, k.Addresses.Gateway = slices.Clone(c.RPCAt), slices.Clone(c.GatewayAt) // to be read alone
+	k.Addresses.API, k.Addresses.Gateway = slices.Clone(c.RPCAt), slices.Clone(c.GatewayAt) // informational only
 	k.Addresses.Swarm = append([]string{}, c.SwarmListen...)
 	k.Addresses.Announce = append([]string{}, c.Announce...)
 	k.Addresses.AppendAnnounce, k.Addresses.NoAnnounce = nil, nil
 	k.Bootstrap = c.bootstrapPeers()
-	k.Peering.Peers, _ = c.peeringPeers() // validated by New; Node.Peer adds those of the cluster
+	k.Peering.Peers, _ = c.peeringPeers() // validated by New; Node.Peer adds the cluster's nodes
 	k.Routing = kubo.Routing{Type: kubo.NewOptionalString(string(c.Routing))}
 	k.Ipns.DelegatedPublishers = nil
-	k.DNS = kubo.DNS{Resolvers: map[string]string{"eth.": ""}} // the system's; "eth." would be DoH
+	k.DNS = kubo.DNS{Resolvers: map[string]string{"eth.": ""}} // use the system resolver; Kubo defaults to DoH for "eth."
 	k.HTTPRetrieval.Enabled = kubo.False
 	k.Gateway.ExposeRoutingAPI = kubo.False
 	k.Gateway.DiagnosticServiceURL = kubo.NewOptionalString("")
@@ -57,11 +57,11 @@ func (c Config) overlay(k *kubo.Config) {
 	if c.StorageMax > 0 {
 		k.Datastore.StorageMax = fmt.Sprintf("%dB", c.StorageMax)
 	}
-	// What is on the disk is asked of the disk: a memory of what was there would
-	// hide blocks that were found damaged, and keep them from being written anew.
+	// Disable Kubo's presence caches. They would hide that a block was found corrupt and prevent it
+	// from being rewritten.
 	k.Datastore.BlockKeyCacheSize = *kubo.NewOptionalInteger(0)
 	k.Datastore.BloomFilterSize = 0
-	k.Datastore.WriteThrough = kubo.True // to ask first whether a block is there costs more than most blocks
+	k.Datastore.WriteThrough = kubo.True // checking for a block first costs more than writing most blocks
 	k.Datastore.StorageGCWatermark = int64(c.GCWatermark)
 	k.Experimental.FilestoreEnabled, k.Experimental.UrlstoreEnabled = false, false
 	k.Version.SwarmCheckEnabled = kubo.False
@@ -72,14 +72,14 @@ func (c Config) overlay(k *kubo.Config) {
 	}
 }
 
-// overlayClosed keeps the node from everybody but its own.
+// overlayNonPublic disables everything that contacts or depends on the public network.
 func (c Config) overlayClosed(k *kubo.Config) {
 	if c.Private {
 		k.Swarm.Transports.Network.Websocket = kubo.False // cannot share a port in a private network
 	}
 	k.Provide.Enabled = kubo.False
 	if c.Routing == RoutingNone {
-		k.Ipns.MaxCacheTTL = kubo.NewOptionalDuration(time.Second) // to ask the others costs little
+		k.Ipns.MaxCacheTTL = kubo.NewOptionalDuration(time.Second) // querying the other members is cheap
 	}
 	k.Gateway.NoDNSLink = true
 	k.AutoNAT.ServiceMode = kubo.AutoNATServiceDisabled
@@ -87,8 +87,8 @@ func (c Config) overlayClosed(k *kubo.Config) {
 	k.Swarm.EnableHolePunching = kubo.False
 	k.Swarm.RelayClient.Enabled = kubo.False
 	k.Swarm.Transports.Network.Relay = kubo.False
-	k.Internal.Libp2pForceReachability = kubo.NewOptionalString("private") // no probes by others
-	// Every connected peer is one of ours: ask them all.
+	k.Internal.Libp2pForceReachability = kubo.NewOptionalString("private") // no AutoNAT probes
+	// Every connected peer is a member, so broadcast wants to all of them.
 	k.Internal.Bitswap = &kubo.InternalBitswap{
 		BroadcastControl: &kubo.BitswapBroadcastControl{Enable: kubo.False},
 	}
@@ -96,18 +96,18 @@ func (c Config) overlayClosed(k *kubo.Config) {
 
 func (c Config) overlayPublic(k *kubo.Config) {
 	c.overlayServices(k)
-	// Pins are announced when they are recorded; their inner blocks are found
-	// through the session that found the root.
+	// Pins are announced when they are recorded. Clients find the inner blocks through the session that
+	// found the root.
 	k.Provide.Enabled = kubo.True
 	k.Provide.Strategy = kubo.NewOptionalString(string(c.Provide))
 	k.Provide.DHT.Interval = kubo.NewOptionalDuration(c.ProvideInterval)
 	k.Swarm.RelayClient.Enabled = kubo.True
-	// What a private network turned off in the file of a new repository.
+	// Undo what overlayNonPublic may have written to the config file when the repository was created.
 	k.Gateway.NoDNSLink = false
 	k.AutoNAT.ServiceMode = kubo.AutoNATServiceUnset
 	k.Swarm.DisableNatPortMap = c.onLoopback()
 	k.Routing.LoopbackAddressesOnLanDHT = kubo.False
-	if c.onLoopback() { // all of its network are there
+	if c.onLoopback() { // all its peers are on loopback too
 		k.Routing.LoopbackAddressesOnLanDHT = kubo.True
 	}
 	k.Swarm.EnableHolePunching = kubo.Default
@@ -116,7 +116,7 @@ func (c Config) overlayPublic(k *kubo.Config) {
 	k.Internal.Bitswap = nil
 }
 
-// onLoopback says that no other machine reaches the node.
+// onLoopback reports whether the node listens only on loopback addresses.
 func (c Config) onLoopback() bool {
 	return len(c.SwarmListen) > 0 && !slices.ContainsFunc(c.SwarmListen, func(a string) bool {
 		at, err := multiaddr.NewMultiaddr(a)
@@ -124,11 +124,11 @@ func (c Config) onLoopback() bool {
 	})
 }
 
-// newKuboConfig is the config file of a new repository.
+// newKuboConfig returns the config file for a new repository.
 func (c Config) newKuboConfig(identity kubo.Identity) (*kubo.Config, error) {
 	k, err := kubo.InitWithIdentity(identity)
 	if err != nil {
-		return nil, fmt.Errorf("make Kubo config: %w", err)
+		return nil, fmt.Errorf("create Kubo config: %w", err)
 	}
 	k.Datastore.GCPeriod = time.Hour.String()
 	k.Datastore.Spec = datastoreSpec(c.BlockStore)
@@ -136,8 +136,8 @@ func (c Config) newKuboConfig(identity kubo.Identity) (*kubo.Config, error) {
 	return k, nil
 }
 
-// datastoreSpec is Kubo's description of where things are kept. The metadata
-// is in Pebble always. Depth and kind of the block store are fixed for good.
+// datastoreSpec returns Kubo's datastore spec for a new repository. Metadata is always in Pebble.
+// The block store's type and sharding cannot be changed later.
 func datastoreSpec(blocks BlockStore) map[string]any {
 	meta := map[string]any{
 		"type":               "pebbleds",
@@ -163,7 +163,7 @@ func datastoreSpec(blocks BlockStore) map[string]any {
 	}
 }
 
-// overlaidSections returns the sections of Kubo's config that the peer's settings decide.
+// overlaidSections returns the sections of Kubo's config that the peer's settings override.
 func overlaidSections(k *kubo.Config) (map[string]json.RawMessage, error) {
 	data, err := json.Marshal(struct {
 		Addresses     kubo.Addresses
@@ -180,9 +180,9 @@ func overlaidSections(k *kubo.Config) (map[string]json.RawMessage, error) {
 	return sections, err
 }
 
-// shownConfig is Kubo's answer about its config, with the sections that are in effect.
-// Kubo reads its file, where they are those of the first start, or of the node that the
-// repository came from. The web UI makes its links with the gateway that it finds here.
+// configResponse rewrites the response of a config command to show the settings in effect. Kubo
+// answers from its config file, which has the values of the first start or of the repository's
+// previous owner. The web UI reads the gateway address from this response.
 type shownConfig struct {
 	http.ResponseWriter
 	sections map[string]json.RawMessage
@@ -194,7 +194,7 @@ func (s *shownConfig) WriteHeader(status int) { s.status = status }
 
 func (s *shownConfig) Write(data []byte) (int, error) { return s.body.Write(data) }
 
-// finish passes the answer on.
+// finish rewrites the buffered response and sends it.
 func (s *shownConfig) finish() {
 	body := s.body.Bytes()
 	var answer map[string]json.RawMessage
@@ -207,11 +207,11 @@ func (s *shownConfig) finish() {
 	if s.status != 0 {
 		s.ResponseWriter.WriteHeader(s.status)
 	}
-	_, _ = s.ResponseWriter.Write(body) // nobody is left to tell
+	_, _ = s.ResponseWriter.Write(body) // fails only if the client is gone
 }
 
-// mend puts the sections into the complete config, the answer about one key, or the list of
-// bootstrap peers.
+// patch puts the overridden sections into a response, which is the full config, one key, or the
+// bootstrap list. It reports whether it changed anything.
 func (s *shownConfig) mend(answer map[string]json.RawMessage) bool {
 	if _, whole := answer["Addresses"]; whole {
 		maps.Copy(answer, s.sections)

@@ -18,22 +18,21 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// Files of a repository.
+// Files in the repository directory.
 const (
-	specFile   = "datastore_spec" // what the datastore was made as
-	mendedFile = "config.mended"  // the config with that datastore; holds the key too
+	specFile   = "datastore_spec" // the spec that the datastore was created with
+	mendedFile = "config.mended"  // copy of the config with a corrected spec; contains the private key
 )
 
-// mendedConfig is the path of a config to open the repository with instead of
-// its own: where its Datastore.Spec is not what the datastore was made as, as
-// somebody applied a profile, or edited it, and where blocks are not synced. ""
-// when its own will do, or nothing helps. The file of the repository is never
+// correctedConfig writes a corrected copy of the repository's config and returns its path. That is
+// needed if a profile or an edit made Datastore.Spec differ from the datastore on disk, or if
+// flatfs does not sync. It returns "" if no correction is needed or possible. The original is never
 // rewritten.
 func (c Config) mendedConfig() (string, error) {
 	path := filepath.Join(c.Dir, mendedFile)
 	k, err := serialize.Load(filepath.Join(c.Dir, kubo.DefaultConfigFile))
 	if err != nil {
-		return "", nil // opening it says why
+		return "", nil // opening the repository reports the error
 	}
 	made, err := os.ReadFile(filepath.Join(c.Dir, specFile))
 	if err != nil {
@@ -58,12 +57,12 @@ func (c Config) mendedConfig() (string, error) {
 	}
 	k.Datastore.Spec, k.Datastore.Type, k.Datastore.Path = spec, "", ""
 	if err := serialize.WriteConfigFile(path, k); err != nil {
-		return "", fmt.Errorf("write the config with the datastore that is there: %w", err)
+		return "", fmt.Errorf("write config with corrected datastore spec: %w", err)
 	}
 	return path, nil
 }
 
-// sameSpec says whether a spec describes the datastore that was made.
+// sameSpec reports whether spec describes the datastore on disk.
 func sameSpec(spec map[string]any, made []byte) bool {
 	if spec == nil {
 		return false
@@ -72,9 +71,8 @@ func sameSpec(spec map[string]any, made []byte) bool {
 	return err == nil && bytes.Equal(d.DiskSpec().Bytes(), bytes.TrimSpace(made))
 }
 
-// syncBlocks makes a spec sync the blocks that flatfs writes, and says whether it did
-// not. Kubo leaves that out by default, and so loses in a power failure what it has
-// called pinned.
+// enableFlatfsSync turns on sync for every flatfs in spec and reports whether that changed it.
+// Kubo's default is off, which can lose pinned blocks in a power failure.
 func syncBlocks(spec map[string]any) (changed bool) {
 	if spec["type"] == "flatfs" && spec["sync"] != true {
 		spec["sync"], changed = true, true
@@ -91,8 +89,7 @@ func syncBlocks(spec map[string]any) (changed bool) {
 	return changed
 }
 
-// completeSpec adds what a spec on the disk does not tell, as it does not
-// decide where things are.
+// completeSpec adds the required options that datastore_spec omits because they do not affect the layout.
 func completeSpec(spec map[string]any) {
 	switch spec["type"] {
 	case "flatfs":
@@ -109,11 +106,11 @@ func completeSpec(spec map[string]any) {
 	}
 }
 
-// mend takes out of a config what would keep the node from starting, or open
-// it, and is set by hand or by a profile only.
+// sanitize resets settings, made by hand or by a profile, that would keep the node from starting or
+// would expose it.
 func mend(k *kubo.Config) {
 	k.Experimental.Libp2pStreamMounting, k.Experimental.P2pHttpProxy = false, false
-	k.Swarm.Transports = kubo.Transports{} // those that Addresses.Swarm needs
+	k.Swarm.Transports = kubo.Transports{} // the defaults cover Addresses.Swarm
 	usable := k.Swarm.AddrFilters[:0:0]
 	for _, filter := range k.Swarm.AddrFilters {
 		if parts := strings.Split(filter, "/"); len(parts) == 5 && parts[3] == "ipcidr" {
@@ -131,8 +128,8 @@ func mend(k *kubo.Config) {
 	}
 }
 
-// letIn exempts a peer of the cluster from the address filters of the
-// repository's config: the profile "server" filters all private networks.
+// exemptFromFilters exempts a peer's addresses from the repository's address filters. Kubo's
+// "server" profile filters all private networks.
 func letIn(filters *multiaddr.Filters, info peer.AddrInfo) {
 	if filters == nil {
 		return

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// bootstrapPeers returns the addresses that the node bootstraps from. Only a public node
-// uses the built-in ones.
+// bootstrapPeers returns the node's bootstrap addresses. Only a public node uses the built-in ones.
 func (c Config) bootstrapPeers() []string {
 	listed := c.Bootstrap
 	if len(listed) == 0 && !c.NoDefaultBootstrap {
@@ -33,7 +32,7 @@ func (c Config) bootstrapPeers() []string {
 	return out
 }
 
-// peeringPeers returns the nodes of Peering, each once with all its addresses.
+// peeringPeers parses Peering, merging the addresses of each node.
 func (c Config) peeringPeers() ([]peer.AddrInfo, error) {
 	infos, err := kubo.ParseBootstrapPeers(c.Peering)
 	if err != nil {
@@ -55,17 +54,17 @@ func (c Config) overlayServices(k *kubo.Config) {
 	}
 }
 
-// offlineAfter is how long a public node may have no connection outside its cluster before
-// that is an alert. Kubo tries its bootstrap peers every 30 seconds.
+// offlineAfter is how long a public node may have no connection outside its cluster before it
+// raises an alert. Kubo dials its bootstrap peers every 30 seconds.
 const offlineAfter = time.Minute
 
-// publicLink detects a public node that is not connected to the public network.
+// offlineDetector detects that a public node is not connected to the public network.
 type publicLink struct {
 	mu    sync.Mutex
-	since time.Time // of the first check that found no outside connection; zero: there is one
+	since time.Time // first check that found no outside connection; zero while connected
 }
 
-// conditions returns the alert, given the connected nodes and those of the cluster.
+// conditions returns the alert, if any, given the connected nodes and the cluster's nodes.
 func (l *publicLink) conditions(connected []peer.ID, members map[peer.ID]peer.AddrInfo) []api.Condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -30,8 +30,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
 
-// Node is an IPFS node in this process. Its methods may be called by anybody
-// at any time; before Run is ready and after it ended they return unavailable.
+// Node is an embedded IPFS node. It is safe for concurrent use. Before Ready is closed and after
+// Run has returned, methods that need the repository fail with unavailable.
 type Node struct {
 	operations
 	neighbours
@@ -48,16 +48,16 @@ type Node struct {
 	members   *peerfetch.Members
 	budget    *ratelimit.Budget
 	collector *collector
-	release   func() // of the peer around this node; see released
+	release   func() // see Config.withDetachableCallbacks
 	ready     chan struct{}
-	pinMu     sync.Mutex // one batch of pins at a time
+	pinMu     sync.Mutex // serializes pin batches
 	counters  counters
 	public    publicLink
 
-	damageFound chan struct{} // has room for one
+	damageFound chan struct{} // capacity 1
 }
 
-// opened is what exists between opening and closing the repository.
+// openNode holds everything that exists only while the repository is open.
 type opened struct {
 	core    *core.IpfsNode
 	api     coreiface.CoreAPI
@@ -66,23 +66,23 @@ type opened struct {
 	store   *blockrepo.Store
 	damage  *blockrepo.Damage
 	repoID  string
-	marker  cid.Cid // see openRepoID; undefined: there is none
+	marker  cid.Cid // see openRepoID; may be undefined
 	ground  *ground
 	leaves  leaves
-	owes    atomic.Bool // the space of removed blocks may not have been given back
+	owes    atomic.Bool // the space of removed blocks may not have been reclaimed yet
 	rpc     http.Handler
 	gateway http.Handler
 	webui   http.Handler
 	mounts  *fusemount.Mounts
 
-	missingRoot *missingRoot // of MFS; nil: it was there
+	missingRoot *missingRoot // nil if the MFS root was present
 
 	bitswapPeers *bitswapPeers
 
-	sections map[string]json.RawMessage // of Kubo's config, as the settings made them
+	sections map[string]json.RawMessage // overridden sections of Kubo's config
 }
 
-// New makes a node; nothing is opened before Run. The logger may be nil.
+// New returns a node. It opens nothing until Run is called. logger may be nil.
 func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err := c.Validate(); err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "node config: %w", err)
@@ -105,14 +105,13 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	return n, nil
 }
 
-// Ready is closed when the node can be used.
+// Ready returns a channel that is closed once the node is open.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
-// ID is the node's identity; "" while there is no repository.
+// ID returns the node's peer ID, or "" if the repository does not exist yet.
 func (n *Node) ID() peer.ID { return n.identity() }
 
-// Addresses are where the node can be dialled, each ending in /p2p/<id>; none
-// while it is not open.
+// Addresses returns the node's dialable addresses, each ending in /p2p/<id>, or nil if it is not open.
 func (n *Node) Addresses() []multiaddr.Multiaddr {
 	o := n.current()
 	if o == nil {
@@ -127,9 +126,8 @@ func (n *Node) Addresses() []multiaddr.Multiaddr {
 
 var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 
-// Run opens the repository (making it first if there is none), keeps the node
-// at work until ctx ends, and closes it. It runs once. When closing takes
-// longer than ShutdownTimeout the error names what hung.
+// Run opens the repository, creating it if necessary, runs the node until ctx ends, and closes it.
+// It may be called only once. If closing exceeds ShutdownTimeout, the error names what hung.
 func (n *Node) Run(ctx context.Context) error {
 	if err := Init(n.config); err != nil {
 		return err
@@ -138,7 +136,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Unlock() }() // the process's end would do it too
+	defer func() { _ = lock.Unlock() }() // exiting releases the lock too
 	ground, err := groundOf(n.config.Dir)
 	if err != nil {
 		return err
@@ -179,10 +177,10 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Kubo dials peers of former days when it is alone.
+	// Kubo dials peers remembered from earlier runs when it has no connections.
 	if !n.config.Public {
 		if err := repo.store.Delete(closing, core.TempBootstrapPeersKey); err != nil {
-			return nil, errors.Join(fmt.Errorf("forget former peers: %w", err), repo.Close())
+			return nil, errors.Join(fmt.Errorf("delete saved bootstrap peers: %w", err), repo.Close())
 		}
 	}
 	id, marker, err := openRepoID(closing, repo.store)
@@ -193,7 +191,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if err != nil {
 		return nil, errors.Join(err, repo.Close())
 	}
-	// On an error NewNode leaves a goroutine that waits for this context.
+	// When NewNode fails, it leaves a goroutine waiting for this context.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.buildHost,
@@ -211,7 +209,7 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker, missingRoot: missing}
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
-	o.owes.Store(!o.store.OneLog()) // our own knows what it has to give back
+	o.owes.Store(!o.store.OneLog()) // the Pebble store tracks reclaimable space itself
 	o.damage.AskOthers(n.online(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {
 		err = o.makeHandlers(n.config)
@@ -226,8 +224,8 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	return o, nil
 }
 
-// building is held while Kubo builds a node: it writes variables of the process for that, and reads
-// them (core/node/groups.go). 'cluster-service dev' has several nodes in one process.
+// kuboBuildMu serializes core.NewNode, which writes and reads package variables
+// (core/node/groups.go). 'cluster-service dev' runs several nodes in one process.
 var building sync.Mutex
 
 func newKubo(ctx context.Context, config *core.BuildCfg) (*core.IpfsNode, error) {
@@ -236,7 +234,7 @@ func newKubo(ctx context.Context, config *core.BuildCfg) (*core.IpfsNode, error)
 	return core.NewNode(ctx, config)
 }
 
-// configuredPeersOnly makes Kubo neither remember whom it met nor dial them.
+// configuredPeersOnly returns a bootstrap config that neither saves nor dials previously seen peers.
 func configuredPeersOnly() bootstrap.BootstrapConfig {
 	c := bootstrap.DefaultBootstrapConfig
 	c.SetBackupPeers(func(context.Context) []peer.AddrInfo { return nil }, func(context.Context, []peer.AddrInfo) {})
@@ -254,7 +252,7 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	}
 }
 
-// ended makes an error of an ended context say why it ended.
+// withCause adds the cancellation cause of ctx to err if ctx has ended.
 func ended(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err

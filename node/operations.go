@@ -11,14 +11,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// operations knows what is at work on the open repository: closing Kubo under it
-// would let Pebble panic.
+// opTracker tracks the operations that use the open repository. Closing Kubo during one would make
+// Pebble panic.
 type operations struct {
 	mu      sync.Mutex
-	open    *opened // nil: none is admitted
+	open    *opened // nil: new operations are refused
 	running map[uint64]operation
 	next    uint64
-	idle    chan struct{} // closed when the last one ended; nil: nobody waits
+	idle    chan struct{} // closed when the last operation ends; nil until idleSignal is called
 }
 
 type operation struct {
@@ -27,21 +27,22 @@ type operation struct {
 	end   context.CancelCauseFunc
 }
 
-// admit lets operations begin.
+// start allows operations to begin on o.
 func (w *operations) admit(o *opened) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open = o
 }
 
-// current is what is open, or nil. Only what needs no disk may use it without begin.
+// current returns the open node, or nil. Callers that access the disk must use begin instead.
 func (w *operations) current() *opened {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.open
 }
 
-// begin admits an operation. Its context also ends when the node closes.
+// begin registers an operation, or fails if the node is not open. The returned context is also
+// cancelled when the node closes. The caller must call the returned function when it is done.
 func (w *operations) begin(parent context.Context, what string) (*opened, context.Context, func(), error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -65,7 +66,7 @@ func (w *operations) begin(parent context.Context, what string) (*opened, contex
 	}), nil
 }
 
-// stopOperations admits none any more and tells those at work to end.
+// stop refuses new operations and cancels the running ones.
 func (w *operations) stopOperations() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,8 +76,7 @@ func (w *operations) stopOperations() {
 	}
 }
 
-// idleSignal returns a channel that is closed once no operation is at work. It
-// is called when no new one can begin.
+// idleSignal returns a channel that is closed once no operation is running. Call it after stop.
 func (w *operations) idleSignal() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -99,13 +99,13 @@ func (w *operations) working() string {
 		}
 	}
 	if oldest.what == "" {
-		return "a loop of ours"
+		return "a background loop"
 	}
 	return fmt.Sprintf("%d operations, the oldest %q since %s", len(w.running), oldest.what, oldest.since.Format(time.RFC3339))
 }
 
-// close waits for what is at work, which was told to stop, and closes Kubo.
-// Closing Kubo under a running operation would let Pebble panic.
+// close waits for the cancelled operations and loops to end, and then closes Kubo. Each step may
+// take timeout.
 func (w *operations) close(o *opened, loops *sync.WaitGroup, within time.Duration, logger *slog.Logger) error {
 	limit := time.NewTimer(within)
 	defer limit.Stop()
@@ -118,14 +118,13 @@ func (w *operations) close(o *opened, loops *sync.WaitGroup, within time.Duratio
 	select {
 	case <-quiet:
 	case <-limit.C:
-		return api.Errorf(api.CodeInternal, "close IPFS node: still at work after %s: %s; its repository stays open until the process ends",
+		return api.Errorf(api.CodeInternal, "close IPFS node: still running after %s: %s; the repository stays open until the process exits",
 			within, w.working())
 	}
-	o.space.Clear() // Kubo writes what it has in memory of its files, and nobody else anything
+	o.space.Clear() // Kubo flushes MFS, and there are no other writers
 	closed := make(chan error, 1)
-	go func() { closed <- errors.Join(o.core.Bootstrapper.Close(), o.core.Close()) }() // Kubo forgets the first
-	// Kubo bounds itself by the same time and names the part that hung; the
-	// extra second lets it say so.
+	go func() { closed <- errors.Join(o.core.Bootstrapper.Close(), o.core.Close()) }() // Kubo does not close its bootstrapper
+	// Kubo applies the same timeout and names the component that hung. The extra second lets it report that.
 	watchdog := time.NewTimer(within + time.Second)
 	defer watchdog.Stop()
 	select {

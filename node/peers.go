@@ -19,35 +19,34 @@ import (
 
 const (
 	dialTimeout  = 5 * time.Second
-	holdersAtOne = 4                       // holders dialled for one fetch
-	dialWait     = 1500 * time.Millisecond // for a peer whose part it is to dial us
-	// dialEvery is how often those who are not connected are dialled. A fetch that begins
-	// meanwhile waits as long. Kubo's peering service backs off to ten minutes; a new node of a
-	// private cluster is refused at first by those who have not heard of it yet.
+	holdersAtOne = 4                       // holders that one fetch dials at a time
+	dialWait     = 1500 * time.Millisecond // how long to wait for a peer that is responsible for dialling this node
+	// redialInterval is how often disconnected members are dialled, and so how long a fetch may wait
+	// for them. Kubo's peering service backs off to ten minutes, which is too slow: members of a
+	// private cluster refuse a new node until they learn that it has joined.
 	dialEvery = time.Second
-	// meetingTime is how long the others may take to be connected with a node that has started.
+	// startupGrace is how long members may take to connect to a node that has just started.
 	meetingTime = 2 * dialTimeout
 )
 
-// neighbours are the nodes to stay connected with.
+// peerManager keeps the node connected to the cluster's other IPFS nodes and decides which peers
+// may connect.
 type neighbours struct {
 	config  Config
 	logger  *slog.Logger
-	changed chan struct{} // has room for one
+	changed chan struct{} // capacity 1
 
 	peersMu sync.Mutex
-	self    peer.ID                   // "" while there is no repository
-	peers   map[peer.ID]peer.AddrInfo // never changed in place
+	self    peer.ID                   // "" until the repository exists
+	peers   map[peer.ID]peer.AddrInfo // replaced, never modified
 }
 
-// Peer replaces the set of nodes to stay connected with. Unless the node is
-// public, its connections with others end, and it makes none any more. Of each pair only the
-// one with the lower ID dials, since the dials of two nodes that dial each other at the same
-// moment can both fail. May be called at any time, also before Run.
+// Peer replaces the set of nodes to stay connected to. A node that is neither Public nor Private
+// disconnects from peers that are no longer admitted. In each pair only the node with the lower ID
+// dials, because simultaneous dials can both fail. Peer may be called before Run.
 func (n *Node) Peer(infos []peer.AddrInfo) { n.neighbours.replace(infos) }
 
-// Reaches says whether this node is connected with another. May be called at
-// any time.
+// Reaches reports whether the node is connected to id. It returns false if the node is not open.
 func (n *Node) Reaches(id peer.ID) bool {
 	o := n.current()
 	return o != nil && connected(o, id)
@@ -74,8 +73,8 @@ func (n *neighbours) peerSet() map[peer.ID]peer.AddrInfo {
 	return n.peers
 }
 
-// online returns what says whether another node can be asked for a block: one is connected, or is
-// about to be, as the network has only just opened.
+// onlineFunc returns a function that reports whether a block could be fetched from another node:
+// one is connected, or the node has just started and members are about to connect.
 func (n *neighbours) online(peers network.Network) func() bool {
 	opened := time.Now()
 	return func() bool {
@@ -83,7 +82,7 @@ func (n *neighbours) online(peers network.Network) func() bool {
 	}
 }
 
-// known are the nodes to stay connected with.
+// memberIDs returns the IDs of the cluster's other nodes.
 func (n *neighbours) known() []peer.ID { return slices.Collect(maps.Keys(n.peerSet())) }
 
 func idsOf(infos []peer.AddrInfo) []peer.ID {
@@ -94,7 +93,7 @@ func idsOf(infos []peer.AddrInfo) []peer.ID {
 	return ids
 }
 
-// identity is the node's own.
+// selfID returns this node's ID.
 func (n *neighbours) identity() peer.ID {
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
@@ -107,8 +106,8 @@ func (n *neighbours) identify(id peer.ID) {
 	n.self = id
 }
 
-// keepPeers brings Kubo's peering service in line with the peering set. The
-// service waits seconds before its first dial, so that is made here.
+// run keeps Kubo's peering service in sync with the member set until ctx ends. It also dials
+// members directly, because the service waits several seconds before its first dial.
 func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 	have := map[peer.ID]peer.AddrInfo{}
 	var dials sync.WaitGroup
@@ -159,17 +158,16 @@ func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 
 func sameAddr(a, b multiaddr.Multiaddr) bool { return a.Equal(b) }
 
-// dialsTo says whether it is this node's part to dial a peer.
+// shouldDial reports whether this node, rather than id, is responsible for dialling.
 func dialsTo(o *opened, id peer.ID) bool { return o.core.Identity < id }
 
 func connected(o *opened, id peer.ID) bool {
 	return o.core.PeerHost.Network().Connectedness(id) == network.Connected
 }
 
-// redial dials a node to stay connected with, however often that was in vain. The swarm itself
-// refuses to dial for 5 s after one failure and for up to 5 minutes after many, and one is enough
-// that both nodes dial at the same moment: over TCP that is a single connection, on which each
-// takes the other for the server. Fetches would stand still for as long.
+// redial dials a member, ignoring the swarm's backoff of 5 seconds to 5 minutes, which would stall
+// fetches. A simultaneous dial is enough to trigger the backoff: over TCP it yields one connection
+// on which both sides act as the client.
 func (n *neighbours) redial(ctx context.Context, o *opened, info peer.AddrInfo) {
 	if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(info.ID)
@@ -188,8 +186,7 @@ func (n *neighbours) dial(ctx context.Context, o *opened, info peer.AddrInfo) {
 	}
 }
 
-// connect sees to it that a holder is connected, if any can be: none is dialled
-// when one is already. It returns as soon as one is.
+// connect tries to establish a connection to at least one holder, and returns as soon as there is one.
 func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.AddrInfo) {
 	var others []peer.AddrInfo
 	for _, h := range holders {
@@ -207,7 +204,7 @@ func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.Addr
 	var dials sync.WaitGroup
 	defer dials.Wait()
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // before the wait: who does not answer holds up nobody
+	defer cancel() // runs before dials.Wait, so an unresponsive holder causes no delay
 	one := make(chan struct{}, holdersAtOne)
 	others = others[:min(len(others), holdersAtOne)]
 	for _, h := range others {
@@ -225,16 +222,15 @@ func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.Addr
 }
 
 const (
-	// originAfter is how long a fetch looks for its blocks before their origins are dialled: most
-	// of these were a user's machine, and are long gone.
+	// originDialDelay is how long a fetch runs before it dials the pin's origins. Most origins were
+	// users' machines and are no longer online.
 	originAfter = time.Second
-	// originRest is the most that lies between two such dials: a fetch may wait for hours.
+	// maxOriginBackoff caps the delay between dials of origins. A fetch may wait for hours.
 	originRest = time.Minute
 )
 
-// reachOrigins connects to the holders that are no neighbours, some at a time, again and again
-// until it is told to end. A pin's other holders are connected and may have nothing of it yet, and
-// then its origins alone have it.
+// dialOrigins repeatedly dials the holders that are not members, a few at a time, until end is
+// called. The connected members may not have the content yet, and then only the origins do.
 func (n *neighbours) reachOrigins(ctx context.Context, o *opened, holders []peer.AddrInfo) (end func()) {
 	members := n.peerSet()
 	origins := slices.DeleteFunc(slices.Clone(holders), func(h peer.AddrInfo) bool {
@@ -266,8 +262,8 @@ func (n *neighbours) reachOrigins(ctx context.Context, o *opened, holders []peer
 	return func() { cancel(); dials.Wait() }
 }
 
-// reach connects to a holder. One whose part it is to dial us, being a peer
-// with a lower ID, is given the time to do so first.
+// connectHolder connects to a holder. If the holder is a member that is responsible for dialling,
+// it first waits for that member's dial.
 func (n *neighbours) reach(ctx context.Context, o *opened, h peer.AddrInfo) {
 	if _, peered := n.peerSet()[h.ID]; peered && !dialsTo(o, h.ID) && n.awaitConnection(ctx, o, h.ID) {
 		return
@@ -301,13 +297,13 @@ func (n *neighbours) awaitConnection(ctx context.Context, o *opened, id peer.ID)
 	return connected(o, id)
 }
 
-// cluster is what the node's routing knows of the others.
+// ipnsCluster returns the view of the cluster that the IPNS router needs.
 func (n *Node) cluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
 		_, ok := n.peerSet()[id]
 		return ok
 	}, Begin: func() (context.Context, func(), error) {
-		_, ctx, done, err := n.begin(context.Background(), "a name that another node asks for")
+		_, ctx, done, err := n.begin(context.Background(), "IPNS request from another node")
 		return ctx, done, err
 	}}
 }

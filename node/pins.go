@@ -20,24 +20,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// ownName is the name of Kubo pins that are ours. A pin of another name is the
-// user's, even where our record says that we made one: the user has since
-// pinned the same CID and so replaced it.
+// clusterPinName is the name of the Kubo pins that the cluster owns. A pin with any other name is
+// the user's, even if the cluster has a record for it: the user has since pinned the same CID and
+// replaced it.
 const ownName = "holdfast"
 
-// ownPrefix holds a record for every pin of ours, and lentPrefix a second one
-// where the pin in Kubo is the user's, who may remove it.
+// recordPrefix holds a record for every cluster pin. unbackedPrefix holds a second record for those
+// without a Kubo pin of their own, which GC treats as roots: depth-limited pins, and pins whose
+// Kubo pin belongs to the user, who may remove it.
 var (
 	ownPrefix  = ds.NewKey("/holdfast/pins")
 	lentPrefix = ds.NewKey("/holdfast/lent")
 )
 
-// The first byte of a record is the mode asked for, or how many levels the pin has; what
-// follows, if anything, is the user's direct pin that a recursive one of ours took the place of.
+// The first byte of a record is the pin's mode, or its number of levels. Any further bytes describe
+// the user's direct pin that the cluster's recursive pin displaced.
 const (
 	recordRecursive = 'r'
 	recordDirect    = 'd'
-	recordDisplaced = 'u' // then the name of the user's direct pin
+	recordDisplaced = 'u' // followed by the name of the user's pin
 )
 
 func recordOf(mode api.PinMode) []byte {
@@ -51,7 +52,7 @@ func recordOf(mode api.PinMode) []byte {
 	}
 }
 
-// modeOf is the mode that a record was made for.
+// modeOf decodes the pin mode of a record.
 func modeOf(record []byte) api.PinMode {
 	if len(record) == 0 || record[0] == recordDirect {
 		return api.ModeDirect
@@ -62,7 +63,7 @@ func modeOf(record []byte) api.PinMode {
 	return api.ModeRecursive
 }
 
-// keeps says whether there is a pin of ours that has all that one of this mode has.
+// hasRecord reports whether the cluster has a pin record for c that covers mode.
 func (o *opened) keeps(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, error) {
 	record, err := o.core.Repo.Datastore().Get(ctx, ownKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
@@ -77,17 +78,17 @@ func (o *opened) keeps(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, 
 func ownKey(c cid.Cid) ds.Key  { return ownPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
 func lentKey(c cid.Cid) ds.Key { return lentPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
 
-// pinBatch is one call of Pin or Unpin: records are written together, Kubo's
-// pinner does not sync in between, and one flush ends it.
+// pinBatch is one batch of pin changes. Its records are committed together, and Kubo's pinner is
+// flushed once at the end.
 type pinBatch struct {
 	node    *Node
 	store   ds.Batching
 	pinner  pinner.Pinner
 	records ds.Batch
-	fresh   *blockrepo.NewPins // into records
+	fresh   *blockrepo.NewPins // writes new Kubo pins into records
 }
 
-// withPins runs change as one batch and makes it durable.
+// updatePins runs change as one batch and makes the result durable.
 func withPins(ctx context.Context, n *Node, what string, change func(context.Context, *pinBatch) error) error {
 	o, ctx, done, err := n.begin(ctx, what)
 	if err != nil {
@@ -111,10 +112,10 @@ func withPins(ctx context.Context, n *Node, what string, change func(context.Con
 	}
 	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, fresh: blockrepo.PinsInto(records, ownName)}
 	if err := change(ctx, b); err != nil {
-		// Pins that were made without a record are found again by their name.
+		// Kubo pins left without a record are recognized later by their name.
 		return fmt.Errorf("%s: %w", what, errors.Join(ended(ctx, err), b.pinner.Flush(ctx)))
 	}
-	// Blocks first, where they are apart: the pinner's own flush does not sync them.
+	// Sync a separate block store first, because the pinner's flush does not.
 	if g, ok := store.(*blockrepo.Store); !ok || !g.OneLog() {
 		if err := store.Sync(ctx, blockstore.BlockPrefix); err != nil {
 			return fmt.Errorf("%s: sync blocks: %w", what, ended(ctx, err))
@@ -123,17 +124,17 @@ func withPins(ctx context.Context, n *Node, what string, change func(context.Con
 	if err := records.Commit(ctx); err != nil {
 		return fmt.Errorf("%s: write records: %w", what, ended(ctx, blockrepo.Full(err)))
 	}
-	// The flush syncs the datastore that holds the records too.
+	// The flush also syncs the records, which are in the same datastore.
 	if err := b.pinner.Flush(ctx); err != nil {
 		return fmt.Errorf("%s: flush: %w", what, ended(ctx, blockrepo.Full(err)))
 	}
 	return nil
 }
 
-var errUndefined = api.Errorf(api.CodeInvalid, "the CID of the pin is missing")
+var errUndefined = api.Errorf(api.CodeInvalid, "the pin has no CID")
 
-// Pin records pins as ours; their blocks were fetched. When it returns all are
-// durable, or none need be. Pins that the user made stay as they are.
+// Pin records cluster pins whose blocks have been fetched. On success all are durable; on error any
+// of them may be missing. Pins made by the user are preserved.
 func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	if len(pins) == 0 {
 		return nil
@@ -164,7 +165,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	}
 	if o := n.current(); o != nil {
 		if err := o.announce(pins, n.config.Provide); err != nil {
-			n.logger.Warn("new pins are not announced", "count", len(pins), "err", err)
+			n.logger.Warn("cannot announce new pins", "count", len(pins), "err", err)
 		}
 	}
 	for _, p := range pins {
@@ -173,8 +174,8 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	return nil
 }
 
-// kuboPins are the pins that Kubo has of some CIDs, at most one each.
-type kuboPins map[cid.Cid]map[pinner.Mode]string // value: name
+// kuboPins maps CIDs to their Kubo pins. A CID has at most one.
+type kuboPins map[cid.Cid]map[pinner.Mode]string // the values are pin names
 
 func (b *pinBatch) present(ctx context.Context, pins []api.Pin) (kuboPins, error) {
 	cids := make([]cid.Cid, 0, len(pins))
@@ -187,7 +188,7 @@ func (b *pinBatch) present(ctx context.Context, pins []api.Pin) (kuboPins, error
 func lookup(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, error) {
 	out := kuboPins{}
 	for _, mode := range []pinner.Mode{pinner.Recursive, pinner.Direct} {
-		// Each costs a search, and Kubo keeps no direct pin beside a recursive one.
+		// Skip CIDs already found: lookups are expensive, and Kubo never has both kinds of pin for one CID.
 		cids = slices.DeleteFunc(slices.Clone(cids), func(c cid.Cid) bool { return out[c] != nil })
 		found, err := p.CheckIfPinnedWithType(ctx, mode, true, cids...)
 		if err != nil {
@@ -206,7 +207,8 @@ func lookup(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, er
 	return out, nil
 }
 
-// pin makes one pin. once says that the batch has no other of its CID, which would ask the pinner for it.
+// pin adds one pin. unique is true if its CID occurs only once in the batch. Only then may it
+// bypass the pinner, which cannot see uncommitted pins.
 func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bool) error {
 	c, record := p.Cid.Cid, recordOf(p.Mode)
 	if p.Mode.MaxDepth() > 0 {
@@ -216,7 +218,7 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 	direct, hasDirect := present[c][pinner.Direct]
 	switch {
 	case hasRecursive && recursive != ownName, hasDirect && direct != ownName && record[0] == recordDirect:
-		// The user's pin keeps at least as much; ours takes over if it goes.
+		// The user's pin already covers this one. The unbacked record protects the blocks if the user removes it.
 		return b.lend(ctx, c, record)
 	case record[0] == recordRecursive && hasRecursive, record[0] == recordDirect && hasDirect:
 		old, err := b.record(ctx, c)
@@ -226,12 +228,12 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 		if len(old) > 1 {
 			record = append(record, old[1:]...)
 		}
-		// A change from some levels was interrupted after Kubo had the pin.
+		// A change from a depth-limited pin may have been interrupted after Kubo got its pin.
 		if err := b.records.Delete(ctx, lentKey(c)); err != nil {
 			return err
 		}
 		return b.records.Put(ctx, ownKey(c), record)
-	case record[0] == recordDirect && hasRecursive: // ours: the mode was changed
+	case record[0] == recordDirect && hasRecursive: // the cluster changed the mode of its own pin
 		if err := b.release(ctx, c); err != nil {
 			return err
 		}
@@ -259,13 +261,12 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 	if err := b.records.Delete(ctx, lentKey(c)); err != nil {
 		return err
 	}
-	// A pin asked for twice in one batch is present the second time.
+	// Update present in case the CID occurs again in this batch.
 	present[c] = map[pinner.Mode]string{mode: ownName}
 	return b.records.Put(ctx, ownKey(c), record)
 }
 
-// pinLevels records a pin of some levels. Kubo has none like it, so our collection alone
-// keeps it.
+// pinDepthLimited records a depth-limited pin. Kubo has no such pins, so only Node.GC honours it.
 func (b *pinBatch) pinLevels(ctx context.Context, c cid.Cid, record []byte, present kuboPins) error {
 	if len(present[c]) > 0 {
 		if err := b.release(ctx, c); err != nil {
@@ -280,7 +281,7 @@ func (b *pinBatch) pinLevels(ctx context.Context, c cid.Cid, record []byte, pres
 	return b.lend(ctx, c, record)
 }
 
-// lend records a pin of ours that no pin of ours in Kubo keeps: the user has one there.
+// putUnbacked records a cluster pin that has no Kubo pin of its own.
 func (b *pinBatch) lend(ctx context.Context, c cid.Cid, record []byte) error {
 	if err := b.records.Put(ctx, lentKey(c), record); err != nil {
 		return err
@@ -296,8 +297,8 @@ func (b *pinBatch) record(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return record, err
 }
 
-// release removes the Kubo pin of ours, if there is one, and gives the user
-// back the direct pin that it had displaced.
+// release removes the cluster's Kubo pin for c, if any, and restores the user's direct pin that it
+// displaced.
 func (b *pinBatch) release(ctx context.Context, c cid.Cid) error {
 	record, err := b.record(ctx, c)
 	if err != nil {
@@ -321,8 +322,8 @@ func (b *pinBatch) release(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// Unpin removes pins of ours; what is not pinned by us is left alone, without
-// error. When it returns the removal is durable. Blocks stay until collected.
+// Unpin durably removes cluster pins. It ignores CIDs that the cluster has not pinned. The blocks
+// stay until the next GC run.
 func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
@@ -354,8 +355,8 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	return nil
 }
 
-// Pinned says whether a CID is pinned by us, and Kubo indeed keeps it, if that can: a user
-// who removed the pin by other means makes this false.
+// Pinned reports whether the cluster has pinned c and, unless the pin is depth-limited, Kubo still
+// has a pin that covers it. It returns false if a user removed the Kubo pin.
 func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	if !c.Defined() {
 		return false, errUndefined
@@ -386,11 +387,12 @@ func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	return ok && len(record) > 0 && record[0] == recordDirect, nil
 }
 
-// knowPins has the store remember which CIDs are pinned, and forget those that were, once a day.
+// refreshPinFilter builds the store's filter of pinned CIDs, and rebuilds it daily to drop the
+// unpinned ones.
 func knowPins(ctx context.Context, store *blockrepo.Store, logger *slog.Logger) {
 	for {
 		if err := store.KnowPins(ctx); err != nil && ctx.Err() == nil {
-			logger.Warn("pinning takes longer than it need", "error", err)
+			logger.Warn("cannot load the filter of pinned CIDs; pinning will be slower", "error", err)
 		}
 		if gclock.Sleep(ctx, 24*time.Hour) != nil {
 			return

@@ -27,17 +27,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// registerDatastores tells Kubo of the datastores that we use. Its registry is
-// a variable of the process and takes each name once, hence the once. LevelDB
-// is there because existing repositories keep their metadata in it. Plugins
-// are never looked for in folders.
+// registerDatastores registers the supported datastores with Kubo, whose registry is global and
+// accepts each name once. Existing repositories need LevelDB for their metadata. Plugins are never
+// loaded from disk.
 var registerDatastores = sync.OnceValue(func() error {
 	var all []plugin.Plugin
 	all = append(append(all, flatfs.Plugins...), levelds.Plugins...)
 	for _, p := range all {
 		store, ok := p.(plugin.PluginDatastore)
 		if !ok {
-			return fmt.Errorf("%s is no datastore", p.Name())
+			return fmt.Errorf("plugin %s is not a datastore", p.Name())
 		}
 		parse := store.DatastoreConfigParser()
 		if store.DatastoreTypeName() == "levelds" {
@@ -50,7 +49,7 @@ var registerDatastores = sync.OnceValue(func() error {
 	return fsrepo.AddDatastoreConfigHandler("pebbleds", blockrepo.ParsePebble)
 })
 
-// Init makes the repository, with a new identity, unless there is one.
+// Init creates the repository with a new identity, unless it exists.
 func Init(c Config) error {
 	if err := c.Validate(); err != nil {
 		return api.Errorf(api.CodeInvalid, "node config: %w", err)
@@ -63,26 +62,26 @@ func Init(c Config) error {
 		return c.writeSwarmKey()
 	}
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return fmt.Errorf("make repository folder: %w", err)
+		return fmt.Errorf("create repository directory: %w", err)
 	}
 	identity, err := kubo.CreateIdentity(io.Discard, []options.KeyGenerateOption{options.Key.Type(options.Ed25519Key)})
 	if err != nil {
-		return fmt.Errorf("make identity: %w", err)
+		return fmt.Errorf("create identity: %w", err)
 	}
 	k, err := c.newKuboConfig(identity)
 	if err != nil {
 		return err
 	}
 	if err := fsrepo.Init(c.Dir, k); err != nil {
-		return fmt.Errorf("make repository %s: %w", c.Dir, err)
+		return fmt.Errorf("create repository %s: %w", c.Dir, err)
 	}
 	return c.writeSwarmKey()
 }
 
 const swarmKeyFile = "swarm.key"
 
-// writeSwarmKey puts the key of a private swarm where Kubo looks for it. A
-// different key that is there already is a fault: it would cut the node off.
+// writeSwarmKey writes the key of a private swarm to the repository. It fails if a different key is
+// there, because using the wrong one would isolate the node.
 func (c Config) writeSwarmKey() error {
 	path := filepath.Join(c.Dir, swarmKeyFile)
 	present, err := os.ReadFile(path)
@@ -91,15 +90,16 @@ func (c Config) writeSwarmKey() error {
 	}
 	switch {
 	case !c.Private && len(present) > 0:
-		return api.Errorf(api.CodeInvalid, "%s exists, so this IPFS node is of a private swarm, and cannot take part in the public network, too: set ipfs.public to false, or remove the file", path)
+		return api.Errorf(api.CodeInvalid, "%s exists, so this IPFS node belongs to a private swarm and cannot join the public network: "+
+			"set ipfs.public to false, or remove the file", path)
 	case !c.Private:
 		return nil
 	case len(c.SwarmKey) == 0 && len(present) == 0:
-		return api.Errorf(api.CodeInvalid, "the IPFS swarm is to be private, but %s is missing and no key is given", path)
+		return api.Errorf(api.CodeInvalid, "the IPFS swarm is private, but %s is missing and no key is configured", path)
 	case len(c.SwarmKey) == 0:
 		return nil
 	case len(present) > 0 && string(present) != string(c.SwarmKey):
-		return api.Errorf(api.CodeInvalid, "%s holds another key than the one that is configured; remove one of them", path)
+		return api.Errorf(api.CodeInvalid, "%s differs from the configured swarm key; remove one of them", path)
 	case len(present) > 0:
 		return nil
 	}
@@ -109,8 +109,7 @@ func (c Config) writeSwarmKey() error {
 	return nil
 }
 
-// overlaidRepo is a repository whose config is overruled in memory and whose
-// datastore refuses blocks when space is short.
+// overlaidRepo is a repository with an in-memory config and a datastore that enforces the space limits.
 type overlaidRepo struct {
 	repo.Repo
 	config *kubo.Config
@@ -121,11 +120,12 @@ func (r *overlaidRepo) Config() (*kubo.Config, error) { return r.config, nil }
 func (r *overlaidRepo) Datastore() repo.Datastore     { return r.store }
 
 func errInUse(dir string) error {
-	return api.Errorf(api.CodeConflict, "another program, such as 'ipfs daemon', uses the IPFS repository %s; stop it first ('ipfs --repo-dir %s shutdown')", dir, dir)
+	return api.Errorf(api.CodeConflict, "the IPFS repository %s is in use by another program, such as 'ipfs daemon'; "+
+		"stop it first ('ipfs --repo-dir %s shutdown')", dir, dir)
 }
 
-// lockRepo keeps a second node off the repository, also in this process, where
-// Kubo would hand out the open repository again.
+// lockRepo locks the repository against a second node. Kubo's own lock does not exclude nodes in
+// the same process.
 func lockRepo(dir string) (*flock.Flock, error) {
 	lock := flock.New(filepath.Join(dir, "holdfast.lock"), flock.SetPermissions(0o600))
 	ok, err := lock.TryLock()
@@ -138,7 +138,7 @@ func lockRepo(dir string) (*flock.Flock, error) {
 	return lock, nil
 }
 
-// openRepo opens the repository and lays the config over it. The caller closes it.
+// openRepo opens the repository and applies c over its config. The caller must close it.
 func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *slog.Logger) (*overlaidRepo, *blockrepo.Space, error) {
 	if err := checkVersion(c.Dir); err != nil {
 		return nil, nil, err
@@ -173,14 +173,14 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
 }
 
-// DataDirs returns the directories in which the repository in dir keeps its blocks and its
-// database. They can be on other disks than dir.
+// DataDirs returns the directories in which the repository in dir stores its blocks and its
+// database. They may be on different disks from dir.
 func DataDirs(dir string) (blocks, database string) {
 	layout := blockrepo.LayoutOf(dir)
 	return layout.Blocks, layout.Database
 }
 
-// inOneLog says whether a spec is that of one database, measured or not.
+// isSinglePebble reports whether spec describes one Pebble database, possibly wrapped in "measure".
 func inOneLog(spec map[string]any) bool {
 	if child, ok := spec["child"].(map[string]any); ok && spec["type"] == "measure" {
 		return inOneLog(child)
@@ -188,10 +188,11 @@ func inOneLog(spec map[string]any) bool {
 	return spec["type"] == "pebbleds"
 }
 
-// restoreRepo is what to do about a repository that cannot be opened.
-const restoreRepo = "restore its files config, version and datastore_spec from a copy, or move the whole repository away: the peer then makes a new one and fetches its pins again"
+// restoreRepoHint is the advice for a repository that cannot be opened.
+const restoreRepo = "restore its files config, version and datastore_spec from a backup, " +
+	"or move the repository away: the peer then creates a new one and fetches its pins again"
 
-// identityOf reads the peer ID of a repository; "" when there is none yet.
+// readPeerID returns the peer ID of the repository in dir, or "" if it does not exist.
 func identityOf(dir string) (peer.ID, error) {
 	if !fsrepo.IsInitialized(dir) {
 		return "", nil

@@ -14,50 +14,49 @@ import (
 )
 
 const (
-	rootBatch    = 512                     // roots asked for together
-	rootParallel = 4                       // batches under way
-	rootGather   = 2 * time.Millisecond    // bitswap takes ten times as long to answer
-	rootCrowd    = 16                      // roots in a batch: then many come, one by one,
-	crowdGather  = 20 * time.Millisecond   // and each batch costs the two peers as much as dozens of them
-	crowdLasts   = 50 * time.Millisecond   // without a batch
-	rootPatience = 1500 * time.Millisecond // without any block: the rest of a batch is left to sessions of their own
+	rootBatch    = 512                     // maximum roots per batch
+	rootParallel = 4                       // concurrent batches
+	rootGather   = 2 * time.Millisecond    // time to fill a batch; a tenth of bitswap's response time
+	rootCrowd    = 16                      // a batch of this size means that the node is busy
+	crowdGather  = 20 * time.Millisecond   // time to fill a batch when busy; a batch costs as much as dozens of roots
+	crowdLasts   = 50 * time.Millisecond   // how long the node counts as busy after such a batch
+	rootPatience = 1500 * time.Millisecond // without a block for this long, the remaining fetches use their own sessions
 )
 
-// rootBatcher fetches the first blocks of many pins together: one request to
-// bitswap and one write for all that wait at that instant. A root that nobody
-// sends holds nobody up; it goes back to its caller.
+// rootBatcher fetches the root blocks of concurrent fetches together, with one request and one
+// write per batch. An unavailable root does not delay the others; it is handed back to its fetch.
 type rootBatcher struct {
 	wants chan rootWant
 	slots chan struct{}
 
-	// Of the last batch, for the goroutine of run alone.
+	// These describe the last batch and are used only by run.
 	crowd bool
-	ended time.Time // when it was whole
+	ended time.Time // when it was dispatched
 
 	mu     sync.Mutex
 	shared *sharedSession
 }
 
-// sharedSession is a bitswap session of several batches.
+// sharedSession is a bitswap session shared by batches.
 type sharedSession struct {
 	exchange.Fetcher
 	end     context.CancelFunc
 	users   int
-	dropped bool // ends with its last user
+	dropped bool // end the session when its last user leaves
 }
 
 type rootWant struct {
 	cid     cid.Cid
 	holders []peer.AddrInfo
-	done    chan<- blocks.Block // gets the block once it is stored, or nil; has room for it
+	done    chan<- blocks.Block // buffered; receives the stored block, or nil
 }
 
 func newRootBatcher() *rootBatcher {
 	return &rootBatcher{wants: make(chan rootWant), slots: make(chan struct{}, rootParallel)}
 }
 
-// get returns the block of a root once it is in the store; false when no peer
-// sent it in short time, and when it could not be stored.
+// get fetches and stores a root block. It returns false if no peer sent the block promptly or the
+// write failed.
 func (r *rootBatcher) get(ctx context.Context, c cid.Cid, holders []peer.AddrInfo) (blocks.Block, bool) {
 	done := make(chan blocks.Block, 1)
 	select {
@@ -73,7 +72,7 @@ func (r *rootBatcher) get(ctx context.Context, c cid.Cid, holders []peer.AddrInf
 	}
 }
 
-// run serves get until ctx ends and everything it started is gone.
+// run serves get until ctx ends, and waits for its batches.
 func (r *rootBatcher) run(ctx context.Context, n *Node, o *opened) {
 	var batches sync.WaitGroup
 	defer batches.Wait()
@@ -95,7 +94,7 @@ func (r *rootBatcher) run(ctx context.Context, n *Node, o *opened) {
 	}
 }
 
-// collect waits for one want and takes what else comes in the time after it.
+// nextBatch waits for a request and returns it with those that follow shortly, keyed by multihash.
 func (r *rootBatcher) collect(ctx context.Context) (map[string][]rootWant, bool) {
 	wants := map[string][]rootWant{}
 	select {
@@ -121,10 +120,10 @@ func (r *rootBatcher) collect(ctx context.Context) (map[string][]rootWant, bool)
 	return wants, true
 }
 
-// fetch gets one batch.
+// fetch fetches one batch, first from members and then over bitswap.
 func (r *rootBatcher) fetch(parent context.Context, n *Node, o *opened, wants map[string][]rootWant) {
 	defer func() {
-		for _, ws := range wants { // those that did not come
+		for _, ws := range wants { // the roots that did not arrive
 			for _, w := range ws {
 				w.done <- nil
 			}
@@ -171,10 +170,10 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *opened, wants ma
 	leave(true)
 }
 
-// borrow gets what members have, asking each holder once for all of its roots. What they have
-// not, or not soon, stays in wants.
+// fetchFromMembers requests the roots from members, with one request per set of holders. Roots that
+// do not arrive promptly stay in wants.
 func (r *rootBatcher) borrow(parent context.Context, n *Node, o *opened, wants map[string][]rootWant) error {
-	groups := map[string][]rootWant{} // by their holders
+	groups := map[string][]rootWant{} // keyed by the IDs of their holders
 	for _, ws := range wants {
 		var key string
 		for _, holder := range ws[0].holders {
@@ -222,13 +221,13 @@ func (r *rootBatcher) borrow(parent context.Context, n *Node, o *opened, wants m
 	return nil
 }
 
-// store writes blocks and tells who waits for them. After an error the callers fetch for
-// themselves, and get it.
+// store writes blocks and delivers them to the waiting fetches. After an error each fetch retries
+// alone and reports the error itself.
 func (r *rootBatcher) store(ctx context.Context, n *Node, o *opened, held *holding, wants map[string][]rootWant, batch []blocks.Block) error {
 	err := o.write(ctx, batch)
 	held.add(-sizeOf(batch))
 	if err != nil {
-		n.logger.Warn("could not store fetched blocks", "error", err)
+		n.logger.Warn("cannot store fetched blocks", "error", err)
 		return err
 	}
 	n.counters.fetch(batch)
@@ -249,8 +248,8 @@ func (r *rootBatcher) deliver(wants map[string][]rootWant, b blocks.Block) {
 	delete(wants, dag.Key(b.Cid()))
 }
 
-// join returns the session that batches share while it serves them well: it
-// knows the peers that have things. Its user says at the end how it was.
+// join returns the shared session, which is reused because it has learned which peers have content.
+// Calling leave with false retires the session.
 func (r *rootBatcher) join(ctx context.Context, o *opened) (_ exchange.Fetcher, leave func(well bool)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

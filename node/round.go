@@ -14,13 +14,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// askAgain is after how long the members are asked again for what comes over bitswap.
+// memberRetryInterval is how long a fetch uses bitswap before it tries the members again.
 const askAgain = time.Minute
 
-// round gets what members of the cluster have, and the rest over bitswap. It is errRound when
-// there is to be another one.
+// round fetches from cluster members first and then over bitswap. It returns errNextRound if it
+// should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
-	if !f.atRoot() || !first { // for the root they were asked a moment ago
+	if !f.atRoot() || !first { // rootBatcher has just requested the root from them
 		if err := f.borrow(ctx); err != nil || len(f.missing) == 0 {
 			return err
 		}
@@ -36,7 +36,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	return f.session(ctx, f.opened.core.Bitswap.NewSession(sessionCtx), nil, again)
 }
 
-// borrow gets what members have, and leaves missing what they have not.
+// fetchFromMembers fetches what the members have and leaves the rest in f.missing.
 func (f *fetch) borrow(ctx context.Context) error {
 	from := f.node.members.Source
 	if f.stalled {
@@ -54,10 +54,12 @@ func (f *fetch) borrow(ctx context.Context) error {
 	return err
 }
 
-// session asks for what is missing, and for what it leads to, until nothing is
-// missing (nil) or no block came for StallTimeout (errStalled; missing then
-// holds what was not got). It ends, too, when much is lacking of what rest tells; and with
-// errRound when again says so, or the fetch has to wait for its turn.
+// session requests the missing blocks and their descendants from source. Blocks that did not arrive
+// are put back in f.missing. It returns:
+//
+//   - nil when nothing is pending, or when rest has reported more than a window of unavailable blocks;
+//   - errStalled when no block arrived for StallTimeout;
+//   - errNextRound when again fires, or when the fetch must wait for its permit.
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(parent)
 	arrivals := make(chan blocks.Block, arrivalBuffer)
@@ -76,7 +78,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 			if err := f.ask(ctx, feeders); err != nil {
 				return err
 			}
-			stall.Reset(f.node.config.StallTimeout) // it may have waited for its turn
+			stall.Reset(f.node.config.StallTimeout) // the rate limit may have delayed the request
 		}
 		if len(f.pending) == 0 || len(f.lacking) > fetchWindow {
 			return nil
@@ -99,13 +101,13 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	}
 }
 
-// pay waits until so many blocks may be asked for.
+// waitRateLimit waits until the rate limit allows a request for the given number of blocks.
 func (f *fetch) pay(ctx context.Context, blocks int) error {
 	had, size := f.walk.Progress()
 	return f.purse.Pay(ctx, blocks, func() { f.progress(had, size) })
 }
 
-// lack takes note of what was asked for and is not to be had that way.
+// markUnavailable moves blocks that the members did not send from pending to unavailable.
 func (f *fetch) lack(rest []cid.Cid) {
 	for _, c := range rest {
 		if _, asked := f.pending[dag.Key(c)]; asked {
@@ -115,7 +117,7 @@ func (f *fetch) lack(rest []cid.Cid) {
 	}
 }
 
-// requeue makes what was asked for and did not come missing again.
+// requeue moves the pending blocks back to missing.
 func (f *fetch) requeue() {
 	for k, c := range f.pending {
 		f.missing = append(f.missing, c)
@@ -123,7 +125,7 @@ func (f *fetch) requeue() {
 	}
 }
 
-// gather takes what else has arrived, up to one batch.
+// drainArrivals returns first and the blocks already queued in arrivals, up to one write batch.
 func gather(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Block {
 	batch, size := []blocks.Block{first}, len(first.RawData())
 	for len(batch) < storeBlocks && size < storeBytes {
@@ -137,7 +139,7 @@ func gather(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Block {
 	return batch
 }
 
-// store writes arrived blocks and goes on from them.
+// store writes received blocks and continues the traversal from them.
 func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	size, wanted := sizeOf(batch), batch[:0]
 	for _, b := range batch {
@@ -146,7 +148,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 			continue
 		}
 		delete(f.pending, dag.Key(c))
-		// The want's own CID decides how the block is decoded.
+		// Decode the block with the codec of the requested CID.
 		b, err := blocks.NewBlockWithCid(b.RawData(), c)
 		if err != nil {
 			return fmt.Errorf("block %s: %w", c, err)
@@ -157,7 +159,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	err := f.opened.write(ctx, wanted)
 	f.held.add(-size)
 	if err != nil {
-		// They are not in the store: requeue would forget them.
+		// They are no longer pending, so requeue would not restore them.
 		for _, b := range wanted {
 			f.missing = append(f.missing, b.Cid())
 		}
@@ -176,15 +178,15 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	return f.advance(ctx)
 }
 
-// repeat notes a further link to a block that is asked for already. A raw leaf counts for each,
-// as it does where it was here before: all holders are to agree on the size of a pin.
+// noteRepeat records another link to a pending block. A raw leaf counts once per link, as it does
+// when it is already local, so that all holders compute the same pin size.
 func (f *fetch) repeat(c cid.Cid) {
 	if c.Type() == cid.Raw {
 		f.repeats[dag.Key(c)]++
 	}
 }
 
-// countRepeats counts these links once the block is here.
+// countRepeats adds the links recorded by noteRepeat to the progress once the block is stored.
 func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 	times := f.repeats[dag.Key(c)]
 	if times == 0 {
@@ -202,9 +204,9 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// room is how many blocks more may be asked for of one pin, and refuses what has too many
-// bytes. What is here counts as well, so that it is not fetched in vain by another attempt;
-// but nothing is refused that is here as a whole, as what was added.
+// requestQuota returns how many more blocks may be requested, or too_large if the pin has reached
+// its size limit. Local blocks count too, so that retries download nothing more. A pin that is
+// already complete, such as one just added, never gets here.
 func (f *fetch) room() (int, error) {
 	if f.most == 0 {
 		return fetchWindow, nil
@@ -214,14 +216,14 @@ func (f *fetch) room() (int, error) {
 		if f.most == f.own {
 			return 0, f.tooLarge()
 		}
-		return 0, api.Errorf(api.CodeTooLarge, "it has more than the %s that this peer fetches for one pin (pins.max_size)", api.Bytes(f.most))
+		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.most))
 	}
-	const usual = 256 << 10 // what importers cut files into
+	const usual = 256 << 10 // default chunk size of importers
 	return max(int(min((f.most-size)/usual, fetchWindow))+1-len(f.pending), 0), nil
 }
 
-// fits refuses a pin that has more bytes than it may have by itself. All peers agree on that,
-// so it does not matter how much of it is here.
+// checkMaxSize returns too_large if the pin exceeds its own MaxSize. It applies to local blocks
+// too, so that all peers reach the same result.
 func (f *fetch) fits() error {
 	if _, size := f.walk.Progress(); f.own > 0 && size > f.own {
 		return f.tooLarge()
@@ -230,11 +232,11 @@ func (f *fetch) fits() error {
 }
 
 func (f *fetch) tooLarge() error {
-	return api.Errorf(api.CodeTooLarge, "it has more than the %s that it may have (max-size)", api.Bytes(f.own))
+	return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", api.Bytes(f.own))
 }
 
-// ask requests the missing blocks, as many as the budget allows at a time. One that is
-// pending already, under another CID, stays missing until that has come.
+// request requests as many missing blocks as the rate and size limits allow. A block that is
+// already pending under another CID stays missing until it arrives.
 func (f *fetch) ask(ctx context.Context, feeders *feeders) error {
 	room, err := f.room()
 	if err != nil {
@@ -247,7 +249,7 @@ func (f *fetch) ask(ctx context.Context, feeders *feeders) error {
 	var cids, later []cid.Cid
 	for i, c := range f.missing {
 		one, asked := f.pending[dag.Key(c)]
-		if asked && one.Equals(c) { // the walk has found another way to it meanwhile
+		if asked && one.Equals(c) { // the traversal reached it by a second path
 			f.repeat(c)
 			continue
 		}

@@ -16,20 +16,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
-// counters are behind Stats.
+// counters holds the values reported by Stats.
 type counters struct {
 	fetchedBlocks, fetchedBytes                                               atomic.Uint64
-	held                                                                      atomic.Int64 // bytes that came for fetches and are not written yet
+	held                                                                      atomic.Int64 // bytes received by fetches and not yet written
 	collections, collectionsFailed, collectionTime, removedBlocks, freedBytes atomic.Uint64
 }
 
-// fetch counts blocks that came from other nodes.
+// addFetched counts blocks received from other nodes.
 func (c *counters) fetch(batch []blocks.Block) {
 	c.fetchedBlocks.Add(uint64(len(batch)))
 	c.fetchedBytes.Add(uint64(sizeOf(batch)))
 }
 
-// sizeOf is how many bytes some blocks have together.
+// totalSize returns the combined size of blocks in bytes.
 func sizeOf(batch []blocks.Block) (bytes int) {
 	for _, b := range batch {
 		bytes += len(b.RawData())
@@ -37,31 +37,32 @@ func sizeOf(batch []blocks.Block) (bytes int) {
 	return bytes
 }
 
-// holding returns what counts the blocks of a session.
+// newBufferGauge returns the gauge for one session.
 func (c *counters) holding() *holding { return &holding{all: &c.held} }
 
-// holding is what one session has received and not written yet, in bytes. Stats tells the sum.
+// bufferGauge counts the bytes that one session has received and not yet written. Stats reports the
+// sum over all sessions.
 type holding struct {
 	all *atomic.Int64
 	own atomic.Int64
 }
 
-// add counts blocks that came, or, with less than 0, that are written.
+// add counts received bytes, or written bytes if the argument is negative.
 func (h *holding) add(bytes int) {
 	h.own.Add(int64(bytes))
 	h.all.Add(int64(bytes))
 }
 
-// end forgets what is left, when nothing can come any more.
+// reset removes the session's remaining bytes from the sum. Call it once no more blocks can arrive.
 func (h *holding) end() { h.all.Add(-h.own.Swap(0)) }
 
-// removed counts a block that was garbage.
+// addRemoved counts a block removed by GC.
 func (c *counters) removed(size int) {
 	c.removedBlocks.Add(1)
 	c.freedBytes.Add(uint64(max(size, 0)))
 }
 
-// collected counts a collection of garbage.
+// addGCRun counts a GC run.
 func (c *counters) collected(took time.Duration, err error) {
 	c.collections.Add(1)
 	if err != nil {
@@ -70,8 +71,8 @@ func (c *counters) collected(took time.Duration, err error) {
 	c.collectionTime.Add(uint64(took))
 }
 
-// Stats returns a picture of now, without disk access. What the repository is
-// asked for is zero while it is not open.
+// Stats returns a snapshot of the node's counters without disk access. Connection and corruption
+// figures are zero while the node is not open.
 func (n *Node) Stats() contract.Stats {
 	c := &n.counters
 	out := contract.Stats{FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(), FetchWaited: n.budget.Waited(), FetchHeld: c.held.Load(),
@@ -86,7 +87,7 @@ func (n *Node) Stats() contract.Stats {
 	return out
 }
 
-// Announcing asks Kubo how far it is with announcing the roots of pins.
+// Announcing returns Kubo's progress in announcing CIDs to the public network, or nil if it is unknown.
 func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 	if o := w.current(); o != nil {
 		return announce.Of(ctx, o.core.Provider)
@@ -94,9 +95,8 @@ func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 	return nil
 }
 
-// announce tells the public network of new roots that Kubo says nothing of: it knows of no pins
-// of some levels, and its pinner does not see new ones come. Where all blocks are announced, those
-// that are new were when they were written.
+// announce announces the roots of new pins, which Kubo would miss: it has no depth-limited pins,
+// and new pins bypass its pinner. With ProvideAll, Kubo has announced new blocks as they were written.
 func (o *opened) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
@@ -112,7 +112,7 @@ func (o *opened) announce(pins []api.Pin, what Provide) error {
 
 func init() { announce.Again(levelRoots) }
 
-// levelRoots are the roots of pins of some levels, which Kubo does not find in its own pins.
+// depthLimitedRoots returns the roots of depth-limited pins, for which Kubo has no pin.
 func levelRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {
 	err = eachLent(ctx, store, func(c cid.Cid, mode api.PinMode) bool {
 		if mode.MaxDepth() > 0 {
@@ -120,10 +120,10 @@ func levelRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err e
 		}
 		return true
 	})
-	return roots, errors.Join(err, ctx.Err()) // the records end with it, too
+	return roots, errors.Join(err, ctx.Err()) // cancellation ends the query without an error
 }
 
-// Conditions lists what is wrong with the node now.
+// Conditions returns the node's active alerts.
 func (n *Node) Conditions() []api.Condition {
 	o := n.current()
 	if o == nil {
@@ -138,11 +138,10 @@ func (n *Node) Conditions() []api.Condition {
 	return append(out, n.collector.Conditions()...)
 }
 
-// Damaged lists the blocks that were found damaged on this disk and have not
-// been replaced or collected since, also in earlier runs; their CIDs are of the
-// raw codec, as the store does not know another. Each counts as missing:
-// Complete is false for a pin that needs one, and Fetch gets it anew. None
-// while the node is not open.
+// Damaged lists the corrupt or lost blocks, including those found in earlier runs, that have not
+// been replaced or collected yet. The CIDs have the raw codec, because the store keeps only hashes.
+// These blocks count as missing: Complete is false for a pin that needs one, and Fetch downloads it
+// again. The list is empty while the node is not open.
 func (n *Node) Damaged() []cid.Cid {
 	o := n.current()
 	if o == nil {
@@ -151,7 +150,6 @@ func (n *Node) Damaged() []cid.Cid {
 	return o.damage.List()
 }
 
-// DamageFound receives after Damaged has grown, and once after the node was
-// opened on a repository with damaged blocks. It has room for one signal: who
-// receives looks at Damaged, and checks its pins with Complete.
+// DamageFound returns a channel that receives when Damaged grows, and once at start if it is not
+// empty. Notifications are coalesced, so the receiver should read Damaged and check its pins with Complete.
 func (n *Node) DamageFound() <-chan struct{} { return n.damageFound }

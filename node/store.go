@@ -20,9 +20,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// PutBlocks writes blocks whose content the caller has verified against their
-// CIDs. When it returns they are in the store (not yet synced to the disk: Pin
-// does that). The error is no_space when there is no room for all of them.
+// PutBlocks stores blocks that the caller has verified against their CIDs. They are not durable
+// until Pin or Sync is called. The error code is no_space if they do not all fit.
 func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	o, ctx, done, err := n.begin(ctx, "write blocks")
 	if err != nil {
@@ -37,8 +36,7 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	return ended(ctx, o.write(ctx, bs))
 }
 
-// Sync makes the blocks that were written so far survive a crash: it returns
-// when they are on the disk. An add calls it before it is acknowledged.
+// Sync makes all blocks written so far durable. An add calls it before it is acknowledged.
 func (n *Node) Sync(ctx context.Context) error {
 	o, ctx, done, err := n.begin(ctx, "sync blocks")
 	if err != nil {
@@ -51,22 +49,21 @@ func (n *Node) Sync(ctx context.Context) error {
 	return nil
 }
 
-// blockWait is how long the nodes that this one is connected with have to send a
-// block that is not here.
+// blockTimeout bounds the fetch of a single block from connected nodes.
 const blockWait = 10 * time.Second
 
-// reads are single blocks that others ask for.
 type reads struct{ running *operations }
 
-// LocalBlock reads one block of this node alone. The error is not_found when it is
-// not here, or damaged.
+// LocalBlock reads and verifies a block from the local store. The error code is not_found if it is
+// missing or corrupt.
 func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return r.local(ctx, c, (*blockrepo.Store).Get)
 }
 
-// LentBlocks yields those of some blocks that this node has, in their order, for another peer.
-// That compares what it gets with the CIDs: to do it here as well takes a sixth of the processor
-// time of a fetch. Who gets other bytes asks for LocalBlock. The bytes are the caller's.
+// LentBlocks yields, in order, those of the wanted blocks that are local, for transfer to another
+// peer. It does not verify them: the receiver does, and hashing twice would take a sixth of a
+// fetch's CPU time. A receiver that gets bad bytes calls LocalBlock, which records the corruption.
+// The caller owns the returned bytes.
 func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		ctx, end := blockrepo.InSeries(ctx, wanted)
@@ -85,19 +82,19 @@ func (r reads) local(ctx context.Context, c cid.Cid, read func(*blockrepo.Store,
 	defer done()
 	data, err := read(o.store, ctx, blockrepo.Key(c))
 	if blockrepo.IsMissing(err) {
-		return nil, api.Errorf(api.CodeNotFound, "block %s is not here", c)
+		return nil, api.Errorf(api.CodeNotFound, "block %s is not on this peer", c)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read block %s: %w", c, ended(ctx, err))
 	}
-	if !o.store.OneLog() { // a datastore of Kubo's may hand out what it keeps
+	if !o.store.OneLog() { // Kubo's datastores may return their internal buffer
 		data = slices.Clone(data)
 	}
 	return data, nil
 }
 
-// Block reads one block: of this node, or else of a connected one. The error is
-// not_found when none has sent it in time.
+// Block reads a block from the local store or, failing that, from a connected node. The error code
+// is not_found if no node sends it in time.
 func (r reads) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	o, ctx, done, err := r.running.begin(ctx, "read "+c.String())
 	if err != nil {
@@ -108,7 +105,7 @@ func (r reads) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	defer cancel()
 	block, err := o.core.Blocks.GetBlock(short, c)
 	if err != nil && short.Err() != nil && ctx.Err() == nil {
-		return nil, api.Errorf(api.CodeNotFound, "no node here has block %s", c)
+		return nil, api.Errorf(api.CodeNotFound, "no connected node has block %s", c)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read block %s: %w", c, ended(ctx, err))
@@ -116,9 +113,9 @@ func (r reads) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return block.RawData(), nil
 }
 
-// Resolve follows a path to a CID: that of the block that it ends in. The error is invalid for what is no path,
-// not_found for one that leads nowhere, and unavailable when ctx ended before the
-// blocks on the way were had.
+// Resolve returns the CID of the block in which a path ends. The error code is invalid for a
+// malformed path, not_found if the path does not exist, and unavailable if ctx ends before the
+// blocks along it arrive.
 func (n *Node) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 	p, err := path.NewPath(string(to))
 	if err != nil {
@@ -139,7 +136,7 @@ func (n *Node) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 	return resolved.RootCid(), nil
 }
 
-// write stores blocks between collections and offers them to waiting peers.
+// write stores blocks under the GC lock and notifies the peers that want them.
 func (o *opened) write(ctx context.Context, bs []blocks.Block) error {
 	if len(bs) == 0 {
 		return nil
@@ -154,13 +151,13 @@ func (o *opened) write(ctx context.Context, bs []blocks.Block) error {
 	}
 	o.leaves.add(bs)
 	if err := o.core.Bitswap.NotifyNewBlocks(ctx, bs...); err != nil {
-		return fmt.Errorf("offer %d blocks: %w", len(bs), err)
+		return fmt.Errorf("notify bitswap of %d blocks: %w", len(bs), err)
 	}
 	return nil
 }
 
-// visitLocal visits a block if it is in the local store. It asks the disk, not
-// what Kubo remembers of it.
+// visitLocal visits c in the traversal if its block is local, and reports whether it is. It reads
+// the content only if the traversal needs it.
 func (o *opened) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return true, w.Visit(b)
@@ -179,8 +176,7 @@ func (o *opened) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 	return o.visitWhole(ctx, w, c)
 }
 
-// visitWhole is visitLocal for a block whose bytes are to be read and checked,
-// whether or not they matter to the walk.
+// visitVerified is like visitLocal but always reads and verifies the block.
 func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return true, w.Visit(b)
@@ -195,7 +191,7 @@ func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 	return true, w.Visit(b)
 }
 
-// read reads a block from the disk and checks it.
+// read reads and verifies a local block.
 func (o *opened) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	data, err := o.store.Get(ctx, blockrepo.Key(c))
 	if err != nil {
@@ -204,31 +200,31 @@ func (o *opened) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return blocks.NewBlockWithCid(data, c)
 }
 
-// fetcher is the part of boxo's exchange.Fetcher that is needed.
+// fetcher is the subset of boxo's exchange.Fetcher that a fetch uses.
 type fetcher interface {
 	GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error)
 }
 
-// feeders bring the blocks of several requests of one session together.
+// requestGroup merges the blocks of one session's concurrent requests into one channel.
 type feeders struct {
 	session fetcher
 	out     chan<- blocks.Block
 	rest    chan<- []cid.Cid
-	held    *holding // counts what came; its owner takes off what is written
+	held    *holding // incremented on receipt; the consumer decrements it after writing
 	group   sync.WaitGroup
 }
 
-// newFeeders returns those that write to out. rest, unless nil, is told of each request that
-// has ended what did not come; it gets that behind the blocks that did.
+// newRequestGroup returns a group that sends blocks to out. If rest is not nil, each request sends
+// the CIDs it did not get to rest, after its blocks.
 func newFeeders(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, held *holding) *feeders {
 	return &feeders{session: session, out: out, rest: rest, held: held}
 }
 
-// ask requests blocks until ctx ends. The list is the feeders' from then on.
+// request starts a request that runs until it is complete or ctx ends. It takes ownership of cids.
 func (f *feeders) ask(ctx context.Context, cids []cid.Cid) error {
 	in, err := f.session.GetBlocks(ctx, cids)
 	if err != nil {
-		return fmt.Errorf("ask for %d blocks: %w", len(cids), err)
+		return fmt.Errorf("request %d blocks: %w", len(cids), err)
 	}
 	f.group.Go(func() {
 		came := make(map[string]bool, len(cids))
@@ -252,17 +248,16 @@ func (f *feeders) ask(ctx context.Context, cids []cid.Cid) error {
 	return nil
 }
 
-// wait returns when all requests have ended, which their contexts make them do.
+// wait waits for all requests to end. Cancel their contexts first.
 func (f *feeders) wait() { f.group.Wait() }
 
-// rememberedLeaves is how many are remembered at least: 8 GiB of a file in
-// pieces of 256 KiB, in 3 to 6 MB with as many more.
+// leafCacheSize is the minimum number of leaves remembered, enough for 8 GiB in 256 KiB chunks. The
+// cache holds up to twice as many, in 3 to 6 MB.
 const rememberedLeaves = 32 << 10
 
-// leaves are blocks of dag-pb that were written lately and link to nothing. The pin
-// of an add comes right behind its blocks, and without this all of them would be
-// read and hashed again only to see that. What a CID stands for never changes;
-// whether its block is there is still asked of the disk.
+// leafCache remembers recently written dag-pb blocks that have no links. An add is pinned right
+// after its blocks are written, and the pin would otherwise read and hash them all again just to
+// look for links. The cache does not imply that a block is still present.
 type leaves struct {
 	mu     sync.Mutex
 	recent dag.Recent

@@ -13,24 +13,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// leftName is the name of pins that were the cluster's and are the user's now.
+// formerClusterPinName is the name given to pins that the cluster has handed over to the user.
 const leftName = "left by a cluster"
 
-// userPins are the pins in the node that the cluster did not make.
 type userPins struct{ node *Node }
 
-// UserPins yields the pins that users have made in the node, past the cluster: those
-// of a repository that was taken over from Kubo, or made with Kubo while the peer was
-// stopped. An error ends it.
+// UserPins yields the node's pins that the cluster did not make: those of an adopted Kubo
+// repository, and those made with Kubo while the peer was stopped. An error ends the sequence.
 func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
-		o, ctx, done, err := u.node.begin(ctx, "list the pins of users")
+		o, ctx, done, err := u.node.begin(ctx, "list user pins")
 		if err != nil {
 			yield(api.NodePin{}, err)
 			return
 		}
 		defer done()
-		ctx, cancel := context.WithCancel(ctx) // ends what feeds the channels
+		ctx, cancel := context.WithCancel(ctx) // stops the goroutines that fill the channels
 		defer cancel()
 		for _, kind := range []struct {
 			mode api.PinMode
@@ -38,7 +36,7 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 		}{{api.ModeRecursive, o.core.Pinning.RecursiveKeys(ctx, true)}, {api.ModeDirect, o.core.Pinning.DirectKeys(ctx, true)}} {
 			for pin := range kind.pins {
 				if pin.Err != nil {
-					yield(api.NodePin{}, fmt.Errorf("list the pins of users: %w", ended(ctx, pin.Err)))
+					yield(api.NodePin{}, fmt.Errorf("list user pins: %w", ended(ctx, pin.Err)))
 					return
 				}
 				if pin.Pin.Name != ownName && !yield(api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}, nil) {
@@ -46,17 +44,16 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 				}
 			}
 		}
-		if err = ctx.Err(); err == nil { // what feeds the channels ends with it, too
+		if err = ctx.Err(); err == nil { // cancellation closes the channels without an error
 			err = o.displaced(ctx, yield)
 		}
 		if err != nil {
-			yield(api.NodePin{}, fmt.Errorf("list the pins of users: %w", ended(ctx, err)))
+			yield(api.NodePin{}, fmt.Errorf("list user pins: %w", ended(ctx, err)))
 		}
 	}
 }
 
-// displaced yields the direct pins of users that recursive ones of ours took the
-// place of.
+// displacedPins yields the users' direct pins that recursive cluster pins have displaced.
 func (o *opened) displaced(ctx context.Context, yield func(api.NodePin, error) bool) error {
 	records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: ownPrefix.String()})
 	if err != nil {
@@ -81,14 +78,13 @@ func (o *opened) displaced(ctx context.Context, yield func(api.NodePin, error) b
 	return nil
 }
 
-// DropUserPins removes pins that users have made; what else is in the node stays as it
-// is, without error. What the cluster keeps here is kept by a pin of ours from then
-// on. When it returns the removal is durable. It says how many there were.
+// DropUserPins durably removes the users' pins for cids and returns how many there were. It ignores
+// other CIDs. A cluster pin that relied on a removed pin gets its own Kubo pin.
 func (u userPins) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error) {
 	if len(cids) == 0 {
 		return 0, nil
 	}
-	err = withPins(ctx, u.node, "drop pins of users", func(ctx context.Context, b *pinBatch) error {
+	err = withPins(ctx, u.node, "drop user pins", func(ctx context.Context, b *pinBatch) error {
 		present, err := lookup(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
@@ -123,7 +119,8 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 			}
 			continue
 		}
-		// Ours rested on it. The record that says so keeps the blocks until ours is there.
+		// The cluster's pin relied on the user's. Its unbacked record protects the blocks until it has its
+		// own Kubo pin.
 		ours := pinner.Recursive
 		if record[0] == recordDirect {
 			ours = pinner.Direct
@@ -138,16 +135,16 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 			return was, err
 		}
 	}
-	if len(record) > 1 { // and the one that ours took the place of
+	if len(record) > 1 { // also forget the user's displaced pin
 		return true, b.records.Put(ctx, ownKey(c), record[:1])
 	}
 	return was, nil
 }
 
-// ClusterPins yields the CIDs that have a pin of ours. An error ends it.
+// ClusterPins yields the CIDs that the cluster has pinned on this node. An error ends the sequence.
 func (u userPins) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
-		o, ctx, done, err := u.node.begin(ctx, "list the pins of the cluster")
+		o, ctx, done, err := u.node.begin(ctx, "list cluster pins")
 		if err != nil {
 			yield(cid.Undef, err)
 			return
@@ -155,26 +152,26 @@ func (u userPins) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 		defer done()
 		records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: ownPrefix.String(), KeysOnly: true})
 		if err != nil {
-			yield(cid.Undef, fmt.Errorf("list the pins of the cluster: %w", ended(ctx, err)))
+			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", ended(ctx, err)))
 			return
 		}
 		defer records.Close()
 		for r := range records.Next() {
 			c, err := cidOfKey(r.Key)
 			if r.Error != nil {
-				err = fmt.Errorf("list the pins of the cluster: %w", ended(ctx, r.Error))
+				err = fmt.Errorf("list cluster pins: %w", ended(ctx, r.Error))
 			}
 			if !yield(c, err) || err != nil {
 				return
 			}
 		}
-		if ctx.Err() != nil { // the records end with it, too
-			yield(cid.Undef, fmt.Errorf("list the pins of the cluster: %w", ended(ctx, ctx.Err())))
+		if ctx.Err() != nil { // cancellation ends the query without an error
+			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", ended(ctx, ctx.Err())))
 		}
 	}
 }
 
-// LeaveToUser makes pins of ours the user's. When it returns that is durable.
+// LeaveToUser durably converts cluster pins into user pins.
 func (u userPins) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
@@ -198,8 +195,8 @@ func (b *pinBatch) leave(ctx context.Context, c cid.Cid, present map[pinner.Mode
 	if err != nil || len(record) == 0 {
 		return err
 	}
-	if len(present) == 0 { // ours rested on one that the user has removed since, or has some levels
-		present = map[pinner.Mode]string{pinner.Direct: ownName} // all that Kubo can keep of these
+	if len(present) == 0 { // the pin is depth-limited, or relied on a user's pin that is gone
+		present = map[pinner.Mode]string{pinner.Direct: ownName} // Kubo has no depth-limited pins
 		if modeOf(record) == api.ModeRecursive {
 			present = map[pinner.Mode]string{pinner.Recursive: ownName}
 		}

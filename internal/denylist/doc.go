@@ -1,3 +1,3 @@
-// Package denylist knows what a peer does not serve, from files in the compact
-// denylist format of the IPFS specifications.
+// Package denylist decides which content a peer refuses to serve. It reads files in the IPFS
+// compact denylist format and reloads them when they change.
 package denylist

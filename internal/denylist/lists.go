@@ -24,27 +24,27 @@ import (
 )
 
 const (
-	lookAgain = time.Minute // how often the files are looked at
-	extension = ".deny"     // of those in a folder
-	toldLines = 3           // bad lines that are logged, of each reading
+	lookAgain = time.Minute // how often the files are checked for changes
+	extension = ".deny"     // of the denylists in a directory
+	toldLines = 3           // invalid lines logged per file
 )
 
-// Lists are denylists in use. Their files may change at any time; new ones that cannot
-// be read leave the old rules in use. A nil one denies nothing.
+// Lists is a set of denylist files. If changed files cannot be read, the previous rules stay in
+// use. A nil Lists denies nothing.
 type Lists struct {
 	paths  []string
 	logger *slog.Logger
 	rules  atomic.Pointer[rules]
 
-	mu      sync.Mutex // of who looks at the files
-	seen    []string   // the files when they were last read
+	mu      sync.Mutex // held during a reload
+	seen    []string   // name, time and size of the files at the last load
 	looked  time.Time
-	problem error // why they cannot be used; nil: they are
+	problem error // error of the last reload
 }
 
-// Denial is why something is not served.
+// Denial is the error for denied content.
 type Denial struct {
-	Status int    // of the answer, as the list has it; 410 where it says nothing
+	Status int    // HTTP status from the list; 410 by default
 	What   string // path or CID
 }
 
@@ -55,8 +55,8 @@ func (d *Denial) Error() string {
 	return fmt.Sprintf("%s is not served here: it is on a denylist of this peer", d.What)
 }
 
-// Open reads files, and those named *.deny in directories, in alphabetical order. Lines
-// that are no rules are logged and left out.
+// Open loads the given files, and the *.deny files in the given directories in alphabetical order.
+// Invalid lines are logged and ignored.
 func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 	l := &Lists{paths: paths, logger: logger}
 	if err := l.read(); err != nil {
@@ -66,8 +66,8 @@ func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 	return l, nil
 }
 
-// Path returns the Denial of a path such as /ipfs/CID/a or /ipns/NAME; nil: it may be
-// served, as far as its blocks may.
+// Path returns a Denial if a path such as /ipfs/CID/a or /ipns/NAME is denied. The blocks of an
+// allowed path may still be denied.
 func (l *Lists) Path(p string) error {
 	if l == nil {
 		return nil
@@ -78,12 +78,12 @@ func (l *Lists) Path(p string) error {
 	}
 	s, err := subjectOf(parts[1], parts[2])
 	if err != nil {
-		return nil // nothing has that name
+		return nil // an invalid CID names no content
 	}
 	return l.deny(s, strings.Join(parts[3:], "/"), p)
 }
 
-// Block returns the Denial of a block.
+// Block returns a Denial if the block is denied.
 func (l *Lists) Block(c cid.Cid) error {
 	if l == nil {
 		return nil
@@ -102,8 +102,8 @@ func (l *Lists) deny(s subject, path, what string) error {
 	return &Denial{Status: int(v.status), What: what}
 }
 
-// look reads the files when it is time and they have changed. Others go by the old
-// rules meanwhile.
+// maybeReload reloads the files if reloadInterval has passed and they have changed. Concurrent
+// callers use the previous rules.
 func (l *Lists) look() {
 	if !l.mu.TryLock() {
 		return
@@ -119,7 +119,7 @@ func (l *Lists) look() {
 	}
 	before := l.problem
 	if l.problem = l.read(); l.problem != nil && before == nil {
-		l.logger.Error("the denylists cannot be read, the rules before stay in use", "err", l.problem)
+		l.logger.Error("cannot read the denylists; the previous rules stay in use", "err", l.problem)
 	}
 }
 
@@ -152,7 +152,7 @@ func Files(path string) ([]string, error) {
 	return names, nil
 }
 
-// files names what there is to read, and how it looks from outside.
+// files returns the files to read, and a fingerprint of each for detecting changes.
 func (l *Lists) files() (names, state []string, err error) {
 	for _, p := range l.paths {
 		found, err := Files(p)
@@ -190,7 +190,7 @@ func (l *Lists) read() error {
 			return err
 		}
 		for _, problem := range problems[:min(len(problems), toldLines)] {
-			l.logger.Warn("a line of a denylist means nothing", "err", problem, "such_lines", len(problems))
+			l.logger.Warn("ignoring an invalid denylist line", "err", problem, "such_lines", len(problems))
 		}
 	}
 	l.logger.Info("denylists read", "files", len(names), "lines", rules.lines)
@@ -199,7 +199,7 @@ func (l *Lists) read() error {
 	return nil
 }
 
-// Conditions tells of files that cannot be used.
+// Conditions returns an alert if the last reload failed.
 func (l *Lists) Conditions() []api.Condition {
 	if l == nil {
 		return nil
@@ -210,5 +210,5 @@ func (l *Lists) Conditions() []api.Condition {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: fmt.Sprintf(
-		"the denylists cannot be read, so the earlier rules stay in use: %v", l.problem)}}
+		"the denylists cannot be read, so the previous rules stay in use: %v", l.problem)}}
 }

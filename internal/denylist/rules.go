@@ -17,31 +17,30 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// rules are what the lines of all files say together. Of those that match, the last
-// one counts.
+// rules holds the rules of all files. The last matching rule wins.
 type rules struct {
 	plain  map[string][]rule             // by subject
-	hashed map[uint64]map[string]verdict // by hash function and multihash of what they are about
+	hashed map[uint64]map[string]verdict // by hash function and digest
 	lines  int                           // read so far
 	files  []begin
-	empty  map[string]bool // multihashes of nothing, which half of all DAGs have
+	empty  map[string]bool // multihashes of empty blocks, which many DAGs share
 }
 
-// verdict is what a line says, and where it stands among the lines of all files.
+// verdict is the effect of a rule and its position among the lines of all files.
 type verdict struct {
-	line   int32 // from 1; 0: there is none
-	status int16 // of the answer
+	line   int32 // from 1; 0 means no rule
+	status int16 // HTTP status
 	allow  bool
 }
 
-// rule is about a path beneath a subject, without slashes at its ends.
+// rule matches a path below a subject. The path has no leading or trailing slash.
 type rule struct {
 	verdict
 	path   string
-	prefix bool // also about all paths that begin so
+	prefix bool // also matches paths with this prefix
 }
 
-// begin is the last line before a file.
+// fileStart is the number of lines that precede a file.
 type begin struct {
 	file string
 	line int
@@ -49,7 +48,7 @@ type begin struct {
 
 func newRules() *rules {
 	r := &rules{plain: map[string][]rule{}, hashed: map[uint64]map[string]verdict{}, empty: map[string]bool{}}
-	// A raw block, a folder, a file, a map in CBOR and one in JSON.
+	// The empty raw block, directory, file, CBOR map and JSON map.
 	for _, content := range []string{"", "\x0a\x02\x08\x01", "\x0a\x04\x08\x02\x18\x00", "\xa0", "{}"} {
 		for _, function := range []uint64{multihash.IDENTITY, multihash.SHA2_256} {
 			if hash, err := multihash.Sum([]byte(content), function, -1); err == nil {
@@ -60,7 +59,7 @@ func newRules() *rules {
 	return r
 }
 
-// header is what stands before "---". What it has besides is for people.
+// header is the YAML before "---". Other fields are ignored.
 type header struct {
 	Version int
 	Hints   struct {
@@ -74,17 +73,17 @@ const (
 	statusHint    = "gateway_status"
 )
 
-// add reads a file behind those before. Lines that are none are left out and named.
+// add appends the rules of a file. It skips invalid lines and returns them as problems.
 func (r *rules) add(file string, data []byte) (problems []error, err error) {
 	r.files = append(r.files, begin{file, r.lines})
-	text, head := strings.TrimPrefix(string(data), "\ufeff"), header{} // the mark that some editors put before a text
+	text, head := strings.TrimPrefix(string(data), "\ufeff"), header{} // byte order mark
 	skipped := 0
 	if before, after, found := cutHeader(text); found {
 		if err := yaml.Unmarshal([]byte(before), &head); err != nil {
-			return nil, fmt.Errorf("%s: what stands before --- is no YAML: %w", file, err)
+			return nil, fmt.Errorf("%s: the header before --- is not valid YAML: %w", file, err)
 		}
 		if head.Version > 1 {
-			return nil, fmt.Errorf("%s has version %d of the format; this program knows version 1", file, head.Version)
+			return nil, fmt.Errorf("%s has denylist format version %d; only version 1 is supported", file, head.Version)
 		}
 		text, skipped = after, strings.Count(before, "\n")+1
 	}
@@ -110,7 +109,7 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 	return problems, nil
 }
 
-// cutHeader finds the line that ends the header, if there is one.
+// cutHeader splits text at the line that ends the header, if there is one.
 func cutHeader(text string) (before, after string, found bool) {
 	at := 0
 	for line := range strings.Lines(text) {
@@ -125,7 +124,7 @@ func cutHeader(text string) (before, after string, found bool) {
 	return "", text, false
 }
 
-// statusOf is the status that a hint asks for; only those of refusals make sense.
+// statusOf parses a status hint. It accepts only 4xx codes.
 func statusOf(hint string, otherwise int16) int16 {
 	if n, err := strconv.Atoi(hint); err == nil && n >= http.StatusBadRequest && n < http.StatusInternalServerError {
 		return int16(n)
@@ -133,7 +132,7 @@ func statusOf(hint string, otherwise int16) int16 {
 	return otherwise
 }
 
-// addItem takes in what a line is about.
+// addItem adds the rule for one line.
 func (r *rules) addItem(item string, v verdict) error {
 	if strings.ContainsAny(item[:1], "!+-") {
 		v.allow, item = true, item[1:]
@@ -148,25 +147,25 @@ func (r *rules) addItem(item string, v verdict) error {
 	case strings.HasPrefix(item, "/") && namespace && name != "":
 		s, err := subjectOf(space, name)
 		if err != nil {
-			return fmt.Errorf("%q is left out: %w", item, err)
+			return fmt.Errorf("invalid rule %q: %w", item, err)
 		}
 		key = s.key()
 	case strings.HasPrefix(item, "/") && !namespace && strings.HasSuffix(item, "*"):
 		path = item // not in the specification, but Kubo blocks such a prefix below every root
 	default:
-		return fmt.Errorf("%q is left out: /ipfs/CID, /ipns/NAME, paths beneath them or //HASH are known", item)
+		return fmt.Errorf("invalid rule %q: expected /ipfs/CID, /ipns/NAME, a path below one of them, or //HASH", item)
 	}
 	path, prefix := strings.CutSuffix(path, "*")
 	path, err := url.PathUnescape(path)
 	if err != nil {
-		return fmt.Errorf("%q is left out: %w", item, err)
+		return fmt.Errorf("invalid rule %q: %w", item, err)
 	}
 	r.plain[key] = append(r.plain[key], rule{verdict: v, path: strings.Trim(path, "/"), prefix: prefix})
 	return nil
 }
 
-// addHashed takes in the hash of what nobody shall read in the list: a multihash, or
-// SHA-256 as hexadecimal digits. What can be both is taken as both.
+// addHashed adds a double-hashed rule, which does not reveal what it blocks. text is a base58
+// multihash or a hex SHA-256 digest; if it parses as both, both are added.
 func (r *rules) addHashed(text string, v verdict) error {
 	known := false
 	keep := func(function uint64, digest multihash.Multihash) {
@@ -189,12 +188,12 @@ func (r *rules) addHashed(text string, v verdict) error {
 		}
 	}
 	if !known {
-		return fmt.Errorf("%q is left out: a multihash in base58, or SHA-256 in 64 hexadecimal digits, is expected behind //", text)
+		return fmt.Errorf("invalid rule %q: expected a base58 multihash or a SHA-256 digest in 64 hex digits after //", text)
 	}
 	return nil
 }
 
-// where says which line of which file a verdict is.
+// where returns the file and line of a verdict.
 func (r *rules) where(v verdict) string {
 	next := sort.Search(len(r.files), func(i int) bool { return r.files[i].line >= int(v.line) })
 	if next == 0 {
@@ -204,9 +203,9 @@ func (r *rules) where(v verdict) string {
 	return fmt.Sprintf("%s:%d", in.file, int(v.line)-in.line)
 }
 
-// find returns the verdict on a path below a subject. Denying a subject denies the paths
-// below it, but allowing it does not allow them. Lists that name an empty file or directory
-// do so by mistake.
+// find returns the verdict for a path below a subject. Denying a subject denies the paths below it,
+// but allowing it does not allow them. Empty files and directories are never denied, because lists
+// name them only by mistake.
 func (r *rules) find(s subject, path string) verdict {
 	if r.empty[string(s.hash)] {
 		return verdict{}
@@ -220,7 +219,7 @@ func (r *rules) find(s subject, path string) verdict {
 	return found
 }
 
-// last returns the verdict of the last rule that matches exactly this path.
+// lastMatch returns the verdict of the last rule that matches this path itself.
 func (r *rules) last(s subject, path string) verdict {
 	found := verdict{}
 	consider := func(v verdict) {
@@ -252,19 +251,18 @@ func (r *rules) last(s subject, path string) verdict {
 	return found
 }
 
-// subject is what a path begins with: a multihash, whatever CID it came in, or the
-// name of a domain.
+// subject is the root of a path: a multihash, regardless of CID version and codec, or a domain.
 type subject struct {
 	space string // ipfs or ipns
 	hash  multihash.Multihash
 	codec uint64 // of the CID
-	name  string // of a domain, if there is no hash
+	name  string // domain name, if hash is nil
 }
 
 // anySubject is the key of the rules that apply to the paths below every subject.
 const anySubject = ""
 
-// key is what plain rules are found by.
+// key returns the subject's key in rules.plain.
 func (s subject) key() string { return s.space + "/" + cmp.Or(string(s.hash), s.name) }
 
 func subjectOf(space, name string) (subject, error) {
@@ -274,17 +272,17 @@ func subjectOf(space, name string) (subject, error) {
 	if c, err := cid.Decode(name); err == nil {
 		return subject{space: space, hash: c.Hash(), codec: c.Prefix().Codec}, nil
 	}
-	if hash, err := multihash.FromB58String(name); err == nil { // a key as peers are named
+	if hash, err := multihash.FromB58String(name); err == nil { // a key written as a peer ID
 		return subject{space: space, hash: hash, codec: cid.Libp2pKey}, nil
 	}
 	if space == "ipfs" {
-		return subject{}, errors.New("its CID is none")
+		return subject{}, errors.New("invalid CID")
 	}
 	return subject{space: space, name: domainOf(name)}, nil
 }
 
-// domainOf is a domain as lists name it. One without a dot was written as a single
-// label, as subdomains have it: there "-" is a dot, and "--" a hyphen.
+// domainOf normalizes a domain name. A name without dots is an inlined DNSLink label, in which "-"
+// is a dot and "--" a hyphen.
 func domainOf(name string) string {
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
 	if strings.Contains(name, ".") {
@@ -293,9 +291,9 @@ func domainOf(name string) string {
 	return strings.NewReplacer("--", "-", "-", ".").Replace(name)
 }
 
-// hashedAs are the texts whose hash stands for a path in a list: the multihash with
-// the path, and in old lists the CID with the path. The latter has a codec, which
-// whoever asks can choose, so each that a file's root may have is tried.
+// hashInputs returns the strings whose hashes represent a path in double-hashed rules: the
+// multihash with the path, and in legacy lists the CID with the path. A client can choose the CID's
+// codec, so every codec that a root may have is tried.
 func (s subject) hashedAs(path string) []string {
 	if s.hash == nil {
 		return []string{strings.TrimSuffix("/ipns/"+s.name+"/"+path, "/"), s.name + "/" + path}

@@ -12,12 +12,12 @@ import (
 	"go.uber.org/fx"
 )
 
-// A Finder finds CIDs in the datastore of a repository.
+// A Finder lists CIDs from a repository's datastore.
 type Finder func(context.Context, ds.Datastore) ([]cid.Cid, error)
 
-// Again has the nodes of this process announce in each round what find finds, besides what Kubo
-// knows of. Kubo forgets at the start and in each round whatever else it was told to announce.
-// To be called while the program is initialized: Kubo takes this for all nodes alike.
+// RegisterReprovider adds the CIDs from find to every reprovide cycle. Without it, Kubo announces
+// only its own pins or blocks after a restart or in a new cycle. Call it from an init function; it
+// applies to all nodes in the process.
 func Again(find Finder) {
 	core.RegisterFXOptionFunc(func(node core.FXNodeInfo) ([]fx.Option, error) {
 		return append(node.FXOptions, fx.Decorate(func(n parts) provider.KeyChanFunc {
@@ -29,14 +29,14 @@ func Again(find Finder) {
 	})
 }
 
-// parts are those of a node of Kubo's.
+// providerDeps are the injected components of a Kubo node.
 type parts struct {
 	fx.In
 	Repo  repo.Repo
-	Known provider.KeyChanFunc `optional:"true"` // a node that announces nothing has none
+	Known provider.KeyChanFunc `optional:"true"` // nil if the node does not announce
 }
 
-// both lists what is found, then what is known. What cannot be found now is left to the next round.
+// concatKeys lists the CIDs from find and then Kubo's. If find fails, its CIDs wait for the next cycle.
 func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		found, err := find(ctx, store)
@@ -55,7 +55,7 @@ func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.
 					return
 				}
 			}
-			for c := range rest { // ends with ctx
+			for c := range rest { // closed when ctx ends
 				if !send(ctx, all, c) {
 					return
 				}
@@ -69,7 +69,7 @@ func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.
 // for the pin of MFS is the link to all of a node's files, and no node needs a provider for it.
 func Allowed(c cid.Cid) bool { return c.Prefix().MhType != multihash.IDENTITY }
 
-// send passes on a CID that may be announced, and reports whether to continue.
+// send sends c if it may be announced, and reports whether to continue.
 func send(ctx context.Context, to chan<- cid.Cid, c cid.Cid) bool {
 	if !Allowed(c) {
 		return true

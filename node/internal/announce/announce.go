@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Of asks the part of Kubo that announces. It is nil for a node that does not, for one whose
-// repository says that all is to be announced at once (Provide.DHT.SweepEnabled), which
-// counts nothing of this, and when no answer comes before ctx ends.
+// Status returns the progress of Kubo's provider. It returns nil if the node does not announce, if
+// Provide.DHT.SweepEnabled is off, or if ctx ends first.
 func Of(ctx context.Context, announcer any) *contract.Announcing {
 	sweeping := sweepingOf(announcer)
 	if sweeping == nil {
@@ -27,7 +26,7 @@ func Of(ctx context.Context, announcer any) *contract.Announcing {
 	return picture(now)
 }
 
-// sweepingOf is the provider within some others; that of the public network.
+// unwrapSweeping returns the sweeping provider for the public DHT, or nil.
 func sweepingOf(announcer any) *provider.SweepingProvider {
 	switch p := announcer.(type) {
 	case *provider.SweepingProvider:
@@ -51,9 +50,9 @@ func picture(now stats.Stats) *contract.Announcing {
 	}
 }
 
-// late is how long ago the oldest of what is due was due. What is announced is cut into
-// regions, whose turns are spread evenly over the time between two announcements: where
-// so many of them wait, that part of the time has passed since the turn of the first.
+// backlogAge estimates how overdue the oldest reprovide is. The keyspace is divided into regions
+// scheduled evenly over the reprovide interval, so the share of waiting regions is the share of the
+// interval that has passed.
 func late(now stats.Stats) time.Duration {
 	if now.Schedule.Regions == 0 {
 		return 0

@@ -1,2 +1,3 @@
-// Package announce has a node announce to the public network what it has, and tells how far it is.
+// Package announce extends Kubo's announcing (providing) of CIDs to the public network, and reports
+// its progress.
 package announce

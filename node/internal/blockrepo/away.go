@@ -10,10 +10,10 @@ import (
 	"github.com/ipfs/go-datastore/query"
 )
 
-// findAway records as gone what was in packs that are away since the last time, for
-// OpenDamage. Where that is more than can be recorded, or cannot be told, the repository
-// loses its name instead, and all its pins are looked at. It is for a store that nobody uses
-// yet, and ends at once where no pack is away.
+// recordLostBlocks writes corruption records for the blocks of packs that were lost or truncated
+// since the last run. If there are too many, or they cannot be listed, it deletes the repository ID
+// instead, so that all pins are checked. It runs before the store is in use, and is fast if no pack is
+// missing.
 func (s *pairStore) findAway(ctx context.Context) error {
 	packs := s.packs.Load()
 	if packs == nil {
@@ -25,7 +25,7 @@ func (s *pairStore) findAway(ctx context.Context) error {
 	}
 	records := map[ds.Key]bool{}
 	for _, block := range away {
-		if has, _ := s.Has(ctx, block); !has { // a database may have it, too
+		if has, _ := s.Has(ctx, block); !has { // a database may have a copy
 			records[recordOf(block)] = true
 		}
 	}
@@ -35,30 +35,30 @@ func (s *pairStore) findAway(ctx context.Context) error {
 	}
 	if unknown != nil || len(away) > damageLimit || earlier+len(records) > damageLimit {
 		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
-			return fmt.Errorf("forget the ID of a repository without its packs: %w", err)
+			return fmt.Errorf("delete the ID of a repository with missing packs: %w", err)
 		}
-		return nil // it gets another name, which ends what the packs tell
+		return nil // setting the new ID clears packs.Missing
 	}
 	batch := pairBatch{store: s}
 	for record := range records {
 		err = errors.Join(err, batch.Put(ctx, record, []byte(goneWhy)))
 	}
 	if err = errors.Join(err, batch.Commit(ctx), s.Sync(ctx, damagedPrefix)); err != nil {
-		return fmt.Errorf("remember what was in packs that are away: %w", err)
+		return fmt.Errorf("record the blocks of missing packs: %w", err)
 	}
 	return packs.Missing.Forget()
 }
 
-// damagedBesides counts the records of damaged blocks that are not among some.
+// countOtherRecords counts the corruption records that are not in exclude.
 func (s *pairStore) damagedBesides(ctx context.Context, some map[ds.Key]bool) (n int, err error) {
 	found, err := s.Query(ctx, query.Query{Prefix: damagedPrefix.String(), KeysOnly: true})
 	if err != nil {
-		return 0, fmt.Errorf("list damaged blocks: %w", err)
+		return 0, fmt.Errorf("list corrupt blocks: %w", err)
 	}
 	defer found.Close()
 	for r := range found.Next() {
 		if r.Error != nil {
-			return 0, fmt.Errorf("list damaged blocks: %w", r.Error)
+			return 0, fmt.Errorf("list corrupt blocks: %w", r.Error)
 		}
 		if !some[ds.RawKey(r.Key)] {
 			n++

@@ -12,24 +12,22 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blobFS keeps a spoilt file of separated values from ending the process:
-// Pebble v2.1.6 panics where the footer of such a file is not as it was
-// written. (One that is gone when the database is opened is recoverFileGone's.)
-// Opening it is an input/output error here, for which Pebble, and
-// what reads from it, is prepared.
+// blobFS turns a corrupt blob file into an I/O error on Open, which Pebble and its callers handle.
+// Pebble v2.1.6 would panic on a corrupt footer. See recoverMissingBlob for files that are missing
+// when the database is opened.
 type blobFS struct{ vfs.FS }
 
-// Unwrap gives Pebble the file system below.
+// Unwrap returns the underlying file system.
 func (f blobFS) Unwrap() vfs.FS { return f.FS }
 
-// Open opens a file, and looks at its end if it is one of separated values.
+// Open opens a file and, if it is a blob file, checks its footer.
 func (f blobFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(name, options...)
 	if !strings.HasSuffix(name, ".blob") {
 		return file, err
 	}
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is gone: %w", name, syscall.EIO)
+		return nil, fmt.Errorf("%s is missing: %w", name, syscall.EIO)
 	}
 	if err != nil {
 		return nil, err
@@ -41,8 +39,8 @@ func (f blobFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 }
 
 const (
-	blobFooter = 38                                 // bytes: a checksum, 26 others, blobMagic
-	blobMagic  = "\xf0\x9f\xaa\xb3\xf0\x9f\xa6\x80" // Pebble's
+	blobFooter = 38                                 // bytes: checksum (4), other fields (26), blobMagic (8)
+	blobMagic  = "\xf0\x9f\xaa\xb3\xf0\x9f\xa6\x80" // defined by Pebble
 )
 
 func checkBlobFooter(file vfs.File) error {
@@ -52,15 +50,15 @@ func checkBlobFooter(file vfs.File) error {
 	}
 	var footer [blobFooter]byte
 	if st.Size() < blobFooter {
-		return fmt.Errorf("it has %d bytes only: %w", st.Size(), syscall.EIO)
+		return fmt.Errorf("blob file is truncated to %d bytes: %w", st.Size(), syscall.EIO)
 	}
 	if _, err := file.ReadAt(footer[:], st.Size()-blobFooter); err != nil {
 		return err
 	}
 	sum := crc32.Checksum(footer[4:], crc32.MakeTable(crc32.Castagnoli))
-	masked := (sum>>15 | sum<<17) + 0xa282ead8 // as LevelDB and its heirs do
+	masked := (sum>>15 | sum<<17) + 0xa282ead8 // LevelDB's CRC mask
 	if binary.LittleEndian.Uint32(footer[:]) != masked || string(footer[blobFooter-len(blobMagic):]) != blobMagic {
-		return fmt.Errorf("its end is not as it was written: %w", syscall.EIO)
+		return fmt.Errorf("corrupt blob file footer: %w", syscall.EIO)
 	}
 	return nil
 }

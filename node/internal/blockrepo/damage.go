@@ -24,102 +24,100 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// damagedPrefix holds a record for every block that was found damaged, by its
-// multihash: a crash must not let a hole in a pin be forgotten.
+// corruptPrefix holds a record for every corrupt or lost block, by multihash, so that a crash does
+// not hide that a pin is incomplete.
 var damagedPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
-	// damageLimit bounds how many damaged blocks are remembered. A disk with
-	// more of them is beyond mending block by block: further ones are errors at
-	// every read, and nothing else.
+	// maxCorruptBlocks limits the records. A disk with more is beyond block-by-block repair; further
+	// corrupt blocks only fail to read.
 	damageLimit = 10_000
-	// damageShown is how many of them are told of one by one.
+	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
 	damageShown = 20
-	// readErrorAge is how long a read that failed for a while is told of.
+	// readErrorAlertTTL is how long a transient read error stays in the alerts.
 	readErrorAge = 10 * time.Minute
-	// repairAge is how long repaired damage is still reported. A repair can be faster than the
-	// next report to the leader, and would then be in no alert and no history.
+	// repairAlertTTL is how long repaired blocks stay in the alerts. A repair can finish before the
+	// next report to the leader, and would otherwise appear in no alert or history.
 	repairAge = time.Minute
 )
 
-// Damage knows the blocks of the store whose bytes are not what their CIDs say,
-// or cannot be read. Such a block counts as missing, so that it can be fetched
-// again, until good bytes have been written over it or it was removed. It stays
-// where it is until then: whoever comes with better tools may still get at it. So no
-// block is served or counted as present whose bytes are not its CID's (INV-BYTES).
+// CorruptBlocks is the persistent set of blocks that are lost, unreadable or do not match their
+// CIDs. Such a block counts as missing until it is overwritten or removed, so it is fetched again
+// and never served (INV-BYTES). Its bytes stay on disk until then, for manual recovery.
 type Damage struct {
-	store   ds.Datastore  // of the records
-	changed chan struct{} // has room for one
+	store   ds.Datastore  // holds the records
+	changed chan struct{} // capacity 1
 	logger  *slog.Logger
-	// online says whether another node can be asked, who could have the block.
+	// online reports whether a block could be fetched from another node.
 	online atomic.Pointer[func() bool]
 
-	count atomic.Int64 // of reasons: nearly always none, and every read asks
+	count atomic.Int64 // len(reasons), so that reads can skip the lock
 
-	verified atomic.Uint64 // blocks that were read and are whole
-	found    atomic.Uint64 // blocks that turned out to be damaged
+	verified atomic.Uint64 // blocks read and verified
+	found    atomic.Uint64 // blocks found corrupt
 
-	// records is held while a record is written or deleted, so that the disk has in the end
-	// what the memory has. Readers do not wait for it: mu is taken after it, and for moments.
+	// recordsMu is held while a record is written or deleted, to keep disk and memory consistent.
+	// Readers take only mu, which is held briefly and is locked after recordsMu.
 	records sync.Mutex
 
 	mu      sync.Mutex
-	reasons map[ds.Key]string // by the block's key in the store
-	listed  []cid.Cid         // see List; nil: they have changed
-	more    bool              // there were more than damageLimit
-	failed  error             // of the last read that failed otherwise
-	at      time.Time         // when
+	reasons map[ds.Key]string // by datastore key
+	listed  []cid.Cid         // cached result of List; nil if stale
+	more    bool              // maxCorruptBlocks was exceeded
+	failed  error             // last read error that was not corruption
+	at      time.Time
 	repairs repairs
 }
 
-// repairs are the damaged blocks that were replaced or removed recently.
+// recentRepairs counts the corrupt blocks that were recently replaced or removed.
 type repairs struct {
 	count int
-	block ds.Key // the last one
+	block ds.Key // the most recent one
 	why   string
 	at    time.Time
 }
 
-// DamagedError is what a read of a damaged block returns. Where another node
-// can be asked it is one of "not found", which makes those who read ask there.
+// CorruptError is returned for a read of a corrupt block. If Online is set it matches
+// ipld.ErrNotFound, which makes Kubo fetch the block from another node.
 type DamagedError struct {
 	Cid    cid.Cid
 	Why    string
-	Online bool // another node can be asked
+	Online bool // another node may be able to supply the block
 }
 
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("block %s is damaged on this peer's disk (%s); it must be fetched again from another peer", e.Cid, e.Why)
+	return fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it must be fetched again from another peer", e.Cid, e.Why)
 }
 
-// Is makes errors.Is and ipld.IsNotFound find what it stands for.
+// Is reports whether target is ipld.ErrNotFound and e.Online is set.
 func (e *DamagedError) Is(target error) bool {
 	_, notFound := target.(ipld.ErrNotFound)
 	return notFound && e.Online
 }
 
-// Unwrap gives it a code.
+// Unwrap returns api.ErrUnavailable.
 func (e *DamagedError) Unwrap() error { return api.ErrUnavailable }
 
-// IsMissing says whether a block that could not be read has to be fetched.
+// IsMissing reports whether err means that a block is absent or corrupt and has to be fetched.
 func IsMissing(err error) bool {
 	var damaged *DamagedError
 	return errors.Is(err, ds.ErrNotFound) || ipld.IsNotFound(err) || errors.As(err, &damaged)
 }
 
-// OpenDamage reads what earlier runs found.
+// OpenCorruptBlocks loads the records of earlier runs. changed is signalled whenever blocks are
+// added to the set.
 func OpenDamage(ctx context.Context, store ds.Datastore, changed chan struct{}, logger *slog.Logger) (*Damage, error) {
 	d := &Damage{store: store, changed: changed, logger: logger, reasons: map[ds.Key]string{}}
 	offline := func() bool { return false }
 	d.online.Store(&offline)
 	found, err := store.Query(ctx, query.Query{Prefix: damagedPrefix.String()})
 	if err != nil {
-		return nil, fmt.Errorf("list damaged blocks: %w", err)
+		return nil, fmt.Errorf("list corrupt blocks: %w", err)
 	}
 	defer found.Close()
 	for r := range found.Next() {
 		if r.Error != nil {
-			return nil, fmt.Errorf("list damaged blocks: %w", r.Error)
+			return nil, fmt.Errorf("list corrupt blocks: %w", r.Error)
 		}
 		d.reasons[ds.NewKey("/blocks/"+ds.RawKey(r.Key).BaseNamespace())] = string(r.Value)
 	}
@@ -128,14 +126,14 @@ func OpenDamage(ctx context.Context, store ds.Datastore, changed chan struct{}, 
 	}
 	d.count.Store(int64(len(d.reasons)))
 	if len(d.reasons) > 0 {
-		logger.Warn("blocks on this peer's disk are damaged or gone; what pins need of them is fetched again", "blocks", len(d.reasons))
+		logger.Warn("blocks on this peer's disk are corrupt or lost; those that pins need will be fetched again", "blocks", len(d.reasons))
 		signal(changed)
 	}
 	return d, nil
 }
 
-// findAgain forgets blocks that were gone and are there again, as when a part of the
-// repository was missing for a while, or a program was at work that does not know of it.
+// dropReappeared deletes the records of lost blocks that exist again. Part of the repository may
+// have been unavailable, or an older release that cannot see it may have run.
 func (d *Damage) findAgain(ctx context.Context) error {
 	for block, why := range d.reasons {
 		if !strings.HasPrefix(why, goneWhy) {
@@ -143,18 +141,18 @@ func (d *Damage) findAgain(ctx context.Context) error {
 		}
 		has, err := d.store.Has(ctx, block)
 		if err != nil || !has {
-			continue // it is read again when somebody wants it
+			continue // still lost, as far as is known
 		}
 		if err := d.store.Delete(ctx, recordOf(block)); err != nil {
-			return fmt.Errorf("forget damaged block: %w", err)
+			return fmt.Errorf("delete corrupt block record: %w", err)
 		}
 		delete(d.reasons, block)
 	}
 	return nil
 }
 
-// goneWhy begins the reason in the record of a block that is not there at all, and is all of
-// it where nobody knows yet whether anything needs the block.
+// Reasons for lost blocks. They are stored in the records and matched by prefix, so they must not
+// change. reasonLost alone means that no pin is known to need the block.
 const (
 	goneWhy   = "it is gone"
 	neededWhy = goneWhy + ", and a pin needs it"
@@ -169,7 +167,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// Known returns the error for a block that is damaged as far as is known, else nil.
+// Check returns a CorruptError if block is in the set, and nil otherwise.
 func (d *Damage) Known(block ds.Key) error {
 	if d.count.Load() == 0 {
 		return nil
@@ -188,14 +186,13 @@ func (d *Damage) errorOf(block ds.Key, why string) error {
 	return &DamagedError{Cid: c, Why: why, Online: (*d.online.Load())()}
 }
 
-// isDamage says whether an error of the store means that what it was to read is
-// not there any more, rather than that it cannot be read just now.
+// isCorruption reports whether a read error is permanent rather than transient.
 func isDamage(err error) bool {
 	return errors.Is(err, pack.ErrOtherBytes) || pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// failedRead takes an error of reading a block, and returns that for the reader.
+// recordReadError records a failed read and returns the error for the reader.
 func (d *Damage) failedRead(ctx context.Context, block ds.Key, err error) error {
 	if isDamage(err) {
 		return d.Add(ctx, block, err.Error())
@@ -208,8 +205,7 @@ func (d *Damage) failedRead(ctx context.Context, block ds.Key, err error) error 
 	return err
 }
 
-// Add remembers a block as damaged, here and on the disk, and returns the error
-// for whoever wanted to read it.
+// Add durably records a block as corrupt and returns the error for its reader.
 func (d *Damage) Add(ctx context.Context, block ds.Key, why string) error {
 	if _, err := d.remember(ctx, block, why); err != nil {
 		return errors.Join(d.errorOf(block, why), err)
@@ -217,10 +213,10 @@ func (d *Damage) Add(ctx context.Context, block ds.Key, why string) error {
 	return d.errorOf(block, why)
 }
 
-// remember says whether the block was not known to be damaged. It returns when that is on the
-// disk; many who find damage at a time share a sync.
+// record adds a block and reports whether it is new. It returns once the record is durable;
+// concurrent calls share a sync.
 func (d *Damage) remember(ctx context.Context, block ds.Key, why string) (isNew bool, err error) {
-	ctx = context.WithoutCancel(ctx) // the reader's end must not keep it from being written
+	ctx = context.WithoutCancel(ctx) // write the record even if the reader gives up
 	d.records.Lock()
 	if isNew = d.note(block, why); isNew {
 		err = d.store.Put(ctx, recordOf(block), []byte(why))
@@ -230,12 +226,12 @@ func (d *Damage) remember(ctx context.Context, block ds.Key, why string) (isNew 
 		err = d.store.Sync(ctx, recordOf(block))
 	}
 	if err != nil {
-		return isNew, fmt.Errorf("remember damaged block: %w", err)
+		return isNew, fmt.Errorf("record corrupt block: %w", err)
 	}
 	return isNew, nil
 }
 
-// note remembers a block in memory, unless it is known or there are too many.
+// insert adds a block in memory, unless it is present or the set is full.
 func (d *Damage) note(block ds.Key, why string) (isNew bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -250,12 +246,12 @@ func (d *Damage) note(block ds.Key, why string) (isNew bool) {
 	d.found.Add(1)
 	d.count.Store(int64(len(d.reasons)))
 	signal(d.changed)
-	d.logger.Error("a block is damaged on the disk; it counts as missing until it was fetched again", "key", block, "why", why)
+	d.logger.Error("corrupt block on disk; treating it as missing until it is fetched again", "key", block, "why", why)
 	return true
 }
 
-// Unreadable remembers the block that a collection of packs could not read, and returns
-// its error: once the block was fetched again nothing is in the way.
+// RecordUnreadable records the block named by a pack.UnreadableError, so that it is fetched again
+// and compaction can proceed. It returns err.
 func (d *Damage) Unreadable(ctx context.Context, err error) error {
 	var unreadable *pack.UnreadableError
 	if errors.As(err, &unreadable) {
@@ -264,11 +260,11 @@ func (d *Damage) Unreadable(ctx context.Context, err error) error {
 	return err
 }
 
-// Hole remembers that a block is gone which a pin needs, unless it came meanwhile, or the disk
-// cannot say whether it did. One that counted as gone before is asked for again, and stays so
-// until the disk says that it is there. One that is there and known to be damaged stays so.
+// RecordMissing records that a block needed by a pin is absent. A new record is withdrawn if the
+// block has arrived meanwhile or the disk cannot be queried. An existing record of a lost block is
+// removed only if the block is certainly present, and that of a corrupt block is left alone.
 func (d *Damage) Hole(ctx context.Context, block ds.Key) error {
-	isNew, _ := d.remember(ctx, block, neededWhy) // if that fails, the next collection finds it again
+	isNew, _ := d.remember(ctx, block, neededWhy) // if the write fails, the next GC run finds the block again
 	if !isNew && !d.isGone(block) {
 		return nil
 	}
@@ -285,22 +281,21 @@ func (d *Damage) isGone(block ds.Key) bool {
 	return strings.HasPrefix(d.reasons[block], goneWhy)
 }
 
-// AskOthers tells it how to know whether another node can be asked; until then
-// none can.
+// SetOnline sets the function that reports whether other nodes can be reached. Until then they cannot.
 func (d *Damage) AskOthers(online func() bool) { d.online.Store(&online) }
 
-// Counts tells how many blocks were read and are whole, how many turned out to be
-// damaged, and how many are now.
+// Counts returns how many blocks were verified, how many were found corrupt, and how many are
+// corrupt now.
 func (d *Damage) Counts() (verified, found uint64, now int) {
 	return d.verified.Load(), d.found.Load(), int(d.count.Load())
 }
 
-// mended forgets blocks that were written anew or removed.
+// markRepaired drops the records of blocks that were rewritten or removed.
 func (d *Damage) mended(ctx context.Context, blocks ...ds.Key) error {
 	return d.clear(ctx, true, blocks...)
 }
 
-// clear deletes the records of blocks. repaired is false if they were not damaged after all.
+// clear deletes the records of blocks. repaired is false if they were not corrupt after all.
 func (d *Damage) clear(ctx context.Context, repaired bool, blocks ...ds.Key) error {
 	if !slices.ContainsFunc(blocks, func(block ds.Key) bool { return d.Known(block) != nil }) {
 		return nil
@@ -312,7 +307,7 @@ func (d *Damage) clear(ctx context.Context, repaired bool, blocks ...ds.Key) err
 			continue
 		}
 		if err := d.store.Delete(ctx, recordOf(block)); err != nil {
-			return fmt.Errorf("forget damaged block: %w", err)
+			return fmt.Errorf("delete corrupt block record: %w", err)
 		}
 		d.forget(block, repaired)
 	}
@@ -333,8 +328,7 @@ func (d *Damage) forget(block ds.Key, repaired bool) {
 	d.count.Store(int64(len(d.reasons)))
 }
 
-// List returns the damaged blocks, in the order of their keys. It is not to be changed: who looks
-// for pins with damage asks for it again and again.
+// List returns the blocks in the set, sorted. The slice is cached and must not be modified.
 func (d *Damage) List() []cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -352,8 +346,7 @@ func (d *Damage) List() []cid.Cid {
 	return out
 }
 
-// Conditions tells of damaged blocks, the first damageShown of them one by one,
-// and of recent repairs and failed reads.
+// Conditions returns the alerts for corrupt blocks, recent repairs and recent read errors.
 func (d *Damage) Conditions(now time.Time) []api.Condition {
 	all := d.List()
 	d.mu.Lock()
@@ -361,25 +354,27 @@ func (d *Damage) Conditions(now time.Time) []api.Condition {
 	var out []api.Condition
 	for _, c := range all[:min(len(all), damageShown)] {
 		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: fmt.Sprintf(
-			"block %s is damaged on this peer's disk (%s); it counts as missing until it was fetched again from another peer or, if nothing needs it, until garbage is collected ('cluster-ctl ipfs gc'); check the disk and the memory of the machine",
+			"block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+
+				"if nothing needs it, garbage collected ('cluster-ctl ipfs gc'); check the machine's disk and memory",
 			c, d.reasons[Key(c)])})
 	}
 	if more := len(all) - damageShown; more > 0 {
-		text := fmt.Sprintf("%d further blocks are damaged on this peer's disk; check it, and replace the peer if it goes on", more)
+		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk; check the disk, and replace the peer if this continues", more)
 		if d.more {
-			text = fmt.Sprintf("more than %d blocks are damaged on this peer's disk; replace the disk or the peer", damageLimit)
+			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk; replace the disk or the peer", damageLimit)
 		}
 		out = append(out, api.Condition{Name: api.AlertDamage, Message: text})
 	}
 	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAge {
 		c, _ := pack.CidOf(r.block)
 		out = append(out, api.Condition{Name: api.AlertDamage, Subject: "repaired", Message: fmt.Sprintf(
-			"%s on this peer's disk %s repaired or collected, the last being %s (%s); check the disk and the memory of the machine",
-			english.Plural(r.count, "damaged block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
+			"%s on this peer's disk %s repaired or collected, most recently %s (%s); check the machine's disk and memory",
+			english.Plural(r.count, "corrupt block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
 	}
 	if d.failed != nil && now.Sub(d.at) < readErrorAge {
 		out = append(out, api.Condition{Name: api.AlertRead, Message: fmt.Sprintf(
-			"a block could not be read from this peer's disk at %s: %v; blocks that cannot be read are errors to whoever asks for them, and nothing is collected meanwhile",
+			"a block could not be read from this peer's disk at %s: %v; "+
+				"requests for such blocks and garbage collection fail until the cause is fixed",
 			d.at.UTC().Format(time.RFC3339), d.failed)})
 	}
 	return out

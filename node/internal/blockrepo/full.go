@@ -15,29 +15,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
-// fullRest is the time between two tries to write a table on a full disk. Pebble itself
-// takes none, and would fill processor and log.
+// diskFullRetry is the delay between attempts to write a table on a full disk. Pebble retries
+// without a delay, which would saturate the CPU and flood the log.
 const fullRest = time.Second
 
-var errFull = api.Errorf(api.CodeNoSpace, "the disk is full to the last byte, and some must be written before the space of removed blocks is given back: delete or move another file on it, some MiB are enough, and collect garbage again")
+var errFull = api.Errorf(api.CodeNoSpace, "the disk is completely full, and garbage collection needs a few MiB to reclaim space: "+
+	"delete or move another file on the disk and collect garbage again")
 
-// roomFS notices that Pebble's tables cannot be written for want of space, which Pebble
-// tries again for ever and tells nobody who waits for it.
+// diskFullFS detects that Pebble cannot write a table because the disk is full. Pebble retries
+// forever and does not report this to waiting callers.
 type roomFS struct {
 	vfs.FS
-	lately *atomic.Int64 // when it was so last, in Unix nanoseconds
-	failed chan struct{} // receives each time; has room for one
+	lately *atomic.Int64 // time of the last such failure, in Unix nanoseconds
+	failed chan struct{} // signalled on each failure; capacity 1
 }
 
 func newRoomFS(fs vfs.FS) roomFS {
 	return roomFS{FS: fs, lately: new(atomic.Int64), failed: make(chan struct{}, 1)}
 }
 
-// Unwrap gives Pebble the file system below.
+// Unwrap returns the underlying file system.
 func (f roomFS) Unwrap() vfs.FS { return f.FS }
 
-// Create makes a file, after a rest if the last table did not fit. A log waits until there is room
-// for it: without the next one Pebble ends the process.
+// Create creates a file. It delays a table after a recent failure, and retries a write-ahead log
+// until there is space, because Pebble exits if it cannot create one.
 func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	table := strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
 	if table && time.Since(time.Unix(0, f.lately.Load())) < fullRest {
@@ -57,7 +58,7 @@ func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	}
 	buffer := tableBuffer
 	if usage, err := f.GetDiskUsage(f.PathDir(name)); err == nil && usage.AvailBytes < reserve.Least {
-		buffer = 1 // none: Pebble does not survive that the end of a table has no room
+		buffer = 1 // unbuffered: Pebble cannot recover if the final flush of a table fails
 	}
 	return tableFile{file, f, bufio.NewWriterSize(file, buffer), new(atomic.Bool)}, nil
 }
@@ -73,7 +74,7 @@ func (f roomFS) note(err error) error {
 	return err
 }
 
-// whileRoom runs do, which is called off when a table does not fit.
+// cancelIfFull runs do, and cancels it with errDiskFull if a table write fails for lack of space.
 func (f roomFS) whileRoom(ctx context.Context, do func(context.Context) error) error {
 	f.forget()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -92,7 +93,7 @@ func (f roomFS) whileRoom(ctx context.Context, do func(context.Context) error) e
 	return err
 }
 
-// unlessFull runs do, and does not wait for it any longer when a table does not fit.
+// abandonIfFull runs do, and stops waiting for it if a table write fails for lack of space.
 func (f roomFS) unlessFull(do func() error) error {
 	f.forget()
 	done := make(chan error, 1)
@@ -105,7 +106,7 @@ func (f roomFS) unlessFull(do func() error) error {
 	}
 }
 
-// forget takes no account of what did not fit before.
+// reset discards an earlier failure signal.
 func (f roomFS) forget() {
 	select {
 	case <-f.failed:
@@ -113,19 +114,19 @@ func (f roomFS) forget() {
 	}
 }
 
-// tableBuffer gathers what is written to a table: Pebble hands it over by 4 KiB.
+// tableBufferSize batches Pebble's 4 KiB writes to a table.
 const tableBuffer = 128 << 10
 
-// tableFile is a table, or values of one, that is being written.
+// tableFile is a table or blob file that is being written.
 type tableFile struct {
 	vfs.File
 	fs   roomFS
-	out  *bufio.Writer // to File
+	out  *bufio.Writer // buffers File
 	told *atomic.Bool
 }
 
-// note tells once that the table does not fit. The buffer has the same error for all that comes
-// after it, also when there is room again.
+// noteError signals only the file's first error, because the buffer keeps returning it even after
+// space is freed.
 func (t tableFile) note(err error) error {
 	if err == nil || t.told.Swap(true) {
 		return err
@@ -138,7 +139,7 @@ func (t tableFile) Write(p []byte) (int, error) {
 	return n, t.note(err)
 }
 
-// flushed does what needs all that was written to be in the file.
+// afterFlush flushes the buffer and then calls do.
 func (t tableFile) flushed(do func() error) error {
 	err := t.out.Flush()
 	if err == nil {
@@ -147,13 +148,13 @@ func (t tableFile) flushed(do func() error) error {
 	return t.note(err)
 }
 
-// Sync returns when all is on the disk.
+// Sync implements vfs.File.
 func (t tableFile) Sync() error { return t.flushed(t.File.Sync) }
 
-// SyncData is Sync without the times of the file.
+// SyncData implements vfs.File.
 func (t tableFile) SyncData() error { return t.flushed(t.File.SyncData) }
 
-// SyncTo begins to bring the first bytes to the disk.
+// SyncTo implements vfs.File.
 func (t tableFile) SyncTo(length int64) (all bool, err error) {
 	err = t.flushed(func() error {
 		all, err = t.File.SyncTo(length)
@@ -162,7 +163,7 @@ func (t tableFile) SyncTo(length int64) (all bool, err error) {
 	return all, err
 }
 
-// Close ends the file.
+// Close flushes and closes the file.
 func (t tableFile) Close() error {
 	return errors.Join(t.flushed(func() error { return nil }), t.File.Close())
 }

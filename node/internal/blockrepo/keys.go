@@ -9,16 +9,15 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// RepoIDKey holds the repository's name. It lies with the blocks, so that it goes
-// when they go.
+// RepoIDKey holds the repository ID. The ID is lost together with the blocks.
 var RepoIDKey = ds.NewKey("/holdfast/repository")
 
-// Key is where the datastore has the block of a CID.
+// Key returns the datastore key of a block.
 func Key(c cid.Cid) ds.Key {
 	return blockstore.BlockPrefix.Child(dshelp.MultihashToDsKey(c.Hash()))
 }
 
-// WriteSynced writes a value that survives a crash from then on.
+// WriteSynced writes a value durably.
 func WriteSynced(ctx context.Context, store ds.Datastore, key ds.Key, value []byte) error {
 	if err := store.Put(ctx, key, value); err != nil {
 		return err

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 )
 
-// Layout is where a repository writes. Either directory can be on another disk than the repository,
-// through a link, a mount or an absolute path.
+// Layout is the set of directories that a repository writes to. Either can be on a different disk
+// from the repository, through a link, a mount or an absolute path.
 type Layout struct {
-	Blocks   string // takes most bytes of blocks
-	Database string // takes pins and other metadata; Pebble also keeps small blocks there
+	Blocks   string // holds most block data
+	Database string // holds pins and other metadata, and with Pebble the small blocks
 }
 
 // datastoreSpec is the content of a repository's file datastore_spec.

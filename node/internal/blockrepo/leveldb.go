@@ -13,9 +13,9 @@ import (
 	"github.com/syndtr/goleveldb/leveldb/util"
 )
 
-// ParseLevelDB is Kubo's parser of a "levelds" entry of its spec, for a datastore whose queries
-// tell their errors. Those of go-ds-leveldb v0.5.3 just end where a table cannot be read, and a
-// collection would take the pins behind that for garbage. (INV-PINNED)
+// ParseLevelDB wraps Kubo's parser for a "levelds" spec so that queries report errors. In
+// go-ds-leveldb v0.5.3 a query ends silently at an unreadable table, and GC would then treat the
+// remaining pins as garbage. (INV-PINNED)
 func ParseLevelDB(kubos fsrepo.ConfigFromMap) fsrepo.ConfigFromMap {
 	return func(params map[string]any) (fsrepo.DatastoreConfig, error) {
 		c, err := kubos(params)
@@ -37,17 +37,17 @@ func (c levelConfig) Create(repoPath string) (repo.Datastore, error) {
 	db, ok := inner.(*leveldb.Datastore)
 	if !ok {
 		_ = inner.Close() // nothing was written
-		return nil, fmt.Errorf("the datastore levelds is a %T, which is not known", inner)
+		return nil, fmt.Errorf("unexpected levelds datastore type %T", inner)
 	}
 	return &levelStore{Datastore: db}, nil
 }
 
 type levelStore struct {
 	*leveldb.Datastore
-	life sync.RWMutex // held for reading while an iterator is used: that must not meet Close
+	life sync.RWMutex // read-locked while an iterator is in use, to exclude Close
 }
 
-// Query finds what lies under a prefix. A query that cannot read on ends with an error.
+// Query implements ds.Datastore. A read error ends the results with that error.
 func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, error) {
 	s.life.RLock()
 	defer s.life.RUnlock()
@@ -58,7 +58,7 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 	}
 	it := s.DB.NewIterator(under, nil)
 	move, further := it.First, it.Next
-	if len(q.Orders) > 0 { // keys differ, so further orders decide nothing
+	if len(q.Orders) > 0 { // keys are unique, so later orders have no effect
 		switch q.Orders[0].(type) {
 		case query.OrderByKey, *query.OrderByKey:
 			rest.Orders = nil

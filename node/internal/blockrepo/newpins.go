@@ -12,31 +12,31 @@ import (
 	"github.com/ugorji/go/codec"
 )
 
-// NewPins writes pins as Kubo's pinner does, but into a batch: the pinner takes two searches,
-// two goroutines and three writes for each (docs/internals/decisions/writes.md). A batch is written whole or not
-// at all, so the pinner's flag for indexes that may be wrong is not needed.
+// PinWriter writes pins in the format of Kubo's pinner, but into a batch. The pinner needs two
+// lookups, two goroutines and three writes per pin (see docs/internals/decisions/writes.md). The
+// batch is atomic, so the pinner's dirty flag is not needed.
 type NewPins struct {
 	to      ds.Batch
 	name    string
-	series  string // begins the IDs of all
+	series  string // common to all pin IDs of this writer
 	count   uint32
 	encoder *codec.Encoder
 }
 
-// kuboPin is what the pinner keeps of a pin, in CBOR.
+// kuboPin is the pinner's CBOR record of a pin.
 type kuboPin struct {
 	Cid  []byte      `codec:"cid"`
 	Mode pinner.Mode `codec:"mode"`
 	Name string      `codec:"name"`
 }
 
-// PinsInto returns a way to write pins of one name, which is not empty.
+// NewPinWriter returns a writer of pins with the given name, which must not be empty.
 func PinsInto(to ds.Batch, name string) *NewPins {
-	const random = 24 // of the 32 digits that the pinner's IDs have
+	const random = 24 // of the 32 hex digits in a pin ID
 	return &NewPins{to: to, name: name, series: ds.RandomKey().Name()[:random], encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
 }
 
-// Add writes a recursive or direct pin of a CID that has none, neither in the batch.
+// Add writes a recursive or direct pin. c must not have a pin yet, in the store or in the batch.
 func (n *NewPins) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error {
 	var value []byte
 	n.encoder.ResetBytes(&value)
@@ -54,7 +54,7 @@ func (n *NewPins) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error {
 		n.to.Put(ctx, entryOf("/pins/index/nameIndex", n.name, id), nil))
 }
 
-// entryOf is the key by which an index of the pinner leads from something to a pin.
+// indexEntry returns the key that maps from to a pin ID in one of the pinner's indexes.
 func entryOf(index, from, id string) ds.Key {
 	encode := multibase.MustNewEncoder(multibase.Base64url).Encode
 	return ds.RawKey(index + "/" + encode([]byte(from)) + "/" + encode([]byte(id)))

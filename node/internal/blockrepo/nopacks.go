@@ -10,8 +10,8 @@ import (
 // noPacksFile, in a repository that has no packs yet, keeps large blocks in the database.
 const noPacksFile = "holdfast-no-packs"
 
-// AllowPacks says whether the repository in dir may start to use packs. The choice is stored in
-// the repository and takes effect at once, also if it is open.
+// AllowPacks sets whether the repository in dir may start to use packs. The choice is stored in the
+// repository and takes effect at once, even if it is open.
 func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 	path := fs.PathJoin(dir, noPacksFile)
 	if _, err := fs.Stat(path); allow == (err != nil) {

@@ -21,36 +21,33 @@ import (
 )
 
 const (
-	// largeBytes is from what size on a block goes to the packs. It is then written
-	// once, into the file that keeps it.
+	// largeBlockSize is the size from which a block is stored in a pack, where it is written only once.
 	largeBytes = 64 << 10
-	// packsSuffix makes the path of the database that of its packs, and formerSuffix
-	// that of a database where large blocks were before there were packs. It is read,
-	// and gets nothing new.
+	// These suffixes are appended to the database path. legacySuffix names the database that held large
+	// blocks before packs existed; it is still read, but gets no new blocks.
 	packsSuffix, formerSuffix = "-packs", "-unlogged"
 )
 
-// pairStore is the datastore of a repository: a database with a write-ahead log, and
-// packs, which are made for the first large block and have nothing but those.
+// hybridStore is the datastore of a Pebble repository: a database with a write-ahead log, plus
+// packs for large blocks, created on first use.
 //
-// A large block may be lost with the machine until the packs are synced. So whatever is
-// no block, and may speak of some (pins, files, what is damaged), is written only when
-// all blocks that came before are on the disk. Together they keep the promise of one
-// log: what is found after a crash has what it was built on.
+// A large block can be lost in a crash until the packs are synced. Metadata may refer to blocks, so
+// it is written only after all earlier blocks are durable. This gives the ordering of a single log:
+// metadata that survives a crash has its blocks.
 type pairStore struct {
 	fs     vfs.FS
 	path   string // of the database
 	db     *pebbleStore
-	former *pebbleStore // nil: there is none
+	former *pebbleStore // may be nil
 
-	packBytes int64 // of one file
+	packBytes int64 // target size of a pack
 
 	opening sync.Mutex
 	closed  bool
-	packs   atomic.Pointer[pack.Store] // nil: there are none yet
+	packs   atomic.Pointer[pack.Store] // nil until packs exist
 }
 
-// openPair opens the database in a folder, or makes it, and the packs beside it.
+// openHybrid opens or creates the database at path, and opens its packs if there are any.
 func openPair(fs vfs.FS, path string, cacheSize, packBytes int64) (*pairStore, error) {
 	db, err := openStore(fs, path, cacheSize)
 	if err != nil {
@@ -84,7 +81,7 @@ func (s *pairStore) isThere(suffix string) (bool, error) {
 	return err == nil, err
 }
 
-// packed returns the packs, and makes their folder if there is none.
+// ensurePacks returns the pack store, creating it if necessary.
 func (s *pairStore) packed() (*pack.Store, error) {
 	if p := s.packs.Load(); p != nil {
 		return p, nil
@@ -115,19 +112,19 @@ func (s *pairStore) packed() (*pack.Store, error) {
 	return p, nil
 }
 
-// packedIDKey has the repository's name, instead of RepoIDKey, where there are packs;
-// formerIDKey had it where there was a database without a log. A program that does not
-// know of the packs finds no name then, takes the repository for another one, and looks
-// for all that it should have: so nothing is believed to be there that it cannot read.
+// A repository with packs stores its ID under packedIDKey instead of RepoIDKey, and one with the
+// legacy database used legacyIDKey. An older release therefore finds no ID, treats the repository
+// as new and checks all pins, instead of assuming that it has blocks it cannot read.
 //
-// besideKey is there while blocks may be in that database: without it there is no name.
+// hasLegacyKey exists while the legacy database may hold blocks. The ID is invalid if that database is
+// missing.
 var (
 	packedIDKey = ds.NewKey("/holdfast/repository-with-packs")
 	formerIDKey = ds.NewKey("/holdfast/repository-of-two")
 	besideKey   = ds.NewKey("/holdfast/repository-has-former")
 )
 
-// formerName is the name that a program gave the repository which did not know of packs.
+// previousID returns the ID written by a release without packs.
 func (s *pairStore) formerName() ([]byte, error) {
 	id, err := s.db.get(RepoIDKey)
 	if s.former == nil || !errors.Is(err, ds.ErrNotFound) {
@@ -144,11 +141,11 @@ func (s *pairStore) formerName() ([]byte, error) {
 
 func (s *pairStore) nameFile() string { return s.fs.PathJoin(s.path+packsSuffix, "repository") }
 
-// name gives the repository its name, which is in the database and beside the packs. What
-// is away of these need not be told then: in a repository with a new name all is looked for.
+// setID writes the repository ID to the database and the pack directory. It clears the list of
+// missing packs, because a new ID causes all pins to be checked anyway.
 func (s *pairStore) name(packs *pack.Store, id []byte) error {
 	if err := atomicfile.Replace(s.fs, s.nameFile(), id); err != nil {
-		return fmt.Errorf("write the repository's ID beside its packs: %w", err)
+		return fmt.Errorf("write the repository's ID to the pack directory: %w", err)
 	}
 	b := s.db.DB.NewBatch()
 	defer b.Close()
@@ -163,8 +160,7 @@ func (s *pairStore) name(packs *pack.Store, id []byte) error {
 	return packs.Missing.Forget()
 }
 
-// repoID is the name of the repository; there is none when the database and the packs
-// are not those that knew each other.
+// repoID returns the repository ID, or ds.ErrNotFound if the database and the packs do not belong together.
 func (s *pairStore) repoID() ([]byte, error) {
 	id, err := s.db.get(packedIDKey)
 	if err != nil {
@@ -190,7 +186,7 @@ func (s *pairStore) repoID() ([]byte, error) {
 		return id, nil
 	}
 	if err != nil || s.former == nil {
-		return nil, errors.Join(err, ds.ErrNotFound) // that database is away, or back
+		return nil, errors.Join(err, ds.ErrNotFound) // the legacy database disappeared or reappeared
 	}
 	if beside, err = s.former.get(RepoIDKey); err == nil && !bytes.Equal(id, beside) {
 		err = ds.ErrNotFound
@@ -198,7 +194,7 @@ func (s *pairStore) repoID() ([]byte, error) {
 	return id, err
 }
 
-// Get reads a value.
+// Get implements ds.Datastore.
 func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err error) {
 	packs := s.packs.Load()
 	if packs != nil && key == RepoIDKey {
@@ -217,22 +213,22 @@ func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err erro
 	return elsewhere(s, key, err, func(db *pebbleStore) ([]byte, error) { return db.Get(ctx, key) })
 }
 
-// headWanted is the key of a context by which GetSize is asked for the first bytes of a block
-// as well. Kubo wraps the store, and lets nothing through but contexts.
+// headKey is the context key that makes GetSize also return the first bytes of a block. Kubo wraps
+// the datastore, so the context is the only way to pass this down.
 type headWanted struct{}
 
-// inSeries is the key by which Get is told, likewise, what is read next.
+// prefetcherKey is the context key for the pack.Prefetcher that Get uses.
 type inSeries struct{}
 
-// InSeries returns a context for one goroutine that reads these blocks one after the other, with
-// which the disk is ahead of it. end is called after the last one.
+// WithPrefetch returns a context that enables read-ahead for one goroutine reading blocks in the
+// given order. Call end after the last read.
 func InSeries(ctx context.Context, blocks []api.Cid) (_ context.Context, end func()) {
 	series := pack.NewSeries(len(blocks), func(i int) ds.Key { return Key(blocks[i].Cid) })
 	return context.WithValue(ctx, inSeries{}, series), series.Close
 }
 
-// headAndSize reads dag.HeadBytes of a large block. Others are not found: to read them whole
-// costs no more.
+// headAndSize reads the first dag.HeadBytes of a packed block. It returns ds.ErrNotFound for other
+// blocks, which are as cheap to read in full.
 func (s *pairStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
 	packs := s.packs.Load()
 	if packs == nil {
@@ -241,7 +237,7 @@ func (s *pairStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
 	return packs.Head(key, dag.HeadBytes)
 }
 
-// GetSize tells a value's length.
+// GetSize implements ds.Datastore.
 func (s *pairStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
 	if head, wanted := ctx.Value(headWanted{}).(*[]byte); wanted {
 		*head, size, err = s.headAndSize(key)
@@ -259,9 +255,8 @@ func (s *pairStore) GetSize(ctx context.Context, key ds.Key) (size int, err erro
 	return size, nil
 }
 
-// elsewhere reads what the packs do not have from the databases. Where packs cannot
-// say, as one is damaged, a block that another place has is as good: a block never
-// changes.
+// readFromDatabases reads a key that the packs failed to supply with packErr. Blocks are immutable,
+// so a copy in a database is valid even if the pack is corrupt.
 func elsewhere[V any](s *pairStore, key ds.Key, packs error, read func(*pebbleStore) (V, error)) (value V, err error) {
 	if s.former != nil && isBlock(key) {
 		value, err = read(s.former)
@@ -279,7 +274,7 @@ func elsewhere[V any](s *pairStore, key ds.Key, packs error, read func(*pebbleSt
 	return value, err
 }
 
-// Has says whether a key has a value.
+// Has implements ds.Datastore.
 func (s *pairStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, ds.ErrNotFound) {
@@ -288,7 +283,7 @@ func (s *pairStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put writes a value.
+// Put implements ds.Datastore.
 func (s *pairStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if packs := s.packs.Load(); packs != nil && key == RepoIDKey {
 		return s.name(packs, value)
@@ -297,16 +292,16 @@ func (s *pairStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	return errors.Join(b.Put(ctx, key, value), b.Commit(ctx))
 }
 
-// Delete removes a key.
+// Delete implements ds.Datastore.
 func (s *pairStore) Delete(ctx context.Context, key ds.Key) error {
 	b := pairBatch{store: s}
 	return errors.Join(b.Delete(ctx, key), b.Commit(ctx))
 }
 
-// Batch begins a batch. What it has of the database is written at once, or not.
+// Batch returns a batch whose database writes are atomic.
 func (s *pairStore) Batch(context.Context) (ds.Batch, error) { return &pairBatch{store: s}, nil }
 
-// Sync returns when all that was written before is on the disk.
+// Sync makes all earlier writes durable.
 func (s *pairStore) Sync(ctx context.Context, key ds.Key) error {
 	if err := s.settle(ctx); err != nil {
 		return err
@@ -317,7 +312,7 @@ func (s *pairStore) Sync(ctx context.Context, key ds.Key) error {
 	return s.db.Sync(ctx, key)
 }
 
-// settle returns when all blocks that went to the packs before are on the disk.
+// syncPacks makes all blocks written to packs durable.
 func (s *pairStore) settle(ctx context.Context) error {
 	if p := s.packs.Load(); p != nil {
 		return p.Sync(ctx)
@@ -325,7 +320,7 @@ func (s *pairStore) settle(ctx context.Context) error {
 	return nil
 }
 
-// DiskUsage is what all takes on the disk, in bytes.
+// DiskUsage returns the size of the databases and packs in bytes.
 func (s *pairStore) DiskUsage(ctx context.Context) (uint64, error) {
 	size, err := s.db.DiskUsage(ctx)
 	if s.former != nil && err == nil {
@@ -341,14 +336,14 @@ func (s *pairStore) DiskUsage(ctx context.Context) (uint64, error) {
 
 type manyDeleted struct{}
 
-// AfterMany says to CollectGarbage that many blocks were deleted: then the tables of the
-// database are worth writing anew.
+// WithFullCompaction returns a context that makes CollectGarbage compact the database too. That is
+// worthwhile after many blocks were deleted.
 func AfterMany(ctx context.Context) context.Context {
 	return context.WithValue(ctx, manyDeleted{}, true)
 }
 
-// CollectGarbage gives back the space of what was deleted: always that of large blocks,
-// and of others after many, or when much is known to be garbage.
+// CollectGarbage reclaims the space of deleted blocks. It always compacts the packs, and the
+// database if ctx comes from WithFullCompaction or Pebble reports much garbage.
 func (s *pairStore) CollectGarbage(ctx context.Context) error {
 	var err error
 	if p := s.packs.Load(); p != nil {
@@ -363,7 +358,7 @@ func (s *pairStore) CollectGarbage(ctx context.Context) error {
 	return err
 }
 
-// Close ends what queries are left, and closes everything.
+// Close ends open queries and closes the packs and databases.
 func (s *pairStore) Close() error {
 	s.opening.Lock()
 	defer s.opening.Unlock()

@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// change is a key and its new value; nil: none.
+// change is a key and its new value, or nil for a deletion.
 type change struct{ key, value []byte }
 
-// pairBatch are changes that are written together.
+// hybridBatch splits a batch among the database, the packs and the legacy database.
 type pairBatch struct {
 	store  *pairStore
 	logged []change
 	packed []pack.Change
-	former []change // blocks that go
-	speaks bool     // of blocks, maybe: there is something that is none
+	former []change // deletions only
+	speaks bool     // has a change to metadata, which may refer to blocks
 
-	deletes bool // a block: what is put after that must be written
+	deletes bool // deletes a block, so later puts must not be skipped
 }
 
-// Put writes a value, which nobody changes before Commit.
+// Put adds a write. value must not be modified before Commit.
 func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if value == nil {
 		value = []byte{}
@@ -37,7 +37,7 @@ func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 		if !b.deletes && b.store.hasElsewhere(ctx, key, value) {
 			return nil
 		}
-		if _, err := b.store.packed(); err == nil { // else the log takes it
+		if _, err := b.store.packed(); err == nil { // otherwise fall back to the database
 			b.packed = append(b.packed, pack.Change{Key: key, Data: value})
 			return nil
 		}
@@ -46,8 +46,7 @@ func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	return nil
 }
 
-// Delete removes a key. To ask first where a block is costs more than to write that
-// it is nowhere.
+// Delete adds a deletion. A block is deleted from every store, which is cheaper than looking it up first.
 func (b *pairBatch) Delete(_ context.Context, key ds.Key) error {
 	c := change{key: key.Bytes()}
 	b.logged = append(b.logged, c)
@@ -65,7 +64,7 @@ func (b *pairBatch) Delete(_ context.Context, key ds.Key) error {
 	return nil
 }
 
-// Commit writes the changes: blocks before what speaks of them.
+// Commit writes the blocks before the metadata that may refer to them.
 func (b *pairBatch) Commit(ctx context.Context) error {
 	s := b.store
 	if len(b.packed) > 0 {
@@ -89,8 +88,8 @@ func (b *pairBatch) Commit(ctx context.Context) error {
 	return commit(s.db.DB, b.logged)
 }
 
-// hasElsewhere says whether a large block is in a database already, and whole: an earlier
-// version wrote it there. One that is in a pack too is read from there.
+// inDatabase reports whether a database has an intact copy of a large block, written by an earlier
+// release. It returns false if a pack has the block, because reads prefer that copy.
 func (s *pairStore) hasElsewhere(ctx context.Context, key ds.Key, value []byte) bool {
 	if packs := s.packs.Load(); packs != nil {
 		if _, err := packs.Size(key); !errors.Is(err, ds.ErrNotFound) {
@@ -111,9 +110,9 @@ func (s *pairStore) hasElsewhere(ctx context.Context, key ds.Key, value []byte) 
 	return false
 }
 
-// commit writes changes as one batch of a database, with one copy of them.
+// commit writes changes as one Pebble batch, sized so that they are copied only once.
 func commit(db *pebble.DB, changes []change) error {
-	const each = 16 // bytes that a change takes besides key and value, at most
+	const each = 16 // maximum bytes per change besides its key and value
 	size := each
 	for _, c := range changes {
 		size += len(c.key) + len(c.value) + each

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// Query finds what lies under a prefix, as one database would.
+// Query implements ds.Datastore by merging the databases and the packs.
 func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
 	prefix := ds.NewKey(q.Prefix)
 	if prefix != ds.NewKey("/") && !isBlock(prefix.ChildString("x")) {
@@ -34,7 +34,7 @@ func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, er
 		add(it, it.next)
 	}
 	if packs := s.packs.Load(); packs != nil {
-		if err := packs.Sync(ctx); err != nil { // then the index has them all
+		if err := packs.Sync(ctx); err != nil { // so that the index is complete
 			return nil, errors.Join(err, all.close())
 		}
 		it, _, err := s.db.begin(pack.IndexPrefix, query.Query{Prefix: q.Prefix, Orders: q.Orders})
@@ -46,7 +46,7 @@ func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, er
 	return query.NaiveQueryApply(rest, query.ResultsFromIterator(q, query.Iterator{Next: all.next, Close: all.close})), nil
 }
 
-// nextPacked makes an entry of the index that of its block, as far as it was asked for.
+// nextPacked returns the next entry of the pack index as a block entry.
 func nextPacked(it *pebbleQuery, packs *pack.Store, q query.Query) (query.Result, bool) {
 	for {
 		r, ok := it.next()
@@ -58,24 +58,23 @@ func nextPacked(it *pebbleQuery, packs *pack.Store, q query.Query) (query.Result
 		if r.Error == nil && !q.KeysOnly {
 			r.Value, r.Error = packs.Get(ds.RawKey(r.Key))
 		}
-		if !errors.Is(r.Error, ds.ErrNotFound) { // else it went meanwhile
+		if !errors.Is(r.Error, ds.ErrNotFound) { // otherwise it was deleted meanwhile
 			return r, true
 		}
 	}
 }
 
-// pairQuery goes through queries of the same order as if they were one. It is used by
-// one goroutine.
+// mergedQuery merges queries that have the same order. It is not safe for concurrent use.
 type pairQuery struct {
 	parts     []*part
 	backwards bool
 }
 
-// part is one of them. Of those that have the same key, the last one's counts.
+// subQuery is one input of a mergedQuery. If several have the same key, the last one wins.
 type part struct {
 	next  func() (query.Result, bool)
 	close func() error
-	head  *query.Result // read, and not given yet
+	head  *query.Result // read but not yet returned
 	ended bool
 }
 

@@ -22,26 +22,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// separatedBytes is from what size on Pebble keeps a value beside its tables,
-// so that compactions do not carry file chunks around; see DESIGN.md.
+// minBlobValueSize is the size from which Pebble stores a value in a blob file, so that compactions
+// do not rewrite it; see DESIGN.md.
 const separatedBytes = 4 << 10
 
-// tableBytes is how large a table gets. Pebble counts the values that it keeps beside
-// the table, and begins a file for these with each: at its usual 2 MiB a file of values
-// had the contents of 500 small files, and was soon merged with others.
+// tableSize is the target size of a table, including its separated values. Each table starts a blob
+// file, so Pebble's default of 2 MiB yields many small blob files that are soon merged again.
 const tableBytes = 32 << 20
 
-// Pebble's caches have the indexes and filters of the tables, and what was read last.
-// To keep large blocks there costs more than to read them again.
+// defaultCacheSize is enough for the tables' indexes and filters and for recent reads. Caching
+// large blocks costs more than reading them again.
 const cachedBytes = 32 << 20
 
-// rewriteRest is the time between tries to rewrite files of values when one has failed.
-// Pebble takes none, and what each try wrote stays until the next start.
+// blobRewriteRetry is the delay after a failed rewrite of a blob file. Pebble retries without a
+// delay, and the output of each attempt stays on disk until the next start.
 const rewriteRest = time.Minute
 
-// pebbleOptions are those of a repository that holds blocks of all sizes and
-// must be small at rest. While gone is set no file of values is rewritten, since
-// one that is not there would end the process.
+// pebbleOptions returns options suited to blocks of all sizes and a small idle footprint. While
+// blobMissing is set, blob files are not rewritten, because a missing one would terminate the process.
 func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 	o := &pebble.Options{
 		FormatMajorVersion:    pebble.FormatNewest,
@@ -56,11 +54,11 @@ func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 		o.TargetFileSizes[i] = tableBytes
 	}
 	o.FS = blobFS{vfs.Default}
-	o.EnsureDefaults() // makes the levels
+	o.EnsureDefaults() // creates o.Levels
 	o.Logger = nil     // the datastore sets its own
-	// Pebble would end the process; whoever reads gets the error as well, and tells.
+	// By default Pebble exits on corruption. The reader gets the error too and reports it.
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
-	var failed atomic.Pointer[time.Time] // when a file of values could not be rewritten; nil: never
+	var failed atomic.Pointer[time.Time] // last failed blob rewrite, or nil
 	o.EventListener.BlobFileRewriteEnd = func(info pebble.BlobFileRewriteInfo) {
 		if info.Err != nil && !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
 			now := time.Now()
@@ -68,18 +66,17 @@ func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 		}
 	}
 	for i := range o.Levels {
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10) // every fetch asks first for what is not there
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10) // every fetch first looks up absent keys
 	}
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		garbage := 0.2
 		if last := failed.Load(); gone.Load() || last != nil && time.Since(*last) < rewriteRest {
-			garbage = 1 // never
+			garbage = 1 // disables rewrites
 		}
 		return pebble.ValueSeparationPolicy{
 			Enabled:     true,
 			MinimumSize: separatedBytes,
-			// Keys are hashes: nothing is read in order, so how scattered the
-			// values of one table are does not matter.
+			// Keys are hashes and are not read in order, so it does not matter how many blob files a table refers to.
 			MaxBlobReferenceDepth: 100_000,
 			RewriteMinimumAge:     time.Minute,
 			TargetGarbageRatio:    garbage,
@@ -88,14 +85,14 @@ func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 	return o
 }
 
-// pebbleConfig is a "pebbleds" entry of Kubo's datastore spec: the same files as
-// Kubo's own plugin makes, opened with our options.
+// pebbleConfig is a "pebbleds" entry of Kubo's datastore spec. It uses the same files as Kubo's
+// plugin, with different options.
 type pebbleConfig struct {
 	path      string
-	cacheSize int64 // bytes; 0: cachedBytes
+	cacheSize int64 // bytes; 0 means defaultCacheSize
 }
 
-// ParsePebble makes a datastore of a "pebbleds" entry of Kubo's spec.
+// ParsePebble parses a "pebbleds" entry of Kubo's datastore spec.
 func ParsePebble(params map[string]any) (fsrepo.DatastoreConfig, error) {
 	path, ok := params["path"].(string)
 	if !ok {
@@ -111,12 +108,12 @@ func ParsePebble(params map[string]any) (fsrepo.DatastoreConfig, error) {
 	return c, nil
 }
 
-// DiskSpec says what makes two configurations the same files.
+// DiskSpec returns the part of the config that identifies the files on disk.
 func (c pebbleConfig) DiskSpec() fsrepo.DiskSpec {
 	return map[string]any{"type": "pebbleds", "path": c.path}
 }
 
-// Create opens the database, and the packs that belong to it.
+// Create opens the database and its packs.
 func (c pebbleConfig) Create(repoPath string) (repo.Datastore, error) {
 	path := c.path
 	if !filepath.IsAbs(path) {
@@ -128,7 +125,7 @@ func (c pebbleConfig) Create(repoPath string) (repo.Datastore, error) {
 	return openPair(vfs.Default, path, c.cacheSize, pack.FileBytes)
 }
 
-// openStore opens a database, or makes it.
+// openStore opens or creates a database.
 func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	if err := atomicfile.MakeDir(fs, path); err != nil {
 		return nil, err
@@ -143,14 +140,15 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	how.FS = room
 	store, err := openWith(path, cacheSize, how)
 	if err != nil {
-		return nil, fmt.Errorf("%w; if files in %s are gone or damaged, put them back, or move the whole repository away: the peer then makes a new one and fetches its pins again", err, path)
+		return nil, fmt.Errorf("%w; if files in %s are missing or corrupt, restore them, or move the repository away: "+
+			"the peer then creates a new one and fetches its pins again", err, path)
 	}
 	if holed {
 		if err := forgetID(fs, path, store); err != nil {
 			return nil, errors.Join(err, store.Close())
 		}
 	}
-	// What is written in the tables has its file; else a reader meets a panic.
+	// Detect missing blob files now, because reading from one panics.
 	if files, err := fs.List(path); err == nil {
 		there := slices.DeleteFunc(files, func(name string) bool { return !strings.HasSuffix(name, ".blob") })
 		gone.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(there)))
@@ -160,8 +158,8 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	return made, nil
 }
 
-// OpenPebble opens the database in a folder with our options. While gone is set, no
-// file of values is rewritten.
+// OpenPebble opens the database at path with this package's options. While blobMissing is set, blob
+// files are not rewritten.
 func OpenPebble(path string, cacheSize int64, gone *atomic.Bool) (*pebbleds.Datastore, error) {
 	return openWith(path, cacheSize, pebbleOptions(gone))
 }
@@ -175,19 +173,17 @@ func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbled
 	if cacheSize == 0 {
 		cacheSize = cachedBytes
 	}
-	// Pebble takes the memory for what is written off the cache, also that which it keeps
-	// for later: two such pieces most of the time. Of a cache that is not larger nothing is
-	// left, and each look for a block reads the index and the filter of every table again.
+	// Pebble charges its memtables to the cache, usually two of them. Without this allowance no cache
+	// is left, and every lookup reads the index and filter of every table again.
 	cacheSize += 2 * int64(options.MemTableSize)
 	return pebbleds.NewDatastore(path, pebbleds.WithCacheSize(cacheSize), pebbleds.WithPebbleOpts(options))
 }
 
-// holedFile stands in the folder from when its list of tables was found damaged until
-// the repository has lost its name.
+// corruptManifestFile marks a database whose manifest was found corrupt, until the repository ID
+// has been deleted.
 const holedFile = "HOLED"
 
-// isHoled says whether something may be missing in the middle of a database that is
-// going to be opened.
+// checkManifest reports whether the database at path may have lost data to a corrupt manifest.
 func isHoled(fs vfs.FS, path string) (bool, error) {
 	mark := fs.PathJoin(path, holedFile)
 	if _, err := fs.Stat(mark); err == nil {
@@ -200,13 +196,13 @@ func isHoled(fs vfs.FS, path string) (bool, error) {
 	return false, err
 }
 
-// forgetID makes a repository another one than it was: what was in it is looked for
-// again, and fetched where it is missing.
+// deleteID deletes the repository ID and the marker of the pack index, so that the index is rebuilt
+// and all pins are checked and fetched again.
 func forgetID(fs vfs.FS, path string, store *pebbleds.Datastore) error {
 	err := errors.Join(store.DB.Delete(RepoIDKey.Bytes(), pebble.NoSync), store.DB.Delete(packedIDKey.Bytes(), pebble.NoSync),
 		store.DB.Delete([]byte(pack.IndexPrefix), pebble.NoSync), store.DB.Delete(formerIDKey.Bytes(), pebble.NoSync), store.DB.Flush())
 	if err != nil {
-		return fmt.Errorf("forget the ID of a damaged repository: %w", err)
+		return fmt.Errorf("delete the ID of a corrupt repository: %w", err)
 	}
 	return fs.Remove(fs.PathJoin(path, holedFile))
 }

@@ -19,32 +19,29 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// pebbleStore is the datastore on Pebble. It reads by itself, since the one of
-// go-ds-pebble takes failed reads for data: Pebble reads a separated value when
-// it is asked for, gives an empty one where that fails, and tells of the error
-// at the closing only, which go-ds-pebble does not look at; and a query of its
-// that meets an error ends as if there was nothing more. It can also give back
-// the space of what was deleted.
+// pebbleStore is a Pebble datastore that reports read errors and can reclaim space. It overrides
+// the reads of go-ds-pebble, which returns an empty value if a blob read fails (Pebble reports that
+// only on Close), and ends a failing query as if it were complete.
 type pebbleStore struct {
 	*pebbleds.Datastore
-	gone *atomic.Bool // a file of values is; none is rewritten then
+	gone *atomic.Bool // a blob file is missing, so none may be rewritten
 	room roomFS
 
-	shut   chan struct{} // closed when the database is, by
+	shut   chan struct{} // closed, through once, when the database has closed
 	once   sync.Once
 	mu     sync.Mutex
 	closed bool
-	open   map[*pebbleQuery]struct{} // Pebble must not close below an iterator
+	open   map[*pebbleQuery]struct{} // must be ended before Pebble closes
 }
 
 func newPebbleStore(store *pebbleds.Datastore, gone *atomic.Bool) *pebbleStore {
 	return &pebbleStore{Datastore: store, gone: gone, shut: make(chan struct{}), open: map[*pebbleQuery]struct{}{}}
 }
 
-// DiskUsage is what the store takes on the disk, in bytes.
+// DiskUsage returns the size of the database in bytes.
 func (s *pebbleStore) DiskUsage(context.Context) (uint64, error) { return pebbledb.Bytes(s.DB), nil }
 
-// Get reads a value.
+// Get implements ds.Datastore.
 func (s *pebbleStore) Get(_ context.Context, key ds.Key) ([]byte, error) {
 	if s.gone.Load() {
 		return s.getCarefully(key)
@@ -65,7 +62,7 @@ func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	// The value must be copied before the closing, which tells whether it was read.
+	// Copy the value before Close, which reports whether the read succeeded.
 	out = append([]byte{}, value...)
 	if err := closer.Close(); err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
@@ -73,7 +70,8 @@ func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
 	return out, nil
 }
 
-// getCarefully is get where reading may panic: what it opens, it closes then too.
+// getWithIter is get for a database with a missing blob file. It releases its resources even if the
+// read panics.
 func (s *pebbleStore) getCarefully(key ds.Key) ([]byte, error) {
 	iter, err := s.DB.NewIter(bounds(key))
 	if err != nil {
@@ -95,12 +93,11 @@ func (s *pebbleStore) getCarefully(key ds.Key) ([]byte, error) {
 	return value, nil
 }
 
-// errFileGone says that the file which holds a value is not there any more.
-var errFileGone = fmt.Errorf("a file of the database is gone: %w", syscall.EIO)
+// errBlobMissing means that the blob file holding a value no longer exists.
+var errFileGone = fmt.Errorf("a blob file of the database is missing: %w", syscall.EIO)
 
-// recoverFileGone makes an error of the panic in which Pebble v2.1.6 ends where
-// a file of separated values was gone already when the database was opened. It
-// has no lock at that moment.
+// recoverMissingBlob converts to errBlobMissing the panic of Pebble v2.1.6 on reading a blob file
+// that was missing when the database was opened. Pebble holds no lock at that point.
 func recoverFileGone(err *error) {
 	r := recover()
 	if r == nil {
@@ -112,24 +109,24 @@ func recoverFileGone(err *error) {
 	*err = errFileGone
 }
 
-// valueOf is the value that an iterator is at.
+// valueOf returns the iterator's current value.
 func valueOf(iter *pebble.Iterator) (value []byte, err error) {
 	defer recoverFileGone(&err)
 	return iter.ValueAndErr()
 }
 
-// bounds make an iterator one of a single key.
+// singleKey returns options that limit an iterator to key.
 func bounds(key ds.Key) *pebble.IterOptions {
 	raw := key.Bytes()
 	return &pebble.IterOptions{LowerBound: raw, UpperBound: append(raw[:len(raw):len(raw)], 0), UseL6Filters: true}
 }
 
-// GetSize tells a value's length, without reading it where it is kept apart. An iterator looks
-// into all tables that could have the key. Where one of them is damaged there, the value may
-// have been written anew since, and Get finds that, because it begins with the newest.
+// GetSize returns a value's length without reading it from a blob file. Its iterator reads every
+// table that might have the key, so after corruption it falls back to Get, which stops at the
+// newest table and so finds a value that was rewritten since.
 func (s *pebbleStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
 	size, err = s.sizeOf(key)
-	if err == nil || errors.Is(err, ds.ErrNotFound) || !pebble.IsCorruptionError(err) { // the last takes its time
+	if err == nil || errors.Is(err, ds.ErrNotFound) || !pebble.IsCorruptionError(err) { // IsCorruptionError is slow
 		return size, err
 	}
 	value, err := s.Get(ctx, key)
@@ -158,7 +155,7 @@ func (s *pebbleStore) sizeOf(key ds.Key) (size int, err error) {
 	return size, nil
 }
 
-// Has says whether a key has a value, as GetSize does.
+// Has implements ds.Datastore using GetSize.
 func (s *pebbleStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, ds.ErrNotFound) {
@@ -167,8 +164,8 @@ func (s *pebbleStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Query finds what lies under a prefix, in the order of the keys unless asked
-// otherwise. A query that cannot read on ends with an error.
+// Query implements ds.Datastore. Results are in key order by default, and a read error ends them
+// with that error.
 func (s *pebbleStore) Query(_ context.Context, q query.Query) (query.Results, error) {
 	it, rest, err := s.begin("", q)
 	if err != nil {
@@ -177,8 +174,8 @@ func (s *pebbleStore) Query(_ context.Context, q query.Query) (query.Results, er
 	return query.NaiveQueryApply(rest, query.ResultsFromIterator(q, query.Iterator{Next: it.next, Close: it.close})), nil
 }
 
-// begin starts a query of what lies under its prefix, below another one that its keys
-// do not show; rest is what Pebble cannot do of it.
+// startQuery starts q within namespace, a key prefix that is removed from the results. rest is the
+// part of q that the caller must apply.
 func (s *pebbleStore) begin(below string, q query.Query) (it *pebbleQuery, rest query.Query, err error) {
 	prefix := below + ds.NewKey(q.Prefix).String()
 	if !strings.HasSuffix(prefix, "/") {
@@ -208,9 +205,8 @@ func (s *pebbleStore) begin(below string, q query.Query) (it *pebbleQuery, rest 
 	return it, rest, nil
 }
 
-// Close ends what queries are left, and closes the database. On a full disk Pebble would
-// wait until its last table fits. It is left to the end of the process then: what the
-// table would have is in the log, or was acknowledged to nobody.
+// Close ends open queries and closes the database. On a full disk Pebble would wait until its last
+// table fits, so Close stops waiting. That table's data is in the log or was never acknowledged.
 func (s *pebbleStore) Close() error {
 	s.mu.Lock()
 	s.closed = true
@@ -220,7 +216,7 @@ func (s *pebbleStore) Close() error {
 	}
 	s.mu.Unlock()
 	for _, it := range left {
-		_ = it.end(errStoreClosed) // the query's next step tells
+		_ = it.end(errStoreClosed) // the query's next result reports it
 	}
 	return s.room.unlessFull(func() error {
 		defer s.once.Do(func() { close(s.shut) })
@@ -230,11 +226,11 @@ func (s *pebbleStore) Close() error {
 
 var errStoreClosed = errors.New("the datastore is closed")
 
-// TableError says that a part of a table cannot be read. It is in the way of all that goes
-// through the whole table, also when each block in it was written anew.
+// TableError reports that part of a table is unreadable. Scans and compactions of that table keep
+// failing even after all its blocks were rewritten.
 type TableError struct{ err error }
 
-// Error leaves out what Pebble adds for programs, behind the first line.
+// Error returns only the first line of Pebble's error.
 func (e *TableError) Error() string {
 	text, _, _ := strings.Cut(e.err.Error(), "\n")
 	return text
@@ -242,7 +238,7 @@ func (e *TableError) Error() string {
 
 func (e *TableError) Unwrap() error { return e.err }
 
-// ofTable makes an error one of a table, where it is.
+// asTableError wraps corruption and I/O errors in a TableError.
 func ofTable(err error) error {
 	if pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) {
 		return &TableError{err}
@@ -250,17 +246,17 @@ func ofTable(err error) error {
 	return err
 }
 
-// pebbleQuery is a query at work.
+// pebbleQuery is an open query.
 type pebbleQuery struct {
 	store           *pebbleStore
-	below           int // bytes of the keys that are not shown
+	below           int // bytes to remove from the start of each key
 	backwards       bool
 	keysOnly, sizes bool
 
 	mu      sync.Mutex
-	iter    *pebble.Iterator // nil: it has ended
+	iter    *pebble.Iterator // nil once the query has ended
 	started bool
-	failed  error // is told once
+	failed  error // returned once
 }
 
 func (it *pebbleQuery) next() (query.Result, bool) {
@@ -299,7 +295,7 @@ func (it *pebbleQuery) advance() bool {
 	}
 }
 
-// last ends the query: with its error, the first time, if it failed.
+// finalResult ends the query and returns its error, if any, once.
 func (it *pebbleQuery) last() (query.Result, bool) {
 	if err := it.finish(); it.failed == nil {
 		it.failed = err
@@ -311,7 +307,7 @@ func (it *pebbleQuery) last() (query.Result, bool) {
 	return query.Result{}, false
 }
 
-// finish closes the iterator, which tells of an error that ended it.
+// closeIter closes the iterator and returns the error that stopped it, if any.
 func (it *pebbleQuery) finish() error {
 	if it.iter == nil {
 		return nil
@@ -324,7 +320,7 @@ func (it *pebbleQuery) finish() error {
 	return err
 }
 
-// end closes the query before its end; its next step tells why.
+// abort ends the query early. Its next result is cause, if that is not nil.
 func (it *pebbleQuery) end(why error) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()
@@ -337,17 +333,16 @@ func (it *pebbleQuery) end(why error) error {
 
 func (it *pebbleQuery) close() error { return it.end(nil) }
 
-// wasteful says whether a twentieth of the database or more is known to be garbage: a process
-// may have ended between deleting and giving the space back, or deleted little often. Pebble
-// knows it of tables, and some moments after it was opened.
+// needsCompaction reports whether at least 5% of the database is known to be garbage, which happens
+// if a process exited before compacting or after many small deletions. Pebble's estimate covers
+// only tables and is available shortly after opening.
 func (s *pebbleStore) wasteful() bool {
 	return s.DB.Metrics().Table.Garbage.PointDeletionsBytesEstimate >= max(1, pebbledb.Bytes(s.DB)/20)
 }
 
-// CollectGarbage rewrites the tables, so that deleted keys and the files of their
-// values go. Values of separatedBytes and more are not rewritten, which makes
-// it cheap. A file of values of which some live on is rewritten later. The error is
-// no_space when the disk has no room for the new tables.
+// CollectGarbage compacts the tables, dropping deleted keys and unreferenced blob files. It is
+// cheap because values in blob files are not rewritten; Pebble rewrites partly used blob files
+// later. The error code is no_space if the new tables do not fit.
 func (s *pebbleStore) CollectGarbage(ctx context.Context) error {
 	for _, prefix := range []string{"", pack.IndexPrefix} {
 		err := s.room.whileRoom(ctx, func(ctx context.Context) error {

@@ -13,25 +13,25 @@ import (
 	"github.com/multiformats/go-multibase"
 )
 
-// madeMost is how many new pins are remembered for who lists pins; they take 20 MB.
+// maxAddedPins limits the new pins that a PinList tracks, to about 20 MB.
 const madeMost = 1 << 17
 
-// PinList lists the pins of Kubo's pinner for a collection of garbage: first all, and then those
-// that were made since. The pinner's own list has all of them in memory, 200 bytes each, and lets
-// nobody pin while it reads them. A store has one list at a time, which one goroutine uses.
+// PinList lists Kubo's pins for GC: all of them at first, and then those added since the previous
+// listing. The pinner's own listing holds all pins in memory, at 200 bytes each, and blocks pinning
+// meanwhile. A store has one list at a time, used by one goroutine.
 //
-// A pin that is made or made anew while a list is read may be left for the next time. So what
-// was listed, all times together, has every pin once a time falls where nobody pins.
+// A pin added during a listing may appear only in the next one. The listings together cover every
+// pin once one of them has run without concurrent pinning.
 type PinList struct {
 	store *Store
-	most  int // see madeMost
+	most  int // maxAddedPins, except in tests
 
-	// Under the lock of store.pinned.
-	made  []string // entries of the indexes that were written since the last time
-	whole bool     // these are all; else all pins are listed the next time
+	// Guarded by store.pinFilter.mu.
+	made  []string // index entries written since the last listing
+	whole bool     // added is complete; otherwise the next listing is a full one
 }
 
-// ListPins begins a list, which must be closed.
+// ListPins starts a list, which must be closed.
 func (g *Store) ListPins() *PinList {
 	l := &PinList{store: g, most: madeMost}
 	g.pinned.mu.Lock()
@@ -40,7 +40,7 @@ func (g *Store) ListPins() *PinList {
 	return l
 }
 
-// Close ends the list.
+// Close stops tracking new pins.
 func (l *PinList) Close() {
 	l.store.pinned.mu.Lock()
 	defer l.store.pinned.mu.Unlock()
@@ -49,8 +49,8 @@ func (l *PinList) Close() {
 	}
 }
 
-// written tells the list, if there is one, of an entry of an index. That comes after the entry was
-// written, for a list that begins in between must find it on the disk.
+// notifyList passes an index entry to the active list, if any. Call it after the entry is written,
+// so that a listing that starts in between finds it on disk.
 func (p *pinned) written(entry string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,8 +63,8 @@ func (p *pinned) written(entry string) {
 	}
 }
 
-// Next calls each with the pins that were not listed yet, and perhaps with others again, until it
-// returns false. After that, or after an error, the list is of no more use.
+// Next calls each for the pins not listed yet, and possibly for others, until each returns false.
+// After that, or after an error, the list is invalid.
 func (l *PinList) Next(ctx context.Context, each func(c cid.Cid, recursive bool) bool) error {
 	l.store.pinned.mu.Lock()
 	made, whole := l.made, l.whole
@@ -85,10 +85,10 @@ func (l *PinList) Next(ctx context.Context, each func(c cid.Cid, recursive bool)
 	if errors.Is(err, enough) {
 		return nil
 	}
-	return errors.Join(err, ctx.Err()) // a query that is cut short does not say so
+	return errors.Join(err, ctx.Err()) // cancellation ends a query without an error
 }
 
-// allPins goes through the entries of both indexes.
+// allPins yields the entries of both indexes.
 func (g *Store) allPins(ctx context.Context, yield func(entry string) error) error {
 	for _, index := range pinIndexes {
 		entries, err := g.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
@@ -111,7 +111,7 @@ func (g *Store) allPins(ctx context.Context, yield func(entry string) error) err
 	return nil
 }
 
-// standing goes through those of some entries that are there by now.
+// existingPins yields those of the entries that still exist.
 func (g *Store) standing(ctx context.Context, entries []string, yield func(entry string) error) error {
 	for _, entry := range entries {
 		has, err := g.Datastore.Has(ctx, ds.RawKey(entry))
@@ -125,7 +125,7 @@ func (g *Store) standing(ctx context.Context, entries []string, yield func(entry
 	return nil
 }
 
-// pinOf is the CID that an entry of an index is about.
+// pinCid decodes the CID of an index entry.
 func pinOf(entry string) (cid.Cid, error) {
 	_, data, err := multibase.Decode(path.Base(path.Dir(entry)))
 	c := cid.Undef
@@ -133,7 +133,7 @@ func pinOf(entry string) (cid.Cid, error) {
 		c, err = cid.Cast(data)
 	}
 	if err != nil {
-		return cid.Undef, fmt.Errorf("entry %s of the pinner's index: %w", entry, err)
+		return cid.Undef, fmt.Errorf("decode pin index entry %s: %w", entry, err)
 	}
 	return c, nil
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
-// The indexes by CID of Kubo's pinner: below each is a folder for every CID that is pinned, with an
-// entry for each of its pins.
+// pinIndexes are the pinner's indexes by CID. Each has a key prefix for every pinned CID, with one
+// entry per pin below it.
 var pinIndexes = []string{recursiveIndex, directIndex}
 
 const recursiveIndex, directIndex = "/pins/index/cidRindex", "/pins/index/cidDindex"
 
-// pinned is which CIDs may have a folder in the indexes of Kubo's pinner. For each new pin it looks into
-// four, which are empty as a rule, and for that each table of the database is opened. The zero value
-// knows nothing.
+// pinFilter is a Bloom filter of the CID prefixes in the pinner's indexes. For each new pin the
+// pinner queries four prefixes, which are usually empty, and each query opens every table. The zero
+// value rules out nothing.
 type pinned struct {
-	writing sync.RWMutex // of entries; who begins to read all of them holds it alone
+	writing sync.RWMutex // read-locked while entries are written; locked to take a snapshot
 	mu      sync.Mutex
 	folders bloom.Set
-	list    *PinList // hears of new entries; nil: nobody does
+	list    *PinList // the active list, or nil
 }
 
-// pinFolder is the folder in an index that a key is, or lies in.
+// pinPrefix returns the CID prefix of a key in a pin index.
 func pinFolder(key string) (folder string, ok bool) {
 	for _, index := range pinIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
@@ -41,7 +41,7 @@ func pinFolder(key string) (folder string, ok bool) {
 	return "", false
 }
 
-// lacks says that there is nothing below a prefix.
+// isEmpty reports whether prefix certainly has no entries.
 func (p *pinned) lacks(prefix string) bool {
 	folder, ok := pinFolder(prefix)
 	if !ok {
@@ -52,7 +52,7 @@ func (p *pinned) lacks(prefix string) bool {
 	return !p.folders.May(folder)
 }
 
-// put remembers the folders of entries, which may be written until done is called.
+// beginWrite adds the prefixes of entries to the filter. Call done after writing the entries.
 func (p *pinned) put(entries ...string) (done func()) {
 	p.writing.RLock()
 	for _, entry := range entries {
@@ -79,10 +79,10 @@ func (p *pinned) forget() {
 	p.folders.Forget()
 }
 
-// KnowPins reads which CIDs are pinned, so that nobody is looked for in vain. It may be called again,
-// as what was unpinned is remembered until then. Without it, and after an error, all is read from the disk.
+// LoadPinFilter builds the filter that lets Query skip lookups of unpinned CIDs. Call it again to
+// drop CIDs that were unpinned. Until it succeeds, all queries read the disk.
 func (g *Store) KnowPins(ctx context.Context) error {
-	if !g.oneLog { // other stores do not say as of when they answer
+	if !g.oneLog { // other datastores do not guarantee snapshot queries
 		return nil
 	}
 	entries, err := g.beginPins(ctx)
@@ -100,7 +100,7 @@ func (g *Store) KnowPins(ctx context.Context) error {
 	}
 	if err != nil {
 		g.pinned.forget()
-		return fmt.Errorf("read which CIDs are pinned: %w", err)
+		return fmt.Errorf("list pinned CIDs: %w", err)
 	}
 	g.pinned.mu.Lock()
 	defer g.pinned.mu.Unlock()
@@ -108,7 +108,7 @@ func (g *Store) KnowPins(ctx context.Context) error {
 	return nil
 }
 
-// beginPins returns all entries as of an instant, and from that on pinned remembers each new one.
+// snapshotPins returns a snapshot of all index entries and makes the filter track later ones.
 func (g *Store) beginPins(ctx context.Context) (entries []query.Results, err error) {
 	g.pinned.writing.Lock()
 	defer g.pinned.writing.Unlock()
@@ -125,7 +125,7 @@ func (g *Store) beginPins(ctx context.Context) (entries []query.Results, err err
 	return entries, nil
 }
 
-// Query leaves the disk alone where nothing is.
+// Query implements ds.Datastore. It skips the disk for a CID that is known not to be pinned.
 func (g *Store) Query(ctx context.Context, q query.Query) (query.Results, error) {
 	if g.pinned.lacks(ds.NewKey(q.Prefix).String()) {
 		return query.ResultsWithEntries(q, nil), nil

@@ -14,22 +14,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
-// spaceAge is how long a measurement of free space is believed; what is
-// written meanwhile is subtracted.
+// measurementTTL is how long a measurement of free space is reused. Writes in between are
+// subtracted from it.
 const spaceAge = time.Second
 
-// refuseAge is how old a measurement is at most by which a write is refused.
+// maxRefusalAge is the maximum age of a measurement that is used to refuse a write.
 const refuseAge = 20 * time.Millisecond
 
-// demand is what a write of blocks takes of the disk.
+// writeSize is the space that a write of blocks needs.
 type demand struct {
-	blocks uint64 // their bytes
-	disk   uint64 // what they take until the log is given free
+	blocks uint64 // bytes of block data
+	disk   uint64 // bytes on disk until the write-ahead log is recycled
 }
 
-// add counts a block. A large one is written once, into a pack. A small one goes to the
-// write-ahead log and from there to a table: what was measured a moment ago is used up
-// twice as fast.
+// add counts a block. A large block is written once, to a pack. A small one counts twice, because
+// it goes to the write-ahead log and then to a table.
 func (d *demand) add(size int) {
 	d.blocks += uint64(size)
 	d.disk += uint64(size)
@@ -38,46 +37,45 @@ func (d *demand) add(size int) {
 	}
 }
 
-// mendShare is the part of the reserve that blocks may take which replace damaged
-// ones: what would free space cannot run while a pin has a hole (collecting needs
-// to know what the block links to), so that hole must be mended on a full disk too.
+// repairShare is the divisor for the part of the reserve that repairs may use. GC cannot run while
+// a pin is incomplete, because it needs the links of the missing block, so repair must work on a full disk.
 const mendShare = 4
 
-// clearingBlocks is the size of what may be written to make room: a folder is split
-// into shards beyond 256 KiB.
+// maxCleanupWrite is the largest write that AllowCleanup admits. It covers a directory block, which
+// is sharded above 256 KiB.
 const clearingBlocks = 1 << 20
 
-// Space knows how many bytes of blocks may still be written.
+// Space tracks how many bytes of blocks may still be written.
 type Space struct {
 	dir     string
 	layout  Layout
-	max     uint64                  // StorageMax; 0: none
-	reserve uint64                  // configured; 0: by the size of the disk
-	aside   func(dir string) uint64 // nil: nothing
+	max     uint64                  // StorageMax; 0 means no limit
+	reserve uint64                  // 0 derives it from the disk's size
+	aside   func(dir string) uint64 // may be nil
 	usage   func(context.Context) (uint64, error)
 	room    func(dir string) (free, total uint64, err error)
 	noFiles func(dir string) bool
 
 	mu       sync.Mutex
-	enforced bool // not while the node opens: Kubo writes a block or two then
+	enforced bool // false while the node opens, when Kubo writes a few blocks
 	at       time.Time
 	free     uint64
-	limit    string // what free is measured against, and what to do
-	toMend   uint64 // free for blocks that replace damaged ones
-	writing  uint64 // was given, and may not be on the disk yet
-	clearing int    // how many are at work who make room
-	kept     uint64 // bytes of the disk that toMend is above
+	limit    string // describes the limit behind free and the fix, for errors
+	toMend   uint64 // bytes available to repairs
+	writing  uint64 // bytes admitted but possibly not on disk yet
+	clearing int    // active AllowCleanup calls
+	kept     uint64 // bytes of the disk that not even repairs may use
 }
 
-// NewSpace measures the disks of the repository in dir and what usage says. max is what the repository
-// may take, and stays what stays free of the disk; 0: no maximum, and as much as
-// the size of the disk asks for. aside says how much more of it is set aside for others
-// and happens to be free; nil: nothing. Nothing is refused before Enforce.
+// NewSpace returns the Space of the repository in dir, whose size usage reports. max limits that
+// size (0: no limit), and keepFree bytes of the disk stay free (0: derived from the disk's size).
+// aside, if not nil, returns further free bytes reserved for other uses. No write is refused until
+// Enforce is called.
 func NewSpace(dir string, max, stays uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
 	return &Space{dir: dir, layout: LayoutOf(dir), room: reserve.Room, max: max, reserve: stays, aside: aside, usage: usage, noFiles: reserve.NoFiles}
 }
 
-// measure asks the disk and the repository. The lock is held.
+// measure queries the disks and the repository's size. The caller holds mu.
 func (s *Space) measure(ctx context.Context) error {
 	blocks, err := s.measureDisk(s.layout.Blocks)
 	if err != nil {
@@ -87,7 +85,7 @@ func (s *Space) measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The database takes few of the bytes, so its disk counts only when it is full.
+	// The database is small, so its disk matters only when it is full.
 	if database.left == 0 && blocks.left > 0 {
 		blocks = database
 	}
@@ -95,10 +93,10 @@ func (s *Space) measure(ctx context.Context) error {
 	if s.max > 0 {
 		used, err := s.usage(ctx)
 		if err != nil {
-			return fmt.Errorf("ask for size of repository: %w", err)
+			return fmt.Errorf("read repository size: %w", err)
 		}
 		if under := s.max - min(s.max, used); under < left {
-			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may take; unpin something, or raise its maximum (ipfs.storage_max)"
+			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may use; unpin something, or raise ipfs.storage_max"
 		}
 	}
 	s.at = time.Now()
@@ -106,12 +104,12 @@ func (s *Space) measure(ctx context.Context) error {
 	return nil
 }
 
-// diskSpace is what one disk has for blocks.
+// diskSpace is the space on one disk, in bytes.
 type diskSpace struct {
-	free  uint64 // on the disk
-	left  uint64 // of that for new blocks
-	kept  uint64 // of that not even for repairs
-	limit string // what left is measured against, and what to do
+	free  uint64 // free on the disk
+	left  uint64 // available to new blocks
+	kept  uint64 // unavailable even to repairs
+	limit string // describes the limit behind available and the fix
 }
 
 func (s *Space) measureDisk(dir string) (diskSpace, error) {
@@ -125,16 +123,16 @@ func (s *Space) measureDisk(dir string) (diskSpace, error) {
 	}
 	out := diskSpace{free: free, kept: stays - stays/mendShare}
 	if s.aside != nil {
-		stays += s.aside(dir) // what makes room may take of it
+		stays += s.aside(dir) // repairs and cleanup may still use it
 	}
-	out.left, out.limit = free-min(free, stays), "above the "+humanize.IBytes(stays)+" of the disk that stay free; free some of the disk below "+dir
+	out.left, out.limit = free-min(free, stays), "above the "+humanize.IBytes(stays)+" of the disk that must stay free; free some space on the disk of "+dir
 	if s.noFiles(dir) {
-		out.left, out.limit = 0, "on a disk whose inodes are used up; remove some files of the disk below "+dir
+		out.left, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of "+dir
 	}
 	return out, nil
 }
 
-// Free returns the free bytes, at most spaceAge old.
+// Free returns the bytes available to new blocks, measured at most measurementTTL ago.
 func (s *Space) Free(ctx context.Context) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,9 +147,8 @@ func (s *Space) refresh(ctx context.Context) error {
 	return s.measure(ctx)
 }
 
-// take admits a write, or returns no_space; written is to be called when it has ended.
-// What mends, by writing over damaged blocks, is held to neither the maximum nor all of
-// the reserve.
+// admit reserves space for a write, or returns no_space. Call written when the write has ended. A
+// repair, which overwrites corrupt blocks, may exceed the maximum and use part of the reserve.
 func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +161,7 @@ func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(),
 	mends = mends || s.clearing > 0 && d.blocks <= clearingBlocks
 	free, limit := s.left(mends)
 	if (free < d.disk || free == 0) && time.Since(s.at) >= refuseAge {
-		// What was written since then may have taken less than was subtracted.
+		// Recent writes may have used less space than was subtracted.
 		if err := s.measure(ctx); err != nil {
 			return nil, err
 		}
@@ -173,7 +170,7 @@ func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(),
 	if free < d.disk || free == 0 {
 		twice := ""
 		if d.disk > d.blocks {
-			twice = fmt.Sprintf(", which need %s, as blocks below %s may be written twice", humanize.IBytes(d.disk), humanize.IBytes(largeBytes))
+			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice", humanize.IBytes(d.disk), humanize.IBytes(largeBytes))
 		}
 		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s", humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)
 	}
@@ -187,18 +184,16 @@ func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(),
 	}, nil
 }
 
-// left is what blocks may take, and what that is measured against. The lock is held.
+// available returns the bytes that a write may use and a description of the limit. The caller holds mu.
 func (s *Space) left(mends bool) (free uint64, limit string) {
 	if mends {
-		return s.toMend, "above the " + humanize.IBytes(s.kept) + " of the disk that stay free even of blocks that make room or replace damaged ones; free some of the disk"
+		return s.toMend, "above the " + humanize.IBytes(s.kept) + " of the disk that even repairs and cleanup must leave free; free some space on the disk"
 	}
 	return s.free, s.limit
 }
 
-// Clear admits small writes to what is kept for mending, until done is called. Who
-// takes a file out of a folder writes the folder anew, and only then is there
-// anything to collect; and a collection begins with writing what Kubo has in memory
-// of its files.
+// AllowCleanup lets small writes use the repair reserve until done is called. Freeing space needs
+// them: removing a file from MFS rewrites its directory, and GC starts by flushing MFS.
 func (s *Space) Clear() (done func()) {
 	add := func(n int) {
 		s.mu.Lock()
@@ -209,21 +204,21 @@ func (s *Space) Clear() (done func()) {
 	return func() { add(-1) }
 }
 
-// Enforce begins to refuse.
+// Enforce starts to refuse writes that exceed the limits.
 func (s *Space) Enforce() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.enforced = true
 }
 
-// Forget makes the next question measure anew.
+// Invalidate discards the cached measurement.
 func (s *Space) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = time.Time{}
 }
 
-// Full gives a full disk its code.
+// WrapDiskFull gives ENOSPC and EDQUOT errors the code no_space, and returns other errors unchanged.
 func Full(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return api.Errorf(api.CodeNoSpace, "the disk is full: %w", err)

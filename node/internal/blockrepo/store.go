@@ -15,42 +15,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// Store refuses blocks for which there is no space, whoever writes
-// them: a full disk would end the process (Pebble cannot lose a log write),
-// and Kubo itself does not keep to StorageMax. Metadata always passes, so that
-// unpinning and collecting work when space is short.
-//
-// What it reads of blocks is what their CIDs say, or an error.
+// Store wraps Kubo's datastore. It refuses block writes when space is short, because Pebble exits
+// if a log write fails and Kubo does not enforce StorageMax. Metadata writes always pass, so
+// unpinning and GC keep working. Get verifies blocks against their CIDs.
 type Store struct {
 	repo.Datastore
 	space  *Space
 	damage *Damage
 	pinned pinned
-	oneLog bool // blocks and metadata share one write-ahead log
+	oneLog bool // see SharedLog
 	hidden atomic.Pointer[ds.Key]
 }
 
-// Guard makes a store of one that Kubo has opened. oneLog says that blocks and
-// metadata share one write-ahead log there.
+// NewStore wraps a datastore that Kubo has opened. For sharedLog, see Store.SharedLog.
 func Guard(inner repo.Datastore, space *Space, damage *Damage, oneLog bool) *Store {
 	return &Store{Datastore: inner, space: space, damage: damage, oneLog: oneLog}
 }
 
-// OneLog says that one sync makes blocks and metadata safe.
+// SharedLog reports whether blocks and metadata share a write-ahead log, so that one sync makes
+// both durable.
 func (g *Store) OneLog() bool { return g.oneLog }
 
-// Space is what the store has.
+// Space returns the store's space accounting.
 func (g *Store) Space() *Space { return g.space }
 
-// Damage is what the store has lost.
+// Corrupt returns the store's set of corrupt blocks.
 func (g *Store) Damage() *Damage { return g.damage }
 
-// dirtyKey is the flag that Kubo's pinner sets before it changes anything and
-// clears after a flush, each time with a sync of its own.
+// dirtyKey is the flag that Kubo's pinner sets before a change and clears after a flush, each time
+// with a sync.
 var dirtyKey = ds.NewKey("/pins/state/dirty")
 
-// Sync leaves the pinner's flag to the flush between its two syncs: in one log,
-// what was written before is not lost where what follows is kept.
+// Sync implements ds.Datastore. With a shared log it skips the syncs of dirtyKey: the log preserves
+// the order of writes, so the pinner's flush is enough.
 func (g *Store) Sync(ctx context.Context, key ds.Key) error {
 	if g.oneLog && key == dirtyKey {
 		return nil
@@ -66,8 +63,7 @@ func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 		needs.add(len(value))
 		written, err := g.space.take(ctx, needs, g.damage.Known(key) != nil)
 		if err != nil {
-			// Kubo writes anew what is there, such as the root of its files when it
-			// closes; that needs no space.
+			// Kubo rewrites existing blocks, such as the MFS root when it closes. That needs no space.
 			if has, _ := g.Has(ctx, key); has {
 				return nil
 			}
@@ -90,14 +86,13 @@ func (g *Store) Delete(ctx context.Context, key ds.Key) error {
 	return g.damage.mended(ctx, key)
 }
 
-// Hide makes Get report one key of metadata as not found until reveal is called. The value stays
-// on the disk.
+// Hide makes Get report one metadata key as not found until reveal is called. The value stays on disk.
 func (g *Store) Hide(key ds.Key) (reveal func()) {
 	g.hidden.Store(&key)
 	return func() { g.hidden.Store(nil) }
 }
 
-// Get reads a value; that of a block is compared with its key.
+// Get implements ds.Datastore. It verifies blocks against their keys.
 func (g *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	if !isBlock(key) {
 		if hidden := g.hidden.Load(); hidden != nil && *hidden == key {
@@ -112,12 +107,12 @@ func (g *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	return value, err
 }
 
-// Uncompared reads a block as the disk gives it, for who compares it with its CID.
+// GetUnverified reads a block without hashing it. The receiver must verify it.
 func (g *Store) Uncompared(ctx context.Context, block ds.Key) ([]byte, error) {
 	return g.block(ctx, block, func(ds.Key, []byte) error { return nil })
 }
 
-// block reads one that check finds good.
+// getBlock reads a block and validates it with check.
 func (g *Store) block(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
 	var value []byte
 	err := g.readBlock(ctx, key, func() (err error) {
@@ -135,18 +130,18 @@ func (g *Store) block(ctx context.Context, key ds.Key, check func(ds.Key, []byte
 	return value, nil
 }
 
-// DataAlone says that a block of dag-pb is there and links to nothing, where that can be
-// told from its first bytes. These are not compared with its CID.
+// IsLeaf reports whether the first bytes of a stored dag-pb block show that it has no links. The
+// bytes are not verified. False means unknown.
 func (g *Store) DataAlone(ctx context.Context, block ds.Key) bool {
 	if !g.oneLog {
-		return false // another would be asked in vain
+		return false // only hybridStore supports headKey
 	}
 	var head []byte
 	size, err := g.Datastore.GetSize(context.WithValue(ctx, headWanted{}, &head), block)
 	return err == nil && dag.DataAlone(head, size) && g.damage.Known(block) == nil
 }
 
-// GetSize tells a value's size. That of a block is read, and not compared.
+// GetSize implements ds.Datastore. It does not verify blocks.
 func (g *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
 	if !isBlock(key) {
 		return g.Datastore.GetSize(ctx, key)
@@ -162,7 +157,7 @@ func (g *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
 	return max(size, 0), nil
 }
 
-// Has says whether a block can be had from the store.
+// Has implements ds.Datastore. Corrupt blocks count as absent, and the empty block as present.
 func (g *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 	if !isBlock(key) {
 		return g.Datastore.Has(ctx, key)
@@ -181,15 +176,15 @@ func (g *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 	return has, err
 }
 
-// sha256Nothing is the key of the block of no bytes under the hash that nearly
-// all CIDs have, and sha256Start how the keys of that hash begin.
+// emptySHA256Key is the key of the empty block under SHA-256, which nearly all CIDs use, and
+// sha256KeyPrefix is how all SHA-256 keys begin.
 var (
 	sha256Nothing = Key(dag.EmptyRaw).String()
 	sha256Start   = sha256Nothing[:len("/blocks/CIQ")]
 )
 
-// isNothing says whether a key is that of the block of no bytes. It is asked of
-// every block that is missing.
+// isEmptyBlock reports whether a key is that of the zero-length block. It runs for every missing
+// block, hence the fast path.
 func isNothing(block ds.Key) bool {
 	key := block.String()
 	if len(key) == len(sha256Nothing) && strings.HasPrefix(key, sha256Start) {
@@ -199,14 +194,14 @@ func isNothing(block ds.Key) bool {
 	return ok && dag.Nothing(c)
 }
 
-// readBlock reads by read, which it repeats once where that looks like damage:
-// a disk may err for a moment, and good bytes may just have been written.
+// readBlock calls read and records corruption. It retries once first, because the disk error may be
+// transient or the block may just have been repaired.
 func (g *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (err error) {
 	defer recoverClosed(&err)
 	if err = g.damage.Known(key); err == nil {
 		err = read()
 		if errors.Is(err, ds.ErrNotFound) && isNothing(key) {
-			return nil // and what was read is empty
+			return nil // the empty block is always present
 		}
 		if err == nil || errors.Is(err, ds.ErrNotFound) {
 			return err
@@ -225,8 +220,8 @@ func (g *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (e
 	return err
 }
 
-// recoverClosed makes an error of the panic in which Pebble ends when it is read after its end.
-// Bitswap does so: it still looks for the blocks that come while the node closes.
+// recoverClosed converts Pebble's panic on a read after Close to an error. Bitswap causes such
+// reads for blocks that arrive while the node closes.
 func recoverClosed(err *error) {
 	r := recover()
 	if r == nil {
@@ -247,7 +242,7 @@ func (g *Store) Batch(ctx context.Context) (ds.Batch, error) {
 	return &guardedBatch{Batch: b, store: g}, nil
 }
 
-// DiskUsage keeps the optional interface of the store below.
+// DiskUsage implements ds.PersistentDatastore.
 func (g *Store) DiskUsage(ctx context.Context) (uint64, error) {
 	return ds.DiskUsage(ctx, g.Datastore)
 }
@@ -258,12 +253,12 @@ type guardedBatch struct {
 	needs  demand
 	blocks []ds.Key // written or deleted
 	pins   []string // entries of the pinner's indexes
-	mends  *mending // nil: nothing damaged is written over
+	mends  *mending // nil unless a corrupt block is overwritten
 
-	deletes bool // a block: what is put after that must stay after it
+	deletes bool // deletes a block, so later puts must not be reordered
 }
 
-// mending is the part of a batch that writes over damaged blocks.
+// repairBatch is the part of a batch that overwrites corrupt blocks.
 type mending struct {
 	ds.Batch
 	needs  demand
@@ -305,7 +300,7 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 	return b.Batch.Delete(ctx, key)
 }
 
-// Commit writes what mends first: it may succeed where there is no space for the rest.
+// Commit writes the repairs first, because they may fit when the rest does not.
 func (b *guardedBatch) Commit(ctx context.Context) error {
 	if len(b.pins) > 0 {
 		defer b.store.pinned.put(b.pins...)()

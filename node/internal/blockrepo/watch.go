@@ -8,12 +8,11 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// readWatch ends a request one of whose blocks cannot be read here. Kubo takes
-// any such block for one that it does not have, and asks other nodes for it,
-// without an end.
+// readWatch cancels a request that needs an unreadable block. Kubo treats such a block as absent
+// and would wait for it from other nodes forever.
 type readWatch struct {
-	cancel context.CancelCauseFunc // the request
-	wait   time.Duration           // for others to send the block
+	cancel context.CancelCauseFunc // cancels the request
+	wait   time.Duration           // for another node to send the block
 	has    func(block ds.Key) bool
 
 	mu     sync.Mutex
@@ -22,9 +21,8 @@ type readWatch struct {
 
 type readWatchKey struct{}
 
-// Watch makes a request's context one that ends, with the reason, when a block
-// could be had neither from the disk nor, within some time, from another node. end
-// releases what it holds.
+// Watch returns a context that is cancelled, with the read error as its cause, if a block cannot be
+// read from disk and no other node supplies it within wait. Call end to release it.
 func (g *Store) Watch(ctx context.Context, wait time.Duration) (watched context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	w := &readWatch{cancel: cancel, wait: wait, timers: map[ds.Key]*time.Timer{}, has: func(block ds.Key) bool {
@@ -41,7 +39,7 @@ func (g *Store) Watch(ctx context.Context, wait time.Duration) (watched context.
 	}
 }
 
-// readFailed is told of a block that could not be read for whoever has this context.
+// notifyReadWatch reports an unreadable block to the readWatch in ctx, if any.
 func readFailed(ctx context.Context, block ds.Key, why error, online bool) {
 	w, ok := ctx.Value(readWatchKey{}).(*readWatch)
 	if !ok {

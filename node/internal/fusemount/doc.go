@@ -1,2 +1,3 @@
-// Package fusemount shows the content of an IPFS node in the file system of its machine, by FUSE.
+// Package fusemount mounts a node's content with FUSE. It wraps Kubo's file systems with timeouts,
+// error mapping and protection from GC.
 package fusemount

@@ -25,39 +25,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// retry is how long after a failure it is tried again to mount where the settings say.
+// retryInterval is the delay between attempts to mount in the configured directory.
 const retry = time.Minute
 
-// Host is the open node.
+// Host is the open node that the mounts serve.
 type Host struct {
 	Core *core.IpfsNode
 	API  coreiface.CoreAPI
-	// Begin admits a request. Its context ends with the node.
+	// Begin registers a request. Its context is cancelled when the node closes.
 	Begin func() (ctx context.Context, done func(), err error)
 	// Lease holds off garbage collection.
 	Lease func(context.Context) (release func(), err error)
-	// MakeRoom admits small writes to a full disk until done.
+	// AllowCleanup admits small writes on a full disk until done is called.
 	MakeRoom func() (done func())
-	// Full says whether there is no space for blocks.
+	// Full reports whether there is no space for blocks.
 	Full func() bool
-	// Changed is called after the tree of files was changed.
+	// Changed is called after MFS has changed.
 	Changed func()
-	// AllowOther lets all users of the machine read; false: the user of this process alone.
+	// AllowOther lets all local users read the mounts, not only the user of this process.
 	AllowOther bool
 	Logger     *slog.Logger
 }
 
-// Mounts are the file systems ipfs, ipns and mfs of a node.
+// Mounts manages the ipfs, ipns and mfs file systems of a node.
 type Mounts struct {
 	host Host
 
 	mu      sync.Mutex
-	folder  string // of what is mounted; "": nothing is
+	folder  string // parent of the mount points; "" if nothing is mounted
 	places  []place
-	told    bool // somebody has said where, or nowhere: the settings do not count any more
+	told    bool // Mount or Unmount was called, so the configured directory no longer applies
 	stopped bool
-	// failed is the error of the last try by the settings. Who asks for it does not wait for
-	// mu: a folder on a disk of another machine that is away holds up whoever mounts there.
+	// lastErr is the error of the last attempt to mount in the configured directory. It is not guarded
+	// by mu, which a mount on a dead network disk can hold indefinitely.
 	failed atomic.Pointer[error]
 }
 
@@ -66,11 +66,11 @@ type place struct {
 	server *fuse.Server
 }
 
-// New returns mounts of a node; nothing is mounted yet.
+// New returns the mounts of a node. Nothing is mounted yet.
 func New(host Host) *Mounts { return &Mounts{host: host} }
 
-// Run clears away what a process of this node that was killed has left mounted, and
-// mounts in a folder, again and again until it works. "" mounts nothing.
+// Run removes stale mounts left by a killed process and then mounts in dir, retrying until it
+// succeeds or ctx ends. If dir is empty it mounts nothing.
 func (m *Mounts) Run(ctx context.Context, folder string) {
 	m.clear()
 	for folder != "" {
@@ -85,7 +85,7 @@ func (m *Mounts) Run(ctx context.Context, folder string) {
 	}
 }
 
-// follow mounts where the settings say, and says whether that is settled.
+// mountConfigured tries to mount in the configured directory, and reports whether to stop retrying.
 func (m *Mounts) follow(folder string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -99,12 +99,12 @@ func (m *Mounts) follow(folder string) bool {
 		return true
 	}
 	if before := m.failed.Swap(&err); before == nil {
-		m.host.Logger.Warn("cannot mount; it is tried again", "folder", folder, "err", err)
+		m.host.Logger.Warn("cannot mount; will retry", "folder", folder, "err", err)
 	}
 	return false
 }
 
-// Mount mounts in a folder, and nowhere else any more.
+// Mount mounts in dir, replacing any current mounts.
 func (m *Mounts) Mount(folder string) (api.Mounts, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -119,7 +119,7 @@ func (m *Mounts) Mount(folder string) (api.Mounts, error) {
 	return at, err
 }
 
-// Unmount takes away what is mounted.
+// Unmount removes the mounts.
 func (m *Mounts) Unmount() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,8 +128,7 @@ func (m *Mounts) Unmount() {
 	m.unmount()
 }
 
-// Stop is the last Unmount. Requests are no longer admitted then, so that none waits for
-// the node.
+// Stop unmounts for good. The node must already refuse requests, so that none blocks it.
 func (m *Mounts) Stop() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -137,18 +136,18 @@ func (m *Mounts) Stop() {
 	m.unmount()
 }
 
-// Conditions tells that nothing is mounted though the settings say so.
+// Conditions returns an alert if mounting in the configured directory has failed.
 func (m *Mounts) Conditions() []api.Condition {
 	failed := m.failed.Load()
 	if failed == nil {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertMount, Message: "the content is not in the file system of the machine, as ipfs.mount wants it: " + (*failed).Error()}}
+	return []api.Condition{{Name: api.AlertMount, Message: "cannot mount the directory set in ipfs.mount: " + (*failed).Error()}}
 }
 
 func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	if !filepath.IsAbs(folder) {
-		return api.Mounts{}, api.Errorf(api.CodeInvalid, "%q is no absolute path of a folder to mount in", folder)
+		return api.Mounts{}, api.Errorf(api.CodeInvalid, "mount directory %q is not an absolute path", folder)
 	}
 	at := api.Mounts{IPFS: filepath.Join(folder, "ipfs"), IPNS: filepath.Join(folder, "ipns"), MFS: filepath.Join(folder, "mfs")}
 	config, err := m.host.Core.Repo.Config()
@@ -158,7 +157,7 @@ func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	if folder = filepath.Clean(folder); folder == m.folder {
 		m.unmount()
 	}
-	// Content never changes below /ipfs. A name is looked up again after a second.
+	// Content under /ipfs is immutable. Names and MFS are cached for a second.
 	const forever, moment = 365 * 24 * time.Hour, time.Second
 	content, names, tree := m.options("ipfs", forever), m.options("ipns", moment), m.options("mfs", moment)
 	tree.ExtraCapabilities = kubomount.WritableMountCapabilities
@@ -188,8 +187,7 @@ func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	return at, nil
 }
 
-// options are those of Kubo's mounts. Who is not the user of this process reads at most,
-// which the kernel sees to.
+// options returns the mount options, which follow Kubo's. The kernel limits other users to reading.
 func (m *Mounts) options(kind string, cached time.Duration) *fs.Options {
 	o := &fs.Options{NullPermissions: true, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), EntryTimeout: &cached, AttrTimeout: &cached,
 		MountOptions: fuse.MountOptions{AllowOther: m.host.AllowOther, DirectMount: true, Name: "holdfast", FsName: m.source(kind), MaxReadAhead: kubomount.MaxReadAhead,
@@ -200,10 +198,10 @@ func (m *Mounts) options(kind string, cached time.Duration) *fs.Options {
 	return o
 }
 
-// source is what a mount of this node is known by to the system.
+// source returns the mount source, which identifies this node's mounts in the mount table.
 func (m *Mounts) source(kind string) string { return kind + "@" + m.host.Core.Identity.String() }
 
-// serve mounts a file system, and answers the kernel until it is unmounted.
+// serve mounts a file system and serves it in the background.
 func serve(path string, files fuse.RawFileSystem, options fuse.MountOptions) (*fuse.Server, error) {
 	if err := prepare(path); err != nil {
 		return nil, err
@@ -212,31 +210,30 @@ func serve(path string, files fuse.RawFileSystem, options fuse.MountOptions) (*f
 	if err != nil {
 		return nil, explain(path, options.AllowOther, err)
 	}
-	go server.Serve() // until it is unmounted, or its last user is gone
+	go server.Serve() // returns once it is unmounted and no longer in use
 	if err := server.WaitMount(); err != nil {
 		return nil, errors.Join(explain(path, options.AllowOther, err), server.Unmount())
 	}
 	return server, nil
 }
 
-// prepare makes the folder to mount on. What is in it would be hidden, such as the
-// repository of a peer whose folder is named by mistake.
+// prepareMountPoint creates the mount point and checks that it is empty. A mount would hide its
+// content, which might be a peer's repository.
 func prepare(path string) error {
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		return api.Errorf(api.CodeForbidden, "make the folder to mount on: %w; make it yourself and give it to the user of this peer, such as with 'sudo install -d -o %d %s'", err, os.Getuid(), path)
+		return api.Errorf(api.CodeForbidden, "create mount point: %w; create it yourself and give it to the peer's user, for example with 'sudo install -d -o %d %s'", err, os.Getuid(), path)
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return api.Errorf(api.CodeConflict, "read %s: %w; does another program have it mounted, or has one left it so ('umount %s')?", path, err, path)
+		return api.Errorf(api.CodeConflict, "read %s: %w; another program may have it mounted, or may have left a stale mount ('umount %s')", path, err, path)
 	}
 	if len(entries) > 0 {
-		return api.Errorf(api.CodeConflict, "%s is not empty, and what is in it would be hidden; choose another folder", path)
+		return api.Errorf(api.CodeConflict, "%s is not empty, and a mount would hide its content; choose another directory", path)
 	}
 	return nil
 }
 
-// unmount takes away what is mounted, also from those who use it: their next request is
-// an error.
+// unmount removes the mounts even if they are in use; further requests then fail.
 func (m *Mounts) unmount() {
 	m.takeAway(m.places)
 	m.folder, m.places = "", nil
@@ -245,7 +242,7 @@ func (m *Mounts) unmount() {
 func (m *Mounts) takeAway(places []place) {
 	for _, p := range slices.Backward(places) {
 		if err := p.server.Unmount(); err != nil {
-			m.host.Logger.Info("somebody still uses what is unmounted", "path", p.path, "err", err)
+			m.host.Logger.Info("mount is still in use; detaching it", "path", p.path, "err", err)
 			m.detach(p.path)
 		}
 	}
@@ -257,11 +254,10 @@ func (m *Mounts) detach(path string) {
 	}
 }
 
-// clear takes away what is mounted by this node and served by nobody. There is one
-// process of a node at a time.
+// removeStale removes this node's mounts from an earlier process. Only one process runs a node at a time.
 func (m *Mounts) clear() {
 	for _, path := range left(fmt.Sprintf("@%s", m.host.Core.Identity)) {
-		m.host.Logger.Info("unmounting what the last process left", "path", path)
+		m.host.Logger.Info("removing a stale mount", "path", path)
 		m.detach(path)
 	}
 }

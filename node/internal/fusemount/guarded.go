@@ -8,22 +8,21 @@ import (
 )
 
 const (
-	// answerTime is how long a request of the kernel may take. Whoever asks for a CID that
-	// nobody has gets an error then, and does not hang.
+	// requestTimeout bounds a FUSE request, so that reading an unavailable CID fails instead of hanging.
 	answerTime = time.Minute
-	// interruptTime is how long an interrupted request may go on. Programs in Go interrupt
-	// theirs all the time and try again, while somebody who gives up waits no longer.
+	// interruptGrace is how long an interrupted request may continue. Go programs are interrupted
+	// constantly by their own runtime and retry, so cancelling at once would starve them.
 	interruptTime = time.Second
 )
 
-// guarded lets requests through to a file system while the node is open.
+// guardedFS passes requests to a file system while the node is open, with a timeout.
 type guarded struct {
 	fuse.RawFileSystem
 	host Host
 }
 
-// do has a request answered. answer gets a channel that is closed when it is to end; it
-// stays open after an answer, as open files keep it.
+// do runs handle for one request. The channel passed to handle is closed to cancel it. It stays
+// open after a response, because open files keep using it.
 func (g *guarded) do(interrupted <-chan struct{}, answer func(cancel <-chan struct{}) fuse.Status) fuse.Status {
 	ctx, done, err := g.host.Begin()
 	if err != nil {
@@ -62,8 +61,8 @@ func (g *guarded) do(interrupted <-chan struct{}, answer func(cancel <-chan stru
 	case late:
 		return fuse.Status(syscall.ETIMEDOUT)
 	case status == fuse.ENOSYS:
-		// Errors that are no numbers come as this one, which the kernel takes for "there is no
-		// such request": from then on it would say itself that files are flushed and synced.
+		// go-fuse reports errors without an errno as ENOSYS. The kernel would conclude that the operation
+		// is unsupported, and report every later flush and sync as successful.
 		if g.host.Full() {
 			return fuse.Status(syscall.ENOSPC)
 		}

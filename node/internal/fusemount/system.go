@@ -10,26 +10,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// explain says what a machine lacks on which nothing can be mounted.
+// explainMountError adds the likely cause and the fix to a mount error.
 func explain(path string, others bool, err error) error {
 	missing := func(name string) bool {
 		_, err := exec.LookPath(name)
 		return err != nil
 	}
-	hint := "the reason may be in the kernel's log"
+	hint := "see the kernel log for the cause"
 	switch _, no := os.Stat("/dev/fuse"); {
 	case no != nil:
-		hint = "this machine has no FUSE: load the kernel module 'fuse'. A container needs '--device /dev/fuse --cap-add SYS_ADMIN', a hardened service less hardening (docs/deployment.md)"
+		hint = "this machine has no FUSE: load the kernel module 'fuse'. A container needs '--device /dev/fuse --cap-add SYS_ADMIN', " +
+			"and a hardened service needs fewer restrictions (see docs/guides/gateway.md)"
 	case missing("fusermount3") && missing("fusermount"):
-		hint = "only root can mount without the program fusermount3; install the package fuse3. A container needs the right to mount ('--cap-add SYS_ADMIN')"
+		hint = "only root can mount without the program fusermount3; install the package fuse3. " +
+			"A container needs the right to mount ('--cap-add SYS_ADMIN')"
 	case others && os.Getuid() != 0:
-		hint = "ipfs.mount_allow_other needs a line 'user_allow_other' in /etc/fuse.conf where the peer does not run as root"
+		hint = "ipfs.mount_allow_other needs the line 'user_allow_other' in /etc/fuse.conf unless the peer runs as root"
 	}
 	return api.Errorf(api.CodeUnavailable, "mount %s: %s (%s)", path, hint, strings.TrimSpace(err.Error()))
 }
 
-// findMounts returns the paths that a table of mounts, as Linux has it, knows by a source
-// that ends so.
+// findMounts returns the FUSE mount points in a Linux mountinfo table whose source has the given suffix.
 func findMounts(table io.Reader, source string) (paths []string) {
 	lines := bufio.NewScanner(table)
 	for lines.Scan() {
@@ -42,5 +43,5 @@ func findMounts(table io.Reader, source string) (paths []string) {
 	return paths
 }
 
-// unescape undoes what the kernel does to paths with spaces.
+// unescape decodes the escapes in mountinfo paths.
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// left returns where something is mounted whose source ends so.
+// listMounts returns the FUSE mount points whose source has the given suffix.
 func left(source string) []string {
 	table, err := os.Open("/proc/self/mountinfo")
 	if err != nil {
@@ -18,14 +18,14 @@ func left(source string) []string {
 	return findMounts(table, source)
 }
 
-// detach unmounts what may be in use.
+// detach unmounts path even if it is in use.
 func detach(path string) error {
 	err := unix.Unmount(path, unix.MNT_DETACH)
 	for _, program := range []string{"fusermount3", "fusermount"} {
 		if err == nil {
 			return nil
 		}
-		// Root alone may do it without.
+		// Only root can unmount without the helper program.
 		if other := exec.Command(program, "-u", "-z", path).Run(); other == nil {
 			return nil
 		} else {

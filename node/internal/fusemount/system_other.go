@@ -4,8 +4,8 @@ package fusemount
 
 import "os/exec"
 
-// left knows of none: only Linux has the table that it needs.
+// listMounts returns nil, because only Linux has a mountinfo table.
 func left(string) []string { return nil }
 
-// detach unmounts what may be in use.
+// detach unmounts path even if it is in use.
 func detach(path string) error { return exec.Command("umount", "-f", path).Run() }

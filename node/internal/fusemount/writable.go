@@ -9,21 +9,20 @@ import (
 	"github.com/ipfs/boxo/mfs"
 )
 
-// writable is the file system of the tree of files. Kubo's own keeps a collection of
-// garbage away from single requests alone; here it also waits for what is written and
-// does not hang on the tree yet.
+// writableFS is the MFS file system. Kubo excludes GC only during single requests; writableFS also
+// holds it off while a file has writes that are not linked into MFS yet.
 type writable struct {
 	*guarded
 
 	mu     sync.Mutex
-	leases map[uint64]func() // of files that were written to and not flushed, by handle
+	leases map[uint64]func() // GC leases of files with unflushed writes, by file handle
 }
 
 func newWritable(files *guarded) *writable {
 	return &writable{guarded: files, leases: map[uint64]func(){}}
 }
 
-// change has a request answered that changes the tree.
+// mutate runs a request that changes MFS.
 func (w *writable) change(c <-chan struct{}, answer func(cancel <-chan struct{}) fuse.Status) fuse.Status {
 	status := w.do(c, answer)
 	if status.Ok() {
@@ -69,7 +68,7 @@ func (w *writable) Open(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) f
 	return w.do(c, func(c <-chan struct{}) fuse.Status {
 		status := w.RawFileSystem.Open(c, in, out)
 		if status.Ok() && w.hold(&fuse.Context{Cancel: c}, out.Fh) != nil {
-			w.host.Logger.Debug("an emptied file is not guarded from garbage collection") // it has nothing to lose
+			w.host.Logger.Debug("cannot protect a truncated file from garbage collection") // it has no data to lose
 		}
 		return status
 	})
@@ -86,13 +85,12 @@ func (w *writable) Write(c <-chan struct{}, in *fuse.WriteIn, data []byte) (writ
 	return written, status
 }
 
-// Flush is what closing a file does.
+// Flush is called when a file is closed.
 func (w *writable) Flush(c <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 	return w.settle(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Flush(c, in) }))
 }
 
-// Fsync returns when a crash leaves the file as it is. Kubo's own does not wait until the
-// tree is on the disk.
+// Fsync makes the file durable. Kubo's Fsync does not wait for the MFS root to reach the disk.
 func (w *writable) Fsync(c <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	return w.settle(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status {
 		if status := w.RawFileSystem.Fsync(c, in); !status.Ok() {
@@ -102,7 +100,7 @@ func (w *writable) Fsync(c <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	}))
 }
 
-// FsyncDir does so for the names in a folder.
+// FsyncDir makes a directory's entries durable.
 func (w *writable) FsyncDir(c <-chan struct{}, _ *fuse.FsyncIn) fuse.Status {
 	return w.do(c, func(c <-chan struct{}) fuse.Status { return w.sync(&fuse.Context{Cancel: c}) })
 }
@@ -112,17 +110,17 @@ func (w *writable) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
 	w.settle(in.Fh, fuse.OK)
 }
 
-// sync writes the tree to the disk.
+// sync flushes MFS to disk.
 func (w *writable) sync(ctx context.Context) fuse.Status {
 	node := w.host.Core
 	defer node.Blockstore.PinLock(ctx).Unlock(ctx)
 	if _, err := mfs.FlushPath(ctx, node.FilesRoot, "/"); err != nil {
-		return fuse.ENOSYS // do makes it the right one
+		return fuse.ENOSYS // do maps this to EIO or ENOSPC
 	}
 	return fuse.OK
 }
 
-// hold keeps garbage collection off from the first write to a file until it is settled.
+// acquireLease holds off GC from the first write to a file until releaseLease.
 func (w *writable) hold(ctx context.Context, file uint64) error {
 	w.mu.Lock()
 	_, held := w.leases[file]
@@ -137,14 +135,14 @@ func (w *writable) hold(ctx context.Context, file uint64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if _, held := w.leases[file]; held {
-		release() // another write to it was faster
+		release() // a concurrent write got the lease first
 		return nil
 	}
 	w.leases[file] = release
 	return nil
 }
 
-// settle ends that once what was written hangs on the tree.
+// releaseLease ends a file's lease if status shows that its writes are linked into MFS.
 func (w *writable) settle(file uint64, status fuse.Status) fuse.Status {
 	if !status.Ok() {
 		return status

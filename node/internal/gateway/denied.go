@@ -20,11 +20,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
-// filter ends requests that meet what is denied.
+// filter applies the denylists.
 type filter struct{ denied *denylist.Lists }
 
-// before checks what is asked for: nothing may be read for it, and answers such as
-// "not modified" would read nothing.
+// checkRequestPath is middleware that checks the URL path before anything is read. Responses such
+// as 304 read no block and would otherwise escape the denylists.
 func (b filteredBackend) before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if b.path(r.Context(), r.URL.Path) != nil {
@@ -35,8 +35,7 @@ func (b filteredBackend) before(next http.Handler) http.Handler {
 	})
 }
 
-// deny ends the request if there is a denial, whatever the reader of a block makes of
-// the error.
+// deny cancels the request if err is a denial, because boxo may ignore the error. It returns err.
 func (r *request) deny(err error) error {
 	if denial := (*denylist.Denial)(nil); errors.As(err, &denial) {
 		r.denial.CompareAndSwap(nil, denial)
@@ -45,7 +44,7 @@ func (r *request) deny(err error) error {
 	return err
 }
 
-// filtered is a store whose denied blocks cannot be read.
+// filteredStore is a blockstore that refuses to read denied blocks.
 type filtered struct {
 	blockstore.Blockstore
 	filter
@@ -56,7 +55,7 @@ func (s filtered) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, err // the store would not ask
+		return nil, err // the store ignores cancellation
 	}
 	b, err := s.Blockstore.Get(ctx, c)
 	if err == nil {
@@ -65,14 +64,14 @@ func (s filtered) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return b, err
 }
 
-// filteredBackend checks the paths that others lead to: names, and lines of _redirects.
+// filteredBackend checks the paths reached indirectly, through names and _redirects rules.
 type filteredBackend struct {
 	*boxo.BlocksBackend
 	filter
 	plain *plainHosts
 }
 
-// path checks a requested path. With a trailing slash, a directory shows its index.html.
+// checkPath checks a requested path. With a trailing slash, a directory shows its index.html.
 func (b filteredBackend) path(ctx context.Context, p string) error {
 	err := b.denied.Path(p)
 	if err == nil && strings.HasSuffix(p, "/") {
@@ -81,7 +80,7 @@ func (b filteredBackend) path(ctx context.Context, p string) error {
 	return from(ctx).deny(err)
 }
 
-// read checks a path that boxo reads. Before it lists a directory, boxo tries its index.html.
+// checkRead checks a path that boxo reads. Before it lists a directory, boxo tries its index.html.
 func (b filteredBackend) read(ctx context.Context, p string) error {
 	if strings.HasSuffix(p, "/index.html") {
 		return from(ctx).deny(b.index(ctx, p))
@@ -89,8 +88,8 @@ func (b filteredBackend) read(ctx context.Context, p string) error {
 	return b.path(ctx, p)
 }
 
-// index returns the denial of an index.html unless the file is known not to exist, so that
-// a rule for all files of a directory does not deny its listing.
+// checkIndex returns the denial of an index.html unless the file is known not to exist, so that a
+// rule for all files of a directory does not deny its listing.
 func (b filteredBackend) index(ctx context.Context, p string) error {
 	denial := b.denied.Path(p)
 	if denial == nil || b.absent(ctx, p) {
@@ -99,7 +98,7 @@ func (b filteredBackend) index(ctx context.Context, p string) error {
 	return denial
 }
 
-// absent reports whether a directory on the path was read and lacks the next name.
+// isAbsent reports whether a directory on the path was read and lacks the next name.
 func (b filteredBackend) absent(ctx context.Context, p string) bool {
 	ctx, cancel := context.WithTimeout(ctx, boxo.DefaultRetrievalTimeout)
 	defer cancel()
@@ -139,8 +138,8 @@ func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.C
 	return b.BlocksBackend.Head(ctx, p)
 }
 
-// refusable is an answer that becomes a refusal if something denied was met before
-// it began, or says what is missing.
+// errorWriter replaces a response with an error if a denial or a missing block occurred before its
+// header was written.
 type refusable struct {
 	http.ResponseWriter
 	asked          *request
@@ -159,7 +158,7 @@ func (a *refusable) WriteHeader(status int) {
 	case denial != nil:
 		text, status = denial.Error(), denial.Status
 	case missed != nil && status == http.StatusInternalServerError:
-		// boxo forgets why when it reads ahead.
+		// boxo loses the cause when it reads ahead.
 		text, status = missed.Error(), api.CodeOf(missed).HTTPStatus()
 		if ipld.IsNotFound(missed) {
 			status = http.StatusNotFound
@@ -169,12 +168,12 @@ func (a *refusable) WriteHeader(status int) {
 		return
 	}
 	a.refused = true
-	for name := range a.Header() { // what describes the content, or has it kept for ever
+	for name := range a.Header() { // they describe the content, or allow caching it forever
 		if !strings.HasPrefix(name, "Access-Control-") {
 			a.Header().Del(name)
 		}
 	}
-	a.Header().Set("Cache-Control", "no-store") // lists change, and peers come back
+	a.Header().Set("Cache-Control", "no-store") // denylists change, and peers come back
 	http.Error(a.ResponseWriter, text, status)
 }
 
@@ -188,15 +187,15 @@ func (a *refusable) Write(data []byte) (int, error) {
 	return a.ResponseWriter.Write(data)
 }
 
-// Flush sends what was written.
+// Flush implements http.Flusher.
 func (a *refusable) Flush() {
 	if !a.begun {
 		a.WriteHeader(http.StatusOK)
 	}
-	_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that went away ends the context
+	_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects cancels the context
 }
 
-// ReadFrom keeps the way of files into the network short.
+// ReadFrom preserves the io.ReaderFrom fast path of the underlying writer.
 func (a *refusable) ReadFrom(r io.Reader) (int64, error) {
 	if !a.begun {
 		a.WriteHeader(http.StatusOK)
@@ -207,5 +206,5 @@ func (a *refusable) ReadFrom(r io.Reader) (int64, error) {
 	return io.Copy(a.ResponseWriter, r)
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap supports http.ResponseController.
 func (a *refusable) Unwrap() http.ResponseWriter { return a.ResponseWriter }

@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	lookupTime = 3 * time.Second // for an answer of DNS
-	lookAgain  = time.Minute     // at a host that had no DNSLink
-	mostHosts  = 4096            // that are remembered
+	lookupTime = 3 * time.Second // for one DNS lookup
+	lookAgain  = time.Minute     // how long a host is assumed to have no DNSLink
+	mostHosts  = 4096            // cache size
 )
 
-// plainHosts are hosts without a DNSLink. Every request is asked for one, also those for
-// /ipfs/CID under the name of this machine, and where DNS does not answer each would
-// wait for it.
+// noDNSLinkCache is a negative cache of DNSLink lookups. boxo looks up the host of every request,
+// even for /ipfs/CID, so without it unresponsive DNS would delay them all.
 type plainHosts struct {
 	mu    sync.Mutex
 	until map[string]time.Time
@@ -36,12 +35,12 @@ func (h *plainHosts) remember(host string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.until) >= mostHosts {
-		clear(h.until) // names made up by one visitor; the others are asked for anew
+		clear(h.until) // probably filled by one client with invented hosts
 	}
 	h.until[host] = time.Now().Add(lookAgain)
 }
 
-// GetDNSLinkRecord returns what a host's DNS entry leads to.
+// GetDNSLinkRecord returns the path in a host's DNSLink record.
 func (b filteredBackend) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
 	host = strings.ToLower(host)
 	if b.plain.known(host) {

@@ -1,3 +1,4 @@
-// Package gateway serves IPFS content over HTTP as the IPFS gateway specifications
-// have it, from the node's own blocks and from where its caller says.
+// Package gateway implements the IPFS HTTP gateway specifications on top of boxo. It serves the
+// node's own blocks and those of a per-request source, such as other cluster peers, and applies the
+// denylists.
 package gateway

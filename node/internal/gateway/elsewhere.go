@@ -16,16 +16,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Reading is where the blocks of a request come from that the node does not have.
+// Reading supplies a request with the blocks that the node does not have.
 type Reading = contract.Reading
 
-// from is everything that belongs to a request, given its context.
+// requestFrom returns the request state in ctx.
 func from(ctx context.Context) *request {
-	r, _ := ctx.Value(requestKey{}).(*request) // always there: only Serve calls the handler
+	r, _ := ctx.Value(requestKey{}).(*request) // always set, because only Serve calls the handler
 	return r
 }
 
-// blocks reads from elsewhere.
+// readRemote reads blocks from the request's Reading.
 func (r *request) blocks(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.Block, error] {
 	if r.read != nil {
 		return r.read(ctx, cids)
@@ -33,8 +33,8 @@ func (r *request) blocks(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.B
 	return func(yield func(blocks.Block, error) bool) { yield(nil, ipld.ErrNotFound{Cid: cids[0]}) }
 }
 
-// rememberBytes is how much of what was read from elsewhere a request keeps. It is for
-// the folders of its path: boxo reads those above anew for every one beneath.
+// maxCachedBytes limits the remote blocks cached per request. The cache is for the directories on
+// the path, which boxo reads again for every path segment.
 const rememberBytes = 4 << 20
 
 func (r *request) remember(b blocks.Block) {
@@ -49,9 +49,9 @@ func (r *request) remember(b blocks.Block) {
 	r.memory[b.Cid()], r.kept = b, r.kept+len(b.RawData())
 }
 
-// rereadBytes is how much the blocks of a path may be read again, and decoded, before the
-// answer begins. boxo begins at the root for each name in a path: in one large block with
-// maps in maps, a short request would keep a core busy for half a minute.
+// maxRereadBytes limits how much a request may read repeatedly before its response begins. boxo
+// restarts at the root for each path segment, so a short path into one large block of nested maps
+// could occupy a core for half a minute.
 const rereadBytes = 32 << 20
 
 func (r *request) again(c cid.Cid, size int) error {
@@ -65,19 +65,20 @@ func (r *request) again(c cid.Cid, size int) error {
 	}
 	r.path[c] = true
 	if r.reread > rereadBytes {
-		return boxo.NewErrorStatusCode(errors.New("this path leads through too many names in large blocks; ask for the CID of what is further down"), http.StatusBadRequest)
+		return boxo.NewErrorStatusCode(errors.New("the path has too many segments inside large blocks; request a CID further down the path"), http.StatusBadRequest)
 	}
 	return nil
 }
 
-// answered notes that the answer has begun: files may have one block many times.
+// stopCountingReads lifts maxRereadBytes once the response has begun, because a file may contain
+// one block many times.
 func (r *request) answered() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.path = nil
 }
 
-// miss notes that a block could not be had, and why.
+// setMissing records why a block was unavailable.
 func (r *request) miss(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,10 +97,10 @@ func (r *request) remembered(c cid.Cid) blocks.Block {
 	return r.memory[c]
 }
 
-// elsewhere is an exchange, in boxo's sense, that asks the Reading of the request.
+// remoteExchange is a boxo exchange backed by the request's Reading.
 type elsewhere struct{}
 
-// GetBlock returns a block, or says what its lack means for the answer.
+// GetBlock returns a block, or an error that determines the HTTP status.
 func (elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	r := from(ctx)
 	if b := r.remembered(c); b != nil {
@@ -118,8 +119,8 @@ func (elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) 
 	return nil, ipld.ErrNotFound{Cid: c}
 }
 
-// GetBlocks ends early when a block is missing. Files are read ahead: who has read
-// enough by then notices nothing, and who needs the block gets an error.
+// GetBlocks closes its channel early if a block is unavailable. Files are read ahead, so that is an
+// error only if the response needs the block.
 func (elsewhere) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block)
 	go func() {
@@ -143,8 +144,7 @@ func (elsewhere) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.B
 func (elsewhere) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
 func (elsewhere) Close() error                                           { return nil }
 
-// unwritten is the node's store for those who only read: what comes from elsewhere
-// stays there, so that no visitor fills the disk.
+// readOnlyStore discards writes, so that gateway clients cannot fill the disk with remote blocks.
 type unwritten struct{ blockstore.Blockstore }
 
 func (unwritten) Put(context.Context, blocks.Block) error       { return nil }

@@ -19,23 +19,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 )
 
-// Config is what a gateway serves, and under which names.
+// Config configures a gateway.
 type Config struct {
-	Blocks blockservice.BlockService // the node's: its store, and the network behind it
-	// Network serves also what has to be looked for in the node's network. Otherwise
-	// a block is the node's own, or comes from the Reading of the request.
+	Blocks blockservice.BlockService // the node's store and exchange
+	// Network fetches missing blocks through Blocks. Otherwise they come from the request's Reading.
 	Network bool
 	Names   namesys.NameSystem
-	Records routing.ValueStore // of IPNS
-	// Domains give each CID and each IPNS name a subdomain, and so an origin of its
-	// own in browsers, as localhost always does. A certificate for *.ipns.DOMAIN covers
-	// one label, so www.some-site.example is www-some--site-example there.
+	Records routing.ValueStore // IPNS records
+	// Domains serve each CID and IPNS name on its own subdomain, and so from its own browser origin, as
+	// localhost always does. A certificate for *.ipns.DOMAIN covers one label, so www.some-site.example
+	// becomes www-some--site-example.
 	Domains []string
-	Denied  *denylist.Lists // what is not served; nil: nothing
+	Denied  *denylist.Lists // may be nil
 }
 
-// New returns a handler for /ipfs and /ipns, for subdomains, and for hosts whose DNS
-// entries name their content (DNSLink).
+// New returns a handler for path, subdomain and DNSLink requests. It must be called through Serve.
 func New(c Config) (http.Handler, error) {
 	filter := filter{c.Denied}
 	content := blockservice.New(filtered{unwritten{c.Blocks.Blockstore()}, filter}, elsewhere{})
@@ -64,8 +62,8 @@ func New(c Config) (http.Handler, error) {
 	return asProxy(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
 }
 
-// asProxy lets browsers that have the gateway as their HTTP proxy reach any subdomain
-// without DNS. The tunnel that they ask for ends here: they go on with requests for it.
+// acceptConnect lets browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
+// It accepts CONNECT without opening a tunnel, so the requests that follow come to the gateway.
 func asProxy(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodConnect {
@@ -74,25 +72,25 @@ func asProxy(next http.Handler) http.Handler {
 	})
 }
 
-// request is what belongs to one request, and travels in its context.
+// request is the per-request state, carried in the context.
 type request struct {
-	read   Reading // nil: nowhere
+	read   Reading // may be nil
 	fail   context.CancelCauseFunc
 	denial atomic.Pointer[denylist.Denial]
 
 	mu     sync.Mutex
-	lack   error // why a block could not be had; nil: none was missed
+	lack   error // why a block was unavailable, or nil
 	memory map[cid.Cid]blocks.Block
-	kept   int              // bytes in memory
-	path   map[cid.Cid]bool // blocks that were read before the answer began; nil: it has
-	reread int              // bytes of them that were read once more
+	kept   int              // size of cache
+	path   map[cid.Cid]bool // blocks read so far; nil once the response has begun
+	reread int              // bytes read more than once
 }
 
 type requestKey struct{}
 
-// Serve answers one request. Blocks that the node does not have come from read; nil:
-// from nowhere. An answer that began well and could not be completed is broken off,
-// for boxo ends it as if all of it had been sent.
+// Serve handles one request with h, a handler from New. Blocks that the node does not have come
+// from read, which may be nil. If a successful response cannot be completed, Serve aborts the
+// connection, because boxo would end it as if it were complete.
 func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request) {
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
@@ -103,8 +101,8 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 	}
 }
 
-// whole says whether an answer surely has its end: what was missed on the way was not
-// needed for it then.
+// isComplete reports whether the response is certainly complete, in which case it did not need the
+// missing block.
 func whole(r *http.Request, answer *recorder.Answer) bool {
 	return answer.Status >= http.StatusMultipleChoices || answer.Status != 0 && r.Method == http.MethodHead ||
 		answer.Header().Get("Content-Length") == strconv.FormatInt(answer.Bytes, 10)

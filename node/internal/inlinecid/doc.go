@@ -1,2 +1,3 @@
-// Package inlinecid makes DAG roots that lie in their own CIDs, and so need no block.
+// Package inlinecid builds small DAG roots as identity CIDs, which contain their own data and need
+// no stored block.
 package inlinecid

@@ -10,33 +10,33 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// longest is how many bytes IPFS lets a CID hold itself.
+// maxInlineSize is the IPFS limit on the data in an identity CID, in bytes.
 const longest = 128
 
-// Root is a root whose one link leads to a block.
+// Root returns a dag-pb node with a single link.
 func Root(to cid.Cid) (cid.Cid, error) {
 	return root(merkledag.NodeWithData(nil), &ipld.Link{Cid: to})
 }
 
-// Folder is a folder with one entry: a block, and so many bytes with all below it.
+// Directory returns a UnixFS directory with a single entry of the given cumulative size.
 func Folder(name string, to cid.Cid, size uint64) (cid.Cid, error) {
 	return root(merkledag.NodeWithData(unixfs.FolderPBData()), &ipld.Link{Name: name, Cid: to, Size: size})
 }
 
 func root(node *merkledag.ProtoNode, link *ipld.Link) (cid.Cid, error) {
 	if err := node.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.IDENTITY, MhLength: -1}); err != nil {
-		return cid.Undef, fmt.Errorf("make a root for %s: %w", link.Cid, err)
+		return cid.Undef, fmt.Errorf("build inline root for %s: %w", link.Cid, err)
 	}
 	if err := node.AddRawLink(link.Name, link); err != nil {
-		return cid.Undef, fmt.Errorf("make a root for %s: %w", link.Cid, err)
+		return cid.Undef, fmt.Errorf("build inline root for %s: %w", link.Cid, err)
 	}
 	if size := len(node.RawData()); size > longest {
-		return cid.Undef, fmt.Errorf("a root for %s takes %d bytes; a CID holds %d", link.Cid, size, longest)
+		return cid.Undef, fmt.Errorf("inline root for %s has %d bytes; the limit is %d", link.Cid, size, longest)
 	}
 	return node.Cid(), nil
 }
 
-// Block is the content of a CID that holds it itself.
+// Block returns the data in an identity CID.
 func Block(c cid.Cid) []byte {
 	decoded, err := multihash.Decode(c.Hash())
 	if err != nil {

@@ -1,2 +1,3 @@
-// Package ipnssync finds IPNS names without a DHT: the nodes of a cluster tell them to one another.
+// Package ipnssync resolves and publishes IPNS names without a DHT, by exchanging records among the
+// nodes of a cluster.
 package ipnssync

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// forgetEvery is how often it is looked which records have ended. The first time is so
-	// long after the start that who has a name's key has signed it again.
+	// pruneInterval is how often expired records are deleted. The first pass also waits this long, so
+	// that a node holding a name's key has renewed the record by then.
 	forgetEvery = 24 * time.Hour
-	// endedFor is how long a record stays after its end: the key may be imported here, and
-	// goes on from it.
+	// expiredRetention is how long a record is kept after it expires. If its key is imported here,
+	// publishing continues from its sequence number.
 	endedFor = 7 * 24 * time.Hour
 )
 
-// forget deletes the records that ended long ago, if it is time. Whoever writes one does
-// it: where none come there are no more than before. Under keeping.
+// prune deletes long-expired records, at most once per pruneInterval. It runs on writes, since only
+// they add records. The caller holds writeLock.
 func (r *Router) forget(ctx context.Context) {
 	now := time.Now()
 	if now.Sub(r.forgot) < forgetEvery {
@@ -35,11 +35,11 @@ func (r *Router) forget(ctx context.Context) {
 		forgetIn(ctx, r.published, "/ipns", now, func(value []byte) []byte { return value }),
 		forgetIn(ctx, kuborouting.DHTValueDatastore(r.published), "/", now, recordIn))
 	if err != nil {
-		r.cluster.Logger.Warn("records of names that ended were not deleted", "err", err, "next_try", forgetEvery)
+		r.cluster.Logger.Warn("cannot delete expired IPNS records", "err", err, "next_try", forgetEvery)
 	}
 }
 
-// recordIn is the name's record in what a DHT stores.
+// unwrapDHTRecord returns the IPNS record inside a DHT record.
 func recordIn(value []byte) []byte {
 	var stored recordpb.Record
 	if proto.Unmarshal(value, &stored) != nil {
@@ -51,17 +51,17 @@ func recordIn(value []byte) []byte {
 func forgetIn(ctx context.Context, store ds.Datastore, prefix string, now time.Time, record func([]byte) []byte) error {
 	found, err := store.Query(ctx, query.Query{Prefix: prefix})
 	if err != nil {
-		return fmt.Errorf("list records of names: %w", err)
+		return fmt.Errorf("list IPNS records: %w", err)
 	}
 	defer found.Close()
 	var ended []ds.Key
 	for one := range found.Next() {
 		if one.Error != nil {
-			return fmt.Errorf("list records of names: %w", one.Error)
+			return fmt.Errorf("list IPNS records: %w", one.Error)
 		}
 		known, err := ipns.UnmarshalRecord(record(one.Value))
 		if err != nil {
-			continue // a public key, or what is no record
+			continue // a public key or other value
 		}
 		if end, err := known.Validity(); err == nil && now.Sub(end) > endedFor {
 			ended = append(ended, ds.RawKey(one.Key))
@@ -69,7 +69,7 @@ func forgetIn(ctx context.Context, store ds.Datastore, prefix string, now time.T
 	}
 	for _, key := range ended {
 		if err := store.Delete(ctx, key); err != nil {
-			return fmt.Errorf("delete the record of a name: %w", err)
+			return fmt.Errorf("delete IPNS record: %w", err)
 		}
 	}
 	return nil

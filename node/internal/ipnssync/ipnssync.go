@@ -25,50 +25,49 @@ import (
 
 const (
 	protocol = "/holdfast/names/1.0.0"
-	// askTime is how long one node may take to answer. It holds up who looks for a name.
+	// requestTimeout bounds a request to one node, and so the delay of a lookup.
 	askTime = time.Second
-	// maxMessage is what a message may take: a record has 10 KiB at most, and text
-	// makes a third more of it.
+	// maxMessageSize allows for a record of 10 KiB, the maximum, in base64.
 	maxMessage = 32 << 10
 )
 
-// message asks a node for the record that it has of a key, or brings it one. The answer
-// has the record that was asked for, if there is one.
+// message requests the record for Key, or delivers one if Record is set. The response to a request
+// has the record, if the node has one.
 type message struct {
 	Key    []byte
 	Record []byte `json:",omitempty"`
 }
 
-// Cluster is what a node knows of the others.
+// Cluster connects a Router to its node.
 type Cluster struct {
-	// Has says whether a node is one of the cluster's. Nobody else is asked or heard.
+	// Has reports whether a node belongs to the cluster. The router talks to no others.
 	Has func(peer.ID) bool
-	// Begin admits a request of another node, until the own one closes.
+	// Begin registers an incoming request. It fails if the node is closing.
 	Begin  func() (ctx context.Context, done func(), err error)
 	Logger *slog.Logger
 }
 
-// validator tells true records from others, and new ones from old ones.
+// validator validates records and selects the newest.
 type validator interface {
 	Validate(key string, record []byte) error
 	Select(key string, records [][]byte) (int, error)
 }
 
-// Router is the routing of a node without a DHT. It finds no content and no peers. What
-// it is told of names is on the disk, so that it outlives who has told it.
+// Router is the routing system of a node without a DHT. It finds no content and no peers. It stores
+// IPNS records on disk, so that they outlive their publisher.
 type Router struct {
-	routing.Routing // to nobody
+	routing.Routing // the null router
 	kept            routing.ValueStore
 	published       ds.Datastore
 	valid           validator
 	host            host.Host
 	cluster         Cluster
-	keeping         chan struct{} // has room for who writes records, one at a time
-	forgot          time.Time     // when records that have ended were looked for, or the start
+	keeping         chan struct{} // serializes writes; a channel so that waiting can be cancelled
+	forgot          time.Time     // last prune, or the start
 }
 
-// Option makes a router for Kubo. Records are kept where its DHT keeps them, which finds
-// them when routing is turned on.
+// Option returns a Kubo routing option that creates a Router. Records are stored where Kubo's DHT
+// stores them, so they remain available if the DHT is enabled later.
 func Option(cluster Cluster) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
 		nobody, err := libp2p.NilRouterOption(args)
@@ -82,8 +81,8 @@ func Option(cluster Cluster) libp2p.RoutingOption {
 	}
 }
 
-// PutValue keeps a record here and on the nodes that are connected. Others get it when
-// they look for it, or when it is published again, which the node does every few hours.
+// PutValue stores a record on this node and the connected members. Other members get it on lookup,
+// or when the node republishes it every few hours.
 func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...routing.Option) error {
 	if err := r.keep(ctx, key, record); err != nil {
 		return err
@@ -92,7 +91,7 @@ func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...r
 	return nil
 }
 
-// GetValue returns the newest record that any connected node has.
+// GetValue returns the newest record on this node or any connected member.
 func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Option) ([]byte, error) {
 	var records [][]byte
 	own, err := r.kept.GetValue(ctx, key, options...)
@@ -112,15 +111,15 @@ func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Op
 		return nil, err
 	}
 	if own == nil || newest > 0 {
-		// The others may be gone when it is asked for again.
+		// Store it, because the other nodes may be offline at the next lookup.
 		if err := r.keep(ctx, key, records[newest]); err != nil {
-			r.cluster.Logger.Debug("a name is found and not kept", "err", err)
+			r.cluster.Logger.Debug("cannot store a resolved IPNS record", "err", err)
 		}
 	}
 	return records[newest], nil
 }
 
-// SearchValue returns what GetValue does.
+// SearchValue sends the result of GetValue on a channel.
 func (r *Router) SearchValue(ctx context.Context, key string, options ...routing.Option) (<-chan []byte, error) {
 	found := make(chan []byte, 1)
 	go func() {
@@ -132,10 +131,9 @@ func (r *Router) SearchValue(ctx context.Context, key string, options ...routing
 	return found, nil
 }
 
-// keep stores a record that is valid and not older than the one here. It also becomes the
-// last one that this node has published: if it has the name's key, it goes on from there,
-// and signs the record again before it ends. One record is written after the other, or an
-// older one could be the last in one of both places.
+// put stores a record if it is valid and not older than the stored one. It also makes it the node's
+// last published record, so that a node with the name's key continues its sequence and renews it.
+// Writes are serialized to keep both copies consistent.
 func (r *Router) keep(ctx context.Context, key string, record []byte) error {
 	select {
 	case r.keeping <- struct{}{}:
@@ -144,7 +142,7 @@ func (r *Router) keep(ctx context.Context, key string, record []byte) error {
 		return ctx.Err()
 	}
 	r.forget(ctx)
-	before, _ := r.kept.GetValue(ctx, key) // none, or one that has ended, is not the same
+	before, _ := r.kept.GetValue(ctx, key) // an absent or expired record compares unequal below
 	if err := r.kept.PutValue(ctx, key, record); err != nil {
 		return err
 	}
@@ -154,13 +152,12 @@ func (r *Router) keep(ctx context.Context, key string, record []byte) error {
 	}
 	at := namesys.IpnsDsKey(name)
 	if last, err := r.published.Get(ctx, at); err == nil && bytes.Equal(last, record) && bytes.Equal(before, record) {
-		return nil // whoever sends it again and again costs no writes
+		return nil // duplicates cause no sync
 	}
 	return errors.Join(r.published.Put(ctx, at, record), r.published.Sync(ctx, at))
 }
 
-// ask sends a message to all nodes of the cluster that are connected, and returns the
-// records that they answer with.
+// broadcast sends m to all connected members and returns the records in their responses.
 func (r *Router) ask(ctx context.Context, m message) (records [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
@@ -172,8 +169,8 @@ func (r *Router) ask(ctx context.Context, m message) (records [][]byte) {
 		}
 		asked.Go(func() {
 			answer, err := r.send(ctx, id, m)
-			if err != nil { // one of an older version does not know the protocol
-				r.cluster.Logger.Debug("a node was not asked for a name", "node", id, "err", err)
+			if err != nil { // an older release may not support the protocol
+				r.cluster.Logger.Debug("IPNS request to a node failed", "node", id, "err", err)
 				return
 			}
 			if len(answer.Record) > 0 {
@@ -188,11 +185,11 @@ func (r *Router) ask(ctx context.Context, m message) (records [][]byte) {
 }
 
 func (r *Router) send(ctx context.Context, to peer.ID, m message) (answer message, err error) {
-	s, err := r.host.NewStream(network.WithNoDial(ctx, "names are asked for where there is a connection"), to, protocol)
+	s, err := r.host.NewStream(network.WithNoDial(ctx, "IPNS requests use existing connections"), to, protocol)
 	if err != nil {
 		return answer, err
 	}
-	defer s.Reset() // does nothing to a stream that ended in order
+	defer s.Reset() // no effect after a clean close
 	deadline, _ := ctx.Deadline()
 	if err := s.SetDeadline(deadline); err != nil {
 		return answer, err
@@ -201,12 +198,12 @@ func (r *Router) send(ctx context.Context, to peer.ID, m message) (answer messag
 		return answer, err
 	}
 	if err := json.NewDecoder(io.LimitReader(s, maxMessage)).Decode(&answer); err != nil {
-		return answer, fmt.Errorf("read the answer: %w", err)
+		return answer, fmt.Errorf("read response: %w", err)
 	}
 	return answer, s.Close()
 }
 
-// serve answers one message of another node.
+// serve handles one incoming stream.
 func (r *Router) serve(s network.Stream) {
 	ctx, done, err := r.cluster.Begin()
 	if err != nil || !r.cluster.Has(s.Conn().RemotePeer()) {
@@ -218,7 +215,7 @@ func (r *Router) serve(s network.Stream) {
 	}
 	defer done()
 	if err := r.answer(ctx, s); err != nil {
-		r.cluster.Logger.Debug("a node that asked for a name was not answered", "node", s.Conn().RemotePeer(), "err", err)
+		r.cluster.Logger.Debug("cannot answer an IPNS request", "node", s.Conn().RemotePeer(), "err", err)
 		_ = s.Reset()
 	}
 }

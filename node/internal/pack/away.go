@@ -12,34 +12,34 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// filePrefix begins the keys that name the files which the index may refer to. The value is how
-// many bytes of the file the index needs; it is empty if an earlier version wrote it. So a
-// missing or truncated file is noticed without a scan of the index. Versions that do not know
-// these keys do not see them: they sort after all keys that those read.
+// filePrefix starts the keys that list the files the index may refer to. The value is the length
+// that the index needs, or empty if an earlier release wrote it. This detects a missing or
+// truncated file without a scan of the index. Older releases ignore these keys, which sort after
+// all that they read.
 const filePrefix = IndexPrefix + ":"
 
 func fileKey(number uint64) []byte { return binary.BigEndian.AppendUint64([]byte(filePrefix), number) }
 
 func encodeLength(length int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(length)) }
 
-// absent stands for the length of a file that does not exist.
+// absent is the length of a file that does not exist.
 const absent = -1
 
-// Missing are the files that may have lacked indexed blocks when the store was opened: absent
-// ones, truncated ones, and those without a recorded length.
+// Missing is the set of files that may have lacked indexed blocks when the store was opened: those
+// that are absent, truncated, or have no recorded length.
 type Missing struct {
 	index *pebble.DB
 	mu    sync.Mutex
-	files map[uint64]int64 // their lengths, until Forget
+	files map[uint64]int64 // their actual lengths, until Forget
 }
 
-// findMissing compares the files on the disk with their keys, and adds a key for each file that
-// has none: an earlier version wrote it, or it was absent before.
+// findMissing compares the files on disk with their keys, and adds a key for each file that has
+// none because an earlier release wrote it or it was absent before.
 func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 	m := &Missing{index: index, files: maps.Clone(there)}
 	iter, err := index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
 	if err != nil {
-		return nil, fmt.Errorf("list the packs of the index: %w", err)
+		return nil, fmt.Errorf("list packs in the index: %w", err)
 	}
 	unknown, longer := maps.Clone(there), map[uint64]int64{}
 	for ok := iter.First(); ok; ok = iter.Next() {
@@ -61,7 +61,7 @@ func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 		}
 	}
 	if err := iter.Close(); err != nil {
-		return nil, fmt.Errorf("list the packs of the index: %w", err)
+		return nil, fmt.Errorf("list packs in the index: %w", err)
 	}
 	if len(unknown)+len(longer) == 0 {
 		return m, nil
@@ -75,13 +75,13 @@ func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 		err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
-		return nil, fmt.Errorf("enter packs into the index: %w", err)
+		return nil, fmt.Errorf("add packs to the index: %w", err)
 	}
 	return m, nil
 }
 
-// Blocks returns the indexed blocks that these files lack, most blocks at most, until Forget. It
-// scans the index only if there are such files.
+// Blocks returns up to limit indexed blocks that these files lack. It scans the index only if there
+// are such files.
 func (m *Missing) Blocks(ctx context.Context, most int) (blocks []ds.Key, err error) {
 	m.mu.Lock()
 	lengths := maps.Clone(m.files)
@@ -98,8 +98,8 @@ func (m *Missing) Blocks(ctx context.Context, most int) (blocks []ds.Key, err er
 	return blocks, err
 }
 
-// Forget is called once the result of Blocks is recorded. These blocks are not reported again,
-// also after a restart, unless the files are restored and lost again.
+// Forget clears the set. Call it once the result of Blocks is recorded. The blocks are not reported
+// again, even after a restart, unless the files are restored and lost again.
 func (m *Missing) Forget() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,7 +117,7 @@ func (m *Missing) Forget() error {
 		}
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
-		return fmt.Errorf("forget packs that are away: %w", err)
+		return fmt.Errorf("remove missing packs from the index: %w", err)
 	}
 	clear(m.files)
 	return nil

@@ -5,10 +5,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dropCached has the system give back the memory in which it keeps what a file has on the
-// disk. It is free not to.
+// dropPageCache advises the kernel to evict the file's clean pages.
 func dropCached(f vfs.File) {
 	if fd := f.Fd(); fd != vfs.InvalidFd {
-		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) // 0, 0: all of it
+		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) // the entire file
 	}
 }

@@ -4,5 +4,5 @@ package pack
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// dropCached does nothing: only Linux can be told.
+// dropPageCache does nothing outside Linux.
 func dropCached(vfs.File) {}

@@ -13,26 +13,24 @@ import (
 )
 
 const (
-	// garbageShare is the part of a file, one in so many, that may be garbage before the
-	// rest of it is written elsewhere.
+	// A pack is rewritten once 1/garbageShare of it is garbage.
 	garbageShare = 5
-	// smallShare is from what part of its size on a file is kept: smaller ones, which a
-	// restart or a collection ended early, become one.
+	// Packs of at most 1/smallShare of the target size, which a restart or GC ended early, are merged.
 	smallShare = 4
-	// filesAtOnce is how many files are emptied after one look through the index.
+	// filesPerScan is how many packs are rewritten per scan of the index.
 	filesAtOnce = 64
 )
 
-// usage is what the index has of a file.
+// usage describes the live data in a pack.
 type usage struct {
 	file       uint64
 	used, size int64 // bytes
 	blocks     []ds.Key
 }
 
-// CollectGarbage removes files of which little or nothing is used, after writing
-// elsewhere what is. It begins where it costs least, so that a full disk has room for
-// the rest. A file with a block in use that cannot be read stays as it is.
+// CollectGarbage compacts packs that are small or have much garbage, by copying their live blocks
+// and removing them. It starts with those that have the least live data, to make space on a full
+// disk. A pack with an unreadable live block is kept.
 func (s *Store) CollectGarbage(ctx context.Context) error {
 	select {
 	case s.collecting <- struct{}{}:
@@ -51,11 +49,11 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	if err := c.look(ctx, files, false); err != nil {
 		return err
 	}
-	// One that has less than the index says has lost something, which emptying it tells.
+	// A file shorter than its indexed blocks is truncated. Copying them reports the loss.
 	wasteful := func(u *usage) bool { return u.used <= u.size-u.size/garbageShare || u.used > u.size }
 	files = slices.DeleteFunc(files, func(u *usage) bool { return !wasteful(u) && u.size > s.fileBytes/smallShare })
 	if len(files) == 1 && !wasteful(files[0]) {
-		return nil // a small one by itself is written for nothing
+		return nil // a single small file has nothing to be merged with
 	}
 	slices.SortFunc(files, func(a, b *usage) int { return cmp.Compare(a.used, b.used) })
 	var failed error
@@ -75,11 +73,9 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	return failed
 }
 
-// collection is a collection of garbage at work.
 type collection struct{ *Store }
 
-// files lists those that nothing is written to, and that are synced: the index has all
-// that is in use of them.
+// compactableFiles lists the sealed files, whose live blocks are all in the index.
 func (s collection) files() []*usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -92,8 +88,7 @@ func (s collection) files() []*usage {
 	return files
 }
 
-// look reads from the index how much of files is in use, and which blocks if they are
-// wanted.
+// scanUsage reads the live bytes of files from the index, and their block keys if withBlocks is set.
 func (s collection) look(ctx context.Context, files []*usage, blocks bool) error {
 	of := map[uint64]*usage{}
 	for _, u := range files {
@@ -111,11 +106,11 @@ func (s collection) look(ctx context.Context, files []*usage, blocks bool) error
 	})
 }
 
-// eachPlace tells all that an index has, until told that this is enough.
+// scanIndex calls yield for each index entry until it returns false.
 func eachPlace(ctx context.Context, index *pebble.DB, tell func(ds.Key, place) (more bool)) error {
 	iter, err := index.NewIterWithContext(ctx, &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")})
 	if err != nil {
-		return fmt.Errorf("read the index of the packs: %w", err)
+		return fmt.Errorf("read pack index: %w", err)
 	}
 	for ok := iter.First(); ok; ok = iter.Next() {
 		at, err := decodePlace(iter.Value())
@@ -127,12 +122,12 @@ func eachPlace(ctx context.Context, index *pebble.DB, tell func(ds.Key, place) (
 		}
 	}
 	if err := iter.Close(); err != nil {
-		return fmt.Errorf("read the index of the packs: %w", err)
+		return fmt.Errorf("read pack index: %w", err)
 	}
 	return nil
 }
 
-// remove writes elsewhere the blocks of a file, and removes it.
+// compactFile copies the live blocks out of a file and removes it.
 func (s collection) remove(ctx context.Context, u *usage) error {
 	if err := s.empty(ctx, u.file, u.blocks); err != nil {
 		return err
@@ -140,12 +135,12 @@ func (s collection) remove(ctx context.Context, u *usage) error {
 	if err := s.Sync(ctx); err != nil {
 		return err
 	}
-	// After a crash the index must not be as it was while the file was there.
+	// The index must be durable first, so that it does not refer to the removed file after a crash.
 	if err := s.index.Delete(fileKey(u.file), pebble.Sync); err != nil {
-		return fmt.Errorf("sync the index of the packs: %w", err)
+		return fmt.Errorf("sync pack index: %w", err)
 	}
 	if err := s.fs.Remove(s.path(u.file)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("remove a pack: %w", err)
+		return fmt.Errorf("remove pack: %w", err)
 	}
 	s.bytes.Add(-u.size)
 	s.mu.Lock()
@@ -154,8 +149,8 @@ func (s collection) remove(ctx context.Context, u *usage) error {
 	return nil
 }
 
-// empty appends blocks of a file to the last one, unless they went or moved meanwhile.
-// The index has them there after the next Sync.
+// moveBlocks copies blocks of a file to the active file, unless they were deleted or moved
+// meanwhile. The index is updated by the next Sync.
 func (s *Store) empty(ctx context.Context, file uint64, blocks []ds.Key) error {
 	for _, key := range blocks {
 		if ctx.Err() != nil {
@@ -182,7 +177,7 @@ func (s *Store) empty(ctx context.Context, file uint64, blocks []ds.Key) error {
 	return nil
 }
 
-// UnreadableError is a block in use that keeps its pack from being collected.
+// UnreadableError reports a live block that prevents the compaction of its pack.
 type UnreadableError struct {
 	Block ds.Key
 	Pack  string
@@ -190,12 +185,12 @@ type UnreadableError struct {
 }
 
 func (e *UnreadableError) Error() string {
-	return fmt.Sprintf("%s stays, as a block in it that is in use cannot be read: %v", e.Pack, e.Err)
+	return fmt.Sprintf("cannot compact %s because a live block in it is unreadable: %v", e.Pack, e.Err)
 }
 
 func (e *UnreadableError) Unwrap() error { return e.Err }
 
-// isStill says whether a block has not moved. The lock for placing is held.
+// isAt reports whether a block is still at the given location. The caller holds locationMu.
 func (s *Store) isStill(key ds.Key, was place) (bool, error) {
 	now, err := s.find(key)
 	if errors.Is(err, ds.ErrNotFound) {

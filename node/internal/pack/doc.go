@@ -1,2 +1,2 @@
-// Package pack keeps large blocks in files that are only appended to, each a CAR archive, with an index in a database.
+// Package pack stores large blocks in append-only CAR files, indexed in a Pebble database.
 package pack

@@ -12,48 +12,45 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// suffix ends the names of the files: each is a CAR archive of version 1, which other
-// tools read as well. The codecs of its CIDs are "raw", whatever the blocks are.
+// suffix is the extension of packs. Each is a CARv1 archive that other tools can read. All its CIDs
+// have the raw codec.
 const suffix = ".car"
 
-// header begins each file. The format wants a root; that is the CID of nothing.
+// header starts each pack. The format requires a root, so it names the empty identity CID.
 var header = func() []byte {
 	const roots = "\xa2\x65roots\x81\xd8\x2a\x45\x00\x01\x55\x00\x00\x67version\x01" // CBOR
 	return append([]byte{byte(len(roots))}, roots...)
 }()
 
-// writtenBack is how much is written before the disk is told to begin with it, so
-// that there is little left to do for a sync.
+// writebackBytes is how often writeback is started, so that a sync has little left to do.
 const writtenBack = 8 << 20
 
-// cachedFiles is how many files, of those written last, the system may keep in memory. What
-// is added by the terabyte would take that of everything else, and new memory is dear: on a
-// virtual machine it can cost more time than all else that an add does (docs/internals/decisions/block-transfer.md).
+// cachedFiles is how many of the newest packs may stay in the page cache. A large add would
+// otherwise evict everything else, and on a virtual machine touching new memory can cost more than
+// the rest of the add (see docs/internals/decisions/block-transfer.md).
 const cachedFiles = 2
 
-// file is a pack that is being written, or was and may not be on the disk.
+// file is a pack that is being written or is not yet synced.
 type file struct {
 	number uint64
-	// to writes, and tells the disk to begin from time to time. That may find an error of
-	// the disk, which the system tells once to each who has the file open: so another one
-	// syncs it, and hears of every error.
+	// writer writes and starts writeback, which may consume a disk error: the kernel reports it once
+	// per open file. syncer is a second descriptor, so that a sync sees every error.
 	to, synced vfs.File
 	end        int64 // bytes
-	told       int64 // of these the disk was told to begin with
-	blocks     int   // that were written
-	ended      bool  // it gets no more blocks
-	named      bool  // its name is on the disk
-	broken     bool  // a write failed, and nothing follows it
-	// lost says that the disk failed: what the file has may never get there, whatever it
-	// says of a later sync.
+	told       int64 // offset up to which writeback was started
+	blocks     int   // number written
+	ended      bool  // no more blocks will be appended
+	named      bool  // its directory entry is durable
+	broken     bool  // a write failed, so nothing may be appended
+	// syncFailed means that the file's data may never reach the disk, even if a later sync succeeds.
 	lost atomic.Bool
-	used bool // the index has, or had, blocks of it
+	used bool // the index refers, or once referred, to it
 }
 
 func (f *file) close() error { return errors.Join(f.to.Close(), f.synced.Close()) }
 
-// path is where a file is. Its number is chosen by chance, so that no other one has
-// had it before, and what an old index says of that is not found in this.
+// path returns the path of a pack. Numbers are random, so that a stale index entry cannot refer to
+// a newer file.
 func (s *Store) path(number uint64) string {
 	return s.fs.PathJoin(s.dir, fmt.Sprintf("%016x%s", number, suffix))
 }
@@ -69,16 +66,16 @@ func numberOf(name string) (uint64, bool) {
 	return binary.BigEndian.Uint64(raw), true
 }
 
-// begin makes the file that the next blocks go to. The lock for appending is held.
+// createFile starts a new active file. The caller holds appendMu.
 func (s *Store) begin() error {
-	number := rand.Uint64() | 1 // 0 is no file
+	number := rand.Uint64() | 1 // 0 means no file
 	to, err := s.fs.OpenReadWrite(s.path(number), vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return fmt.Errorf("make a pack: %w", err)
+		return fmt.Errorf("create pack: %w", err)
 	}
 	synced, err := s.fs.Open(s.path(number))
 	if err != nil {
-		return errors.Join(fmt.Errorf("open a pack: %w", err), to.Close(), s.fs.Remove(s.path(number)))
+		return errors.Join(fmt.Errorf("open pack: %w", err), to.Close(), s.fs.Remove(s.path(number)))
 	}
 	f := &file{number: number, to: to, synced: synced}
 	s.mu.Lock()
@@ -88,18 +85,17 @@ func (s *Store) begin() error {
 	return s.write(header)
 }
 
-// dropCached has the system forget files that were written a while ago, once they are on the
-// disk: what a failed sync leaves is read from the system's memory (see rescue). That goes on
-// beside the next writes, which it would hold up for a fifth of the time. The lock for appending
-// is held.
+// evictOldFiles drops older packs from the page cache once they are on disk; after a failed sync,
+// rewriteFailed reads from the cache. It runs in the background, because it would slow writes by a
+// fifth. The caller holds appendMu.
 func (s *Store) dropCached() {
 	if len(s.cached) <= cachedFiles {
 		return
 	}
 	select {
-	case s.turn <- struct{}{}: // so nobody else closes files, nor the store
+	case s.turn <- struct{}{}: // keeps the files and the store from being closed
 	default:
-		return // the next file will do it
+		return // try again with the next file
 	}
 	old := s.cached[:len(s.cached)-cachedFiles]
 	s.cached = slices.Clone(s.cached[len(old):])
@@ -111,7 +107,7 @@ func (s *Store) dropCached() {
 	}()
 }
 
-// forget is dropCached of one file, which gets no more blocks. It is for who has the turn.
+// evictFile syncs a finished pack and drops it from the page cache. The caller holds syncLock.
 func forget(s *Store, number uint64) {
 	s.mu.RLock()
 	i := slices.IndexFunc(s.unsynced, func(f *file) bool { return f.number == number })
@@ -120,7 +116,7 @@ func forget(s *Store, number uint64) {
 		f = s.unsynced[i]
 	}
 	s.mu.RUnlock()
-	if f == nil { // it is on the disk, or gone
+	if f == nil { // already synced, or removed
 		if old, err := s.fs.Open(s.path(number)); err == nil {
 			dropCached(old)
 			_ = old.Close()
@@ -134,11 +130,11 @@ func forget(s *Store, number uint64) {
 	}
 }
 
-// write appends to the last file. After half a write nothing more may follow. A file
-// without a block goes at once: on a full disk there may be many.
+// write appends to the active file. A failed write ends the file. If it has no blocks it is removed
+// at once, because a full disk may produce many such files.
 func (s *Store) write(data []byte) error {
 	f := s.last
-	n, err := f.to.WriteAt(data, f.end) // Write may change the data
+	n, err := f.to.WriteAt(data, f.end) // Write may modify data
 	f.end += int64(n)
 	s.bytes.Add(int64(n))
 	if err == nil && f.end-f.told >= writtenBack {
@@ -160,19 +156,19 @@ func (s *Store) write(data []byte) error {
 			s.mu.Unlock()
 			err = errors.Join(err, s.discard(f))
 			<-s.turn
-		default: // who syncs has it, and closes it
+		default: // a running Sync will close it
 		}
 	}
-	return fmt.Errorf("write to a pack: %w", err)
+	return fmt.Errorf("write pack: %w", err)
 }
 
-// discard removes a file that nothing needs.
+// discard closes and removes a file without live blocks.
 func (s *Store) discard(f *file) error {
 	s.bytes.Add(-f.end)
 	return errors.Join(f.close(), s.fs.Remove(s.path(f.number)))
 }
 
-// finish has the next block begin a new file. The lock for appending is held.
+// finishFile makes the next block start a new file. The caller holds appendMu.
 func (s *Store) finish() {
 	if s.last == nil {
 		return
@@ -183,13 +179,13 @@ func (s *Store) finish() {
 	s.last = nil
 }
 
-// append writes a block to the end of the last file. It is there from then on, unless
-// another place is to stay: still, if not nil, says whether it may move. Both are done
-// before anybody can end the file, and find nothing in it that is of use.
+// append writes a block to the active file and makes that its location, unless mayMove is set and
+// returns false. Both happen under appendMu, so compaction cannot finish the file in between and
+// find it unused.
 func (s *Store) append(c Change, still func() (bool, error)) error {
 	name, ok := CidOf(c.Key)
 	if !ok {
-		return fmt.Errorf("%s is no key of a block", c.Key)
+		return fmt.Errorf("%s is not a block key", c.Key)
 	}
 	s.appending.Lock()
 	defer s.appending.Unlock()
@@ -212,7 +208,7 @@ func (s *Store) append(c Change, still func() (bool, error)) error {
 	if err := s.write(c.Data); err != nil {
 		return err
 	}
-	if f.blocks++; f.blocks == 1 { // a file without any goes at once, see write
+	if f.blocks++; f.blocks == 1 { // write removes a file that has no blocks
 		s.cached = append(s.cached, f.number)
 		s.dropCached()
 	}
@@ -226,6 +222,6 @@ func (s *Store) append(c Change, still func() (bool, error)) error {
 	s.mu.Lock()
 	s.waiting[c.Key] = at
 	s.mu.Unlock()
-	s.Loose.begin() // afterwards, or a Sync in between could miss it and end the time
+	s.Loose.begin() // last, or a concurrent Sync could reset the timer without syncing this block
 	return nil
 }

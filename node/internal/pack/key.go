@@ -8,10 +8,10 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// ErrOtherBytes is what is wrong with a block that can be read and is another.
-var ErrOtherBytes = errors.New("its bytes have another hash")
+// ErrHashMismatch means that a block's data does not match its CID.
+var ErrOtherBytes = errors.New("data does not match its hash")
 
-// CidOf is the CID, under the raw codec, of a block's key in the store.
+// CidOf returns the raw-codec CID for a block's datastore key.
 func CidOf(block ds.Key) (cid.Cid, bool) {
 	hash, err := dshelp.DsKeyToMultihash(ds.RawKey("/" + block.BaseNamespace()))
 	if err != nil {
@@ -20,13 +20,13 @@ func CidOf(block ds.Key) (cid.Cid, bool) {
 	return cid.NewCidV1(cid.Raw, hash), true
 }
 
-// Compare checks a block's bytes against its key, and returns ErrOtherBytes.
+// Verify returns ErrHashMismatch if data does not match the block's key.
 func Compare(block ds.Key, data []byte) error {
 	c, ok := CidOf(block)
 	if !ok {
-		return nil // no block has such a key
+		return nil // not a block key
 	}
-	// A hash that we do not know cannot be checked.
+	// A block with an unsupported hash function cannot be verified.
 	if sum, err := c.Prefix().Sum(data); err == nil && !sum.Equals(c) {
 		return ErrOtherBytes
 	}

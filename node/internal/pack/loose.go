@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// syncAfter is how long a block waits while others are written. A large pin can take days to
-// come, and is synced when it is whole: without this, a crash would cost all of it.
+// maxSyncDelay is how long a block may stay unsynced while writes continue. A large pin can take
+// days to fetch and is otherwise synced only at the end, so a crash would lose all of it.
 const syncAfter = 10 * time.Second
 
-// Loose is since when there are blocks that a crash may take: of their file or of the index.
+// SyncTimer tracks the age of the oldest block whose data or index entry is not yet durable.
 type Loose struct {
 	mu    sync.Mutex
-	since time.Time // zero: there are none
+	since time.Time // zero if all blocks are durable
 }
 
 func (l *Loose) begin() {
@@ -23,8 +23,7 @@ func (l *Loose) begin() {
 	}
 }
 
-// late says whether the first of them waits for too long. That it tells one writer alone: the
-// others go on.
+// expired reports whether maxSyncDelay has passed. It resets the timer, so only one writer syncs.
 func (l *Loose) late() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -35,7 +34,7 @@ func (l *Loose) late() bool {
 	return true
 }
 
-// End is for who has called Sync and is about to sync the database of the index.
+// Reset stops the timer. Call it after Store.Sync and before syncing the index's database.
 func (l *Loose) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,23 +14,22 @@ import (
 	"github.com/ipld/go-car/v2"
 )
 
-// keptPrefix begins the keys that name files which could not be read to their end when
-// the index was made: there may be blocks in them that it does not know, so they stay.
+// unparsedPrefix starts the keys that list the files that could not be read to the end when the
+// index was rebuilt. They may hold blocks that are not indexed, so they are never removed.
 const keptPrefix = IndexPrefix + "!"
 
-// rebuilding makes the index of a store that nobody uses yet.
 type rebuilding struct{ *Store }
 
-// all enters into the index what the files have and it does not know: the database
-// was lost, or a part of it. Blocks that were deleted come back too, as garbage.
+// rebuildIndex indexes the blocks of all packs after the database, or part of it, was lost. Deleted
+// blocks reappear as garbage. The store must not be in use yet.
 func (s rebuilding) all() error {
 	for number := range s.whole {
 		if err := s.reread(number); err != nil {
-			return fmt.Errorf("make the index of %s: %w", s.path(number), err)
+			return fmt.Errorf("index %s: %w", s.path(number), err)
 		}
 	}
 	if err := s.index.Set([]byte(IndexPrefix), nil, pebble.Sync); err != nil {
-		return fmt.Errorf("write the index of the packs: %w", err)
+		return fmt.Errorf("write pack index: %w", err)
 	}
 	return s.readKept()
 }
@@ -57,14 +56,14 @@ func (s rebuilding) reread(number uint64) error {
 	return batch.Commit(pebble.NoSync)
 }
 
-// isWhole says whether the bytes of a block are its own: of two copies one may be damaged.
+// isIntact reports whether a block verifies. One of two copies may be corrupt.
 func (s rebuilding) isWhole(key ds.Key, at place) bool {
 	data, err := s.read(at)
 	return err == nil && Compare(key, data) == nil
 }
 
-// eachBlock tells where the blocks of a file are, without reading them, and whether it
-// came to the end.
+// scanFile calls yield with the location of each block in a file, without reading the data, and
+// reports whether it reached the end.
 func (s rebuilding) eachBlock(number uint64, tell func(ds.Key, place) error) (ended bool, err error) {
 	file, err := s.fs.Open(s.path(number))
 	if err != nil {
@@ -89,11 +88,11 @@ func (s rebuilding) eachBlock(number uint64, tell func(ds.Key, place) error) (en
 	}
 }
 
-// readKept learns which files stay.
+// loadUnparsed loads the files listed under unparsedPrefix.
 func (s rebuilding) readKept() error {
 	iter, err := s.index.NewIter(&pebble.IterOptions{LowerBound: []byte(keptPrefix), UpperBound: []byte(IndexPrefix + "/")})
 	if err != nil {
-		return fmt.Errorf("read the index of the packs: %w", err)
+		return fmt.Errorf("read pack index: %w", err)
 	}
 	for ok := iter.First(); ok; ok = iter.Next() {
 		if number := iter.Key()[len(keptPrefix):]; len(number) == 8 {

@@ -11,35 +11,34 @@ import (
 )
 
 const (
-	// aheadBytes is how far the disk is ahead of who reads a series: enough to go on while it
-	// is busy with a sync, and for a spinning one to read much between two seeks.
+	// prefetchBytes is the read-ahead distance: enough to keep reading while the disk is busy with a
+	// sync, and to amortize the seeks of a spinning disk.
 	aheadBytes = 32 << 20
-	// aheadStep is how much more it is told for one block that is read, so that the first
-	// one does not wait for all that.
+	// prefetchStep is how far the read-ahead grows per block read, so that the first read does not wait
+	// for all of it.
 	aheadStep = 4 << 20
-	// aheadPiece is what one call tells. Linux reads no more than its own window for reading
-	// ahead, whatever it is told, and this is the usual one.
+	// prefetchChunk is the size of one Prefetch call. Linux caps each at its read-ahead window, which
+	// is usually this large.
 	aheadPiece = 128 << 10
 )
 
-// Series reads blocks of which it is known beforehand that they are wanted, and in what order.
-// The disk is told of the next ones while one is read. It is for one goroutine, and has two
-// files open at most until it is closed.
+// Prefetcher reads a known sequence of blocks with read-ahead. It is not safe for concurrent use,
+// and keeps up to two files open until it is closed.
 type Series struct {
 	blocks int
 	key    func(int) ds.Key
-	at     int // the one that was read last
-	next   int // the first that the disk was not told of
-	ahead  int // bytes of those between them
+	at     int // index of the block read last
+	next   int // first block not prefetched yet
+	ahead  int // bytes prefetched and not read yet
 
 	reading, telling handle
 }
 
-// NewSeries returns one of so many blocks, which may be anywhere, or nowhere. key tells that of
-// each; it is not called until one of them is found in a pack.
+// NewPrefetcher returns a prefetcher for a sequence of blocks, which need not be in packs. key
+// returns the key of the i'th block; it is not called until a block is found in a pack.
 func NewSeries(blocks int, key func(int) ds.Key) *Series { return &Series{blocks: blocks, key: key} }
 
-// Get is that of the store. The bytes are the caller's, who may give them to go-buffer-pool.
+// Get is like Store.Get. The caller owns the bytes and may return them to go-buffer-pool.
 func (r *Series) Get(s *Store, key ds.Key) (data []byte, err error) {
 	err = s.wherever(key, func(at place) error {
 		r.reach(key, at.size)
@@ -50,7 +49,7 @@ func (r *Series) Get(s *Store, key ds.Key) (data []byte, err error) {
 	return data, err
 }
 
-// reach notes that a block is read now.
+// advance moves the position to the block being read.
 func (r *Series) reach(key ds.Key, size int) {
 	for r.at < r.blocks && r.key(r.at) != key {
 		r.at++
@@ -60,7 +59,7 @@ func (r *Series) reach(key ds.Key, size int) {
 	}
 }
 
-// tell has the disk begin with more blocks. Errors are for who reads them to find.
+// prefetch extends the read-ahead. It ignores errors, which the reads will report.
 func (r *Series) tell(s *Store) {
 	if r.ahead > aheadBytes-aheadStep {
 		return
@@ -80,19 +79,19 @@ func (r *Series) tell(s *Store) {
 	}
 }
 
-// Close closes its files. It may be called after the store's Close.
+// Close closes the open files. It may be called after Store.Close.
 func (r *Series) Close() {
 	r.reading.close()
 	r.telling.close()
 }
 
-// handle is a pack that is open for reading, or none.
+// handle holds at most one pack open for reading.
 type handle struct {
 	number uint64
-	file   vfs.File // nil: none
+	file   vfs.File // may be nil
 }
 
-// open makes it that of a file.
+// open switches the handle to the given pack.
 func (h *handle) open(s *Store, number uint64) error {
 	if h.file != nil && h.number == number {
 		return nil
@@ -106,7 +105,7 @@ func (h *handle) open(s *Store, number uint64) error {
 	return nil
 }
 
-// read fills data from a place on, and returns it.
+// read fills data from the given location and returns it.
 func (h *handle) read(s *Store, at place, data []byte) ([]byte, error) {
 	if err := h.open(s, at.file); err != nil {
 		return nil, err
@@ -115,7 +114,7 @@ func (h *handle) read(s *Store, at place, data []byte) ([]byte, error) {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		h.close() // another attempt begins anew
+		h.close() // a retry reopens the file
 		return nil, fmt.Errorf("read %d bytes at %d of %s: %w", len(data), at.offset, s.path(at.file), err)
 	}
 	return data, nil

@@ -19,64 +19,63 @@ import (
 )
 
 const (
-	// FileBytes is from what size on a file gets no more blocks, if nothing else is wanted.
-	// Writing one anew needs as much free space, which a disk must have that is nearly full.
+	// FileBytes is the default size at which a pack is finished. Compacting a pack needs this much free
+	// space, even on a nearly full disk.
 	FileBytes = 64 << 20
-	// waitingBlocks bounds how many blocks wait for Sync, each with some 200 bytes of
-	// memory: with more of them a write syncs by itself.
+	// maxPendingBlocks is the number of unsynced blocks, at about 200 bytes of memory each, at which a
+	// write syncs automatically.
 	waitingBlocks = 1 << 14
-	// IndexPrefix begins the keys of the index, before that of the block, and is by itself
-	// the key that says that there is one. No query of a datastore's finds them: all its
-	// keys begin with a slash.
+	// IndexPrefix precedes the block key in index keys. On its own it is the key that marks the index
+	// as built. Datastore queries never see these keys, because theirs start with a slash.
 	IndexPrefix = "packed"
 )
 
-// Store is the packs of a repository. A block is in the index when it is on the disk,
-// so the index may be written without a sync: whatever is found of it after a crash is
-// true, and so is whatever was written to its database later.
+// Store is the set of packs of a repository. A block is indexed only once its data is durable, so
+// the index can be written without a sync: any entry that survives a crash is valid, and so is any
+// later write to the same database.
 type Store struct {
 	fs        vfs.FS
 	dir       string
 	index     *pebble.DB
 	fileBytes int64        // see FileBytes
-	bytes     atomic.Int64 // of all files
-	Missing   *Missing     // files that were away at the opening
+	bytes     atomic.Int64 // total size of the files
+	Missing   *Missing     // files that were missing or truncated at Open
 
-	appending sync.Mutex // held while the last file is written to
-	last      *file      // nil: the next block begins one
-	cached    []uint64   // the files written last, see cachedFiles
+	appending sync.Mutex // held while writing to the active file
+	last      *file      // nil if the next block starts a file
+	cached    []uint64   // the newest files; see cachedFiles
 
-	placing sync.Mutex // held while the places of blocks change, in the index and below
+	placing sync.Mutex // held while block locations change, in the index or in pending
 
 	Loose Loose
 
-	mu       sync.RWMutex     // held for moments: every reader wants it
-	waiting  map[ds.Key]place // blocks that are not in the index yet
-	unsynced []*file          // those that have such blocks, in the order of their making
-	whole    map[uint64]int64 // all other files, and their bytes
+	mu       sync.RWMutex     // held briefly, because every read takes it
+	waiting  map[ds.Key]place // blocks not indexed yet
+	unsynced []*file          // open files, oldest first
+	whole    map[uint64]int64 // all other files, with their sizes
 
-	turn chan struct{} // of who syncs; has room for one
-	// closed is set by who has the turn and the lock for appending.
+	turn chan struct{} // held while syncing; a channel so that waiting can be cancelled
+	// closed is set with both syncLock and appendMu held.
 	closed bool
-	kept   map[uint64]bool // files that could not be read to their end, and stay
+	kept   map[uint64]bool // see unparsedPrefix
 
-	collecting chan struct{} // as turn, of who collects garbage
+	collecting chan struct{} // held during CollectGarbage
 }
 
-// Change is a block's key and its bytes; nil: the block goes.
+// Change writes a block, or deletes it if Data is nil.
 type Change struct {
 	Key  ds.Key
 	Data []byte
 }
 
-// place is where the bytes of a block are.
+// location is the position of a block's data in a pack.
 type place struct {
 	file   uint64 // see path
 	offset int64
 	size   int
 }
 
-// end is the offset behind the block.
+// end returns the offset just past the block.
 func (p place) end() int64 { return p.offset + int64(p.size) }
 
 func (p place) encode() []byte {
@@ -94,11 +93,10 @@ func decodePlace(value []byte) (place, error) {
 			return place{binary.BigEndian.Uint64(value), int64(offset), int(size)}, nil
 		}
 	}
-	return place{}, fmt.Errorf("the index of the packs has a place of %d bytes that is none: %w", len(value), syscall.EIO)
+	return place{}, fmt.Errorf("corrupt pack index: invalid %d-byte location: %w", len(value), syscall.EIO)
 }
 
-// SizeOf is the size of the block whose entry in the index has this value, or
-// ds.ErrNotFound when its file is away.
+// SizeOf returns the block size in an index value, or ds.ErrNotFound if its file is missing.
 func (s *Store) SizeOf(value []byte) (int, error) {
 	at, err := decodePlace(value)
 	if err == nil && !s.exists(at.file) {
@@ -109,10 +107,9 @@ func (s *Store) SizeOf(value []byte) (int, error) {
 
 func indexKey(block ds.Key) []byte { return append([]byte(IndexPrefix), block.String()...) }
 
-// Open takes the packs of a folder, which is there; index is the database that has
-// their index, and may have other things. A file gets no more blocks from fileBytes on.
-// A database that never had an index of packs, or was found to have lost a part of it,
-// gets a new one, for which all blocks are looked at, in the order of their files.
+// Open opens the packs in dir, which must exist. index is the database for their index and may hold
+// other data. A pack is finished at fileBytes. If the database has no complete index, Open rebuilds
+// it by scanning all packs.
 func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, error) {
 	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes, waiting: map[ds.Key]place{}, whole: map[uint64]int64{}, kept: map[uint64]bool{},
 		turn: make(chan struct{}, 1), collecting: make(chan struct{}, 1)}
@@ -127,7 +124,7 @@ func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, err
 		}
 		info, err := fs.Stat(fs.PathJoin(dir, name))
 		if err != nil {
-			return nil, fmt.Errorf("look at pack: %w", err)
+			return nil, fmt.Errorf("stat pack: %w", err)
 		}
 		s.whole[number] = info.Size()
 		s.bytes.Add(info.Size())
@@ -140,15 +137,15 @@ func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, err
 		return s, rebuilding{s}.all()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look for the index of the packs: %w", err)
+		return nil, fmt.Errorf("read pack index: %w", err)
 	}
 	return s, errors.Join(closer.Close(), rebuilding{s}.readKept())
 }
 
-// Bytes is what the files take on the disk.
+// Bytes returns the total size of the packs.
 func (s *Store) Bytes() uint64 { return uint64(max(s.bytes.Load(), 0)) }
 
-// find tells where a block is, or returns ds.ErrNotFound.
+// find returns the location of a block, or ds.ErrNotFound.
 func (s *Store) find(key ds.Key) (place, error) {
 	s.mu.RLock()
 	at, ok := s.waiting[key]
@@ -156,7 +153,7 @@ func (s *Store) find(key ds.Key) (place, error) {
 	if ok {
 		return at, nil
 	}
-	return s.indexed(key) // a block leaves waiting when it is there
+	return s.indexed(key) // a block leaves pending only after it is indexed
 }
 
 func (s *Store) indexed(key ds.Key) (place, error) {
@@ -175,12 +172,12 @@ func (s *Store) indexed(key ds.Key) (place, error) {
 		if at == was {
 			return place{}, ds.ErrNotFound
 		}
-		was = at // it may have moved since the index was asked
+		was = at // the block may have moved since the index was read
 	}
 }
 
-// exists says whether a file is there. The index may speak of others, when the packs are
-// away or the index is an old one: their blocks are not there, and come back with them.
+// exists reports whether a pack exists. The index may refer to others if packs are missing or the
+// index is stale. Their blocks count as absent until the files return.
 func (s *Store) exists(number uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -188,8 +185,7 @@ func (s *Store) exists(number uint64) bool {
 	return whole || slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.number == number })
 }
 
-// Size tells a block's size, without reading it, or returns ds.ErrNotFound, also for a block
-// that was cut off its file.
+// Size returns a block's size without reading it, or ds.ErrNotFound, also if its file is truncated.
 func (s *Store) Size(key ds.Key) (int, error) {
 	at, err := s.find(key)
 	if err == nil && s.truncated(at) {
@@ -198,7 +194,7 @@ func (s *Store) Size(key ds.Key) (int, error) {
 	return at.size, err
 }
 
-// truncated says whether a file was too short for a block when the store was opened.
+// truncated reports whether the file was too short for the block when the store was opened.
 func (s *Store) truncated(at place) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -206,14 +202,13 @@ func (s *Store) truncated(at place) bool {
 	return closed && at.end() > length
 }
 
-// Get reads a block, or returns ds.ErrNotFound. Its bytes are as the disk gives them:
-// who wants to be sure compares them with the key.
+// Get reads a block without verifying it, or returns ds.ErrNotFound.
 func (s *Store) Get(key ds.Key) ([]byte, error) {
 	data, _, err := s.Head(key, math.MaxInt)
 	return data, err
 }
 
-// Head is Get of the first bytes only, most at most; it tells the block's size as well.
+// Head is like Get but reads at most limit bytes, and also returns the block's size.
 func (s *Store) Head(key ds.Key, most int) (data []byte, size int, err error) {
 	err = s.wherever(key, func(at place) error {
 		size, at.size = at.size, min(at.size, most)
@@ -223,8 +218,8 @@ func (s *Store) Head(key ds.Key, most int) (data []byte, size int, err error) {
 	return data, size, err
 }
 
-// wherever calls read with the place of a block, and again when it has moved meanwhile and
-// its file is gone.
+// withLocation calls read with a block's location, and retries if compaction has moved the block
+// and removed its file.
 func (s *Store) wherever(key ds.Key, read func(place) error) error {
 	at, err := s.find(key)
 	for err == nil {
@@ -233,7 +228,7 @@ func (s *Store) wherever(key ds.Key, read func(place) error) error {
 		}
 		was := at
 		if at, err = s.find(key); err == nil && at == was {
-			return fmt.Errorf("%s is gone: %w", s.path(at.file), syscall.EIO)
+			return fmt.Errorf("%s is missing: %w", s.path(at.file), syscall.EIO)
 		}
 	}
 	return err
@@ -245,8 +240,8 @@ func (s *Store) read(at place) ([]byte, error) {
 	return h.read(s, at, make([]byte, at.size))
 }
 
-// Apply makes changes, in their order. What it wrote survives a crash after the next
-// Sync. After an error some may have been made.
+// Apply applies changes in order. They are durable after the next Sync. After an error, some may
+// have been applied.
 func (s *Store) Apply(ctx context.Context, changes []Change) error {
 	var gone []ds.Key
 	for _, c := range changes {
@@ -279,13 +274,12 @@ func (s *Store) Apply(ctx context.Context, changes []Change) error {
 		return err
 	}
 	if err := s.index.LogData(nil, pebble.Sync); err != nil {
-		return fmt.Errorf("sync the index of the packs: %w", err)
+		return fmt.Errorf("sync pack index: %w", err)
 	}
 	return nil
 }
 
-// has says whether a block is there already, and whole: the same content is often
-// added again.
+// has reports whether an intact copy of the block is stored. The same content is often added again.
 func (s *Store) has(c Change) bool {
 	size, err := s.Size(c.Key)
 	if err != nil || size != len(c.Data) {
@@ -295,7 +289,7 @@ func (s *Store) has(c Change) bool {
 	return err == nil && bytes.Equal(data, c.Data)
 }
 
-// delete has blocks be nowhere.
+// delete removes blocks from the index and from pending.
 func (s *Store) delete(blocks []ds.Key) error {
 	if len(blocks) == 0 {
 		return nil
@@ -320,9 +314,9 @@ func (s *Store) delete(blocks []ds.Key) error {
 	return nil
 }
 
-var errClosed = errors.New("the packs are closed")
+var errClosed = errors.New("the pack store is closed")
 
-// Close syncs what was written, and closes the files. The database stays open.
+// Close syncs and closes the files. It does not close the database.
 func (s *Store) Close() error {
 	err := s.Sync(context.Background())
 	s.turn <- struct{}{}

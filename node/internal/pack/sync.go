@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Sync returns when all blocks that were written before are on the disk, and the index
-// has them. After an error it can be tried again, and nothing was lost by it.
+// Sync makes the data of all blocks written so far durable and indexes them. After an error it can
+// be retried without loss.
 func (s *Store) Sync(ctx context.Context) error {
 	if s.synced() {
 		return nil
@@ -26,7 +26,7 @@ func (s *Store) Sync(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if s.synced() { // another one has done it
+	if s.synced() { // a concurrent Sync did the work
 		return nil
 	}
 	if s.closed {
@@ -37,7 +37,7 @@ func (s *Store) Sync(ctx context.Context) error {
 	}
 	s.mu.RLock()
 	blocks, files := maps.Clone(s.waiting), slices.Clone(s.unsynced)
-	ended := map[*file]bool{} // those of which nothing is written after this
+	ended := map[*file]bool{} // files that get no further writes
 	for _, f := range files {
 		ended[f] = f.ended
 	}
@@ -48,23 +48,23 @@ func (s *Store) Sync(ctx context.Context) error {
 	return s.enter(blocks, ended)
 }
 
-// synced says whether there is nothing to sync, and no file to close.
+// synced reports whether there is nothing to sync and no file to close.
 func (s *Store) synced() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return len(s.waiting) == 0 && !slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.ended })
 }
 
-var errLost = fmt.Errorf("the disk failed while a pack was written: %w", syscall.EIO)
+var errLost = fmt.Errorf("disk error while writing a pack: %w", syscall.EIO)
 
 func (s *Store) syncFiles(files []*file) error {
 	unnamed := false
 	for _, f := range files {
 		if err := f.synced.SyncData(); err != nil {
 			f.lost.Store(true)
-			return fmt.Errorf("sync a pack: %w", err)
+			return fmt.Errorf("sync pack: %w", err)
 		}
-		if f.lost.Load() { // meanwhile, when it was written to
+		if f.lost.Load() { // set by a concurrent write
 			return errLost
 		}
 		unnamed = unnamed || !f.named
@@ -81,14 +81,14 @@ func (s *Store) syncFiles(files []*file) error {
 	return nil
 }
 
-// enter writes blocks into the index that are on the disk, unless they moved or went
-// meanwhile, and closes the files that are done with.
+// commitIndex indexes synced blocks, unless they were moved or deleted meanwhile, and closes the
+// finished files.
 func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
-	s.placing.Lock() // then nobody else changes what is waiting
+	s.placing.Lock() // excludes all other writers of pending
 	defer s.placing.Unlock()
 	batch := s.index.NewBatch()
 	defer batch.Close()
-	needed := map[uint64]int64{} // bytes of each file
+	needed := map[uint64]int64{} // required length of each file
 	for key, at := range blocks {
 		if s.waiting[key] != at {
 			delete(blocks, key)
@@ -96,19 +96,19 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 		}
 		needed[at.file] = max(needed[at.file], at.end())
 		if err := batch.Set(indexKey(key), at.encode(), nil); err != nil {
-			return fmt.Errorf("write the index of the packs: %w", err)
+			return fmt.Errorf("write pack index: %w", err)
 		}
 	}
 	for f := range ended {
-		if f.used && needed[f.number] == 0 { // else it grows: blocks are appended
+		if f.used && needed[f.number] == 0 { // a nonzero length only grows, because blocks are appended
 			continue
 		}
 		if err := batch.Set(fileKey(f.number), encodeLength(needed[f.number]), nil); err != nil {
-			return fmt.Errorf("write the index of the packs: %w", err)
+			return fmt.Errorf("write pack index: %w", err)
 		}
 	}
 	if err := batch.Commit(pebble.NoSync); err != nil {
-		return fmt.Errorf("write the index of the packs: %w", err)
+		return fmt.Errorf("write pack index: %w", err)
 	}
 	var err error
 	for f, done := range ended {
@@ -131,9 +131,8 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 	return err
 }
 
-// rescue writes the blocks of files anew that could not be synced: the system may have
-// given up what did not get to the disk, and say of the next sync that it went well.
-// It is for who has the turn, as only that sets lost.
+// rewriteFailed copies the blocks out of files whose sync failed. The kernel may have dropped the
+// unwritten pages and report success for the next sync. The caller holds syncLock.
 func (s *Store) rescue(ctx context.Context) error {
 	s.mu.RLock()
 	lost := slices.DeleteFunc(slices.Clone(s.unsynced), func(f *file) bool { return !f.lost.Load() })
@@ -153,7 +152,7 @@ func (s *Store) rescue(ctx context.Context) error {
 		}
 		s.mu.RUnlock()
 		if err := s.empty(ctx, f.number, blocks); err != nil {
-			return fmt.Errorf("blocks may be lost that a sync failed for; if this does not end when the disk is in order, restart the peer: %w", err)
+			return fmt.Errorf("blocks may have been lost in a failed sync; if this persists after the disk is fixed, restart the peer: %w", err)
 		}
 		if err := s.drop(f); err != nil {
 			return err
@@ -162,12 +161,12 @@ func (s *Store) rescue(ctx context.Context) error {
 	return nil
 }
 
-// drop closes a file of which nothing waits any more. It goes at once if it can: on a
-// disk that stays full there may be many.
+// drop closes a file without pending blocks. It removes the file at once if it was never indexed,
+// because a full disk may produce many such files.
 func (s *Store) drop(f *file) error {
 	s.mu.Lock()
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(other *file) bool { return other == f })
-	if f.used { // the next collection removes it
+	if f.used { // the next compaction removes it
 		s.whole[f.number] = f.end
 	}
 	s.mu.Unlock()

@@ -1,2 +1,3 @@
-// Package peerfetch gets blocks from the members of a cluster that hold a pin, without bitswap.
+// Package peerfetch fetches blocks directly from the cluster members that hold a pin, which is
+// faster than bitswap. It chooses the members and avoids those that are slow or failing.
 package peerfetch

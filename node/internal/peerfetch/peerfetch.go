@@ -13,58 +13,60 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Ask yields what the member with an IPFS node has of some blocks, compared with their CIDs,
-// in any order. After an error nothing more is to be had of that member for now.
+// RequestFunc requests blocks from the member that runs the given IPFS node. It yields those that
+// the member has, verified and in any order. An error ends the request.
 type Ask func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 
 const (
-	// requestsAtOnce of one source are under way: one travels while the next is read from the disk.
+	// requestsPerSource lets one response be transferred while the next is read from disk.
 	requestsAtOnce = 2
-	// mostHolders are asked for one pin, in whatever order. What these lack is looked for otherwise.
+	// maxHolders is how many randomly chosen holders a source tries.
 	mostHolders = 3
-	// perMember requests are under way to one for all sources together, and a further one
-	// waits so long before it does without that member.
+	// requestsPerMember limits concurrent requests to one member from all sources. A further request
+	// waits up to slotTimeout and then skips the member.
 	perMember = 16
 	turnWait  = 5 * time.Second
-	// patience is how long a member may take for a block, and avoidFor how long one is not
-	// asked that took longer, or broke off.
+	// blockTimeout is how long a member may take per block. A member that times out or fails is avoided
+	// for failureBackoff.
 	patience = 15 * time.Second
 	avoidFor = 2 * time.Minute
-	// quick is how soon a member should have sent something that had to be left.
+	// firstBlockTimeout: a member also counts as failed if a cancelled request had received nothing for this
+	// long.
 	quick = time.Second
-	// fast is how many bytes come in a second, at least, of a member that goes on being asked for
-	// large blocks, measured over fastTime. A slower one is left to bitswap for slowFor: then the
-	// link is the limit and not the processor, and those who fetch the same pin should help one another.
+	// minRate is the rate in bytes per second, measured over rateWindow on blocks of at least
+	// largeBlockSize, below which a member is left to bitswap for slowBackoff. The link is then the
+	// bottleneck rather than the CPU, and bitswap lets peers that fetch the same pin help one another.
 	fast     = 128e6
 	fastTime = time.Second
 	slowFor  = 10 * time.Minute
 	largeOne = 16 << 10
-	// unread is how long a member waits at most until it is read from; it may then break off.
+	// readerTimeout is how long a member waits for this node to read before it may abort the request.
 	unread = 30 * time.Second
 )
 
-// Members are whom sources ask. May be used by anybody at any time.
+// Members tracks the health of the members that sources fetch from. It is safe for concurrent use.
 type Members struct {
 	ask Ask
 
 	mu    sync.Mutex
-	last  peer.ID               // who has given something most lately; "": nobody yet
-	avoid map[peer.ID]time.Time // until when
-	slow  map[peer.ID]time.Time // until when it is left to bitswap
+	last  peer.ID               // the member that most recently supplied a block, or ""
+	avoid map[peer.ID]time.Time // failed members, with the end of their backoff
+	slow  map[peer.ID]time.Time // members left to bitswap, with the end of their backoff
 	links map[peer.ID]*link
 }
 
-// link is how a member is reached.
+// link tracks the requests to one member.
 type link struct {
-	turn chan struct{} // has room for the requests that it gets at a time
+	turn chan struct{} // semaphore of requestsPerMember
 
 	// These are guarded by Members.mu.
-	active int       // requests under way
-	since  time.Time // when the count of bytes began
+	active int       // requests in progress
+	since  time.Time // start of the rate window
 	bytes  int
 }
 
-// NewMembers returns those who answer ask; nil, which has no members, if that is.
+// NewMembers returns members that are reached through request. If request is nil it returns nil,
+// which has no members.
 func NewMembers(ask Ask) *Members {
 	if ask == nil {
 		return nil
@@ -72,13 +74,12 @@ func NewMembers(ask Ask) *Members {
 	return &Members{ask: ask, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
-// Source returns a way to get blocks that belong together. It asks some of those who should
-// have them, and who gave something last or else any one of the others: what was added to one
-// member and pinned on others is found so. all are the members' nodes; a holder that is none of
-// them is not asked. It is nil when there is nobody to ask.
+// Source returns a source for related blocks, or nil if no member is usable. all lists the members'
+// nodes. The source tries up to maxHolders of those in holders, plus one other: the last member to
+// supply a block, or a random one. That finds content that was added on one member and allocated to others.
 func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holders, all, false) }
 
-// LastResort is Source for when bitswap has brought nothing: a slow member is better than none.
+// LastResort is like Source but includes slow members. Use it when bitswap has stalled.
 func (m *Members) LastResort(holders, all []peer.ID) *Source { return m.source(holders, all, true) }
 
 func (m *Members) source(holders, all []peer.ID, patient bool) *Source {
@@ -122,7 +123,7 @@ func (m *Members) linkTo(id peer.ID) *link {
 	return m.links[id]
 }
 
-// begin counts a request, until end.
+// beginRequest counts a request as active until end is called.
 func (m *Members) begin(l *link) (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -136,7 +137,7 @@ func (m *Members) begin(l *link) (end func()) {
 	}
 }
 
-// came counts a block, and says whether they come fast enough.
+// recordBlock counts a received block and reports whether the member is fast enough.
 func (m *Members) came(id peer.ID, l *link, size int) bool {
 	if size < largeOne {
 		return true
@@ -156,7 +157,7 @@ func (m *Members) came(id peer.ID, l *link, size int) bool {
 	return true
 }
 
-// note remembers how a member was.
+// recordResult records the outcome of a request.
 func (m *Members) note(id peer.ID, gave, failed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -168,25 +169,26 @@ func (m *Members) note(id peer.ID, gave, failed bool) {
 	}
 }
 
-// Source gets blocks as bitswap does, but ends its answers where nobody has the rest.
+// Source fetches blocks like a bitswap session, but ends a request when no member has the remaining blocks.
 type Source struct {
 	members *Members
-	patient bool // slow members are asked, too
+	patient bool // slow members are used too
 	slots   chan struct{}
 
 	mu      sync.Mutex
 	lenders []*lender
 }
 
-// lender is one that a source may ask. Guarded by its mu.
+// candidate is a member that a source may use. It is guarded by Source.mu.
 type lender struct {
 	node  peer.ID
-	busy  int  // requests under way
-	poor  bool // it had none of what it was asked for last
-	broke bool // it is not asked again
+	busy  int  // requests in progress
+	poor  bool // its last request returned no blocks
+	broke bool // not used again
 }
 
-// GetBlocks asks one after the other for what is missing, until ctx ends.
+// GetBlocks tries the members in turn for the blocks that are still missing. It closes the channel
+// when all were tried or ctx ends.
 func (s *Source) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block)
 	go func() {
@@ -210,7 +212,7 @@ func (s *Source) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks
 	return out, nil
 }
 
-// next is who is asked now: who had something before who had nothing, and the least busy one.
+// pick returns the next untried member, preferring those that had blocks, and then the least busy.
 func (s *Source) next(asked map[*lender]bool) (best *lender) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -227,7 +229,7 @@ func (s *Source) next(asked map[*lender]bool) (best *lender) {
 	return best
 }
 
-// borrow passes on what one has, and returns the rest.
+// fetchFrom sends the blocks that one member has to out and returns the rest.
 func (s *Source) borrow(ctx context.Context, l *lender, wanted []cid.Cid, out chan<- blocks.Block) (missing []cid.Cid) {
 	had, failed := map[cid.Cid]bool{}, false
 	timer := time.NewTimer(turnWait)
@@ -248,7 +250,7 @@ func (s *Source) borrow(ctx context.Context, l *lender, wanted []cid.Cid, out ch
 	return slices.DeleteFunc(wanted, func(c cid.Cid) bool { return had[c] })
 }
 
-// leave has a member not be asked again by this source.
+// exclude stops this source from using a member.
 func (s *Source) leave(node peer.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -257,8 +259,8 @@ func (s *Source) leave(node peer.ID) {
 	}
 }
 
-// request is one. It says what came, and whether the member failed: not where it was us who did
-// not read in time, or left it soon.
+// request makes one request and returns the blocks received and whether the member failed. It is
+// not the member's fault if this node read too slowly or cancelled early.
 func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid, out chan<- blocks.Block) (had map[cid.Cid]bool, failed bool) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()

@@ -1,2 +1,2 @@
-// Package ratelimit shares out the bytes that a node may fetch in a second.
+// Package ratelimit limits the download rate of a node and shares it fairly among its fetches.
 package ratelimit

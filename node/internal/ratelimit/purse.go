@@ -2,23 +2,24 @@ package ratelimit
 
 import "context"
 
-// Purse is what one fetch has paid for. It is for one goroutine; nil pays nothing.
+// Reservation tracks the tokens of one fetch. It is not safe for concurrent use. A nil Reservation
+// is unlimited.
 type Purse struct {
 	budget *Budget
 	lane   int
-	paid   int // bytes that have not come yet; below zero: that came and were not paid for
-	size   int // what the next blocks have, most likely
+	paid   int // bytes reserved but not received; negative if more was received
+	size   int // estimated size of the next blocks
 	begun  bool
 }
 
 const (
-	// usual is what importers cut files into.
+	// defaultBlockSize is the default chunk size of importers.
 	usual = 256 << 10
-	// mostBlocks are asked for at a time: small ones may be followed by large ones.
+	// maxBatchBlocks limits one request, because small blocks may be followed by large ones.
 	mostBlocks = 32
 )
 
-// Purse returns an empty one, for a new pin or an old one.
+// NewReservation returns an empty reservation in the foreground or the background lane.
 func (b *Budget) Purse(old bool) *Purse {
 	if b == nil {
 		return nil
@@ -30,8 +31,8 @@ func (b *Budget) Purse(old bool) *Purse {
 	return p
 }
 
-// Some is how many of the missing blocks to ask for next, while so many are on their
-// way: about as many as are paid for at a time.
+// BatchSize returns how many of the missing blocks to request next, given the number that are
+// pending. A batch is about one quantum.
 func (p *Purse) Some(missing, coming int) int {
 	if p == nil {
 		return missing
@@ -41,14 +42,14 @@ func (p *Purse) Some(missing, coming int) int {
 		most = min(max(p.budget.part/max(p.size, 1), 1), mostBlocks)
 	}
 	if 2*coming > most {
-		return 0 // the way is busy
+		return 0 // enough blocks are in flight
 	}
 	return min(missing, most)
 }
 
-// Pay waits until so many blocks may be asked for, and what came is paid for. The first
-// one is paid for when it has come, for many pins have none that anybody sends. waits is
-// called now and then meanwhile, by another goroutine.
+// Wait blocks until the limit allows a request for the given number of blocks and covers the bytes
+// already received. It does not wait before the first block, because many pins never receive one.
+// heartbeat is called periodically from another goroutine during the wait.
 func (p *Purse) Pay(ctx context.Context, blocks int, waits func()) error {
 	if p == nil || !p.begun {
 		return nil
@@ -64,15 +65,15 @@ func (p *Purse) Pay(ctx context.Context, blocks int, waits func()) error {
 	return nil
 }
 
-// Came counts a block that came.
+// Received accounts for a received block.
 func (p *Purse) Came(size int) {
 	if p != nil {
-		// The size of large ones is soon known, and slowly forgotten.
+		// The estimate rises at once and decays slowly.
 		p.paid, p.size, p.begun = p.paid-size, max(size, p.size-p.size/8), true
 	}
 }
 
-// Close leaves what is left, or owed, to the other fetches.
+// Close passes the remaining balance, positive or negative, on to other fetches.
 func (p *Purse) Close() {
 	if p != nil {
 		p.budget.spare.Add(int64(p.paid))

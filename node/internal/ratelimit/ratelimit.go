@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	// leastPart and mostPart bound what is paid at a time: little enough that others
-	// have their turn soon, enough for a network with long ways.
+	// minQuantum and maxQuantum bound the bytes granted in one turn: few enough that other fetches do
+	// not wait long, and enough for a link with high latency.
 	leastPart = 64 << 10
 	mostPart  = 8 << 20
-	// partsPerSecond is how many turns there are in a second.
+	// turnsPerSecond determines the quantum within those bounds.
 	partsPerSecond = 8
-	// sign is how often a fetch that waits for its turn gives a sign of life.
+	// heartbeatInterval is how often a waiting fetch reports that it is alive.
 	sign = time.Second
 )
 
-// Budget is what all fetches of a node have together. What is fetched for new pins and
-// what is fetched for old ones, as repair does, take turns while there is some of both,
-// and so do the fetches of either. nil is a budget without a limit.
+// Limiter is the token bucket shared by all fetches of a node. The foreground lane (new pins) and
+// the background lane (repair, for example) take turns, as do the fetches within a lane. A nil
+// Limiter is unlimited.
 type Budget struct {
 	limiter *rate.Limiter
 	part    int
-	turn    chan struct{}    // has room for who pays
-	lanes   [2]chan struct{} // of new pins and of old ones: has room for who is next in turn
-	spare   atomic.Int64     // bytes that were paid for in vain; below zero: that came and were not paid for
-	waited  atomic.Int64     // nanoseconds, of all fetches
+	turn    chan struct{}    // held while waiting for tokens
+	lanes   [2]chan struct{} // foreground, background; held by the lane's next fetch
+	spare   atomic.Int64     // balance left by closed reservations, in bytes; may be negative
+	waited  atomic.Int64     // total over all fetches, in nanoseconds
 }
 
-// New returns the budget of so many bytes in a second; 0: without a limit.
+// New returns a limiter for perSecond bytes per second, or nil if perSecond is zero.
 func New(perSecond uint64) *Budget {
 	if perSecond == 0 {
 		return nil
@@ -42,7 +42,7 @@ func New(perSecond uint64) *Budget {
 		turn: make(chan struct{}, 1), lanes: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 }
 
-// Waited is for how long fetches have waited, all together.
+// Waited returns the total time that fetches have waited.
 func (b *Budget) Waited() time.Duration {
 	if b == nil {
 		return 0
@@ -50,9 +50,8 @@ func (b *Budget) Waited() time.Duration {
 	return time.Duration(b.waited.Load())
 }
 
-// spend waits until so many bytes may be fetched. Channels let in who waits longest: so
-// the lanes take turns where both have somebody waiting, and the fetches of a lane do.
-// waits is called now and then meanwhile, by another goroutine.
+// wait blocks until bytes may be fetched, calling heartbeat periodically from another goroutine.
+// Channels wake senders in FIFO order, which makes the lanes, and the fetches in a lane, take turns.
 func (b *Budget) spend(ctx context.Context, lane, bytes int, waits func()) error {
 	if bytes -= int(b.spare.Swap(0)); bytes <= 0 {
 		b.spare.Add(int64(-bytes))

@@ -1,2 +1,2 @@
-// Package webui serves Kubo's web UI, which is content of IPFS itself.
+// Package webui serves Kubo's web UI, which is itself IPFS content.
 package webui

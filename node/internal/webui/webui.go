@@ -15,25 +15,25 @@ import (
 	"github.com/ipfs/kubo/core/corehttp"
 )
 
-// lookTime is how long other nodes are asked for a web UI that is not here.
+// fetchTimeout bounds the search for a web UI that is not stored locally.
 const lookTime = 5 * time.Second
 
-// New returns a handler for /webui, which leads to the version that Kubo names, and
-// for the pages of that and earlier versions. Nothing else is served: any page of
-// this address may use the RPC API. Blocks come from this node or connected ones.
+// New returns a handler that redirects /webui to Kubo's current web UI and serves the files of that
+// and earlier versions, from this node or connected ones. It serves nothing else, because any page
+// from this origin may use the RPC API.
 func New(blocks blockservice.BlockService, paths resolver.Resolver) (http.Handler, error) {
 	return serve(blocks, paths, corehttp.WebUIPaths)
 }
 
-// serve is New for some versions, the newest first.
+// newHandler is New for the given versions, newest first.
 func serve(blocks blockservice.BlockService, paths resolver.Resolver, versions []string) (http.Handler, error) {
 	root, err := cid.Decode(strings.TrimPrefix(versions[0], "/ipfs/"))
 	if err != nil {
-		return nil, fmt.Errorf("CID of the web UI: %w", err)
+		return nil, fmt.Errorf("decode web UI CID: %w", err)
 	}
 	backend, err := gateway.NewBlocksBackend(blocks, gateway.WithResolver(paths))
 	if err != nil {
-		return nil, fmt.Errorf("gateway of the web UI: %w", err)
+		return nil, fmt.Errorf("create web UI gateway: %w", err)
 	}
 	pages := gateway.NewHandler(gateway.Config{DeserializedResponses: true, NoDNSLink: true, RetrievalTimeout: time.Minute}, backend)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +50,7 @@ func serve(blocks blockservice.BlockService, paths resolver.Resolver, versions [
 	}), nil
 }
 
-// begin leads to the web UI, or says how to get it.
+// redirect redirects to the web UI, or explains how to install it.
 func begin(w http.ResponseWriter, r *http.Request, blocks blockservice.BlockService, root cid.Cid) {
 	ctx, cancel := context.WithTimeout(r.Context(), lookTime)
 	defer cancel()

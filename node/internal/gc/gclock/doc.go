@@ -1,2 +1,3 @@
-// Package gclock keeps writers and garbage collection apart.
+// Package gclock coordinates writers with garbage collection. Lock excludes writers while GC
+// removes blocks, and RecentWrites protects the blocks of running adds without blocking GC.
 package gclock

@@ -9,32 +9,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Gate keeps writers and garbage collection apart. Unlike Kubo's lock, which it
-// stands before, waiting for it ends with a context, and a collector that
-// waits too long steps back rather than holding everybody up: a stuck add
-// delays others by the collector's patience at most.
+// Lock excludes writers and GC from each other. It is taken before Kubo's GC lock. Unlike that
+// lock, waiting for it can be cancelled, and GC backs off if it waits too long, so a stuck writer
+// delays others only briefly.
 //
-// There are leases (an add: long, many writes) and touches (one write, short).
-// A touch passes a waiting collector while a lease is held, since it may
-// belong to that lease.
+// Writers use Lease for long work and BeginWrite for a single write. While a lease is held, a
+// single write overtakes a waiting GC, because it may belong to that lease.
 type Gate struct {
 	mu      sync.Mutex
-	changed chan struct{} // closed and replaced at every change that a waiter may wait for
+	changed chan struct{} // closed and replaced to wake waiters
 	leases  map[uint64]lease
 	next    uint64
-	working int // leases that have not ended
+	working int // leases not yet released
 	touches int
-	waiting bool // a collector wants in
-	held    bool // a collector is in
+	waiting bool // GC is waiting for the lock
+	held    bool // GC holds the lock
 }
 
 type lease struct {
 	what    string
 	since   time.Time
-	lingers time.Time // ended, but counts until then; zero: not ended
+	lingers time.Time // when a released lease stops counting; zero until it is released
 }
 
-// New makes an open gate.
+// New returns an unlocked Lock.
 func New() *Gate {
 	return &Gate{changed: make(chan struct{}), leases: map[uint64]lease{}}
 }
@@ -44,8 +42,8 @@ func (g *Gate) signal() {
 	g.changed = make(chan struct{})
 }
 
-// wait blocks until ok, which is asked with the lock held, and returns with
-// the lock held; or the context's error, without the lock.
+// wait blocks until ok, which is called with mu held, returns true. It returns nil with mu held, or
+// the context's error without it.
 func (g *Gate) wait(ctx context.Context, ok func() bool) error {
 	g.mu.Lock()
 	for !ok() {
@@ -61,8 +59,8 @@ func (g *Gate) wait(ctx context.Context, ok func() bool) error {
 	return nil
 }
 
-// Lease begins a long piece of work. Its release may be called more than once;
-// the lease counts for linger longer.
+// Lease holds off GC until linger after release is called. what names the work in errors. release
+// is idempotent.
 func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (release func(), err error) {
 	if err := g.wait(ctx, func() bool { return !g.held && !g.waiting }); err != nil {
 		return nil, fmt.Errorf("wait for garbage collection: %w", err)
@@ -87,7 +85,7 @@ func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (re
 	}), nil
 }
 
-// Touch begins one short write.
+// BeginWrite holds off GC for one short write.
 func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
 	if err := g.wait(ctx, func() bool { return !g.held && (!g.waiting || g.working > 0) }); err != nil {
 		return nil, fmt.Errorf("wait for garbage collection: %w", err)
@@ -104,12 +102,12 @@ func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
 	}, nil
 }
 
-// expire drops leases that have lingered long enough, and tells when the next
-// one will have (zero: none lingers).
+// expire drops the released leases whose linger time is over, and returns the next expiry, or zero
+// if there is none.
 func (g *Gate) expire(now time.Time) (next time.Time) {
 	for id, l := range g.leases {
 		switch {
-		case l.lingers.IsZero(): // at work
+		case l.lingers.IsZero(): // still active
 		case !now.Before(l.lingers):
 			delete(g.leases, id)
 		case next.IsZero() || l.lingers.Before(next):
@@ -119,11 +117,12 @@ func (g *Gate) expire(now time.Time) (next time.Time) {
 	return next
 }
 
-// Exclude waits for quiet, then keeps everybody out until release. It waits
-// patience at a time, stepping back between; after limit it gives up with
-// unavailable, naming what has been at work for longest. For leases that linger
-// nobody has to wait at first. Where some always do, new ones wait in the end, for
-// four times patience at most.
+// Exclude waits until there are no writers and then blocks them until release is called. Each
+// attempt blocks new writers for up to attemptTimeout, followed by a pause of the same length.
+// After limit it fails with unavailable, naming the oldest lease.
+//
+// For the first half of limit, it waits for lingering leases without blocking anyone. After that it
+// blocks new leases until they expire, for at most four times attemptTimeout.
 func (g *Gate) Exclude(ctx context.Context, patience, limit time.Duration) (release func(), err error) {
 	deadline := time.Now().Add(limit)
 	for {
@@ -156,7 +155,8 @@ func (g *Gate) Exclude(ctx context.Context, patience, limit time.Duration) (rele
 	}
 }
 
-// settle waits for lingering leases without keeping anybody out, until some time at most.
+// awaitLingering waits for lingering leases to expire without blocking writers, at most until the given
+// time.
 func (g *Gate) settle(ctx context.Context, until time.Time) error {
 	for {
 		g.mu.Lock()
@@ -171,10 +171,10 @@ func (g *Gate) settle(ctx context.Context, until time.Time) error {
 	}
 }
 
-// tryExclude enters once nobody is at work. While leases linger then it does not, unless
-// outlast waits for that time: until then new ones are kept out.
+// tryExclude takes the lock once no writer is active. If leases still linger it gives up, unless
+// outlast waits for them; new leases are blocked meanwhile.
 func (g *Gate) tryExclude(ctx context.Context, outlast func(time.Duration) bool) (entered, lingering bool) {
-	// One collector at a time; the next one waits here.
+	// Only one GC run may wait for or hold the lock.
 	if g.wait(ctx, func() bool { return !g.held && !g.waiting }) != nil {
 		return false, false
 	}
@@ -222,13 +222,13 @@ func (g *Gate) busyError() error {
 		}
 	}
 	if oldest.what == "" {
-		return api.Errorf(api.CodeUnavailable, "garbage collection found no quiet moment; try again later")
+		return api.Errorf(api.CodeUnavailable, "garbage collection timed out waiting for writes to pause; try again later")
 	}
-	return api.Errorf(api.CodeUnavailable, "garbage collection waits for %q, at work since %s; try again later",
+	return api.Errorf(api.CodeUnavailable, "garbage collection is blocked by %q, running since %s; try again later",
 		oldest.what, oldest.since.Format(time.RFC3339))
 }
 
-// Sleep waits for d, or returns the error of a context that ended before.
+// Sleep waits for d, or returns the context's error if it ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -8,32 +8,32 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
-// Written remembers the blocks that adds have written, until the pins that keep them can
-// have arrived. A collection leaves these alone, so it need not wait for a moment in which
-// nobody adds: on a busy peer there is none. Each takes 2 to 4 bytes, for up to twice as
-// long as the longest add. A few other blocks are taken for written as well, by chance.
+// RecentWrites remembers the blocks written by adds until their pins have had time to arrive. GC
+// skips them, so it need not wait for a moment without adds, which never comes on a busy peer. The
+// blocks are kept in Bloom filters, at 2 to 4 bytes each, for up to twice the duration of the
+// longest add.
 type Written struct {
 	linger time.Duration
 
 	mu     sync.Mutex
-	active int       // adds that have not ended
-	ended  time.Time // when the last one did
-	// An add that has begun in a period has written in that or the next one. The older one
-	// ends when all adds have ended that began in it.
+	active int       // running adds
+	ended  time.Time // when the last add ended
+	// An add writes during the generation it started in or the next one. The older generation is
+	// dropped once all adds that started in it have expired.
 	older, newer *period
 }
 
 type period struct {
-	adds   int // that began in it and have not ended, or a moment ago
+	adds   int // started in this generation, and running or lingering
 	blocks bloom.Set
 }
 
-// NewWritten remembers what an add has written for linger longer than that goes on.
+// NewRecentWrites returns a set that remembers an add's blocks until linger after it ends.
 func NewWritten(linger time.Duration) *Written {
 	return &Written{linger: linger, older: &period{}, newer: &period{}}
 }
 
-// Begin begins an add. It may be ended more than once.
+// Begin starts an add. end is idempotent.
 func (w *Written) Begin() (end func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -55,9 +55,9 @@ func (w *Written) Begin() (end func()) {
 	})
 }
 
-// Settle waits, while nobody adds, until what the last adds have written is forgotten: who
-// unpins something right after it was added, and collects garbage, finds it gone.
-// Where adds come all the time it gives up after as long as one is remembered.
+// AwaitExpiry waits until the blocks of finished adds have expired, so that content that is added,
+// unpinned and collected in quick succession is removed. It returns at once while an add is
+// running, and waits at most a second longer than linger.
 func (w *Written) Settle(ctx context.Context) error {
 	for latest := time.Now().Add(w.linger + time.Second); time.Now().Before(latest); {
 		w.mu.Lock()
@@ -73,7 +73,7 @@ func (w *Written) Settle(ctx context.Context) error {
 	return nil
 }
 
-// turn begins a new period when nothing that began in the older one goes on.
+// rotate starts a new generation once all adds of the older one have expired.
 func (w *Written) turn() {
 	if w.older.adds == 0 {
 		w.older, w.newer = w.newer, &period{}
@@ -83,7 +83,7 @@ func (w *Written) turn() {
 	}
 }
 
-// Note remembers blocks that are about to be written, by their multihashes.
+// Add remembers blocks that are about to be written, by multihash.
 func (w *Written) Note(hashes ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -99,7 +99,7 @@ func (w *Written) Note(hashes ...string) {
 	}
 }
 
-// Has says whether an add may have written a block lately; false is certain.
+// Has reports whether an add may have written the block recently. There are no false negatives.
 func (w *Written) Has(hash string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,2 +1,2 @@
-// Package mark finds what a collection of garbage must keep.
+// Package mark implements the mark phase of GC: it finds the blocks reachable from the GC roots.
 package mark

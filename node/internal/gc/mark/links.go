@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// linksOf returns what a block links to. The links of blocks that are damaged or missing are
-// not known, which is an error. So are those of a block whose codec nobody here decodes, unless
-// it is only wanted: such a pin has failed, and nothing below was fetched for it. A block that
-// is no good by its codec links to nothing.
+// linksOf returns the links of a block. A corrupt or missing block is an error, because its links
+// are unknown. So is an unsupported codec, unless the root is only Wanted: that pin has failed, and
+// nothing below the block was fetched. A block that is invalid under its codec has no links.
 func linksOf(ctx context.Context, from Store, r Root) ([]cid.Cid, error) {
 	if err := dag.CheckCodec(r.Cid); err != nil {
 		if r.Wanted {
 			return nil, nil
 		}
-		return nil, fmt.Errorf("what is kept on this node leads to a block that it cannot follow; unpin that in the node itself (ipfs pin ls shows its pins): %w", err)
+		return nil, fmt.Errorf("a pin or MFS entry on this node links to a block that cannot be decoded; "+
+			"remove it on the node itself ('ipfs pin ls' lists its pins): %w", err)
 	}
 	b, ok := dag.Identity(r.Cid)
 	if !ok {
@@ -42,12 +42,12 @@ func linksOf(ctx context.Context, from Store, r Root) ([]cid.Cid, error) {
 	return links, err
 }
 
-// HoleError says that a block of a pin is not there.
+// MissingBlockError reports that a block of a pin is missing.
 type HoleError struct{ Cid cid.Cid }
 
 func (e *HoleError) Error() string {
-	return fmt.Sprintf("block %s of a pin is missing, so what it links to is not known", e.Cid)
+	return fmt.Sprintf("block %s of a pin is missing, so its links are unknown", e.Cid)
 }
 
-// Unwrap gives it a code.
+// Unwrap returns api.ErrUnavailable.
 func (e *HoleError) Unwrap() error { return api.ErrUnavailable }

@@ -14,58 +14,57 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
-// ahead is how many roots wait for the marking at a time.
+// maxQueued is the stack size at which adding a root blocks.
 const ahead = 4096
 
-// Root is where a marking begins.
+// Root is a GC root.
 type Root struct {
 	Cid cid.Cid
-	// Whole says that all below it is here, because it is pinned: what is
-	// missing hides what it links to, and nothing can be collected then.
+	// Complete means that the DAG is pinned and must be entirely local. A missing block is then an
+	// error, because it hides its links.
 	Whole bool
-	// Wanted says that it is kept because the cluster asks for it, whether or not
-	// it can ever be pinned.
+	// Wanted means that the DAG is kept only because the cluster wants it here. It may never become pinnable.
 	Wanted bool
-	// Levels is how much of it is kept: see dag.LevelsOf. 0: all.
+	// Levels limits the depth; see dag.LevelsOf. Zero means unlimited.
 	Levels uint8
 }
 
-// Store has the blocks.
+// Store provides the blocks.
 type Store interface {
-	// Read reads a block, and compares it with its CID.
+	// Read reads and verifies a block.
 	Read(ctx context.Context, c cid.Cid) (blocks.Block, error)
-	// DataAlone says that a block of dag-pb is there and links to nothing, where that can
-	// be told without reading it. So most bytes of files need not be read.
+	// IsLeaf reports whether a stored dag-pb block is known to have no links without reading it in
+	// full. This skips most bytes of files.
 	DataAlone(ctx context.Context, c cid.Cid) bool
 }
 
-// Mark is what was found so far. Each CID is looked at once, or where only some levels of a pin
-// are kept once for each of these at most; so the strictest roots come first. It keeps a few other blocks by chance, less than one in a hundred: by that the
-// many that link to nothing take 2 to 4 bytes of memory each. (INV-PINNED)
+// Set is the set of marked blocks. Each CID is visited once, or at most once per depth for
+// depth-limited roots, so mark the strictest roots first. Leaves are kept in a Bloom filter at 2 to
+// 4 bytes each, so under 1% of unreachable blocks are kept too. (INV-PINNED)
 type Mark struct {
 	from  Store
-	below *Mark // has looked at much already; nil: nothing
+	below *Mark // earlier marks that this set extends; may be nil
 
 	mu     sync.Mutex
 	change *sync.Cond
 	stack  []step
-	kept   bloom.Set // as blocks are stored
-	seen   dag.Set   // CIDs of roots, and of blocks that may have links
-	partly dag.Reach // those of which some levels are kept
-	holes  []step    // what was missing where that may be, and may come
+	kept   bloom.Set // by multihash
+	seen   dag.Set   // visited roots and blocks that may have links
+	partly dag.Reach // visited to a limited depth
+	holes  []step    // missing blocks of incomplete DAGs, which may arrive later
 	busy   int
-	closed bool // no more roots come
+	closed bool // no more roots will be added
 	failed error
 }
 
-// step is a CID to be looked at.
+// step is a CID to visit.
 type step struct {
 	Root
-	begins bool // it is a root; these come again, and are known then
+	begins bool // roots are remembered exactly, because they are listed repeatedly
 }
 
-// New begins with nothing, or with all that another mark has found, which is not changed. What
-// that has missed is looked at again: it may have come, and lead to what was there already.
+// New returns a set that extends base, which may be nil and is not modified. Blocks that base found
+// missing are visited again, because they may have arrived and may link to existing blocks.
 func New(from Store, below *Mark) *Mark {
 	m := &Mark{from: from, below: below}
 	m.kept.Begin(0)
@@ -77,13 +76,13 @@ func New(from Store, below *Mark) *Mark {
 	return m
 }
 
-// Keeps says whether a block must be kept, of whatever codec. No marking is under way.
+// Has reports whether a block is marked, regardless of its codec. It must not be called during Run.
 func (m *Mark) Keeps(c cid.Cid) bool {
 	return m.kept.May(dag.Key(c)) || m.below != nil && m.below.Keeps(c)
 }
 
-// Run marks from the roots that feed adds, until all is marked or a step failed. It may be
-// called again with more roots, or the same, unless it failed. add returns false when it has.
+// Run marks from the roots that feed adds, until all are marked or an error occurs, after which add
+// returns false. Unless it failed, Run may be called again with the same or new roots.
 func (m *Mark) Run(ctx context.Context, feed func(add func(Root) bool) error) error {
 	m.closed = false
 	stop := context.AfterFunc(ctx, func() { m.fail(ctx.Err()) })
@@ -104,13 +103,13 @@ func (m *Mark) Run(ctx context.Context, feed func(add func(Root) bool) error) er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.failed == nil {
-		// Ended, and not noticed yet: something may not have been marked.
+		// ctx may have ended unnoticed, leaving blocks unmarked.
 		m.failed = ctx.Err()
 	}
 	return m.failed
 }
 
-// add takes a root once there is room.
+// add queues a root, waiting while the stack is full.
 func (m *Mark) add(r Root) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +121,7 @@ func (m *Mark) add(r Root) bool {
 	return m.failed == nil
 }
 
-// push keeps a CID and schedules it, unless it was looked at before. The lock is held.
+// push marks a CID and schedules its visit, unless it was visited already. The caller holds mu.
 func (m *Mark) push(s step) {
 	if m.looked(s.Root) {
 		return
@@ -133,7 +132,7 @@ func (m *Mark) push(s step) {
 	}
 }
 
-// looked says whether at least as much was looked at from there on.
+// visited reports whether r.Cid was visited to at least r's depth.
 func (m *Mark) looked(r Root) bool {
 	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.partly.Asked(r.Cid) >= r.Levels || m.below != nil && m.below.looked(r)
 }
@@ -157,7 +156,7 @@ func (m *Mark) work(ctx context.Context) {
 		if err != nil {
 			m.fail(err)
 		}
-		own := make(map[cid.Cid]bool, len(links)) // a block may have one link thousands of times
+		own := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
 		m.mu.Lock()
 		for _, c := range links {
 			if !own[c] {
@@ -190,11 +189,11 @@ func (m *Mark) next() (step, bool) {
 	return s, true
 }
 
-// follow returns what a block links to, the first time that it is asked.
+// follow returns a block's links on its first visit.
 func (m *Mark) follow(ctx context.Context, s step) ([]cid.Cid, error) {
 	leaf := s.Cid.Type() == cid.DagProtobuf && m.from.DataAlone(ctx, s.Cid)
 	if leaf && !s.begins {
-		return nil, nil // to look again costs little, and to remember it much
+		return nil, nil // checking again is cheaper than remembering it
 	}
 	m.mu.Lock()
 	first := !m.seen.Has(s.Cid)
