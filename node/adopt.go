@@ -57,13 +57,13 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 		return Existing{}, err
 	}
 	out := Existing{Private: InPrivateSwarm(dir)}
-	if out.ID, err = identityOf(dir); err == nil {
-		err = refuseReferences(ctx, repo)
+	if out.ID, err = readPeerID(dir); err == nil {
+		err = rejectFilestore(ctx, repo)
 	}
 	if err != nil {
 		return Existing{}, errors.Join(err, repo.Close())
 	}
-	out.Listen, out.Announce = ownAddresses(file)
+	out.Listen, out.Announce = customAddresses(file)
 	out.Network = existingNetwork(file, out.Private)
 	offline, err := newKubo(ctx, &core.BuildCfg{Repo: repo})
 	if err != nil {
@@ -75,7 +75,7 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 			if pin.Err != nil {
 				return Existing{}, fmt.Errorf("count the pins of %s: %w", dir, pin.Err)
 			}
-			if pin.Pin.Name != ownName {
+			if pin.Pin.Name != clusterPinName {
 				out.Pins++
 			}
 		}
@@ -91,7 +91,7 @@ func InPrivateSwarm(dir string) bool {
 
 // rejectFilestore returns an error if the repository refers to files outside it ('ipfs add
 // --nocopy'). The embedded node cannot read those blocks, so their pins would be incomplete.
-func refuseReferences(ctx context.Context, repo *overlaidRepo) error {
+func rejectFilestore(ctx context.Context, repo *overlaidRepo) error {
 	found, err := repo.Datastore().Query(ctx, query.Query{Prefix: filestore.FilestorePrefix.String(), KeysOnly: true, Limit: 1})
 	if err != nil {
 		return fmt.Errorf("list filestore references: %w", err)
@@ -110,9 +110,9 @@ func refuseReferences(ctx context.Context, repo *overlaidRepo) error {
 }
 
 // customAddresses returns the swarm addresses in k that are not Kubo's defaults.
-func ownAddresses(k *kubo.Config) (listen, announce []string) {
-	usual, err := kubo.InitWithIdentity(k.Identity)
-	if err != nil || !slices.Equal(k.Addresses.Swarm, usual.Addresses.Swarm) {
+func customAddresses(k *kubo.Config) (listen, announce []string) {
+	defaultChunkSize, err := kubo.InitWithIdentity(k.Identity)
+	if err != nil || !slices.Equal(k.Addresses.Swarm, defaultChunkSize.Addresses.Swarm) {
 		listen = k.Addresses.Swarm
 	}
 	return listen, k.Addresses.Announce

@@ -129,7 +129,7 @@ func TestAdoptRepository(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if id, err := identityOf(dir); err != nil || found.ID != id || found.Pins != 2 || len(found.Listen) != 1 || found.Private {
+			if id, err := readPeerID(dir); err != nil || found.ID != id || found.Pins != 2 || len(found.Listen) != 1 || found.Private {
 				t.Errorf("found %+v in the repository of %s (%v)", found, id, err)
 			}
 
@@ -154,10 +154,10 @@ func TestAdoptRepository(t *testing.T) {
 			if has, missing, err := n.Complete(t.Context(), dataPin(pins["whole"])); err != nil || !has {
 				t.Errorf("block %s is not there: %v", missing, err)
 			}
-			if k, err := n.open.core.Repo.Config(); err != nil || profile == "" && syncBlocks(k.Datastore.Spec) {
+			if k, err := n.open.core.Repo.Config(); err != nil || profile == "" && enableFlatfsSync(k.Datastore.Spec) {
 				t.Errorf("blocks are not synced: %v", err)
 			}
-			if one := n.open.store.OneLog(); one != strings.HasPrefix(profile, "pebbleds") {
+			if one := n.open.store.SharedLog(); one != strings.HasPrefix(profile, "pebbleds") {
 				t.Errorf("blocks and pins are in one log: %v", one)
 			}
 			// One of them is taken over by the cluster.
@@ -168,7 +168,7 @@ func TestAdoptRepository(t *testing.T) {
 				t.Fatal(err)
 			}
 			stop()
-			pins[ownName] = pins["whole"]
+			pins[clusterPinName] = pins["whole"]
 			delete(pins, "whole")
 			if got := pinsOfKubo(t, dir); !maps.Equal(got, pins) {
 				t.Errorf("Kubo has pins %v, want %v", got, pins)

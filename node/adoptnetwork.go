@@ -55,7 +55,7 @@ func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 	// Kubo's default is on, but only delegated routers return HTTP providers.
 	out.HTTPRetrieval = k.HTTPRetrieval.Enabled.WithDefault(len(out.DelegatedRouters) > 0)
 	routing := k.Routing.Type.WithDefault(kubo.DefaultRoutingType)
-	out.NotPublic = applying([]statement{
+	out.NotPublic = matchingTexts([]note{
 		{hasSwarmKey, "the repository has a swarm.key"},
 		{routing == "none" || routing == "delegated" || routing == "custom", "Routing.Type is " + routing},
 		{!out.DefaultBootstrap && len(out.Bootstrap) == 0, "Bootstrap lists no peers"},
@@ -69,7 +69,7 @@ func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 
 func ignoredSettings(k *kubo.Config) []string {
 	custom := func(url string) bool { return url != kubo.AutoPlaceholder }
-	return applying([]statement{
+	return matchingTexts([]note{
 		{slices.Contains(k.Routing.DelegatedRouters, kubo.AutoPlaceholder) || slices.Contains(slices.Collect(maps.Values(k.DNS.Resolvers)), kubo.AutoPlaceholder),
 			`the routers and DNS resolvers named "auto": AutoConf is off; name those you want in ipfs.delegated_routers and ipfs.dns_resolvers`},
 		{slices.ContainsFunc(k.Ipns.DelegatedPublishers, custom), "Ipns.DelegatedPublishers: IPNS records are not sent to routers"},
@@ -81,13 +81,13 @@ func ignoredSettings(k *kubo.Config) []string {
 	})
 }
 
-type statement struct {
+type note struct {
 	applies bool
 	text    string
 }
 
 // matchingTexts returns the texts of the notes that apply.
-func applying(all []statement) []string {
+func matchingTexts(all []note) []string {
 	var out []string
 	for _, s := range all {
 		if s.applies {

@@ -22,13 +22,13 @@ func TestLargestPin(t *testing.T) {
 	const size = 8 << 20
 	root := add(t, a, random(t, size), "pin=false")
 	for range 2 {
-		before, told := b.Stats().FetchedBytes, uint64(0)
-		err := b.Fetch(ctx, dataPin(root), []peer.AddrInfo{info(a)}, func(_, bytes uint64) { told = bytes }, nil)
-		if api.CodeOf(err) != api.CodeTooLarge || !strings.Contains(err.Error(), "2.0 MiB") || told < c.PinMost {
-			t.Errorf("after %d bytes: %v", told, err)
+		before, pacer := b.Stats().FetchedBytes, uint64(0)
+		err := b.Fetch(ctx, dataPin(root), []peer.AddrInfo{info(a)}, func(_, bytes uint64) { pacer = bytes }, nil)
+		if api.CodeOf(err) != api.CodeTooLarge || !strings.Contains(err.Error(), "2.0 MiB") || pacer < c.PinMost {
+			t.Errorf("after %d bytes: %v", pacer, err)
 		}
-		if came := b.Stats().FetchedBytes - before; before > 0 && came > 0 {
-			t.Errorf("the second attempt fetched %d bytes", came)
+		if received := b.Stats().FetchedBytes - before; before > 0 && received > 0 {
+			t.Errorf("the second attempt fetched %d bytes", received)
 		}
 	}
 	own := add(t, b, random(t, size), "pin=false")

@@ -27,17 +27,17 @@ func newLooking(at *operations) looking {
 
 // Check calls pace after checkBatchBlocks blocks or checkBatchBytes bytes, whichever comes first.
 const (
-	checkStep  = 64
-	checkBytes = 1 << 20
+	checkBatchBlocks = 64
+	checkBatchBytes  = 1 << 20
 )
 
 // lookaheadBlocks is how many blocks Check examines after the first missing one. It is about the
 // number of large blocks in a pack, which one disk fault can destroy together.
-const lookFurther = 256
+const lookaheadBlocks = 256
 
 // lookaheadTimeout bounds that search. It delays the report of the first missing block, and a
 // failing disk can take seconds per read.
-const lookFurtherFor = time.Second
+const lookaheadTimeout = time.Second
 
 // Check reads and verifies every block of a pin in the local store, without using the network. It
 // returns the first missing or corrupt block, or cid.Undef if the pin is complete. If the cluster
@@ -56,16 +56,16 @@ func (n *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func
 		return cid.Undef, err
 	}
 	defer done()
-	told := steps{pace: pace, from: from}
+	pacer := checkPacer{pace: pace, from: from}
 	for {
 		c, more := w.Next()
-		if err := told.take(ctx, w, !more); err != nil {
-			return cid.Undef, ended(ctx, err)
+		if err := pacer.step(ctx, w, !more); err != nil {
+			return cid.Undef, withCause(ctx, err)
 		}
 		if !more {
 			return cid.Undef, nil
 		}
-		visit := o.visitWhole
+		visit := o.visitVerified
 		if blocks, _ := w.Progress(); blocks < from {
 			visit = o.visitLocal
 		}
@@ -74,27 +74,27 @@ func (n *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func
 			return cid.Undef, err
 		}
 		if !local {
-			return c, o.lackMore(ctx, pin, w, c)
+			return c, o.recordMissingFrom(ctx, pin, w, c)
 		}
 	}
 }
 
 // recordMissingFrom records c and the missing blocks that follow it closely in the traversal, so
 // that one fetch repairs them all.
-func (o *opened) lackMore(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.Cid) error {
-	if err := o.lacks(ctx, pin, c); err != nil {
+func (o *openNode) recordMissingFrom(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.Cid) error {
+	if err := o.recordMissing(ctx, pin, c); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookFurtherFor)
+	ctx, cancel := context.WithTimeout(ctx, lookaheadTimeout)
 	defer cancel()
-	for range lookFurther {
+	for range lookaheadBlocks {
 		c, more := w.Next()
 		if !more || ctx.Err() != nil {
 			break
 		}
-		local, err := o.visitWhole(ctx, w, c)
+		local, err := o.visitVerified(ctx, w, c)
 		if err == nil && !local {
-			err = o.lacks(ctx, pin, c)
+			err = o.recordMissing(ctx, pin, c)
 		}
 		if err != nil {
 			break // the check after the repair finds the rest
@@ -105,36 +105,36 @@ func (o *opened) lackMore(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.C
 
 // recordMissing records c as missing if the cluster has pinned pin on this node. Other pins may
 // need the block too.
-func (o *opened) lacks(ctx context.Context, pin api.Pin, c cid.Cid) error {
-	kept, err := o.keeps(ctx, pin.Cid.Cid, pin.Mode)
+func (o *openNode) recordMissing(ctx context.Context, pin api.Pin, c cid.Cid) error {
+	kept, err := o.hasRecord(ctx, pin.Cid.Cid, pin.Mode)
 	if err == nil && kept {
-		err = o.damage.Hole(ctx, blockrepo.Key(c))
+		err = o.corrupt.RecordMissing(ctx, blockrepo.Key(c))
 	}
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	return nil
 }
 
 // checkPacer reports the progress of Check to its pace callback in batches.
-type steps struct {
+type checkPacer struct {
 	pace          func(ctx context.Context, blocks int, bytes uint64) error
 	from          uint64 // number of leading blocks that are not reported
 	blocks, bytes uint64 // totals at the last report
-	looks         int    // calls of step since the last report
+	calls         int    // calls of step since the last report
 }
 
 // step is called before each block and once at the end.
-func (s *steps) take(ctx context.Context, w *dag.Walk, last bool) error {
+func (s *checkPacer) step(ctx context.Context, w *dag.Walk, last bool) error {
 	blocks, bytes := w.Progress()
 	if blocks <= s.from {
 		s.blocks, s.bytes = blocks, bytes
 	}
-	if s.looks++; ctx.Err() != nil || !last && s.looks < checkStep && bytes-s.bytes < checkBytes {
+	if s.calls++; ctx.Err() != nil || !last && s.calls < checkBatchBlocks && bytes-s.bytes < checkBatchBytes {
 		return ctx.Err()
 	}
 	read, size := blocks-s.blocks, bytes-s.bytes
-	s.blocks, s.bytes, s.looks = blocks, bytes, 0
+	s.blocks, s.bytes, s.calls = blocks, bytes, 0
 	if s.pace == nil {
 		return nil
 	}
@@ -156,9 +156,9 @@ func (n *looking) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	defer done()
 	has := make([]bool, len(cids))
 	for i, c := range cids {
-		size, err := o.sizeOf(ctx, c)
+		size, err := o.blockSize(ctx, c)
 		if err != nil {
-			return nil, ended(ctx, err)
+			return nil, withCause(ctx, err)
 		}
 		has[i] = size >= 0
 	}
@@ -177,23 +177,23 @@ func (n *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vi
 	case n.descents <- struct{}{}:
 		defer func() { <-n.descents }()
 	case <-ctx.Done():
-		return ended(ctx, ctx.Err())
+		return withCause(ctx, ctx.Err())
 	}
-	descent := dag.Descent{Read: o.readLocal, Size: o.sizeOf}
+	descent := dag.Descent{Read: o.readIfLocal, Size: o.blockSize}
 	for pin, err := range roots {
 		if err != nil {
 			return err
 		}
 		more, err := descent.Below(ctx, pin.Cid.Cid, pin.Mode.MaxDepth(), func(c cid.Cid) bool { return visit(pin.Cid.Cid, c) })
 		if err != nil || !more {
-			return ended(ctx, err)
+			return withCause(ctx, err)
 		}
 	}
 	return nil
 }
 
 // blockSize returns the size of a block, or -1 if it is not local.
-func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
+func (o *openNode) blockSize(ctx context.Context, c cid.Cid) (int, error) {
 	if b, ok := dag.Identity(c); ok {
 		return len(b.RawData()), nil
 	}
@@ -205,7 +205,7 @@ func (o *opened) sizeOf(ctx context.Context, c cid.Cid) (int, error) {
 }
 
 // readIfLocal is like read but returns nil if the block is missing.
-func (o *opened) readLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (o *openNode) readIfLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	b, err := o.read(ctx, c)
 	if blockrepo.IsMissing(err) {
 		return nil, nil

@@ -52,13 +52,13 @@ func TestMissingIsToldSoon(t *testing.T) {
 		}
 		pin := dataPin(top.Cid())
 		put(blockrepo.Key(top.Cid()), top.RawData())
-		put(ownKey(top.Cid()), []byte{0xff})
-		damage, err := blockrepo.OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+		put(recordKey(top.Cid()), []byte{0xff})
+		damage, err := blockrepo.OpenCorruptBlocks(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := newLooking(&operations{running: map[uint64]operation{}, open: &opened{core: &core.IpfsNode{Repo: &repo.Mock{D: store}},
-			store: blockrepo.Guard(store, nil, damage, false), damage: damage}})
+		n := newLooking(&operations{running: map[uint64]operation{}, open: &openNode{core: &core.IpfsNode{Repo: &repo.Mock{D: store}},
+			store: blockrepo.NewStore(store, nil, damage, false), corrupt: damage}})
 		began := time.Now()
 		missing, err := n.Check(t.Context(), pin, 0, nil)
 		if err != nil || missing != top.Links()[0].Cid || len(damage.List()) != 1 {

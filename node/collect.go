@@ -24,44 +24,44 @@ import (
 
 // gcBatchSize is how many blocks GC removes while holding the GC lock. A batch takes a few seconds,
 // and its CIDs take 7 MB.
-const garbageAtOnce = 1 << 16
+const gcBatchSize = 1 << 16
 
 // gcMarks are the results of the mark phase.
-type findings struct {
-	pinned *mark.Mark
-	others *mark.Mark // DAGs that may be incomplete: MFS, fetches and Config.Wanted
+type gcMarks struct {
+	pinned  *mark.Set
+	partial *mark.Set // DAGs that may be incomplete: MFS, fetches and Config.Wanted
 }
 
 // rootSource lists one kind of GC roots.
-type feed struct {
+type rootSource struct {
 	what string
-	of   func(context.Context, *opened, func(mark.Root) bool) error
+	list func(context.Context, *openNode, func(mark.Root) bool) error
 }
 
-func (g *collection) pinned() []feed {
-	return []feed{{"list pins", g.pinnedRoots}, {"list pins", lentRoots}}
+func (g *gcRun) pinnedSources() []rootSource {
+	return []rootSource{{"list pins", g.kuboPinRoots}, {"list pins", unbackedRoots}}
 }
 
-func (g *collection) others() []feed {
-	return []feed{{"read MFS root", fileRoots}, {"list wanted pins", g.wantedRoots}}
+func (g *gcRun) partialSources() []rootSource {
+	return []rootSource{{"read MFS root", mfsRoots}, {"list wanted pins", g.wantedRoots}}
 }
 
 // markStore adapts an open node to mark.Store.
-type markedStore struct{ *opened }
+type markStore struct{ *openNode }
 
-func (s markedStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (s markStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return s.read(ctx, c)
 }
 
-func (s markedStore) DataAlone(ctx context.Context, c cid.Cid) bool {
-	return s.store.DataAlone(ctx, blockrepo.Key(c))
+func (s markStore) IsLeaf(ctx context.Context, c cid.Cid) bool {
+	return s.store.IsLeaf(ctx, blockrepo.Key(c))
 }
 
 // mark adds everything reachable from the roots of sources to m.
-func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error {
-	for _, roots := range feeds {
+func (g *gcRun) mark(ctx context.Context, m *mark.Set, sources []rootSource) error {
+	for _, roots := range sources {
 		err := m.Run(ctx, func(add func(mark.Root) bool) error {
-			if err := roots.of(ctx, g.opened, add); err != nil {
+			if err := roots.list(ctx, g.open, add); err != nil {
 				return fmt.Errorf("%s: %w", roots.what, err)
 			}
 			return nil
@@ -75,30 +75,30 @@ func (g *collection) run(ctx context.Context, m *mark.Mark, feeds []feed) error 
 
 // markAll runs the mark phase concurrently with writers. A concurrent unpin can make a block appear
 // to be missing, so a missing block is an error only on the second attempt.
-func (g *collection) find(ctx context.Context) (f findings, err error) {
+func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 	if g.node.config.Wanted != nil {
 		g.wanted = g.node.config.Wanted()
 	}
 	for range 2 {
-		g.pins = g.opened.store.ListPins()
-		f.pinned = mark.New(markedStore{g.opened}, nil)
-		f.others = mark.New(markedStore{g.opened}, f.pinned)
-		var hole *mark.HoleError
-		if err = g.run(ctx, f.pinned, g.pinned()); err == nil {
-			return f, g.told(ctx, g.run(ctx, f.others, g.others()))
+		g.pins = g.open.store.ListPins()
+		f.pinned = mark.New(markStore{g.open}, nil)
+		f.partial = mark.New(markStore{g.open}, f.pinned)
+		var hole *mark.MissingBlockError
+		if err = g.mark(ctx, f.pinned, g.pinnedSources()); err == nil {
+			return f, g.markError(ctx, g.mark(ctx, f.partial, g.partialSources()))
 		} else if !errors.As(err, &hole) {
 			break
 		}
 	}
-	return f, g.told(ctx, err)
+	return f, g.markError(ctx, err)
 }
 
 // markError wraps an error of the mark phase. If a block is missing, it records the block for
 // repair, which works even on a full disk. GC cannot proceed until then.
-func (g *collection) told(ctx context.Context, err error) error {
-	var hole *mark.HoleError
+func (g *gcRun) markError(ctx context.Context, err error) error {
+	var hole *mark.MissingBlockError
 	if errors.As(err, &hole) {
-		err = errors.Join(err, g.opened.damage.Hole(ctx, blockrepo.Key(hole.Cid)))
+		err = errors.Join(err, g.open.corrupt.RecordMissing(ctx, blockrepo.Key(hole.Cid)))
 	}
 	if err != nil {
 		return fmt.Errorf("stopped because the blocks in use cannot be determined: %w", err)
@@ -107,64 +107,64 @@ func (g *collection) told(ctx context.Context, err error) error {
 }
 
 // kuboPinRoots adds the Kubo pins that this run has not listed yet.
-func (g *collection) pinnedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
+func (g *gcRun) kuboPinRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
 	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
 		if !recursive {
 			c = cid.NewCidV1(cid.Raw, c.Hash())
 		}
-		return add(mark.Root{Cid: c, Whole: true})
+		return add(mark.Root{Cid: c, Complete: true})
 	})
 }
 
 // sweep marks, removes the unmarked blocks, and returns how many it removed out of how many. It
 // removes them in batches under the GC lock, and after each batch lets writers run for as long as
 // the batch took. It removes nothing unless marking succeeded.
-func (g *collection) sweep(ctx context.Context) (removed, total int, err error) {
-	found, err := g.find(ctx)
+func (g *gcRun) sweep(ctx context.Context) (removed, total int, err error) {
+	found, err := g.markAll(ctx)
 	defer g.pins.Close()
 	if err == nil {
-		err = g.node.written.Settle(ctx)
+		err = g.node.written.AwaitExpiry(ctx)
 	}
 	if err != nil {
 		return 0, 0, err
 	}
 	var garbage []cid.Cid
-	for c, err := range g.opened.blocks(ctx) {
+	for c, err := range g.open.blocks(ctx) {
 		if err != nil {
 			return removed, total, err
 		}
 		total++
-		if found.others.Keeps(c) {
+		if found.partial.Has(c) {
 			continue
 		}
-		if garbage = append(garbage, c); len(garbage) < g.node.collector.atOnce {
+		if garbage = append(garbage, c); len(garbage) < g.node.gc.batchSize {
 			continue
 		}
 		begun := time.Now()
-		n, err := g.clear(ctx, found, garbage)
+		n, err := g.removeBatch(ctx, found, garbage)
 		removed, garbage = removed+n, nil
 		if err = errors.Join(err, gclock.Sleep(ctx, time.Since(begun))); err != nil {
 			return removed, total, err
 		}
 	}
-	if len(garbage) == 0 && len(g.opened.damage.List()) == 0 {
+	if len(garbage) == 0 && len(g.open.corrupt.List()) == 0 {
 		return removed, total, ctx.Err()
 	}
-	n, err := g.clear(ctx, found, garbage)
+	n, err := g.removeBatch(ctx, found, garbage)
 	return removed + n, total, err
 }
 
 // removeBatch takes the GC lock, marks the roots added since markAll, and removes the blocks in
 // garbage that are still unmarked.
-func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Cid) (removed int, err error) {
+func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Cid) (removed int, err error) {
 	var gone []api.RepoGCKey
 	defer func() { // after unlocking, because report may be slow
 		for _, key := range gone {
 			g.report(key)
 		}
 	}()
-	o := g.opened
-	reopen, err := g.node.gate.Exclude(ctx, gcPatience, gcLimit)
+	o := g.open
+	reopen, err := g.node.gcLock.Exclude(ctx, gcLockAttempt, gcLockTimeout)
 	if err != nil {
 		return 0, err
 	}
@@ -174,15 +174,15 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 	// Check recent writes before listing the pins: a block expires from recentWrites only after its pin
 	// has arrived.
 	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.written.Has(dag.Key(c)) })
-	if err := g.run(ctx, found.pinned, g.pinned()); err != nil { // pins added since the last listing
-		return 0, g.told(ctx, err)
+	if err := g.mark(ctx, found.pinned, g.pinnedSources()); err != nil { // pins added since the last listing
+		return 0, g.markError(ctx, err)
 	}
-	kept := mark.New(markedStore{o}, found.others)
-	if err := g.run(ctx, kept, g.others()); err != nil {
-		return 0, g.told(ctx, err)
+	kept := mark.New(markStore{o}, found.partial)
+	if err := g.mark(ctx, kept, g.partialSources()); err != nil {
+		return 0, g.markError(ctx, err)
 	}
 	for _, c := range garbage {
-		if kept.Keeps(c) {
+		if kept.Has(c) {
 			continue
 		}
 		if ctx.Err() != nil {
@@ -195,11 +195,11 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 			continue
 		}
 		removed++
-		g.node.counters.removed(size)
+		g.node.counters.addRemoved(size)
 		gone = append(gone, api.RepoGCKey{Key: api.NewCid(c), Size: uint64(max(size, 0))})
 	}
-	for _, c := range o.damage.List() { // includes lost blocks, which the store does not list
-		if !kept.Keeps(c) && !g.node.written.Has(dag.Key(c)) {
+	for _, c := range o.corrupt.List() { // includes lost blocks, which the store does not list
+		if !kept.Has(c) && !g.node.written.Has(dag.Key(c)) {
 			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
 		}
 	}
@@ -208,7 +208,7 @@ func (g *collection) clear(ctx context.Context, found findings, garbage []cid.Ci
 
 // blocks yields the CIDs of all stored blocks, with the raw codec. Unlike Kubo's listing, it
 // reports an error that ends the list early.
-func (o *opened) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
+func (o *openNode) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
 		found, err := o.store.Query(ctx, query.Query{Prefix: blockstore.BlockPrefix.String(), KeysOnly: true})
 		if err != nil {
@@ -229,9 +229,9 @@ func (o *opened) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 }
 
 // remove deletes a block, even one that Kubo cannot see because it is recorded as corrupt.
-func (o *opened) remove(ctx context.Context, c cid.Cid) error {
+func (o *openNode) remove(ctx context.Context, c cid.Cid) error {
 	err := o.core.Blockstore.DeleteBlock(ctx, c)
-	if err == nil && o.damage.Known(blockrepo.Key(c)) != nil {
+	if err == nil && o.corrupt.Check(blockrepo.Key(c)) != nil {
 		err = o.store.Delete(ctx, blockrepo.Key(c))
 	}
 	return err

@@ -135,7 +135,7 @@ func TestStrictRootsFirst(t *testing.T) {
 	if err := n.PutBlocks(ctx, []blocks.Block{leaf, top}); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.open.core.Repo.Datastore().Put(ctx, lentKey(top.Cid()), []byte{recordRecursive}); err != nil {
+	if err := n.open.core.Repo.Datastore().Put(ctx, unbackedKey(top.Cid()), []byte{recordRecursive}); err != nil {
 		t.Fatal(err)
 	}
 	unprotect, err := n.protect(ctx, hole.Cid())
@@ -185,12 +185,12 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	ctx, added := testContext(t), rawBlock(t, []byte("added"))
 	var n *Node
 	var end func()
-	asked := 0
+	requested := 0
 	c := testConfig(t)
 	c.Wanted = always(func(context.Context, func(api.Pin) bool) error {
-		if asked++; asked == 2 { // everybody waits
+		if requested++; requested == 2 { // everybody waits
 			end()
-			if err := n.written.Settle(ctx); err != nil || n.written.Has(dag.Key(added.Cid())) {
+			if err := n.written.AwaitExpiry(ctx); err != nil || n.written.Has(dag.Key(added.Cid())) {
 				t.Errorf("what was added is not forgotten yet, %v", err)
 			}
 		}
@@ -208,8 +208,8 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 		t.Fatal(err)
 	}
 	removed := 0
-	if err := n.GC(ctx, func(api.RepoGCKey) { removed++ }); err != nil || removed != 1 || asked != 2 {
-		t.Errorf("a collection removed %d blocks, %v; the pins were asked for %d times", removed, err, asked)
+	if err := n.GC(ctx, func(api.RepoGCKey) { removed++ }); err != nil || removed != 1 || requested != 2 {
+		t.Errorf("a collection removed %d blocks, %v; the pins were asked for %d times", removed, err, requested)
 	}
 	if _, err := n.open.read(ctx, added.Cid()); err != nil {
 		t.Error(err)
@@ -243,7 +243,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 		}
 	}
 	n = start(t, c)
-	n.collector.atOnce = 2
+	n.gc.batchSize = 2
 	if err := n.PutBlocks(ctx, all); err != nil {
 		t.Fatal(err)
 	}

@@ -14,28 +14,28 @@ import (
 
 func TestWhenGarbageIsDue(t *testing.T) {
 	const gib = 1 << 30
-	half, most, whole := filled{50 * gib, 50 * gib}, filled{91 * gib, 9 * gib}, filled{100 * gib, 0}
-	before := collected{left: 99*gib + gib/2}
+	half, sizeLimit, whole := repoUsage{50 * gib, 50 * gib}, repoUsage{91 * gib, 9 * gib}, repoUsage{100 * gib, 0}
+	before := lastGC{sizeAfter: 99*gib + gib/2}
 	for _, tc := range []struct {
 		name     string
-		last     collected
-		now      filled
+		last     lastGC
+		now      repoUsage
 		idle     time.Duration
 		unpinned bool
 		want     bool
 	}{
-		{"there is room", collected{}, half, 24 * time.Hour, true, false},
-		{"little room, and the time has not come", collected{}, most, 59 * time.Minute, true, false},
-		{"little room", collected{}, most, time.Hour, false, true},
-		{"little room, and all was needed a little ago", collected{left: 90*gib + gib/2}, most, 24 * time.Hour, true, false},
-		{"little room, and it has grown since", collected{left: 90 * gib}, most, time.Hour, false, true},
-		{"no room, just started", collected{}, whole, time.Minute, false, true},
+		{"there is room", lastGC{}, half, 24 * time.Hour, true, false},
+		{"little room, and the time has not come", lastGC{}, sizeLimit, 59 * time.Minute, true, false},
+		{"little room", lastGC{}, sizeLimit, time.Hour, false, true},
+		{"little room, and all was needed a little ago", lastGC{sizeAfter: 90*gib + gib/2}, sizeLimit, 24 * time.Hour, true, false},
+		{"little room, and it has grown since", lastGC{sizeAfter: 90 * gib}, sizeLimit, time.Hour, false, true},
+		{"no room, just started", lastGC{}, whole, time.Minute, false, true},
 		{"no room, all was needed, nothing has changed", before, whole, 24 * time.Hour, false, false},
 		{"no room, all was needed, something was unpinned", before, whole, time.Minute, true, true},
-		{"no room, the last one was in vain", collected{left: before.left, rest: restTime}, whole, restTime - 1, true, false},
-		{"no room, the last one was in vain a while ago", collected{left: before.left, rest: restTime}, whole, restTime, true, true},
-		{"no room, the last one took long", collected{left: before.left, took: 10 * time.Minute}, whole, 29 * time.Minute, true, false},
-		{"no room, the last one took long, a while ago", collected{left: before.left, took: 10 * time.Minute}, whole, 30 * time.Minute, true, true},
+		{"no room, the last one was in vain", lastGC{sizeAfter: before.sizeAfter, backoff: minGCBackoff}, whole, minGCBackoff - 1, true, false},
+		{"no room, the last one was in vain a while ago", lastGC{sizeAfter: before.sizeAfter, backoff: minGCBackoff}, whole, minGCBackoff, true, true},
+		{"no room, the last one took long", lastGC{sizeAfter: before.sizeAfter, took: 10 * time.Minute}, whole, 29 * time.Minute, true, false},
+		{"no room, the last one took long, a while ago", lastGC{sizeAfter: before.sizeAfter, took: 10 * time.Minute}, whole, 30 * time.Minute, true, true},
 	} {
 		if got := tc.last.due(tc.now, 90, tc.idle, time.Hour, tc.unpinned); got != tc.want {
 			t.Errorf("%s: due is %v", tc.name, got)
@@ -45,20 +45,20 @@ func TestWhenGarbageIsDue(t *testing.T) {
 
 // A full disk of which all is needed is left alone for longer and longer.
 func TestRestAfterVainCollections(t *testing.T) {
-	full := filled{1000, 0}
-	var last collected
+	full := repoUsage{1000, 0}
+	var last lastGC
 	var rests []time.Duration
 	for range 6 {
-		last = last.next(full, filled{995, 5}, time.Second, time.Hour, nil)
-		rests = append(rests, last.rest/time.Minute)
+		last = last.next(full, repoUsage{995, 5}, time.Second, time.Hour, nil)
+		rests = append(rests, last.backoff/time.Minute)
 	}
-	if want := []time.Duration{5, 10, 20, 40, 60, 60}; !slices.Equal(rests, want) || last.left != 995 {
-		t.Errorf("rests %v, left %d", rests, last.left)
+	if want := []time.Duration{5, 10, 20, 40, 60, 60}; !slices.Equal(rests, want) || last.sizeAfter != 995 {
+		t.Errorf("rests %v, left %d", rests, last.sizeAfter)
 	}
-	if failed := last.next(full, filled{}, time.Second, time.Hour, errors.New("it is busy")); failed.rest != time.Hour || failed.left != 995 {
+	if failed := last.next(full, repoUsage{}, time.Second, time.Hour, errors.New("it is busy")); failed.backoff != time.Hour || failed.sizeAfter != 995 {
 		t.Errorf("after a failure: %+v", failed)
 	}
-	if good := last.next(full, filled{900, 100}, time.Second, time.Hour, nil); good.rest != 0 || good.left != 900 {
+	if good := last.next(full, repoUsage{900, 100}, time.Second, time.Hour, nil); good.backoff != 0 || good.sizeAfter != 900 {
 		t.Errorf("after a good one: %+v", good)
 	}
 }
@@ -69,7 +69,7 @@ func TestTurn(t *testing.T) {
 	c := testConfig(t)
 	c.GCPeriod, c.GCWatermark, c.StorageMax = time.Millisecond, 1, 64<<20
 	garbage := rawBlock(t, make([]byte, 1<<20))
-	asked, there, ended := 0, make(chan struct{}), make(chan struct{}, 1)
+	requested, there, ended := 0, make(chan struct{}), make(chan struct{}, 1)
 	c.Turn = func(ctx context.Context, urgent bool) func() {
 		if urgent {
 			t.Error("there is space")
@@ -79,7 +79,7 @@ func TestTurn(t *testing.T) {
 		case <-ctx.Done():
 			return nil
 		}
-		if asked++; asked < 3 {
+		if requested++; requested < 3 {
 			return nil
 		}
 		return func() {
@@ -99,8 +99,8 @@ func TestTurn(t *testing.T) {
 	case <-ctx.Done():
 		t.Fatal("nothing is collected")
 	}
-	if _, err := n.LocalBlock(ctx, garbage.Cid()); api.CodeOf(err) != api.CodeNotFound || asked < 3 {
-		t.Errorf("asked %d times, then %v", asked, err)
+	if _, err := n.LocalBlock(ctx, garbage.Cid()); api.CodeOf(err) != api.CodeNotFound || requested < 3 {
+		t.Errorf("asked %d times, then %v", requested, err)
 	}
 }
 
@@ -109,11 +109,11 @@ func TestFullDiskIsUrgent(t *testing.T) {
 	c := testConfig(t)
 	c.Reserve = 1 << 60 // nothing is left
 	n := start(t, c)
-	now, err := n.collector.look(testContext(t))
+	now, err := n.gc.usage(testContext(t))
 	if err != nil || !now.full() || now.used == 0 {
 		t.Fatalf("%+v, %v", now, err)
 	}
-	if !(collected{}).due(now, 90, 0, time.Hour, false) || (collected{left: now.used}).due(now, 90, 24*time.Hour, time.Hour, false) {
+	if !(lastGC{}).due(now, 90, 0, time.Hour, false) || (lastGC{sizeAfter: now.used}).due(now, 90, 24*time.Hour, time.Hour, false) {
 		t.Errorf("of %+v all may be needed, or not", now)
 	}
 }

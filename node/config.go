@@ -229,39 +229,39 @@ func setDefault[T comparable](field *T, value T) {
 // withDetachableCallbacks returns a copy of c whose callbacks drop their references to the caller
 // once detach is called. Kubo leaks goroutines that keep a closed node reachable, and through the
 // callbacks they would keep the entire peer in memory.
-func (c Config) released() (out Config, release func()) {
-	var behind atomic.Pointer[Config]
+func (c Config) withDetachableCallbacks() (out Config, release func()) {
+	var target atomic.Pointer[Config]
 	before := c
-	behind.Store(&before)
+	target.Store(&before)
 	if c.Wanted != nil {
 		c.Wanted = func() contract.Wanted {
-			if held := behind.Load(); held != nil {
-				return held.Wanted()
+			if buffered := target.Load(); buffered != nil {
+				return buffered.Wanted()
 			}
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}
 	}
 	if c.Lend != nil {
 		c.Lend = func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-			if held := behind.Load(); held != nil {
-				return held.Lend(ctx, node, wanted)
+			if buffered := target.Load(); buffered != nil {
+				return buffered.Lend(ctx, node, wanted)
 			}
 			return func(yield func(blocks.Block, error) bool) { yield(nil, errClosing) }
 		}
 	}
 	if c.Aside != nil {
 		c.Aside = func(dir string) uint64 {
-			if held := behind.Load(); held != nil {
-				return held.Aside(dir)
+			if buffered := target.Load(); buffered != nil {
+				return buffered.Aside(dir)
 			}
 			return 0
 		}
 	}
 	c.Turn = func(ctx context.Context, urgent bool) func() {
-		if held := behind.Load(); held != nil {
-			return held.Turn(ctx, urgent)
+		if buffered := target.Load(); buffered != nil {
+			return buffered.Turn(ctx, urgent)
 		}
 		return nil
 	}
-	return c, func() { behind.Store(nil) }
+	return c, func() { target.Store(nil) }
 }

@@ -50,7 +50,7 @@ func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.
 
 func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
 	t.Helper()
-	present, err := lookup(t.Context(), n.(*Node).open.core.Pinning, c)
+	present, err := lookupKuboPins(t.Context(), n.(*Node).open.core.Pinning, c)
 	if err != nil {
 		t.Fatal(err)
 	}

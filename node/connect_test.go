@@ -64,7 +64,7 @@ func (l *lopsided) Connect(ctx context.Context, info peer.AddrInfo) error {
 // A fetch of what two have waits for the one that answers, and not for the one that is gone.
 func TestHolderThatIsGoneHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &opened{core: &core.IpfsNode{Identity: "self", PeerHost: &lopsided{answers: "here"}}}
+		o := &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: &lopsided{answers: "here"}}}
 		n := &neighbours{logger: slog.New(slog.DiscardHandler)}
 		at := []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/1")}
 		began := time.Now()
@@ -87,7 +87,7 @@ func TestOriginsAreDialled(t *testing.T) {
 			h, filters := &lopsided{}, multiaddr.NewFilters()
 			filters.AddFilter(net.IPNet{IP: net.IPv4(10, 0, 0, 0).To4(), Mask: net.CIDRMask(8, 32)}, multiaddr.ActionDeny)
 			n := &neighbours{config: c, logger: slog.New(slog.DiscardHandler)}
-			end := n.reachOrigins(t.Context(), &opened{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}}, origins)
+			end := n.dialOrigins(t.Context(), &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}}, origins)
 			time.Sleep(lasts)
 			end()
 			if !filters.AddrBlocked(origins[0].Addrs[0]) {
@@ -95,7 +95,7 @@ func TestOriginsAreDialled(t *testing.T) {
 			}
 			return h.dialed
 		}
-		if dialed := dial(Config{Public: true}, originAfter/2); len(dialed) != 0 {
+		if dialed := dial(Config{Public: true}, originDialDelay/2); len(dialed) != 0 {
 			t.Errorf("at once: %v", dialed)
 		}
 		if dialed := dial(Config{Public: true}, 10*time.Second); len(dialed) != len(origins) {

@@ -217,7 +217,7 @@ func TestDamageIsMended(t *testing.T) {
 			damage.spoil(t, c.Dir, data)
 			n := start(t, c)
 			acquaint(n, other)
-			n.reach(ctx, n.open, info(other))
+			n.connectHolder(ctx, n.open, info(other))
 			if code, body := rpc(t, n, "cat?arg="+pin.Cid.String()); code != http.StatusOK || body != string(data) {
 				t.Errorf("cat: %d with %d bytes of %d", code, len(body), len(data))
 			}
@@ -227,7 +227,7 @@ func TestDamageIsMended(t *testing.T) {
 			if complete, missing, err := n.Complete(ctx, pin); err != nil || !complete {
 				t.Errorf("%s is missing still, %v", missing, err)
 			}
-			if left := n.Damaged(); len(left) > 0 || len(n.open.damage.Conditions(time.Now().Add(time.Minute))) > 0 {
+			if left := n.Damaged(); len(left) > 0 || len(n.open.corrupt.Conditions(time.Now().Add(time.Minute))) > 0 {
 				t.Errorf("still damaged: %v", left)
 			}
 			if err := n.GC(ctx, nil); err != nil {
@@ -341,26 +341,26 @@ func TestUnreadableTable(t *testing.T) {
 	bad := bytes.Clone(garbage[len(garbage)/2].RawData())
 	flip(t, c.Dir, "sst", bad)
 	n = start(t, c)
-	told := func(want bool) {
+	pacer := func(want bool) {
 		t.Helper()
 		found := n.Conditions()
 		if is := len(found) == 1 && found[0].Name == api.AlertGC && strings.Contains(found[0].Message, "When garbage stays"); is != want || !want && len(found) > 0 {
 			t.Errorf("conditions are %+v", found)
 		}
 	}
-	told(false)
+	pacer(false)
 	if err := n.GC(ctx, nil); err == nil {
 		t.Error("a collection ended well")
 	}
-	told(true)
-	n.collector.note(nil) // by the clock nothing is due
-	told(true)
+	pacer(true)
+	n.gc.setLastErr(nil) // by the clock nothing is due
+	pacer(true)
 	bad[len(bad)/2] ^= 4
 	flip(t, c.Dir, "sst", bad)
 	if err := n.GC(ctx, nil); err != nil {
 		t.Error(err)
 	}
-	told(false)
+	pacer(false)
 }
 
 // TestDamageDoesNotServe has a node with damage asked by another, over bitswap alone and as

@@ -63,7 +63,7 @@ func (n *Node) withDenylists(r repo.Repo) repo.Repo {
 		return r
 	}
 	return deniedRepo{r, func(id peer.ID, c cid.Cid) bool {
-		_, member := n.peerSet()[id]
+		_, member := n.memberSet()[id]
 		return member || n.config.Denied.Block(c) == nil
 	}}
 }
@@ -86,7 +86,7 @@ type readCheck struct {
 type readCheckKey struct{}
 
 // readCheckFrom returns the request's readCheck, or one that denies nothing.
-func checkOf(ctx context.Context) readCheck {
+func readCheckFrom(ctx context.Context) readCheck {
 	check, _ := ctx.Value(readCheckKey{}).(readCheck)
 	return check
 }
@@ -104,7 +104,7 @@ func (c readCheck) enforce(denial error) error {
 type checkedBlocks struct{ blockstore.Blockstore }
 
 func (b checkedBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	if err := checkOf(ctx).block(c); err != nil {
+	if err := readCheckFrom(ctx).block(c); err != nil {
 		return nil, err
 	}
 	return b.Blockstore.Get(ctx, c)
@@ -113,7 +113,7 @@ func (b checkedBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 type checkedPaths struct{ resolver.Resolver }
 
 func (r checkedPaths) ResolveToLastNode(ctx context.Context, p ipfspath.ImmutablePath) (cid.Cid, []string, error) {
-	if err := checkOf(ctx).path(p.String()); err != nil {
+	if err := readCheckFrom(ctx).path(p.String()); err != nil {
 		return cid.Undef, nil, err
 	}
 	return r.Resolver.ResolveToLastNode(ctx, p)
@@ -122,7 +122,7 @@ func (r checkedPaths) ResolveToLastNode(ctx context.Context, p ipfspath.Immutabl
 type checkedNames struct{ namesys.NameSystem }
 
 func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...namesys.ResolveOption) (namesys.Result, error) {
-	if err := checkOf(ctx).path(p.String()); err != nil {
+	if err := readCheckFrom(ctx).path(p.String()); err != nil {
 		return namesys.Result{}, err
 	}
 	return n.NameSystem.Resolve(ctx, p, options...)
@@ -133,11 +133,11 @@ var readsContent = map[string]bool{"block/get": true, "block/stat": true, "cat":
 	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true}
 
 // serveChecked runs an RPC command with denylists applied.
-func (o *opened) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
+func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	check := readCheck{lists, cancel}
-	answer := &checkedAnswer{ResponseWriter: w, denial: func() *denylist.Denial {
+	answer := &checkedResponse{ResponseWriter: w, denial: func() *denylist.Denial {
 		var denial *denylist.Denial
 		errors.As(context.Cause(ctx), &denial)
 		return denial
@@ -153,7 +153,7 @@ func (o *opened) serveChecked(w http.ResponseWriter, r *http.Request, command st
 
 // contentPath returns the content path that an argument of a command names. MFS caches
 // its nodes and reads them without the request's context, so they are looked up here.
-func (o *opened) contentPath(command, arg string) string {
+func (o *openNode) contentPath(command, arg string) string {
 	switch {
 	case command == "files/read":
 		if file, err := mfs.Lookup(o.core.FilesRoot, path.Clean(arg)); err == nil {
@@ -171,20 +171,20 @@ func (o *opened) contentPath(command, arg string) string {
 }
 
 // checkedResponse discards what a command writes after a denial, and reports the denial instead.
-type checkedAnswer struct {
+type checkedResponse struct {
 	http.ResponseWriter
 	denial func() *denylist.Denial
 	begun  bool
 }
 
-func (a *checkedAnswer) WriteHeader(status int) {
+func (a *checkedResponse) WriteHeader(status int) {
 	if !a.begun && a.denial() == nil {
 		a.begun = true
 		a.ResponseWriter.WriteHeader(status)
 	}
 }
 
-func (a *checkedAnswer) Write(data []byte) (int, error) {
+func (a *checkedResponse) Write(data []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
 	if a.denial() != nil {
 		return len(data), nil
@@ -193,7 +193,7 @@ func (a *checkedAnswer) Write(data []byte) (int, error) {
 }
 
 // Flush implements http.Flusher.
-func (a *checkedAnswer) Flush() {
+func (a *checkedResponse) Flush() {
 	if a.WriteHeader(http.StatusOK); a.begun {
 		_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects ends the context
 	}
@@ -201,7 +201,7 @@ func (a *checkedAnswer) Flush() {
 
 // finish reports a denial as Kubo reports errors: in the body, or in a trailer once the
 // response has begun.
-func (a *checkedAnswer) finish() {
+func (a *checkedResponse) finish() {
 	denial := a.denial()
 	switch {
 	case denial == nil:

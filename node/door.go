@@ -19,15 +19,15 @@ import (
 
 // membersOnly reports whether the swarm accepts only known peers, because it is neither public nor
 // protected by a swarm key.
-func (c Config) closed() bool { return !c.Public && !c.Private }
+func (c Config) membersOnly() bool { return !c.Public && !c.Private }
 
 // admits reports whether a connection with id is allowed. The direction does not matter: any
 // connected peer can request any block by its CID.
 func (n *neighbours) admits(id peer.ID) bool {
-	if !n.config.closed() || slices.Contains(n.config.Admit, id) {
+	if !n.config.membersOnly() || slices.Contains(n.config.Admit, id) {
 		return true
 	}
-	if _, ok := n.peerSet()[id]; ok {
+	if _, ok := n.memberSet()[id]; ok {
 		return true
 	}
 	return slices.ContainsFunc(n.config.Bootstrap, func(addr string) bool {
@@ -37,7 +37,7 @@ func (n *neighbours) admits(id peer.ID) bool {
 }
 
 // errNotAdmitted explains why a connection with id is refused.
-func notAdmitted(id peer.ID) error {
+func errNotAdmitted(id peer.ID) error {
 	return api.Errorf(api.CodeForbidden, "%s is not an IPFS node of this cluster, and this peer is private (ipfs.public is false): "+
 		"it connects only to the cluster's nodes and to those in ipfs.admit", id)
 }
@@ -49,9 +49,9 @@ func (n *neighbours) buildHost(id peer.ID, ps peerstore.Peerstore, options ...li
 		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
 		return nil
 	})
-	if n.config.closed() {
+	if n.config.membersOnly() {
 		options = append(options, func(c *libp2p.Config) error {
-			c.ConnectionGater = &door{ConnectionGater: c.ConnectionGater, admits: n.admits}
+			c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: n.admits}
 			return nil
 		})
 	}
@@ -59,23 +59,23 @@ func (n *neighbours) buildHost(id peer.ID, ps peerstore.Peerstore, options ...li
 }
 
 // connGater allows a connection only if both admits and Kubo's gater do.
-type door struct {
+type connGater struct {
 	connmgr.ConnectionGater // Kubo's, which applies Swarm.AddrFilters
 	admits                  func(peer.ID) bool
 }
 
 // InterceptPeerDial rejects outgoing connections.
-func (d *door) InterceptPeerDial(id peer.ID) bool {
+func (d *connGater) InterceptPeerDial(id peer.ID) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptPeerDial(id)
 }
 
 // InterceptSecured rejects a connection as soon as the remote peer is authenticated.
-func (d *door) InterceptSecured(dir network.Direction, id peer.ID, addrs network.ConnMultiaddrs) bool {
+func (d *connGater) InterceptSecured(dir network.Direction, id peer.ID, addrs network.ConnMultiaddrs) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptSecured(dir, id, addrs)
 }
 
 // InterceptUpgraded is the final check. The swarm calls it for every transport.
-func (d *door) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
+func (d *connGater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
 	if !d.admits(c.RemotePeer()) {
 		return false, 0
 	}
@@ -83,7 +83,7 @@ func (d *door) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason
 }
 
 // closeUnadmitted closes the connections to peers that are no longer admitted.
-func (n *neighbours) turnOut(o *opened) {
+func (n *neighbours) closeUnadmitted(o *openNode) {
 	for _, id := range o.core.PeerHost.Network().Peers() {
 		if n.admits(id) {
 			continue
@@ -95,10 +95,10 @@ func (n *neighbours) turnOut(o *opened) {
 
 // unadmittedHint returns an error suffix that names a holder the fetch could not contact because it
 // is outside this private cluster, or "" if there is none.
-func (n *neighbours) unasked(holders []peer.AddrInfo) string {
+func (n *neighbours) unadmittedHint(holders []peer.AddrInfo) string {
 	for _, h := range holders {
-		if h.ID != "" && h.ID != n.identity() && !n.admits(h.ID) {
-			return "; " + notAdmitted(h.ID).Error()
+		if h.ID != "" && h.ID != n.selfID() && !n.admits(h.ID) {
+			return "; " + errNotAdmitted(h.ID).Error()
 		}
 	}
 	return ""

@@ -162,13 +162,13 @@ func waitConnected(t *testing.T, ctx context.Context, n *Node, id peer.ID) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	came := make(chan struct{}, 8)
-	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { came <- struct{}{} }}
+	received := make(chan struct{}, 8)
+	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { received <- struct{}{} }}
 	n.open.core.PeerHost.Network().Notify(notify)
 	defer n.open.core.PeerHost.Network().StopNotify(notify)
 	for !connected(n.open, id) {
 		select {
-		case <-came:
+		case <-received:
 		case <-ctx.Done():
 			t.Fatalf("%s did not connect to %s", n.ID(), id)
 		}

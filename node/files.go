@@ -65,15 +65,15 @@ func (m *mounting) Unmount(ctx context.Context) error {
 }
 
 // newMounts returns the FUSE mounts of an open node, not yet mounted.
-func (n *Node) mountsOf(o *opened) *fusemount.Mounts {
+func (n *Node) newMounts(o *openNode) *fusemount.Mounts {
 	const little = 4 << 20 // with less free space, a failed write is reported as ENOSPC
-	return fusemount.New(fusemount.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, MakeRoom: func() func() { return o.space.Clear() },
+	return fusemount.New(fusemount.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, AllowCleanup: func() func() { return o.space.AllowCleanup() },
 		Begin: func() (context.Context, func(), error) {
 			_, ctx, done, err := n.begin(context.Background(), "FUSE request")
 			return ctx, done, err
 		},
 		Lease: func(ctx context.Context) (func(), error) {
-			return n.gate.Lease(ctx, "write to an open file in the mfs mount", 0)
+			return n.gcLock.Lease(ctx, "write to an open file in the mfs mount", 0)
 		},
 		Full: func() bool {
 			free, err := o.space.Free(context.Background())
@@ -95,13 +95,13 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 	}
 	release, err := t.gate.Touch(ctx) // Kubo flushes its cached directories
 	if err != nil {
-		return cid.Undef, ended(ctx, err)
+		return cid.Undef, withCause(ctx, err)
 	}
 	defer release()
-	defer o.space.Clear()()
+	defer o.space.AllowCleanup()()
 	top, err := o.core.FilesRoot.GetDirectory().GetNode()
 	if err != nil {
-		return cid.Undef, fmt.Errorf("read MFS root: %w", ended(ctx, err))
+		return cid.Undef, fmt.Errorf("read MFS root: %w", withCause(ctx, err))
 	}
 	if len(top.Links()) == 0 {
 		return cid.Undef, nil

@@ -20,21 +20,21 @@ import (
 )
 
 // mfsRootRetry is the delay between attempts to fetch the root block of MFS.
-const filesRootRetry = time.Second
+const mfsRootRetry = time.Second
 
 // missingRoot represents an MFS root block that was missing or corrupt when the node opened. Kubo
 // cannot start without one, so it starts with an empty placeholder while the stored root CID stays
 // unchanged. Nothing may use the placeholder: see await. A nil missingRoot means that MFS is usable.
 type missingRoot struct {
 	cid      cid.Cid
-	patience time.Duration // for await
+	timeout  time.Duration // for await
 	reveal   func()        // stops hiding the root CID from Kubo
 	restored chan struct{} // closed when the real root has replaced the placeholder
 }
 
 // hideMissingRoot checks the root block of MFS before Kubo starts. If the block is missing, it
 // records the damage and hides the root CID from Kubo.
-func hideMissingRoot(ctx context.Context, store *blockrepo.Store, patience time.Duration) (*missingRoot, error) {
+func hideMissingRoot(ctx context.Context, store *blockrepo.Store, timeout time.Duration) (*missingRoot, error) {
 	value, err := store.Get(ctx, kubonode.FilesRootDatastoreKey)
 	if errors.Is(err, ds.ErrNotFound) {
 		return nil, nil
@@ -53,12 +53,12 @@ func hideMissingRoot(ctx context.Context, store *blockrepo.Store, patience time.
 		return nil, nil
 	}
 	if blockrepo.IsMissing(err) {
-		err = store.Damage().Hole(ctx, blockrepo.Key(root))
+		err = store.Corrupt().RecordMissing(ctx, blockrepo.Key(root))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the root block %s of MFS: %w", root, err)
 	}
-	return &missingRoot{cid: root, patience: patience, reveal: store.Hide(kubonode.FilesRootDatastoreKey), restored: make(chan struct{})}, nil
+	return &missingRoot{cid: root, timeout: timeout, reveal: store.Hide(kubonode.FilesRootDatastoreKey), restored: make(chan struct{})}, nil
 }
 
 // err returns the reason why MFS is unusable, or nil.
@@ -82,7 +82,7 @@ func (m *missingRoot) await(ctx context.Context) error {
 	if m.err() == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.patience)
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	select {
 	case <-m.restored:
@@ -100,16 +100,16 @@ func (m *missingRoot) conditions() []api.Condition {
 
 // restoreMFSRoot fetches a missing MFS root. It returns true once MFS is usable, and false if ctx ends
 // first.
-func (n *Node) restoreFilesRoot(ctx context.Context, o *opened) bool {
+func (n *Node) restoreMFSRoot(ctx context.Context, o *openNode) bool {
 	m := o.missingRoot
 	if m == nil {
 		return true
 	}
 	m.reveal()
 	n.logger.Error("the root block of MFS is missing; fetching it from other peers", "cid", m.cid)
-	for err := o.loadFilesRoot(ctx, m.cid); err != nil; err = o.loadFilesRoot(ctx, m.cid) {
+	for err := o.loadMFSRoot(ctx, m.cid); err != nil; err = o.loadMFSRoot(ctx, m.cid) {
 		n.logger.Debug("cannot fetch the root block of MFS", "cid", m.cid, "err", err)
-		if gclock.Sleep(ctx, filesRootRetry) != nil {
+		if gclock.Sleep(ctx, mfsRootRetry) != nil {
 			return false
 		}
 	}
@@ -120,8 +120,8 @@ func (n *Node) restoreFilesRoot(ctx context.Context, o *opened) bool {
 }
 
 // loadMFSRoot fetches the root block and replaces Kubo's placeholder with it.
-func (o *opened) loadFilesRoot(ctx context.Context, c cid.Cid) error {
-	fetch, cancel := context.WithTimeout(ctx, blockWait)
+func (o *openNode) loadMFSRoot(ctx context.Context, c cid.Cid) error {
+	fetch, cancel := context.WithTimeout(ctx, blockTimeout)
 	defer cancel()
 	found, err := o.core.DAG.Get(fetch, c)
 	if err != nil {
@@ -145,7 +145,7 @@ func (o *opened) loadFilesRoot(ctx context.Context, c cid.Cid) error {
 		}
 		return blockrepo.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
 	}
-	defer o.space.Clear()() // both roots write their block
+	defer o.space.AllowCleanup()() // both roots write their block
 	root, err := mfs.NewRoot(o.core.Context(), o.core.DAG, top, publish, nil, options...)
 	if err != nil {
 		return err

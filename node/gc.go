@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	gcPatience = 5 * time.Second // how long one attempt to take the GC lock may block writers
-	gcLimit    = 2 * time.Minute // how long GC tries to take the lock before it fails
+	gcLockAttempt = 5 * time.Second // how long one attempt to take the GC lock may block writers
+	gcLockTimeout = 2 * time.Minute // how long GC tries to take the lock before it fails
 )
 
 // GC removes the blocks that no pin, running fetch, add or MFS entry needs, and calls report, if
@@ -40,34 +40,34 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		report = func(api.RepoGCKey) {}
 	}
 	select {
-	case n.collector.turn <- struct{}{}:
-		defer func() { <-n.collector.turn }()
+	case n.gc.running <- struct{}{}:
+		defer func() { <-n.gc.running }()
 	case <-ctx.Done():
-		return fmt.Errorf("collect garbage: %w", ended(ctx, ctx.Err()))
+		return fmt.Errorf("collect garbage: %w", withCause(ctx, ctx.Err()))
 	}
 	begun := time.Now()
-	removed, total, err := (&collection{node: n, opened: o, report: report}).sweep(ctx)
+	removed, total, err := (&gcRun{node: n, open: o, report: report}).sweep(ctx)
 	if err == nil {
-		many := removed*20 > total || o.owes.Load()
+		many := removed*20 > total || o.needsCompaction.Load()
 		if err = o.compact(ctx, many); many {
-			o.owes.Store(err != nil)
+			o.needsCompaction.Store(err != nil)
 		}
 	} else if removed > 0 {
-		o.owes.Store(true)
+		o.needsCompaction.Store(true)
 	}
-	o.space.Forget()
-	n.counters.collected(time.Since(begun), err)
-	n.collector.ended(err)
+	o.space.Invalidate()
+	n.counters.addGCRun(time.Since(begun), err)
+	n.gc.recordRun(err)
 	if err != nil {
-		return fmt.Errorf("collect garbage: %w", ended(ctx, err))
+		return fmt.Errorf("collect garbage: %w", withCause(ctx, err))
 	}
 	return nil
 }
 
 // gcRun is the state of one GC call.
-type collection struct {
+type gcRun struct {
 	node   *Node
-	opened *opened
+	open   *openNode
 	report func(api.RepoGCKey)
 	pins   *blockrepo.PinList
 	wanted contract.Wanted // from Config.Wanted; may be nil
@@ -76,33 +76,33 @@ type collection struct {
 // compact reclaims the disk space of removed blocks. many is true if a large share was removed; the
 // Pebble store compacts its packs even otherwise. blockrepo.Store hides this ability from Kubo,
 // which would compact while holding its lock.
-func (o *opened) compact(ctx context.Context, many bool) error {
+func (o *openNode) compact(ctx context.Context, many bool) error {
 	c, ok := o.store.Datastore.(ds.GCDatastore)
-	if !ok || !many && !o.store.OneLog() {
+	if !ok || !many && !o.store.SharedLog() {
 		return nil
 	}
 	if many {
-		ctx = blockrepo.AfterMany(ctx)
+		ctx = blockrepo.WithFullCompaction(ctx)
 	}
-	return o.damage.Unreadable(ctx, c.CollectGarbage(ctx))
+	return o.corrupt.RecordUnreadable(ctx, c.CollectGarbage(ctx))
 }
 
 // rootOf returns the GC root for a pin.
 func rootOf(c cid.Cid, mode api.PinMode) mark.Root {
-	return mark.Root{Cid: keepRoot(c, mode != api.ModeDirect), Levels: dag.LevelsOf(mode.MaxDepth())}
+	return mark.Root{Cid: gcRootCid(c, mode != api.ModeDirect), Levels: dag.LevelsOf(mode.MaxDepth())}
 }
 
 // unbackedRoots adds the cluster's pins that have no Kubo pin of their own; see unbackedPrefix.
-func lentRoots(ctx context.Context, o *opened, add func(mark.Root) bool) error {
-	return eachLent(ctx, o.core.Repo.Datastore(), func(c cid.Cid, mode api.PinMode) bool {
+func unbackedRoots(ctx context.Context, o *openNode, add func(mark.Root) bool) error {
+	return eachUnbacked(ctx, o.core.Repo.Datastore(), func(c cid.Cid, mode api.PinMode) bool {
 		root := rootOf(c, mode)
-		root.Whole = true
+		root.Complete = true
 		return add(root)
 	})
 }
 
-func eachLent(ctx context.Context, store ds.Datastore, add func(cid.Cid, api.PinMode) bool) error {
-	lent, err := store.Query(ctx, query.Query{Prefix: lentPrefix.String()})
+func eachUnbacked(ctx context.Context, store ds.Datastore, add func(cid.Cid, api.PinMode) bool) error {
+	lent, err := store.Query(ctx, query.Query{Prefix: unbackedPrefix.String()})
 	if err != nil {
 		return err
 	}
@@ -123,8 +123,8 @@ func eachLent(ctx context.Context, store ds.Datastore, add func(cid.Cid, api.Pin
 }
 
 // mfsRoots adds the MFS root and the repository's marker block.
-func fileRoots(_ context.Context, o *opened, add func(mark.Root) bool) error {
-	defer o.space.Clear()()
+func mfsRoots(_ context.Context, o *openNode, add func(mark.Root) bool) error {
+	defer o.space.AllowCleanup()()
 	files, err := corerepo.BestEffortRoots(o.core)
 	if err != nil {
 		return err
@@ -139,8 +139,8 @@ func fileRoots(_ context.Context, o *opened, add func(mark.Root) bool) error {
 }
 
 // wantedRoots adds the roots of fetches and the pins of Config.Wanted.
-func (g *collection) wantedRoots(ctx context.Context, _ *opened, add func(mark.Root) bool) error {
-	for _, c := range g.node.protected(time.Now()) {
+func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
+	for _, c := range g.node.list(time.Now()) {
 		add(mark.Root{Cid: c, Wanted: true})
 	}
 	if g.wanted == nil {
@@ -186,7 +186,7 @@ func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	defer done()
 	size, err := o.core.Repo.GetStorageUsage(ctx)
 	if err != nil {
-		return api.RepoStat{}, fmt.Errorf("read repository size: %w", ended(ctx, err))
+		return api.RepoStat{}, fmt.Errorf("read repository size: %w", withCause(ctx, err))
 	}
 	stat := api.RepoStat{RepoSize: size, StorageMax: n.config.StorageMax}
 	if stat.StorageMax == 0 {
@@ -198,7 +198,7 @@ func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	}
 	for _, err := range o.blocks(ctx) {
 		if err != nil {
-			return api.RepoStat{}, ended(ctx, err)
+			return api.RepoStat{}, withCause(ctx, err)
 		}
 		stat.NumObjects++
 	}
@@ -213,7 +213,7 @@ func (n *Node) Free(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	defer done()
-	if err := o.ground.check(); err != nil {
+	if err := o.dir.check(); err != nil {
 		return 0, err
 	}
 	return o.space.Free(ctx)

@@ -21,23 +21,23 @@ func (s sender) GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, erro
 func TestArrivalsAreHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c counters
-		held, came := c.holding(), make(sender, 5)
+		buffered, received := c.newBufferGauge(), make(sender, 5)
 		for i := range 5 {
-			came <- rawBlock(t, make([]byte, 1000+i))
+			received <- rawBlock(t, make([]byte, 1000+i))
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		feeders := newFeeders(came, make(chan blocks.Block, 2), nil, held)
-		if err := feeders.ask(ctx, nil); err != nil {
+		requests := newRequestGroup(received, make(chan blocks.Block, 2), nil, buffered)
+		if err := requests.request(ctx, nil); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if got := c.held.Load(); got != 3003 { // two wait, and one for room
+		if got := c.buffered.Load(); got != 3003 { // two wait, and one for room
 			t.Errorf("%d bytes are held, want 3003", got)
 		}
 		cancel()
-		feeders.wait()
-		if held.end(); c.held.Load() != 0 {
-			t.Errorf("%d bytes are held at the end", c.held.Load())
+		requests.wait()
+		if buffered.reset(); c.buffered.Load() != 0 {
+			t.Errorf("%d bytes are held at the end", c.buffered.Load())
 		}
 	})
 }
@@ -72,8 +72,8 @@ func TestNothingIsHeldAfterFetches(t *testing.T) {
 		if (err != nil) != end.fails {
 			t.Errorf("%s: %v", end.name, err)
 		}
-		if held := b.Stats().FetchHeld; held != 0 {
-			t.Errorf("%s: %d bytes are held still", end.name, held)
+		if buffered := b.Stats().FetchHeld; buffered != 0 {
+			t.Errorf("%s: %d bytes are held still", end.name, buffered)
 		}
 	}
 }

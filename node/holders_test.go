@@ -73,8 +73,8 @@ func TestHolderDies(t *testing.T) {
 	if len(rest) == 0 || len(rest) > leaves/2+10 {
 		t.Errorf("the first holder died when %d blocks of %d were missing", len(rest), total)
 	}
-	if came := sink.Stats().FetchedCount; came != total {
-		t.Errorf("%d blocks came for a pin of %d", came, total)
+	if received := sink.Stats().FetchedCount; received != total {
+		t.Errorf("%d blocks came for a pin of %d", received, total)
 	}
 	if whole, missing, err := sink.Complete(t.Context(), pin); err != nil || !whole {
 		t.Errorf("%s is missing, %v", missing, err)

@@ -28,7 +28,7 @@ func (noListener) Close() error              { return nil }
 func (noListener) Addr() net.Addr            { return &net.UnixAddr{Name: "in-process", Net: "unix"} }
 
 // makeHandlers builds the RPC, gateway and web UI handlers.
-func (o *opened) makeHandlers(c Config) error {
+func (o *openNode) makeHandlers(c Config) error {
 	command := oldcmds.Context{
 		ConfigRoot:    c.Dir,
 		ReqLog:        &oldcmds.ReqLog{},
@@ -68,7 +68,7 @@ type rpcHandler struct{ *Node }
 
 func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
-		n.command(w, kuborpc.Harmless(r), kuborpc.Call{Name: r.Method})
+		n.serveCommand(w, kuborpc.Harmless(r), kuborpc.Call{Name: r.Method})
 		return
 	}
 	call, ok := kuborpc.Resolve(r)
@@ -76,10 +76,10 @@ func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !ok:
 		kuborpc.NotFound(w)
 	case call.Name == "repo/gc" && r.Header.Get("Origin") == "" && r.Referer() == "":
-		n.collect(w, call.Request(r))
+		n.serveGC(w, call.Request(r))
 	case call.Name == "swarm/connect" && n.refuseConnect(w, call.Request(r)):
 	case call.By == kuborpc.Node:
-		n.command(w, call.Request(r), call)
+		n.serveCommand(w, call.Request(r), call)
 	case call.By == kuborpc.Cluster:
 		call.Why = "the cluster manages the pins of its nodes; use the IPFS API proxy"
 		call.Refuse(w)
@@ -89,7 +89,7 @@ func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveCommand passes a request in canonical form to Kubo.
-func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc.Call) {
+func (n rpcHandler) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc.Call) {
 	o, ctx, done, err := n.begin(r.Context(), "RPC "+call.Name)
 	if err != nil {
 		rpcError(w, api.CodeOf(err).HTTPStatus(), err.Error())
@@ -104,9 +104,9 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 	}
 	if call.Locks {
 		// The command takes Kubo's pin lock, which must be taken after gcLock.
-		release, err := n.gate.Lease(ctx, "RPC "+call.Name, 0)
+		release, err := n.gcLock.Lease(ctx, "RPC "+call.Name, 0)
 		if err != nil {
-			rpcError(w, http.StatusServiceUnavailable, ended(ctx, err).Error())
+			rpcError(w, http.StatusServiceUnavailable, withCause(ctx, err).Error())
 			return
 		}
 		defer release()
@@ -114,16 +114,16 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 	ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 	defer end()
 	if call.Name == "files/rm" {
-		defer o.space.Clear()()
+		defer o.space.AllowCleanup()()
 	}
 	if call.Locks && strings.HasPrefix(call.Name, "files/") {
 		defer n.touched()
 	}
-	if bulk[call.Name] {
-		w = unflushed{w}
+	if bulkCommands[call.Name] {
+		w = noFlushWriter{w}
 	}
 	if slices.Contains([]string{"config", "config/show", "bootstrap", "bootstrap/list"}, call.Name) {
-		shown := &shownConfig{ResponseWriter: w, sections: o.sections}
+		shown := &configResponse{ResponseWriter: w, sections: o.sections}
 		defer shown.finish()
 		w = shown
 	}
@@ -135,12 +135,12 @@ func (n rpcHandler) command(w http.ResponseWriter, r *http.Request, call kuborpc
 }
 
 // bulkCommands is the set of commands that respond with file or block data.
-var bulk = map[string]bool{"block/get": true, "cat": true, "dag/export": true, "files/read": true, "get": true}
+var bulkCommands = map[string]bool{"block/get": true, "cat": true, "dag/export": true, "files/read": true, "get": true}
 
 // noFlushWriter hides http.Flusher from Kubo, which would flush every 4 KiB and so make sending a
 // file cost several times as much as reading and hashing it. At most 6 KiB stay buffered until the
 // next block or the end of the response.
-type unflushed struct{ http.ResponseWriter }
+type noFlushWriter struct{ http.ResponseWriter }
 
 // Gateway returns a read-only handler for /ipfs and /ipns. With GatewayFetch, blocks that are not
 // local come from the IPFS network. Otherwise they come from elsewhere, which is called once per
@@ -187,7 +187,7 @@ func (n rpcHandler) refuseConnect(w http.ResponseWriter, r *http.Request) bool {
 	for _, arg := range r.URL.Query()["arg"] {
 		info, err := peer.AddrInfoFromString(arg)
 		if err == nil && !n.admits(info.ID) {
-			rpcError(w, http.StatusForbidden, "swarm/connect: "+notAdmitted(info.ID).Error())
+			rpcError(w, http.StatusForbidden, "swarm/connect: "+errNotAdmitted(info.ID).Error())
 			return true
 		}
 	}
@@ -203,7 +203,7 @@ func rpcError(w http.ResponseWriter, status int, message string) {
 
 // serveGC implements repo/gc in Kubo's format, with one line per removed block. With stream-errors,
 // each failed removal gets a line too; otherwise only the final error is reported.
-func (n rpcHandler) collect(w http.ResponseWriter, r *http.Request) {
+func (n rpcHandler) serveGC(w http.ResponseWriter, r *http.Request) {
 	type link struct {
 		Cid string `json:"/"`
 	}

@@ -31,34 +31,34 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer done()
-	return o.repoID, o.ground.check()
+	return o.repoID, o.dir.check()
 }
 
 // repoDir detects that the directory of an open repository was removed or unmounted. Open files
 // outlive their directory, so the node would otherwise appear healthy for a long time.
-type ground struct {
-	dir    string
-	folder os.FileInfo
+type repoDir struct {
+	dir  string
+	info os.FileInfo
 
-	looking sync.Mutex
-	last    atomic.Pointer[api.Error] // result of the last stat; nil if healthy
+	statMu sync.Mutex
+	last   atomic.Pointer[api.Error] // result of the last stat; nil if healthy
 }
 
-func groundOf(dir string) (*ground, error) {
+func newRepoDir(dir string) (*repoDir, error) {
 	folder, err := os.Stat(dir)
 	if err != nil {
 		return nil, fmt.Errorf("stat IPFS repository: %w", err)
 	}
-	return &ground{dir: dir, folder: folder}, nil
+	return &repoDir{dir: dir, info: folder}, nil
 }
 
 // check returns an error if the directory is not the one that the node opened. Only one caller
 // stats it at a time and the others get the previous result, because a stat on a dead network disk
 // can block its thread forever.
-func (g *ground) check() error {
-	if g.looking.TryLock() {
-		g.last.Store(g.look())
-		g.looking.Unlock()
+func (g *repoDir) check() error {
+	if g.statMu.TryLock() {
+		g.last.Store(g.stat())
+		g.statMu.Unlock()
 	}
 	if err := g.last.Load(); err != nil {
 		return err
@@ -66,9 +66,9 @@ func (g *ground) check() error {
 	return nil
 }
 
-func (g *ground) look() *api.Error {
+func (g *repoDir) stat() *api.Error {
 	folder, err := os.Stat(g.dir)
-	if err == nil && !os.SameFile(folder, g.folder) {
+	if err == nil && !os.SameFile(folder, g.info) {
 		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: the repository %s was replaced while in use, or its disk is not mounted; "+
 			"restore it, or restart the peer", api.ErrNodeAway, g.dir)
 	}
@@ -93,12 +93,12 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 		return newRepoID(ctx, store)
 	case err != nil:
 		return "", cid.Undef, fmt.Errorf("read the repository's ID: %w", err)
-	case !repoIDForm.Match(raw):
+	case !repoIDPattern.Match(raw):
 		return "", cid.Undef, api.Errorf(api.CodeInternal, "the repository's ID is corrupt on this peer's disk: it reads %.40q; check the disk, "+
 			"then restore the repository from a backup or move it away: the peer then creates a new one and fetches its pins again", raw)
 	}
 	id = string(raw)
-	if store.OneLog() {
+	if store.SharedLog() {
 		return id, cid.Undef, nil
 	}
 	mark, err := repoMarker(id)
@@ -128,16 +128,16 @@ func checkMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block)
 	case bytes.Equal(data, mark.RawData()):
 		return nil
 	}
-	_ = store.Damage().Add(ctx, key, pack.ErrOtherBytes.Error()) // the returned error is meant for readers of the block
+	_ = store.Corrupt().Add(ctx, key, pack.ErrHashMismatch.Error()) // the returned error is meant for readers of the block
 	return writeMarker(ctx, store, mark)
 }
 
 // repoIDPattern matches the output of rand.Text.
-var repoIDForm = regexp.MustCompile(`^[A-Z2-7]{26}$`)
+var repoIDPattern = regexp.MustCompile(`^[A-Z2-7]{26}$`)
 
 func newRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker cid.Cid, err error) {
 	id = rand.Text()
-	if !store.OneLog() {
+	if !store.SharedLog() {
 		mark, err := repoMarker(id)
 		if err != nil {
 			return "", cid.Undef, err

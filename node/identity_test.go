@@ -88,7 +88,7 @@ func TestRepoIDGoneAfterDamage(t *testing.T) {
 	n, stop := startStoppable(t, c)
 	was := n.open.repoID
 	path := markerFile(t, c.Dir, was)
-	_ = n.open.damage.Add(t.Context(), blockrepo.Key(n.open.marker), "it is said to be")
+	_ = n.open.corrupt.Add(t.Context(), blockrepo.Key(n.open.marker), "it is said to be")
 	stop()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
@@ -200,7 +200,7 @@ func TestRepositoryTakenAway(t *testing.T) {
 	}
 	expect("it is whole again", false)
 	o := n.current()
-	o.ground.looking.Lock() // one look gets no answer
+	o.dir.statMu.Lock() // one look gets no answer
 	expect("the disk hangs", false)
-	o.ground.looking.Unlock()
+	o.dir.statMu.Unlock()
 }

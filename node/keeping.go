@@ -19,7 +19,7 @@ const fetchedGrace = time.Hour
 type keeping struct {
 	running *operations
 	gate    *gclock.Gate
-	written *gclock.Written
+	written *gclock.RecentWrites
 	linger  time.Duration
 
 	keepMu   sync.Mutex
@@ -44,7 +44,7 @@ func (k *keeping) HoldOff(ctx context.Context) (release func(), err error) {
 	}
 	defer done()
 	release, err = k.gate.Lease(ctx, "put", k.linger)
-	return release, ended(ctx, err)
+	return release, withCause(ctx, err)
 }
 
 // protect keeps the DAG under root from GC during a fetch. If unprotect is called with true,
@@ -71,16 +71,16 @@ func (k *keeping) protect(ctx context.Context, root cid.Cid) (unprotect func(fet
 }
 
 // forget ends the protection of a fetched root.
-func (k *keeping) settled(c cid.Cid) {
+func (k *keeping) forget(c cid.Cid) {
 	k.keepMu.Lock()
 	defer k.keepMu.Unlock()
 	delete(k.fetched, c)
-	delete(k.fetched, keepRoot(c, false))
+	delete(k.fetched, gcRootCid(c, false))
 }
 
 // gcRootCid returns the CID from which GC marks a pin. For a direct pin, or a codec that GC cannot
 // decode, that is the raw CID, which has no links.
-func keepRoot(c cid.Cid, recursive bool) cid.Cid {
+func gcRootCid(c cid.Cid, recursive bool) cid.Cid {
 	if recursive && dag.CheckCodec(c) == nil {
 		return c
 	}
@@ -88,7 +88,7 @@ func keepRoot(c cid.Cid, recursive bool) cid.Cid {
 }
 
 // list returns the protected roots and drops the expired ones.
-func (k *keeping) protected(now time.Time) []cid.Cid {
+func (k *keeping) list(now time.Time) []cid.Cid {
 	k.keepMu.Lock()
 	defer k.keepMu.Unlock()
 	var out []cid.Cid

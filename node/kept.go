@@ -25,14 +25,14 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	kept := make([]bool, len(cids))
 	for i, c := range cids {
 		var recorded bool
-		recorded, kept[i], err = o.kept(ctx, c)
+		recorded, kept[i], err = o.pinState(ctx, c)
 		if err == nil && recorded && !kept[i] { // a batch may be replacing Kubo's pin
 			n.pinMu.Lock()
-			_, kept[i], err = o.kept(ctx, c)
+			_, kept[i], err = o.pinState(ctx, c)
 			n.pinMu.Unlock()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look up pin %s: %w", c, ended(ctx, err))
+			return nil, fmt.Errorf("look up pin %s: %w", c, withCause(ctx, err))
 		}
 	}
 	return kept, nil
@@ -41,8 +41,8 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 // pinState reports whether c has a cluster pin record, and whether the pin is still in effect. Kubo
 // does not update the records when it is run on the repository: 'ipfs pin rm' removes only its own
 // pin, and 'ipfs repo gc' removes the blocks of a depth-limited pin, for which Kubo has no pin.
-func (o *opened) kept(ctx context.Context, c cid.Cid) (recorded, kept bool, err error) {
-	record, err := o.store.Get(ctx, ownKey(c))
+func (o *openNode) pinState(ctx context.Context, c cid.Cid) (recorded, kept bool, err error) {
+	record, err := o.store.Get(ctx, recordKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, false, nil
 	}
@@ -64,7 +64,7 @@ func (o *opened) kept(ctx context.Context, c cid.Cid) (recorded, kept bool, err 
 	return true, kept, err
 }
 
-func (o *opened) pinnedAs(ctx context.Context, c cid.Cid, mode pinner.Mode) (bool, error) {
+func (o *openNode) pinnedAs(ctx context.Context, c cid.Cid, mode pinner.Mode) (bool, error) {
 	found, err := o.core.Pinning.CheckIfPinnedWithType(ctx, mode, false, c)
 	return len(found) == 1 && found[0].Pinned(), err
 }

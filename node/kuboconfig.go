@@ -23,7 +23,7 @@ const unlimited = uint64(1) << 60
 // stores. Neither an existing config file nor Kubo's defaults, which change and contact outside
 // services, may decide that.
 func (c Config) overlay(k *kubo.Config) {
-	mend(k)
+	sanitize(k)
 	k.AutoConf.Enabled = kubo.False
 	k.AutoTLS.Enabled = kubo.False
 	k.Discovery.MDNS.Enabled = false // two nodes that dial each other at once can wedge bitswap
@@ -68,12 +68,12 @@ func (c Config) overlay(k *kubo.Config) {
 	if c.Public {
 		c.overlayPublic(k)
 	} else {
-		c.overlayClosed(k)
+		c.overlayNonPublic(k)
 	}
 }
 
 // overlayNonPublic disables everything that contacts or depends on the public network.
-func (c Config) overlayClosed(k *kubo.Config) {
+func (c Config) overlayNonPublic(k *kubo.Config) {
 	if c.Private {
 		k.Swarm.Transports.Network.Websocket = kubo.False // cannot share a port in a private network
 	}
@@ -183,24 +183,24 @@ func overlaidSections(k *kubo.Config) (map[string]json.RawMessage, error) {
 // configResponse rewrites the response of a config command to show the settings in effect. Kubo
 // answers from its config file, which has the values of the first start or of the repository's
 // previous owner. The web UI reads the gateway address from this response.
-type shownConfig struct {
+type configResponse struct {
 	http.ResponseWriter
 	sections map[string]json.RawMessage
 	status   int
 	body     bytes.Buffer
 }
 
-func (s *shownConfig) WriteHeader(status int) { s.status = status }
+func (s *configResponse) WriteHeader(status int) { s.status = status }
 
-func (s *shownConfig) Write(data []byte) (int, error) { return s.body.Write(data) }
+func (s *configResponse) Write(data []byte) (int, error) { return s.body.Write(data) }
 
 // finish rewrites the buffered response and sends it.
-func (s *shownConfig) finish() {
+func (s *configResponse) finish() {
 	body := s.body.Bytes()
 	var answer map[string]json.RawMessage
-	if json.Unmarshal(body, &answer) == nil && s.mend(answer) {
-		if mended, err := json.Marshal(answer); err == nil {
-			body = append(mended, '\n')
+	if json.Unmarshal(body, &answer) == nil && s.patch(answer) {
+		if corrected, err := json.Marshal(answer); err == nil {
+			body = append(corrected, '\n')
 		}
 	}
 	s.Header().Del("Content-Length")
@@ -212,7 +212,7 @@ func (s *shownConfig) finish() {
 
 // patch puts the overridden sections into a response, which is the full config, one key, or the
 // bootstrap list. It reports whether it changed anything.
-func (s *shownConfig) mend(answer map[string]json.RawMessage) bool {
+func (s *configResponse) patch(answer map[string]json.RawMessage) bool {
 	if _, whole := answer["Addresses"]; whole {
 		maps.Copy(answer, s.sections)
 		return true

@@ -24,7 +24,7 @@ import (
 
 // lending is a way to ask a node that this one has no other connection with. It breaks off after
 // so many blocks; below 0 never.
-func lending(from *Node, most int64) (func(context.Context, peer.ID, []cid.Cid) iter.Seq2[blocks.Block, error], *atomic.Int64) {
+func lending(from *Node, sizeLimit int64) (func(context.Context, peer.ID, []cid.Cid) iter.Seq2[blocks.Block, error], *atomic.Int64) {
 	var given atomic.Int64
 	return func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
@@ -41,7 +41,7 @@ func lending(from *Node, most int64) (func(context.Context, peer.ID, []cid.Cid) 
 				if sum, failed := c.Prefix().Sum(data); err == nil && (failed != nil || !sum.Equals(c)) {
 					err = errors.New("other bytes")
 				}
-				if given.Load() == most {
+				if given.Load() == sizeLimit {
 					err = errors.New("broke off")
 				}
 				var b blocks.Block
@@ -239,8 +239,8 @@ func TestFetchGoesOnAfterRestart(t *testing.T) {
 	if err := again.Fetch(ctx, pin, second.infos(), func(count, _ uint64) { total = count }, nil); err != nil {
 		t.Fatal(err)
 	}
-	if asked := slices.Concat(second.asked()...); len(asked) != len(all)-before || total != uint64(len(all)) {
-		t.Errorf("with %d blocks of %d it asked for %d more, and counts %d", before, len(all), len(asked), total)
+	if requested := slices.Concat(second.asked()...); len(requested) != len(all)-before || total != uint64(len(all)) {
+		t.Errorf("with %d blocks of %d it asked for %d more, and counts %d", before, len(all), len(requested), total)
 	}
 	if missing := lacks(t, again, all); len(missing) > 0 {
 		t.Errorf("%d blocks are missing", len(missing))

@@ -31,11 +31,11 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	}
 	// Kubo v0.43.1 never closes the provider query manager of a node.
 	const kubos = 3
-	most, last := first+more*kubos+5, settle()
-	for end := time.Now().Add(20 * time.Second); last > most && time.Now().Before(end); {
+	sizeLimit, last := first+more*kubos+5, settle()
+	for end := time.Now().Add(20 * time.Second); last > sizeLimit && time.Now().Before(end); {
 		last = settle() // a busy machine takes its time to end them
 	}
-	if last > most {
+	if last > sizeLimit {
 		buf := make([]byte, 1<<20)
 		t.Errorf("%d goroutines after two runs, %d after twenty:\n%s", first, last, buf[:runtime.Stack(buf, true)])
 	}

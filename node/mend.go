@@ -20,38 +20,38 @@ import (
 
 // Files in the repository directory.
 const (
-	specFile   = "datastore_spec" // the spec that the datastore was created with
-	mendedFile = "config.mended"  // copy of the config with a corrected spec; contains the private key
+	specFile            = "datastore_spec" // the spec that the datastore was created with
+	correctedConfigFile = "config.mended"  // copy of the config with a corrected spec; contains the private key
 )
 
 // correctedConfig writes a corrected copy of the repository's config and returns its path. That is
 // needed if a profile or an edit made Datastore.Spec differ from the datastore on disk, or if
 // flatfs does not sync. It returns "" if no correction is needed or possible. The original is never
 // rewritten.
-func (c Config) mendedConfig() (string, error) {
-	path := filepath.Join(c.Dir, mendedFile)
+func (c Config) correctedConfig() (string, error) {
+	path := filepath.Join(c.Dir, correctedConfigFile)
 	k, err := serialize.Load(filepath.Join(c.Dir, kubo.DefaultConfigFile))
 	if err != nil {
 		return "", nil // opening the repository reports the error
 	}
-	made, err := os.ReadFile(filepath.Join(c.Dir, specFile))
+	onDisk, err := os.ReadFile(filepath.Join(c.Dir, specFile))
 	if err != nil {
 		return "", nil
 	}
 	var there map[string]any
-	if err := json.Unmarshal(made, &there); err == nil {
+	if err := json.Unmarshal(onDisk, &there); err == nil {
 		if err := checkDatastore(c.Dir, there); err != nil {
 			return "", err
 		}
 	}
 	spec := k.Datastore.Spec
-	if sameSpec(spec, made) && k.Datastore.Type == "" && k.Datastore.Path == "" {
-		if !syncBlocks(spec) {
+	if sameSpec(spec, onDisk) && k.Datastore.Type == "" && k.Datastore.Path == "" {
+		if !enableFlatfsSync(spec) {
 			return "", nil
 		}
 	} else {
 		spec = there
-		if completeSpec(spec); !sameSpec(spec, made) {
+		if completeSpec(spec); !sameSpec(spec, onDisk) {
 			return "", nil
 		}
 	}
@@ -63,27 +63,27 @@ func (c Config) mendedConfig() (string, error) {
 }
 
 // sameSpec reports whether spec describes the datastore on disk.
-func sameSpec(spec map[string]any, made []byte) bool {
+func sameSpec(spec map[string]any, onDisk []byte) bool {
 	if spec == nil {
 		return false
 	}
 	d, err := fsrepo.AnyDatastoreConfig(spec)
-	return err == nil && bytes.Equal(d.DiskSpec().Bytes(), bytes.TrimSpace(made))
+	return err == nil && bytes.Equal(d.DiskSpec().Bytes(), bytes.TrimSpace(onDisk))
 }
 
 // enableFlatfsSync turns on sync for every flatfs in spec and reports whether that changed it.
 // Kubo's default is off, which can lose pinned blocks in a power failure.
-func syncBlocks(spec map[string]any) (changed bool) {
+func enableFlatfsSync(spec map[string]any) (changed bool) {
 	if spec["type"] == "flatfs" && spec["sync"] != true {
 		spec["sync"], changed = true, true
 	}
 	if child, ok := spec["child"].(map[string]any); ok {
-		changed = syncBlocks(child) || changed
+		changed = enableFlatfsSync(child) || changed
 	}
 	mounts, _ := spec["mounts"].([]any)
 	for _, mount := range mounts {
 		if inner, ok := mount.(map[string]any); ok {
-			changed = syncBlocks(inner) || changed
+			changed = enableFlatfsSync(inner) || changed
 		}
 	}
 	return changed
@@ -108,7 +108,7 @@ func completeSpec(spec map[string]any) {
 
 // sanitize resets settings, made by hand or by a profile, that would keep the node from starting or
 // would expose it.
-func mend(k *kubo.Config) {
+func sanitize(k *kubo.Config) {
 	k.Experimental.Libp2pStreamMounting, k.Experimental.P2pHttpProxy = false, false
 	k.Swarm.Transports = kubo.Transports{} // the defaults cover Addresses.Swarm
 	usable := k.Swarm.AddrFilters[:0:0]
@@ -130,7 +130,7 @@ func mend(k *kubo.Config) {
 
 // exemptFromFilters exempts a peer's addresses from the repository's address filters. Kubo's
 // "server" profile filters all private networks.
-func letIn(filters *multiaddr.Filters, info peer.AddrInfo) {
+func exemptFromFilters(filters *multiaddr.Filters, info peer.AddrInfo) {
 	if filters == nil {
 		return
 	}

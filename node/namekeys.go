@@ -23,7 +23,7 @@ func (u userPins) NameKeys(ctx context.Context) ([]string, error) {
 	}
 	published, err := o.core.Repo.Datastore().Has(ctx, namesys.IpnsDsKey(ipns.NameFromPeer(o.core.Identity)))
 	if err != nil {
-		return nil, fmt.Errorf("look up the node's IPNS record: %w", ended(ctx, err))
+		return nil, fmt.Errorf("look up the node's IPNS record: %w", withCause(ctx, err))
 	}
 	if published {
 		names = append(names, "self")

@@ -59,13 +59,13 @@ func (c Config) overlayServices(k *kubo.Config) {
 const offlineAfter = time.Minute
 
 // offlineDetector detects that a public node is not connected to the public network.
-type publicLink struct {
+type offlineDetector struct {
 	mu    sync.Mutex
 	since time.Time // first check that found no outside connection; zero while connected
 }
 
 // conditions returns the alert, if any, given the connected nodes and the cluster's nodes.
-func (l *publicLink) conditions(connected []peer.ID, members map[peer.ID]peer.AddrInfo) []api.Condition {
+func (l *offlineDetector) conditions(connected []peer.ID, members map[peer.ID]peer.AddrInfo) []api.Condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {

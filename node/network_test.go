@@ -161,14 +161,14 @@ func TestHTTPRetrieval(t *testing.T) {
 
 func TestDNSResolver(t *testing.T) {
 	target := "/ipfs/" + rawBlock(t, []byte("a site")).Cid().String()
-	var asked atomic.Bool
+	var requested atomic.Bool
 	resolver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		message, err := io.ReadAll(r.Body)
 		if err != nil || len(message) < 12 {
 			http.Error(w, "no DNS query", http.StatusBadRequest)
 			return
 		}
-		asked.Store(bytes.Contains(message, []byte("\x08_dnslink\x04site\x04test\x00")))
+		requested.Store(bytes.Contains(message, []byte("\x08_dnslink\x04site\x04test\x00")))
 		message[2], message[7] = message[2]|0x80, 1 // a response with one answer
 		text := "dnslink=" + target
 		message = append(message, 0xc0, 12, 0, 16, 0, 1, 0, 0, 0, 60, 0, byte(len(text)+1), byte(len(text))) // TXT for the name in the question
@@ -178,14 +178,14 @@ func TestDNSResolver(t *testing.T) {
 	t.Cleanup(resolver.Close)
 	c := publicConfig(t)
 	c.DNSResolvers = map[string]string{"test": resolver.URL}
-	if code, body := rpc(t, start(t, c), "name/resolve?arg=site.test"); code != http.StatusOK || !strings.Contains(body, target) || !asked.Load() {
+	if code, body := rpc(t, start(t, c), "name/resolve?arg=site.test"); code != http.StatusOK || !strings.Contains(body, target) || !requested.Load() {
 		t.Errorf("%d %s", code, body)
 	}
 }
 
 func TestNoPublicPeersAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var link publicLink
+		var link offlineDetector
 		members := map[peer.ID]peer.AddrInfo{"member": {}}
 		for _, step := range []struct {
 			after     time.Duration
@@ -225,7 +225,7 @@ func TestMFSPinIsNotAnnounced(t *testing.T) {
 		t.Fatal(err)
 	}
 	provider := &recordingProvider{}
-	o := &opened{core: &core.IpfsNode{Provider: provider}}
+	o := &openNode{core: &core.IpfsNode{Provider: provider}}
 	if err := o.announce([]api.Pin{dataPin(files), dataPin(file)}, ProvideRoots); err != nil || len(provider.keys) != 1 || !bytes.Equal(provider.keys[0], file.Hash()) {
 		t.Errorf("announced %v, %v", provider.keys, err)
 	}

@@ -41,39 +41,39 @@ type Node struct {
 	fileTree
 	userPins
 	mounting
-	config    Config
-	logger    *slog.Logger
-	gate      *gclock.Gate
-	roots     *rootBatcher
-	members   *peerfetch.Members
-	budget    *ratelimit.Budget
-	collector *collector
-	release   func() // see Config.withDetachableCallbacks
-	ready     chan struct{}
-	pinMu     sync.Mutex // serializes pin batches
-	counters  counters
-	public    publicLink
+	config          Config
+	logger          *slog.Logger
+	gcLock          *gclock.Gate
+	roots           *rootBatcher
+	members         *peerfetch.Members
+	limiter         *ratelimit.Limiter
+	gc              *gcScheduler
+	detachCallbacks func() // see Config.withDetachableCallbacks
+	ready           chan struct{}
+	pinMu           sync.Mutex // serializes pin batches
+	counters        counters
+	offline         offlineDetector
 
 	damageFound chan struct{} // capacity 1
 }
 
 // openNode holds everything that exists only while the repository is open.
-type opened struct {
-	core    *core.IpfsNode
-	api     coreiface.CoreAPI
-	gate    *gclock.Gate
-	space   *blockrepo.Space
-	store   *blockrepo.Store
-	damage  *blockrepo.Damage
-	repoID  string
-	marker  cid.Cid // see openRepoID; may be undefined
-	ground  *ground
-	leaves  leaves
-	owes    atomic.Bool // the space of removed blocks may not have been reclaimed yet
-	rpc     http.Handler
-	gateway http.Handler
-	webui   http.Handler
-	mounts  *fusemount.Mounts
+type openNode struct {
+	core            *core.IpfsNode
+	api             coreiface.CoreAPI
+	gcLock          *gclock.Gate
+	space           *blockrepo.Space
+	store           *blockrepo.Store
+	corrupt         *blockrepo.CorruptBlocks
+	repoID          string
+	marker          cid.Cid // see openRepoID; may be undefined
+	dir             *repoDir
+	leaves          leafCache
+	needsCompaction atomic.Bool // the space of removed blocks may not have been reclaimed yet
+	rpc             http.Handler
+	gateway         http.Handler
+	webui           http.Handler
+	mounts          *fusemount.Mounts
 
 	missingRoot *missingRoot // nil if the MFS root was present
 
@@ -90,18 +90,18 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	id, err := identityOf(c.Dir)
+	id, err := readPeerID(c.Dir)
 	if err != nil {
 		return nil, err
 	}
-	c, release := c.withDefaults().released()
+	c, release := c.withDefaults().withDetachableCallbacks()
 	between := gclock.New()
-	n := &Node{config: c, logger: logger, gate: between, roots: newRootBatcher(), members: peerfetch.NewMembers(c.Lend), budget: ratelimit.New(c.FetchRate), release: release, ready: make(chan struct{}), damageFound: make(chan struct{}, 1),
+	n := &Node{config: c, logger: logger, gcLock: between, roots: newRootBatcher(), members: peerfetch.NewMembers(c.Lend), limiter: ratelimit.New(c.FetchRate), detachCallbacks: release, ready: make(chan struct{}), damageFound: make(chan struct{}, 1),
 		operations: operations{running: map[uint64]operation{}},
 		neighbours: neighbours{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
-		keeping:    keeping{gate: between, written: gclock.NewWritten(c.LeaseLinger), linger: c.LeaseLinger, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}}}
+		keeping:    keeping{gate: between, written: gclock.NewRecentWrites(c.LeaseLinger), linger: c.LeaseLinger, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}}}
 	n.looking, n.fileTree = newLooking(&n.operations), newFileTree(&n.operations, between)
-	n.collector, n.userPins.node, n.reads.running, n.keeping.running, n.mounting = newCollector(n), n, &n.operations, &n.operations, mounting{&n.operations, c.Mount}
+	n.gc, n.userPins.node, n.reads.running, n.keeping.running, n.mounting = newGCScheduler(n), n, &n.operations, &n.operations, mounting{&n.operations, c.Mount}
 	return n, nil
 }
 
@@ -109,7 +109,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 // ID returns the node's peer ID, or "" if the repository does not exist yet.
-func (n *Node) ID() peer.ID { return n.identity() }
+func (n *Node) ID() peer.ID { return n.selfID() }
 
 // Addresses returns the node's dialable addresses, each ending in /p2p/<id>, or nil if it is not open.
 func (n *Node) Addresses() []multiaddr.Multiaddr {
@@ -137,28 +137,28 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = lock.Unlock() }() // exiting releases the lock too
-	ground, err := groundOf(n.config.Dir)
+	dir, err := newRepoDir(n.config.Dir)
 	if err != nil {
 		return err
 	}
-	defer n.release()
+	defer n.detachCallbacks()
 	closing, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(errClosing)
 	o, err := n.openCore(closing)
 	if err != nil {
 		return err
 	}
-	o.ground = ground
+	o.dir = dir
 	o.space.Enforce()
 	var loops sync.WaitGroup
 	loops.Go(func() { n.roots.run(closing, n, o) })
-	loops.Go(func() { n.collector.run(closing) })
-	loops.Go(func() { n.keepPeers(closing, o) })
-	loops.Go(func() { knowPins(closing, o.store, n.logger) })
-	n.identify(o.core.Identity)
-	n.admit(o)
+	loops.Go(func() { n.gc.run(closing) })
+	loops.Go(func() { n.run(closing, o) })
+	loops.Go(func() { refreshPinFilter(closing, o.store, n.logger) })
+	n.setSelfID(o.core.Identity)
+	n.start(o)
 	loops.Go(func() {
-		if n.restoreFilesRoot(closing, o) {
+		if n.restoreMFSRoot(closing, o) {
 			o.mounts.Run(closing, n.config.Mount)
 		}
 	})
@@ -166,13 +166,13 @@ func (n *Node) Run(ctx context.Context) error {
 	n.logger.Info("IPFS node is open", "id", o.core.Identity, "addresses", o.core.PeerHost.Addrs())
 
 	<-ctx.Done()
-	n.stopOperations()
+	n.stop()
 	stop(errClosing)
 	o.mounts.Stop()
 	return n.operations.close(o, &loops, n.config.ShutdownTimeout, n.logger)
 }
 
-func (n *Node) openCore(closing context.Context) (*opened, error) {
+func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	repo, space, err := openRepo(closing, n.config, n.damageFound, n.logger)
 	if err != nil {
 		return nil, err
@@ -206,11 +206,11 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
-	o := &opened{core: kubo, gate: n.gate, space: space, store: repo.store, damage: repo.store.Damage(), repoID: id, marker: marker, missingRoot: missing}
+	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(), repoID: id, marker: marker, missingRoot: missing}
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
-	o.owes.Store(!o.store.OneLog()) // the Pebble store tracks reclaimable space itself
-	o.damage.AskOthers(n.online(kubo.PeerHost.Network()))
+	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself
+	o.corrupt.SetOnline(n.onlineFunc(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {
 		err = o.makeHandlers(n.config)
 	}
@@ -220,17 +220,17 @@ func (n *Node) openCore(closing context.Context) (*opened, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start IPFS node: %w", err), kubo.Close())
 	}
-	o.mounts = n.mountsOf(o)
+	o.mounts = n.newMounts(o)
 	return o, nil
 }
 
 // kuboBuildMu serializes core.NewNode, which writes and reads package variables
 // (core/node/groups.go). 'cluster-service dev' runs several nodes in one process.
-var building sync.Mutex
+var kuboBuildMu sync.Mutex
 
 func newKubo(ctx context.Context, config *core.BuildCfg) (*core.IpfsNode, error) {
-	building.Lock()
-	defer building.Unlock()
+	kuboBuildMu.Lock()
+	defer kuboBuildMu.Unlock()
 	return core.NewNode(ctx, config)
 }
 
@@ -248,12 +248,12 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	case RoutingAuto:
 		return libp2p.ConstructDefaultRouting(k, libp2p.DHTOption)
 	default:
-		return ipnssync.Option(n.cluster())
+		return ipnssync.Option(n.ipnsCluster())
 	}
 }
 
 // withCause adds the cancellation cause of ctx to err if ctx has ended.
-func ended(ctx context.Context, err error) error {
+func withCause(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err
 	}

@@ -15,27 +15,27 @@ import (
 // Pebble panic.
 type operations struct {
 	mu      sync.Mutex
-	open    *opened // nil: new operations are refused
+	open    *openNode // nil: new operations are refused
 	running map[uint64]operation
 	next    uint64
 	idle    chan struct{} // closed when the last operation ends; nil until idleSignal is called
 }
 
 type operation struct {
-	what  string
-	since time.Time
-	end   context.CancelCauseFunc
+	what   string
+	since  time.Time
+	cancel context.CancelCauseFunc
 }
 
 // start allows operations to begin on o.
-func (w *operations) admit(o *opened) {
+func (w *operations) start(o *openNode) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open = o
 }
 
 // current returns the open node, or nil. Callers that access the disk must use begin instead.
-func (w *operations) current() *opened {
+func (w *operations) current() *openNode {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.open
@@ -43,7 +43,7 @@ func (w *operations) current() *opened {
 
 // begin registers an operation, or fails if the node is not open. The returned context is also
 // cancelled when the node closes. The caller must call the returned function when it is done.
-func (w *operations) begin(parent context.Context, what string) (*opened, context.Context, func(), error) {
+func (w *operations) begin(parent context.Context, what string) (*openNode, context.Context, func(), error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.open
@@ -53,7 +53,7 @@ func (w *operations) begin(parent context.Context, what string) (*opened, contex
 	id := w.next
 	w.next++
 	ctx, cancel := context.WithCancelCause(parent)
-	w.running[id] = operation{what: what, since: time.Now(), end: cancel}
+	w.running[id] = operation{what: what, since: time.Now(), cancel: cancel}
 	return o, ctx, sync.OnceFunc(func() {
 		cancel(nil)
 		w.mu.Lock()
@@ -67,12 +67,12 @@ func (w *operations) begin(parent context.Context, what string) (*opened, contex
 }
 
 // stop refuses new operations and cancels the running ones.
-func (w *operations) stopOperations() {
+func (w *operations) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open = nil
 	for _, op := range w.running {
-		op.end(errClosing)
+		op.cancel(errClosing)
 	}
 }
 
@@ -89,7 +89,7 @@ func (w *operations) idleSignal() <-chan struct{} {
 	return idle
 }
 
-func (w *operations) working() string {
+func (w *operations) describeRunning() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var oldest operation
@@ -106,8 +106,8 @@ func (w *operations) working() string {
 
 // close waits for the cancelled operations and loops to end, and then closes Kubo. Each step may
 // take timeout.
-func (w *operations) close(o *opened, loops *sync.WaitGroup, within time.Duration, logger *slog.Logger) error {
-	limit := time.NewTimer(within)
+func (w *operations) close(o *openNode, loops *sync.WaitGroup, timeout time.Duration, logger *slog.Logger) error {
+	limit := time.NewTimer(timeout)
 	defer limit.Stop()
 	quiet := make(chan struct{})
 	go func() {
@@ -119,13 +119,13 @@ func (w *operations) close(o *opened, loops *sync.WaitGroup, within time.Duratio
 	case <-quiet:
 	case <-limit.C:
 		return api.Errorf(api.CodeInternal, "close IPFS node: still running after %s: %s; the repository stays open until the process exits",
-			within, w.working())
+			timeout, w.describeRunning())
 	}
-	o.space.Clear() // Kubo flushes MFS, and there are no other writers
+	o.space.AllowCleanup() // Kubo flushes MFS, and there are no other writers
 	closed := make(chan error, 1)
 	go func() { closed <- errors.Join(o.core.Bootstrapper.Close(), o.core.Close()) }() // Kubo does not close its bootstrapper
 	// Kubo applies the same timeout and names the component that hung. The extra second lets it report that.
-	watchdog := time.NewTimer(within + time.Second)
+	watchdog := time.NewTimer(timeout + time.Second)
 	defer watchdog.Stop()
 	select {
 	case err := <-closed:
@@ -135,6 +135,6 @@ func (w *operations) close(o *opened, loops *sync.WaitGroup, within time.Duratio
 		logger.Info("IPFS node is closed")
 		return nil
 	case <-watchdog.C:
-		return api.Errorf(api.CodeInternal, "close IPFS node: Kubo did not close within %s", within)
+		return api.Errorf(api.CodeInternal, "close IPFS node: Kubo did not close within %s", timeout)
 	}
 }

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	dialTimeout  = 5 * time.Second
-	holdersAtOne = 4                       // holders that one fetch dials at a time
-	dialWait     = 1500 * time.Millisecond // how long to wait for a peer that is responsible for dialling this node
+	dialTimeout    = 5 * time.Second
+	maxHolderDials = 4                       // holders that one fetch dials at a time
+	dialWait       = 1500 * time.Millisecond // how long to wait for a peer that is responsible for dialling this node
 	// redialInterval is how often disconnected members are dialled, and so how long a fetch may wait
 	// for them. Kubo's peering service backs off to ten minutes, which is too slow: members of a
 	// private cluster refuse a new node until they learn that it has joined.
-	dialEvery = time.Second
+	redialInterval = time.Second
 	// startupGrace is how long members may take to connect to a node that has just started.
-	meetingTime = 2 * dialTimeout
+	startupGrace = 2 * dialTimeout
 )
 
 // peerManager keeps the node connected to the cluster's other IPFS nodes and decides which peers
@@ -36,15 +36,15 @@ type neighbours struct {
 	logger  *slog.Logger
 	changed chan struct{} // capacity 1
 
-	peersMu sync.Mutex
+	mu      sync.Mutex
 	self    peer.ID                   // "" until the repository exists
-	peers   map[peer.ID]peer.AddrInfo // replaced, never modified
+	members map[peer.ID]peer.AddrInfo // replaced, never modified
 }
 
 // Peer replaces the set of nodes to stay connected to. A node that is neither Public nor Private
 // disconnects from peers that are no longer admitted. In each pair only the node with the lower ID
 // dials, because simultaneous dials can both fail. Peer may be called before Run.
-func (n *Node) Peer(infos []peer.AddrInfo) { n.neighbours.replace(infos) }
+func (n *Node) Peer(infos []peer.AddrInfo) { n.neighbours.setMembers(infos) }
 
 // Reaches reports whether the node is connected to id. It returns false if the node is not open.
 func (n *Node) Reaches(id peer.ID) bool {
@@ -52,13 +52,13 @@ func (n *Node) Reaches(id peer.ID) bool {
 	return o != nil && connected(o, id)
 }
 
-func (n *neighbours) replace(infos []peer.AddrInfo) {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	n.peers = map[peer.ID]peer.AddrInfo{}
+func (n *neighbours) setMembers(infos []peer.AddrInfo) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.members = map[peer.ID]peer.AddrInfo{}
 	for _, info := range infos {
 		if info.ID != "" && info.ID != n.self {
-			n.peers[info.ID] = info
+			n.members[info.ID] = info
 		}
 	}
 	select {
@@ -67,23 +67,23 @@ func (n *neighbours) replace(infos []peer.AddrInfo) {
 	}
 }
 
-func (n *neighbours) peerSet() map[peer.ID]peer.AddrInfo {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	return n.peers
+func (n *neighbours) memberSet() map[peer.ID]peer.AddrInfo {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.members
 }
 
 // onlineFunc returns a function that reports whether a block could be fetched from another node:
 // one is connected, or the node has just started and members are about to connect.
-func (n *neighbours) online(peers network.Network) func() bool {
+func (n *neighbours) onlineFunc(peers network.Network) func() bool {
 	opened := time.Now()
 	return func() bool {
-		return len(peers.Peers()) > 0 || time.Since(opened) < meetingTime && len(n.peerSet()) > 0
+		return len(peers.Peers()) > 0 || time.Since(opened) < startupGrace && len(n.memberSet()) > 0
 	}
 }
 
 // memberIDs returns the IDs of the cluster's other nodes.
-func (n *neighbours) known() []peer.ID { return slices.Collect(maps.Keys(n.peerSet())) }
+func (n *neighbours) memberIDs() []peer.ID { return slices.Collect(maps.Keys(n.memberSet())) }
 
 func idsOf(infos []peer.AddrInfo) []peer.ID {
 	ids := make([]peer.ID, 0, len(infos))
@@ -94,33 +94,33 @@ func idsOf(infos []peer.AddrInfo) []peer.ID {
 }
 
 // selfID returns this node's ID.
-func (n *neighbours) identity() peer.ID {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
+func (n *neighbours) selfID() peer.ID {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	return n.self
 }
 
-func (n *neighbours) identify(id peer.ID) {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
+func (n *neighbours) setSelfID(id peer.ID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	n.self = id
 }
 
 // run keeps Kubo's peering service in sync with the member set until ctx ends. It also dials
 // members directly, because the service waits several seconds before its first dial.
-func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
+func (n *neighbours) run(ctx context.Context, o *openNode) {
 	have := map[peer.ID]peer.AddrInfo{}
 	var dials sync.WaitGroup
 	defer dials.Wait()
-	again := time.NewTicker(dialEvery)
+	again := time.NewTicker(redialInterval)
 	defer again.Stop()
 	configured, _ := n.config.peeringPeers() // validated by New
 	for _, info := range configured {
-		letIn(o.core.Filters, info)
+		exemptFromFilters(o.core.Filters, info)
 		dials.Go(func() { n.dial(ctx, o, info) })
 	}
 	for {
-		want := n.peerSet()
+		want := n.memberSet()
 		for id := range have {
 			if _, ok := want[id]; !ok && !slices.Contains(idsOf(configured), id) {
 				o.core.Peering.RemovePeer(id)
@@ -132,8 +132,8 @@ func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 			if known && slices.EqualFunc(old.Addrs, info.Addrs, sameAddr) {
 				continue
 			}
-			letIn(o.core.Filters, info)
-			if !dialsTo(o, id) {
+			exemptFromFilters(o.core.Filters, info)
+			if !shouldDial(o, id) {
 				o.core.PeerHost.ConnManager().Protect(id, peering.ConnmgrTag)
 				continue
 			}
@@ -141,12 +141,12 @@ func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 			dials.Go(func() { n.redial(ctx, o, info) })
 		}
 		have = want
-		n.turnOut(o)
+		n.closeUnadmitted(o)
 		select {
 		case <-n.changed:
 		case <-again.C:
 			for id, info := range want {
-				if dialsTo(o, id) && !connected(o, id) {
+				if shouldDial(o, id) && !connected(o, id) {
 					dials.Go(func() { n.redial(ctx, o, info) })
 				}
 			}
@@ -159,23 +159,23 @@ func (n *neighbours) keepPeers(ctx context.Context, o *opened) {
 func sameAddr(a, b multiaddr.Multiaddr) bool { return a.Equal(b) }
 
 // shouldDial reports whether this node, rather than id, is responsible for dialling.
-func dialsTo(o *opened, id peer.ID) bool { return o.core.Identity < id }
+func shouldDial(o *openNode, id peer.ID) bool { return o.core.Identity < id }
 
-func connected(o *opened, id peer.ID) bool {
+func connected(o *openNode, id peer.ID) bool {
 	return o.core.PeerHost.Network().Connectedness(id) == network.Connected
 }
 
 // redial dials a member, ignoring the swarm's backoff of 5 seconds to 5 minutes, which would stall
 // fetches. A simultaneous dial is enough to trigger the backoff: over TCP it yields one connection
 // on which both sides act as the client.
-func (n *neighbours) redial(ctx context.Context, o *opened, info peer.AddrInfo) {
+func (n *neighbours) redial(ctx context.Context, o *openNode, info peer.AddrInfo) {
 	if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(info.ID)
 	}
 	n.dial(ctx, o, info)
 }
 
-func (n *neighbours) dial(ctx context.Context, o *opened, info peer.AddrInfo) {
+func (n *neighbours) dial(ctx context.Context, o *openNode, info peer.AddrInfo) {
 	if connected(o, info.ID) || len(info.Addrs) == 0 {
 		return
 	}
@@ -187,7 +187,7 @@ func (n *neighbours) dial(ctx context.Context, o *opened, info peer.AddrInfo) {
 }
 
 // connect tries to establish a connection to at least one holder, and returns as soon as there is one.
-func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.AddrInfo) {
+func (n *neighbours) connect(ctx context.Context, o *openNode, holders []peer.AddrInfo) {
 	var others []peer.AddrInfo
 	for _, h := range holders {
 		if h.ID == o.core.Identity || h.ID == "" {
@@ -205,12 +205,12 @@ func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.Addr
 	defer dials.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // runs before dials.Wait, so an unresponsive holder causes no delay
-	one := make(chan struct{}, holdersAtOne)
-	others = others[:min(len(others), holdersAtOne)]
+	one := make(chan struct{}, maxHolderDials)
+	others = others[:min(len(others), maxHolderDials)]
 	for _, h := range others {
 		dials.Go(func() {
 			defer func() { one <- struct{}{} }()
-			n.reach(ctx, o, h)
+			n.connectHolder(ctx, o, h)
 		})
 	}
 	for range others {
@@ -224,15 +224,15 @@ func (n *neighbours) connect(ctx context.Context, o *opened, holders []peer.Addr
 const (
 	// originDialDelay is how long a fetch runs before it dials the pin's origins. Most origins were
 	// users' machines and are no longer online.
-	originAfter = time.Second
+	originDialDelay = time.Second
 	// maxOriginBackoff caps the delay between dials of origins. A fetch may wait for hours.
-	originRest = time.Minute
+	maxOriginBackoff = time.Minute
 )
 
 // dialOrigins repeatedly dials the holders that are not members, a few at a time, until end is
 // called. The connected members may not have the content yet, and then only the origins do.
-func (n *neighbours) reachOrigins(ctx context.Context, o *opened, holders []peer.AddrInfo) (end func()) {
-	members := n.peerSet()
+func (n *neighbours) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo) (end func()) {
+	members := n.memberSet()
 	origins := slices.DeleteFunc(slices.Clone(holders), func(h peer.AddrInfo) bool {
 		_, is := members[h.ID]
 		return is || h.ID == "" || h.ID == o.core.Identity || !n.admits(h.ID)
@@ -243,15 +243,15 @@ func (n *neighbours) reachOrigins(ctx context.Context, o *opened, holders []peer
 	ctx, cancel := context.WithCancel(ctx)
 	var dials sync.WaitGroup
 	dials.Go(func() {
-		next := time.NewTimer(originAfter)
+		next := time.NewTimer(originDialDelay)
 		defer next.Stop()
-		for rest := dialTimeout; ; rest = min(rest+dialTimeout, originRest) {
+		for rest := dialTimeout; ; rest = min(rest+dialTimeout, maxOriginBackoff) {
 			select {
 			case <-next.C:
 			case <-ctx.Done():
 				return
 			}
-			some := min(len(origins), holdersAtOne)
+			some := min(len(origins), maxHolderDials)
 			for _, h := range origins[:some] {
 				dials.Go(func() { n.dial(ctx, o, h) })
 			}
@@ -264,19 +264,19 @@ func (n *neighbours) reachOrigins(ctx context.Context, o *opened, holders []peer
 
 // connectHolder connects to a holder. If the holder is a member that is responsible for dialling,
 // it first waits for that member's dial.
-func (n *neighbours) reach(ctx context.Context, o *opened, h peer.AddrInfo) {
-	if _, peered := n.peerSet()[h.ID]; peered && !dialsTo(o, h.ID) && n.awaitConnection(ctx, o, h.ID) {
+func (n *neighbours) connectHolder(ctx context.Context, o *openNode, h peer.AddrInfo) {
+	if _, peered := n.memberSet()[h.ID]; peered && !shouldDial(o, h.ID) && n.awaitConnection(ctx, o, h.ID) {
 		return
 	}
 	n.dial(ctx, o, h)
 }
 
-func (n *neighbours) awaitConnection(ctx context.Context, o *opened, id peer.ID) bool {
-	came := make(chan struct{}, 1)
+func (n *neighbours) awaitConnection(ctx context.Context, o *openNode, id peer.ID) bool {
+	received := make(chan struct{}, 1)
 	notify := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == id {
 			select {
-			case came <- struct{}{}:
+			case received <- struct{}{}:
 			default:
 			}
 		}
@@ -289,7 +289,7 @@ func (n *neighbours) awaitConnection(ctx context.Context, o *opened, id peer.ID)
 		return true
 	}
 	select {
-	case <-came:
+	case <-received:
 		return true
 	case <-timer.C:
 	case <-ctx.Done():
@@ -298,9 +298,9 @@ func (n *neighbours) awaitConnection(ctx context.Context, o *opened, id peer.ID)
 }
 
 // ipnsCluster returns the view of the cluster that the IPNS router needs.
-func (n *Node) cluster() ipnssync.Cluster {
+func (n *Node) ipnsCluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
-		_, ok := n.peerSet()[id]
+		_, ok := n.memberSet()[id]
 		return ok
 	}, Begin: func() (context.Context, func(), error) {
 		_, ctx, done, err := n.begin(context.Background(), "IPNS request from another node")

@@ -23,14 +23,14 @@ import (
 // clusterPinName is the name of the Kubo pins that the cluster owns. A pin with any other name is
 // the user's, even if the cluster has a record for it: the user has since pinned the same CID and
 // replaced it.
-const ownName = "holdfast"
+const clusterPinName = "holdfast"
 
 // recordPrefix holds a record for every cluster pin. unbackedPrefix holds a second record for those
 // without a Kubo pin of their own, which GC treats as roots: depth-limited pins, and pins whose
 // Kubo pin belongs to the user, who may remove it.
 var (
-	ownPrefix  = ds.NewKey("/holdfast/pins")
-	lentPrefix = ds.NewKey("/holdfast/lent")
+	recordPrefix   = ds.NewKey("/holdfast/pins")
+	unbackedPrefix = ds.NewKey("/holdfast/lent")
 )
 
 // The first byte of a record is the pin's mode, or its number of levels. Any further bytes describe
@@ -64,8 +64,8 @@ func modeOf(record []byte) api.PinMode {
 }
 
 // hasRecord reports whether the cluster has a pin record for c that covers mode.
-func (o *opened) keeps(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, error) {
-	record, err := o.core.Repo.Datastore().Get(ctx, ownKey(c))
+func (o *openNode) hasRecord(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, error) {
+	record, err := o.core.Repo.Datastore().Get(ctx, recordKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, nil
 	}
@@ -75,8 +75,8 @@ func (o *opened) keeps(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, 
 	return modeOf(record).Covers(mode), nil
 }
 
-func ownKey(c cid.Cid) ds.Key  { return ownPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
-func lentKey(c cid.Cid) ds.Key { return lentPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
+func recordKey(c cid.Cid) ds.Key   { return recordPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
+func unbackedKey(c cid.Cid) ds.Key { return unbackedPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
 
 // pinBatch is one batch of pin changes. Its records are committed together, and Kubo's pinner is
 // flushed once at the end.
@@ -85,19 +85,19 @@ type pinBatch struct {
 	store   ds.Batching
 	pinner  pinner.Pinner
 	records ds.Batch
-	fresh   *blockrepo.NewPins // writes new Kubo pins into records
+	writer  *blockrepo.PinWriter // writes new Kubo pins into records
 }
 
 // updatePins runs change as one batch and makes the result durable.
-func withPins(ctx context.Context, n *Node, what string, change func(context.Context, *pinBatch) error) error {
+func updatePins(ctx context.Context, n *Node, what string, change func(context.Context, *pinBatch) error) error {
 	o, ctx, done, err := n.begin(ctx, what)
 	if err != nil {
 		return err
 	}
 	defer done()
-	release, err := n.gate.Touch(ctx)
+	release, err := n.gcLock.Touch(ctx)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer release()
 	n.pinMu.Lock()
@@ -110,23 +110,23 @@ func withPins(ctx context.Context, n *Node, what string, change func(context.Con
 	if auto, ok := o.core.Pinning.(interface{ SetAutosync(bool) bool }); ok {
 		defer auto.SetAutosync(auto.SetAutosync(false))
 	}
-	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, fresh: blockrepo.PinsInto(records, ownName)}
+	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, writer: blockrepo.NewPinWriter(records, clusterPinName)}
 	if err := change(ctx, b); err != nil {
 		// Kubo pins left without a record are recognized later by their name.
-		return fmt.Errorf("%s: %w", what, errors.Join(ended(ctx, err), b.pinner.Flush(ctx)))
+		return fmt.Errorf("%s: %w", what, errors.Join(withCause(ctx, err), b.pinner.Flush(ctx)))
 	}
 	// Sync a separate block store first, because the pinner's flush does not.
-	if g, ok := store.(*blockrepo.Store); !ok || !g.OneLog() {
+	if g, ok := store.(*blockrepo.Store); !ok || !g.SharedLog() {
 		if err := store.Sync(ctx, blockstore.BlockPrefix); err != nil {
-			return fmt.Errorf("%s: sync blocks: %w", what, ended(ctx, err))
+			return fmt.Errorf("%s: sync blocks: %w", what, withCause(ctx, err))
 		}
 	}
 	if err := records.Commit(ctx); err != nil {
-		return fmt.Errorf("%s: write records: %w", what, ended(ctx, blockrepo.Full(err)))
+		return fmt.Errorf("%s: write records: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
 	}
 	// The flush also syncs the records, which are in the same datastore.
 	if err := b.pinner.Flush(ctx); err != nil {
-		return fmt.Errorf("%s: flush: %w", what, ended(ctx, blockrepo.Full(err)))
+		return fmt.Errorf("%s: flush: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 			return errUndefined
 		}
 	}
-	err := withPins(ctx, n, "pin", func(ctx context.Context, b *pinBatch) error {
+	err := updatePins(ctx, n, "pin", func(ctx context.Context, b *pinBatch) error {
 		present, err := b.present(ctx, pins)
 		if err != nil {
 			return err
@@ -169,7 +169,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		}
 	}
 	for _, p := range pins {
-		n.settled(p.Cid.Cid)
+		n.forget(p.Cid.Cid)
 	}
 	return nil
 }
@@ -182,10 +182,10 @@ func (b *pinBatch) present(ctx context.Context, pins []api.Pin) (kuboPins, error
 	for _, p := range pins {
 		cids = append(cids, p.Cid.Cid)
 	}
-	return lookup(ctx, b.pinner, cids...)
+	return lookupKuboPins(ctx, b.pinner, cids...)
 }
 
-func lookup(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, error) {
+func lookupKuboPins(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, error) {
 	out := kuboPins{}
 	for _, mode := range []pinner.Mode{pinner.Recursive, pinner.Direct} {
 		// Skip CIDs already found: lookups are expensive, and Kubo never has both kinds of pin for one CID.
@@ -212,14 +212,14 @@ func lookup(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, er
 func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bool) error {
 	c, record := p.Cid.Cid, recordOf(p.Mode)
 	if p.Mode.MaxDepth() > 0 {
-		return b.pinLevels(ctx, c, record, present)
+		return b.pinDepthLimited(ctx, c, record, present)
 	}
 	recursive, hasRecursive := present[c][pinner.Recursive]
 	direct, hasDirect := present[c][pinner.Direct]
 	switch {
-	case hasRecursive && recursive != ownName, hasDirect && direct != ownName && record[0] == recordDirect:
+	case hasRecursive && recursive != clusterPinName, hasDirect && direct != clusterPinName && record[0] == recordDirect:
 		// The user's pin already covers this one. The unbacked record protects the blocks if the user removes it.
-		return b.lend(ctx, c, record)
+		return b.putUnbacked(ctx, c, record)
 	case record[0] == recordRecursive && hasRecursive, record[0] == recordDirect && hasDirect:
 		old, err := b.record(ctx, c)
 		if err != nil {
@@ -229,20 +229,20 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 			record = append(record, old[1:]...)
 		}
 		// A change from a depth-limited pin may have been interrupted after Kubo got its pin.
-		if err := b.records.Delete(ctx, lentKey(c)); err != nil {
+		if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
 			return err
 		}
-		return b.records.Put(ctx, ownKey(c), record)
+		return b.records.Put(ctx, recordKey(c), record)
 	case record[0] == recordDirect && hasRecursive: // the cluster changed the mode of its own pin
 		if err := b.release(ctx, c); err != nil {
 			return err
 		}
-		if restored, err := lookup(ctx, b.pinner, c); err != nil {
+		if restored, err := lookupKuboPins(ctx, b.pinner, c); err != nil {
 			return err
 		} else if len(restored[c]) > 0 {
-			return b.lend(ctx, c, record)
+			return b.putUnbacked(ctx, c, record)
 		}
-	case hasDirect && direct != ownName:
+	case hasDirect && direct != clusterPinName:
 		record = append(append(record, recordDisplaced), direct...)
 	}
 	mode := pinner.Recursive
@@ -251,46 +251,46 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 	}
 	var err error
 	if once && len(present[c]) == 0 {
-		err = b.fresh.Add(ctx, c, mode)
+		err = b.writer.Add(ctx, c, mode)
 	} else {
-		err = b.pinner.PinWithMode(ctx, c, mode, ownName)
+		err = b.pinner.PinWithMode(ctx, c, mode, clusterPinName)
 	}
 	if err != nil {
 		return err
 	}
-	if err := b.records.Delete(ctx, lentKey(c)); err != nil {
+	if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
 		return err
 	}
 	// Update present in case the CID occurs again in this batch.
-	present[c] = map[pinner.Mode]string{mode: ownName}
-	return b.records.Put(ctx, ownKey(c), record)
+	present[c] = map[pinner.Mode]string{mode: clusterPinName}
+	return b.records.Put(ctx, recordKey(c), record)
 }
 
 // pinDepthLimited records a depth-limited pin. Kubo has no such pins, so only Node.GC honours it.
-func (b *pinBatch) pinLevels(ctx context.Context, c cid.Cid, record []byte, present kuboPins) error {
+func (b *pinBatch) pinDepthLimited(ctx context.Context, c cid.Cid, record []byte, present kuboPins) error {
 	if len(present[c]) > 0 {
 		if err := b.release(ctx, c); err != nil {
 			return err
 		}
-		left, err := lookup(ctx, b.pinner, c)
+		left, err := lookupKuboPins(ctx, b.pinner, c)
 		if err != nil {
 			return err
 		}
 		present[c] = left[c]
 	}
-	return b.lend(ctx, c, record)
+	return b.putUnbacked(ctx, c, record)
 }
 
 // putUnbacked records a cluster pin that has no Kubo pin of its own.
-func (b *pinBatch) lend(ctx context.Context, c cid.Cid, record []byte) error {
-	if err := b.records.Put(ctx, lentKey(c), record); err != nil {
+func (b *pinBatch) putUnbacked(ctx context.Context, c cid.Cid, record []byte) error {
+	if err := b.records.Put(ctx, unbackedKey(c), record); err != nil {
 		return err
 	}
-	return b.records.Put(ctx, ownKey(c), record)
+	return b.records.Put(ctx, recordKey(c), record)
 }
 
 func (b *pinBatch) record(ctx context.Context, c cid.Cid) ([]byte, error) {
-	record, err := b.store.Get(ctx, ownKey(c))
+	record, err := b.store.Get(ctx, recordKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
 		return nil, nil
 	}
@@ -304,12 +304,12 @@ func (b *pinBatch) release(ctx context.Context, c cid.Cid) error {
 	if err != nil {
 		return err
 	}
-	present, err := lookup(ctx, b.pinner, c)
+	present, err := lookupKuboPins(ctx, b.pinner, c)
 	if err != nil {
 		return err
 	}
 	for mode, name := range present[c] {
-		if name != ownName {
+		if name != clusterPinName {
 			continue
 		}
 		if err := b.pinner.Unpin(ctx, c, mode == pinner.Recursive); err != nil && !errors.Is(err, pinner.ErrNotPinned) {
@@ -331,15 +331,15 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if slices.Contains(cids, cid.Undef) {
 		return errUndefined
 	}
-	err := withPins(ctx, n, "unpin", func(ctx context.Context, b *pinBatch) error {
+	err := updatePins(ctx, n, "unpin", func(ctx context.Context, b *pinBatch) error {
 		for _, c := range cids {
 			if err := b.release(ctx, c); err != nil {
 				return fmt.Errorf("%s: %w", c, err)
 			}
-			if err := b.records.Delete(ctx, lentKey(c)); err != nil {
+			if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
 				return err
 			}
-			if err := b.records.Delete(ctx, ownKey(c)); err != nil {
+			if err := b.records.Delete(ctx, recordKey(c)); err != nil {
 				return err
 			}
 		}
@@ -348,9 +348,9 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if err != nil {
 		return err
 	}
-	n.collector.unpinned.Store(true)
+	n.gc.unpinned.Store(true)
 	for _, c := range cids {
-		n.settled(c)
+		n.forget(c)
 	}
 	return nil
 }
@@ -366,19 +366,19 @@ func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 		return false, err
 	}
 	defer done()
-	record, err := o.core.Repo.Datastore().Get(ctx, ownKey(c))
+	record, err := o.core.Repo.Datastore().Get(ctx, recordKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("look up pin %s: %w", c, ended(ctx, err))
+		return false, fmt.Errorf("look up pin %s: %w", c, withCause(ctx, err))
 	}
 	if modeOf(record).MaxDepth() > 0 {
 		return true, nil
 	}
-	present, err := lookup(ctx, o.core.Pinning, c)
+	present, err := lookupKuboPins(ctx, o.core.Pinning, c)
 	if err != nil {
-		return false, ended(ctx, err)
+		return false, withCause(ctx, err)
 	}
 	if _, ok := present[c][pinner.Recursive]; ok {
 		return true, nil
@@ -389,9 +389,9 @@ func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 
 // refreshPinFilter builds the store's filter of pinned CIDs, and rebuilds it daily to drop the
 // unpinned ones.
-func knowPins(ctx context.Context, store *blockrepo.Store, logger *slog.Logger) {
+func refreshPinFilter(ctx context.Context, store *blockrepo.Store, logger *slog.Logger) {
 	for {
-		if err := store.KnowPins(ctx); err != nil && ctx.Err() == nil {
+		if err := store.LoadPinFilter(ctx); err != nil && ctx.Err() == nil {
 			logger.Warn("cannot load the filter of pinned CIDs; pinning will be slower", "error", err)
 		}
 		if gclock.Sleep(ctx, 24*time.Hour) != nil {

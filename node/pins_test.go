@@ -29,7 +29,7 @@ func TestFewerLevelsAfterACrash(t *testing.T) {
 	if err := n.Pin(ctx, []api.Pin{pin}); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Direct, ownName); err != nil {
+	if err := n.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Direct, clusterPinName); err != nil {
 		t.Fatal(err)
 	}
 	pin.Mode = api.ModeDirect
@@ -60,8 +60,8 @@ func TestPinnedTwiceAtOnce(t *testing.T) {
 			if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{b}), n.Pin(ctx, pins)); err != nil {
 				t.Fatal(err)
 			}
-			present, err := lookup(ctx, n.open.core.Pinning, b.Cid())
-			if err != nil || present[b.Cid()][want] != ownName {
+			present, err := lookupKuboPins(ctx, n.open.core.Pinning, b.Cid())
+			if err != nil || present[b.Cid()][want] != clusterPinName {
 				t.Errorf("%s, then %s: Kubo has %v, %v", first, last, present, err)
 			}
 		}

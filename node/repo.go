@@ -143,17 +143,17 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	if err := checkVersion(c.Dir); err != nil {
 		return nil, nil, err
 	}
-	mended, err := c.mendedConfig()
+	corrected, err := c.correctedConfig()
 	if err != nil {
 		return nil, nil, err
 	}
-	r, err := fsrepo.OpenWithUserConfig(c.Dir, mended)
+	r, err := fsrepo.OpenWithUserConfig(c.Dir, corrected)
 	var locked lockfile.LockedError
 	if errors.As(err, &locked) {
 		return nil, nil, errInUse(c.Dir)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepo)
+		return nil, nil, fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepoHint)
 	}
 	file, err := r.Config()
 	if err != nil {
@@ -165,11 +165,11 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	}
 	c.overlay(k)
 	sp := blockrepo.NewSpace(c.Dir, c.StorageMax, c.Reserve, c.Aside, r.GetStorageUsage)
-	damage, err := blockrepo.OpenDamage(ctx, r.Datastore(), damageFound, logger)
+	damage, err := blockrepo.OpenCorruptBlocks(ctx, r.Datastore(), damageFound, logger)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepo), r.Close())
+		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepoHint), r.Close())
 	}
-	store := blockrepo.Guard(r.Datastore(), sp, damage, inOneLog(k.Datastore.Spec))
+	store := blockrepo.NewStore(r.Datastore(), sp, damage, isSinglePebble(k.Datastore.Spec))
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
 }
 
@@ -181,29 +181,29 @@ func DataDirs(dir string) (blocks, database string) {
 }
 
 // isSinglePebble reports whether spec describes one Pebble database, possibly wrapped in "measure".
-func inOneLog(spec map[string]any) bool {
+func isSinglePebble(spec map[string]any) bool {
 	if child, ok := spec["child"].(map[string]any); ok && spec["type"] == "measure" {
-		return inOneLog(child)
+		return isSinglePebble(child)
 	}
 	return spec["type"] == "pebbleds"
 }
 
 // restoreRepoHint is the advice for a repository that cannot be opened.
-const restoreRepo = "restore its files config, version and datastore_spec from a backup, " +
+const restoreRepoHint = "restore its files config, version and datastore_spec from a backup, " +
 	"or move the repository away: the peer then creates a new one and fetches its pins again"
 
 // readPeerID returns the peer ID of the repository in dir, or "" if it does not exist.
-func identityOf(dir string) (peer.ID, error) {
+func readPeerID(dir string) (peer.ID, error) {
 	if !fsrepo.IsInitialized(dir) {
 		return "", nil
 	}
 	k, err := serialize.Load(filepath.Join(dir, kubo.DefaultConfigFile))
 	if err != nil {
-		return "", fmt.Errorf("read config of %s: %w; %s", dir, err, restoreRepo)
+		return "", fmt.Errorf("read config of %s: %w; %s", dir, err, restoreRepoHint)
 	}
 	id, err := peer.Decode(k.Identity.PeerID)
 	if err != nil {
-		return "", fmt.Errorf("peer ID in config of %s: %w; %s", dir, err, restoreRepo)
+		return "", fmt.Errorf("peer ID in config of %s: %w; %s", dir, err, restoreRepoHint)
 	}
 	return id, nil
 }

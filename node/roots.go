@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	rootBatch    = 512                     // maximum roots per batch
-	rootParallel = 4                       // concurrent batches
-	rootGather   = 2 * time.Millisecond    // time to fill a batch; a tenth of bitswap's response time
-	rootCrowd    = 16                      // a batch of this size means that the node is busy
-	crowdGather  = 20 * time.Millisecond   // time to fill a batch when busy; a batch costs as much as dozens of roots
-	crowdLasts   = 50 * time.Millisecond   // how long the node counts as busy after such a batch
-	rootPatience = 1500 * time.Millisecond // without a block for this long, the remaining fetches use their own sessions
+	maxRootBatch   = 512                     // maximum roots per batch
+	maxRootBatches = 4                       // concurrent batches
+	rootBatchDelay = 2 * time.Millisecond    // time to fill a batch; a tenth of bitswap's response time
+	busyBatchSize  = 16                      // a batch of this size means that the node is busy
+	busyBatchDelay = 20 * time.Millisecond   // time to fill a batch when busy; a batch costs as much as dozens of roots
+	busyPeriod     = 50 * time.Millisecond   // how long the node counts as busy after such a batch
+	rootTimeout    = 1500 * time.Millisecond // without a block for this long, the remaining fetches use their own sessions
 )
 
 // rootBatcher fetches the root blocks of concurrent fetches together, with one request and one
@@ -30,8 +30,8 @@ type rootBatcher struct {
 	slots chan struct{}
 
 	// These describe the last batch and are used only by run.
-	crowd bool
-	ended time.Time // when it was dispatched
+	busy      bool
+	lastBatch time.Time // when it was dispatched
 
 	mu     sync.Mutex
 	shared *sharedSession
@@ -42,7 +42,7 @@ type sharedSession struct {
 	exchange.Fetcher
 	end     context.CancelFunc
 	users   int
-	dropped bool // end the session when its last user leaves
+	retired bool // end the session when its last user leaves
 }
 
 type rootWant struct {
@@ -52,7 +52,7 @@ type rootWant struct {
 }
 
 func newRootBatcher() *rootBatcher {
-	return &rootBatcher{wants: make(chan rootWant), slots: make(chan struct{}, rootParallel)}
+	return &rootBatcher{wants: make(chan rootWant), slots: make(chan struct{}, maxRootBatches)}
 }
 
 // get fetches and stores a root block. It returns false if no peer sent the block promptly or the
@@ -73,7 +73,7 @@ func (r *rootBatcher) get(ctx context.Context, c cid.Cid, holders []peer.AddrInf
 }
 
 // run serves get until ctx ends, and waits for its batches.
-func (r *rootBatcher) run(ctx context.Context, n *Node, o *opened) {
+func (r *rootBatcher) run(ctx context.Context, n *Node, o *openNode) {
 	var batches sync.WaitGroup
 	defer batches.Wait()
 	for {
@@ -82,11 +82,11 @@ func (r *rootBatcher) run(ctx context.Context, n *Node, o *opened) {
 		case <-ctx.Done():
 			return
 		}
-		wants, ok := r.collect(ctx)
+		wants, ok := r.nextBatch(ctx)
 		if !ok {
 			return
 		}
-		r.crowd, r.ended = len(wants) >= rootCrowd, time.Now()
+		r.busy, r.lastBatch = len(wants) >= busyBatchSize, time.Now()
 		batches.Go(func() {
 			defer func() { <-r.slots }()
 			r.fetch(ctx, n, o, wants)
@@ -95,7 +95,7 @@ func (r *rootBatcher) run(ctx context.Context, n *Node, o *opened) {
 }
 
 // nextBatch waits for a request and returns it with those that follow shortly, keyed by multihash.
-func (r *rootBatcher) collect(ctx context.Context) (map[string][]rootWant, bool) {
+func (r *rootBatcher) nextBatch(ctx context.Context) (map[string][]rootWant, bool) {
 	wants := map[string][]rootWant{}
 	select {
 	case w := <-r.wants:
@@ -103,13 +103,13 @@ func (r *rootBatcher) collect(ctx context.Context) (map[string][]rootWant, bool)
 	case <-ctx.Done():
 		return nil, false
 	}
-	within := rootGather
-	if r.crowd && time.Since(r.ended) < crowdLasts {
-		within = crowdGather
+	timeout := rootBatchDelay
+	if r.busy && time.Since(r.lastBatch) < busyPeriod {
+		timeout = busyBatchDelay
 	}
-	enough := time.NewTimer(within)
+	enough := time.NewTimer(timeout)
 	defer enough.Stop()
-	for len(wants) < rootBatch {
+	for len(wants) < maxRootBatch {
 		select {
 		case w := <-r.wants:
 			wants[dag.Key(w.cid)] = append(wants[dag.Key(w.cid)], w)
@@ -121,7 +121,7 @@ func (r *rootBatcher) collect(ctx context.Context) (map[string][]rootWant, bool)
 }
 
 // fetch fetches one batch, first from members and then over bitswap.
-func (r *rootBatcher) fetch(parent context.Context, n *Node, o *opened, wants map[string][]rootWant) {
+func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants map[string][]rootWant) {
 	defer func() {
 		for _, ws := range wants { // the roots that did not arrive
 			for _, w := range ws {
@@ -130,36 +130,36 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *opened, wants ma
 		}
 	}()
 	if n.members != nil {
-		if err := r.borrow(parent, n, o, wants); err != nil || len(wants) == 0 {
+		if err := r.fetchFromMembers(parent, n, o, wants); err != nil || len(wants) == 0 {
 			return
 		}
 	}
 	session, leave := r.join(parent, o)
 	ctx, cancel := context.WithCancel(parent)
-	arrivals, held := make(chan blocks.Block, arrivalBuffer), n.counters.holding()
-	defer held.end()
-	feeders := newFeeders(session, arrivals, nil, held)
-	defer feeders.wait()
+	arrivals, buffered := make(chan blocks.Block, arrivalBuffer), n.counters.newBufferGauge()
+	defer buffered.reset()
+	requests := newRequestGroup(session, arrivals, nil, buffered)
+	defer requests.wait()
 	defer cancel()
 	cids := make([]cid.Cid, 0, len(wants))
 	for _, ws := range wants {
 		cids = append(cids, ws[0].cid)
 	}
-	if feeders.ask(ctx, cids) != nil {
+	if requests.request(ctx, cids) != nil {
 		leave(false)
 		return
 	}
-	patience := time.NewTimer(rootPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(rootTimeout)
+	defer timeout.Stop()
 	for len(wants) > 0 {
 		select {
 		case b := <-arrivals:
-			if err := r.store(ctx, n, o, held, wants, gather(b, arrivals)); err != nil {
+			if err := r.store(ctx, n, o, buffered, wants, drainArrivals(b, arrivals)); err != nil {
 				leave(true)
 				return
 			}
-			patience.Reset(rootPatience)
-		case <-patience.C:
+			timeout.Reset(rootTimeout)
+		case <-timeout.C:
 			leave(false)
 			return
 		case <-ctx.Done():
@@ -172,7 +172,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *opened, wants ma
 
 // fetchFromMembers requests the roots from members, with one request per set of holders. Roots that
 // do not arrive promptly stay in wants.
-func (r *rootBatcher) borrow(parent context.Context, n *Node, o *opened, wants map[string][]rootWant) error {
+func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openNode, wants map[string][]rootWant) error {
 	groups := map[string][]rootWant{} // keyed by the IDs of their holders
 	for _, ws := range wants {
 		var key string
@@ -182,37 +182,37 @@ func (r *rootBatcher) borrow(parent context.Context, n *Node, o *opened, wants m
 		groups[key] = append(groups[key], ws[0])
 	}
 	ctx, cancel := context.WithCancel(parent)
-	arrivals, rest, held := make(chan blocks.Block, arrivalBuffer), make(chan []cid.Cid), n.counters.holding()
-	defer held.end()
-	asked := 0
+	arrivals, rest, buffered := make(chan blocks.Block, arrivalBuffer), make(chan []cid.Cid), n.counters.newBufferGauge()
+	defer buffered.reset()
+	requested := 0
 	for _, group := range groups {
-		source := n.members.Source(idsOf(group[0].holders), n.known())
+		source := n.members.Source(idsOf(group[0].holders), n.memberIDs())
 		if source == nil {
 			continue
 		}
-		feeders := newFeeders(source, arrivals, rest, held)
-		defer feeders.wait()
+		requests := newRequestGroup(source, arrivals, rest, buffered)
+		defer requests.wait()
 		cids := make([]cid.Cid, len(group))
 		for i, w := range group {
 			cids[i] = w.cid
 		}
-		if err := feeders.ask(ctx, cids); err != nil {
+		if err := requests.request(ctx, cids); err != nil {
 			break
 		}
-		asked++
+		requested++
 	}
 	defer cancel()
-	patience := time.NewTimer(rootPatience)
-	defer patience.Stop()
-	for len(wants) > 0 && (asked > 0 || len(arrivals) > 0) {
+	timeout := time.NewTimer(rootTimeout)
+	defer timeout.Stop()
+	for len(wants) > 0 && (requested > 0 || len(arrivals) > 0) {
 		select {
 		case b := <-arrivals:
-			if err := r.store(ctx, n, o, held, wants, gather(b, arrivals)); err != nil {
+			if err := r.store(ctx, n, o, buffered, wants, drainArrivals(b, arrivals)); err != nil {
 				return err
 			}
 		case <-rest:
-			asked--
-		case <-patience.C:
+			requested--
+		case <-timeout.C:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -223,14 +223,14 @@ func (r *rootBatcher) borrow(parent context.Context, n *Node, o *opened, wants m
 
 // store writes blocks and delivers them to the waiting fetches. After an error each fetch retries
 // alone and reports the error itself.
-func (r *rootBatcher) store(ctx context.Context, n *Node, o *opened, held *holding, wants map[string][]rootWant, batch []blocks.Block) error {
+func (r *rootBatcher) store(ctx context.Context, n *Node, o *openNode, buffered *bufferGauge, wants map[string][]rootWant, batch []blocks.Block) error {
 	err := o.write(ctx, batch)
-	held.add(-sizeOf(batch))
+	buffered.add(-totalSize(batch))
 	if err != nil {
 		n.logger.Warn("cannot store fetched blocks", "error", err)
 		return err
 	}
-	n.counters.fetch(batch)
+	n.counters.addFetched(batch)
 	for _, b := range batch {
 		r.deliver(wants, b)
 	}
@@ -250,7 +250,7 @@ func (r *rootBatcher) deliver(wants map[string][]rootWant, b blocks.Block) {
 
 // join returns the shared session, which is reused because it has learned which peers have content.
 // Calling leave with false retires the session.
-func (r *rootBatcher) join(ctx context.Context, o *opened) (_ exchange.Fetcher, leave func(well bool)) {
+func (r *rootBatcher) join(ctx context.Context, o *openNode) (_ exchange.Fetcher, leave func(ok bool)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.shared == nil {
@@ -259,17 +259,17 @@ func (r *rootBatcher) join(ctx context.Context, o *opened) (_ exchange.Fetcher, 
 	}
 	s := r.shared
 	s.users++
-	return s, func(well bool) {
+	return s, func(ok bool) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		s.users--
-		if !well {
-			s.dropped = true
+		if !ok {
+			s.retired = true
 			if r.shared == s {
 				r.shared = nil
 			}
 		}
-		if s.dropped && s.users == 0 {
+		if s.retired && s.users == 0 {
 			s.end()
 		}
 	}

@@ -16,11 +16,11 @@ func TestRootsAreGathered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRootBatcher()
 		const beyond = 100
-		for i := range rootBatch + beyond {
+		for i := range maxRootBatch + beyond {
 			go r.get(t.Context(), rawBlock(t, fmt.Append(nil, i)).Cid(), nil)
 		}
-		for _, want := range []int{rootBatch, beyond} {
-			if wants, _ := r.collect(t.Context()); len(wants) != want {
+		for _, want := range []int{maxRootBatch, beyond} {
+			if wants, _ := r.nextBatch(t.Context()); len(wants) != want {
 				t.Fatalf("a batch has %d roots, want %d", len(wants), want)
 			}
 		}
@@ -43,7 +43,7 @@ func TestSmallPinsShareRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	batcher := sink.roots
-	for range rootParallel { // so that the node gathers no batch itself
+	for range maxRootBatches { // so that the node gathers no batch itself
 		batcher.slots <- struct{}{}
 	}
 	defer runNode(t, sink)()
@@ -68,7 +68,7 @@ func TestSmallPinsShareRequest(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}
-	if asked := holder.asked(); len(asked[0]) != count {
-		t.Errorf("%d pins took %d requests, the first for %d of them", count, len(asked), len(asked[0]))
+	if requested := holder.asked(); len(requested[0]) != count {
+		t.Errorf("%d pins took %d requests, the first for %d of them", count, len(requested), len(requested[0]))
 	}
 }

@@ -15,13 +15,13 @@ import (
 )
 
 // memberRetryInterval is how long a fetch uses bitswap before it tries the members again.
-const askAgain = time.Minute
+const memberRetryInterval = time.Minute
 
 // round fetches from cluster members first and then over bitswap. It returns errNextRound if it
 // should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
 	if !f.atRoot() || !first { // rootBatcher has just requested the root from them
-		if err := f.borrow(ctx); err != nil || len(f.missing) == 0 {
+		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err
 		}
 	}
@@ -29,25 +29,25 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	defer cancel()
 	var again <-chan time.Time
 	if f.node.members != nil {
-		timer := time.NewTimer(askAgain)
+		timer := time.NewTimer(memberRetryInterval)
 		defer timer.Stop()
 		again = timer.C
 	}
-	return f.session(ctx, f.opened.core.Bitswap.NewSession(sessionCtx), nil, again)
+	return f.session(ctx, f.open.core.Bitswap.NewSession(sessionCtx), nil, again)
 }
 
 // fetchFromMembers fetches what the members have and leaves the rest in f.missing.
-func (f *fetch) borrow(ctx context.Context) error {
+func (f *fetch) fetchFromMembers(ctx context.Context) error {
 	from := f.node.members.Source
 	if f.stalled {
 		from = f.node.members.LastResort
 	}
-	source := from(idsOf(f.holders), f.node.known())
+	source := from(idsOf(f.holders), f.node.memberIDs())
 	if source == nil {
 		return nil
 	}
 	err := f.session(ctx, source, make(chan []cid.Cid), nil)
-	f.missing, f.lacking = append(f.missing, f.lacking...), nil
+	f.missing, f.unavailable = append(f.missing, f.unavailable...), nil
 	if errors.Is(err, errStalled) {
 		return nil
 	}
@@ -63,38 +63,38 @@ func (f *fetch) borrow(ctx context.Context) error {
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(parent)
 	arrivals := make(chan blocks.Block, arrivalBuffer)
-	defer f.held.end()
-	feeders := newFeeders(source, arrivals, rest, f.held)
-	defer feeders.wait()
+	defer f.buffered.reset()
+	requests := newRequestGroup(source, arrivals, rest, f.buffered)
+	defer requests.wait()
 	defer cancel()
 	defer f.requeue()
 	stall := time.NewTimer(f.node.config.StallTimeout)
 	defer stall.Stop()
 	for {
-		if f.more != nil && !f.atRoot() && len(f.missing) > 0 {
-			return errRound
+		if f.permit != nil && !f.atRoot() && len(f.missing) > 0 {
+			return errNextRound
 		}
 		if len(f.missing) > 0 && (len(f.pending) == 0 || len(f.missing) >= fetchWindow/8) {
-			if err := f.ask(ctx, feeders); err != nil {
+			if err := f.request(ctx, requests); err != nil {
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout) // the rate limit may have delayed the request
 		}
-		if len(f.pending) == 0 || len(f.lacking) > fetchWindow {
+		if len(f.pending) == 0 || len(f.unavailable) > fetchWindow {
 			return nil
 		}
 		select {
 		case b := <-arrivals:
-			if err := f.store(ctx, gather(b, arrivals)); err != nil {
+			if err := f.store(ctx, drainArrivals(b, arrivals)); err != nil {
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout)
 		case lacking := <-rest:
-			f.lack(lacking)
+			f.markUnavailable(lacking)
 		case <-stall.C:
 			return errStalled
 		case <-again:
-			return errRound
+			return errNextRound
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -102,17 +102,17 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 }
 
 // waitRateLimit waits until the rate limit allows a request for the given number of blocks.
-func (f *fetch) pay(ctx context.Context, blocks int) error {
+func (f *fetch) waitRateLimit(ctx context.Context, blocks int) error {
 	had, size := f.walk.Progress()
-	return f.purse.Pay(ctx, blocks, func() { f.progress(had, size) })
+	return f.tokens.Wait(ctx, blocks, func() { f.progress(had, size) })
 }
 
 // markUnavailable moves blocks that the members did not send from pending to unavailable.
-func (f *fetch) lack(rest []cid.Cid) {
+func (f *fetch) markUnavailable(rest []cid.Cid) {
 	for _, c := range rest {
-		if _, asked := f.pending[dag.Key(c)]; asked {
+		if _, requested := f.pending[dag.Key(c)]; requested {
 			delete(f.pending, dag.Key(c))
-			f.lacking = append(f.lacking, c)
+			f.unavailable = append(f.unavailable, c)
 		}
 	}
 }
@@ -126,9 +126,9 @@ func (f *fetch) requeue() {
 }
 
 // drainArrivals returns first and the blocks already queued in arrivals, up to one write batch.
-func gather(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Block {
+func drainArrivals(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Block {
 	batch, size := []blocks.Block{first}, len(first.RawData())
-	for len(batch) < storeBlocks && size < storeBytes {
+	for len(batch) < writeBatchBlocks && size < writeBatchBytes {
 		select {
 		case b := <-arrivals:
 			batch, size = append(batch, b), size+len(b.RawData())
@@ -141,7 +141,7 @@ func gather(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Block {
 
 // store writes received blocks and continues the traversal from them.
 func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
-	size, wanted := sizeOf(batch), batch[:0]
+	size, wanted := totalSize(batch), batch[:0]
 	for _, b := range batch {
 		c, ok := f.pending[dag.Key(b.Cid())]
 		if !ok {
@@ -154,10 +154,10 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 			return fmt.Errorf("block %s: %w", c, err)
 		}
 		wanted = append(wanted, b)
-		f.purse.Came(len(b.RawData()))
+		f.tokens.Received(len(b.RawData()))
 	}
-	err := f.opened.write(ctx, wanted)
-	f.held.add(-size)
+	err := f.open.write(ctx, wanted)
+	f.buffered.add(-size)
 	if err != nil {
 		// They are no longer pending, so requeue would not restore them.
 		for _, b := range wanted {
@@ -165,7 +165,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 		}
 		return err
 	}
-	f.node.counters.fetch(wanted)
+	f.node.counters.addFetched(wanted)
 	for _, b := range wanted {
 		if err := f.walk.Visit(b); err != nil {
 			return err
@@ -180,7 +180,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 
 // noteRepeat records another link to a pending block. A raw leaf counts once per link, as it does
 // when it is already local, so that all holders compute the same pin size.
-func (f *fetch) repeat(c cid.Cid) {
+func (f *fetch) noteRepeat(c cid.Cid) {
 	if c.Type() == cid.Raw {
 		f.repeats[dag.Key(c)]++
 	}
@@ -193,7 +193,7 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 		return nil
 	}
 	delete(f.repeats, dag.Key(c))
-	size, err := f.opened.store.GetSize(ctx, blockrepo.Key(c))
+	size, err := f.open.store.GetSize(ctx, blockrepo.Key(c))
 	if err != nil {
 		return fmt.Errorf("look for block %s: %w", c, err)
 	}
@@ -207,53 +207,53 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 // requestQuota returns how many more blocks may be requested, or too_large if the pin has reached
 // its size limit. Local blocks count too, so that retries download nothing more. A pin that is
 // already complete, such as one just added, never gets here.
-func (f *fetch) room() (int, error) {
-	if f.most == 0 {
+func (f *fetch) requestQuota() (int, error) {
+	if f.sizeLimit == 0 {
 		return fetchWindow, nil
 	}
 	_, size := f.walk.Progress()
-	if size >= f.most {
-		if f.most == f.own {
-			return 0, f.tooLarge()
+	if size >= f.sizeLimit {
+		if f.sizeLimit == f.maxSize {
+			return 0, f.errMaxSize()
 		}
-		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.most))
+		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.sizeLimit))
 	}
 	const usual = 256 << 10 // default chunk size of importers
-	return max(int(min((f.most-size)/usual, fetchWindow))+1-len(f.pending), 0), nil
+	return max(int(min((f.sizeLimit-size)/usual, fetchWindow))+1-len(f.pending), 0), nil
 }
 
 // checkMaxSize returns too_large if the pin exceeds its own MaxSize. It applies to local blocks
 // too, so that all peers reach the same result.
-func (f *fetch) fits() error {
-	if _, size := f.walk.Progress(); f.own > 0 && size > f.own {
-		return f.tooLarge()
+func (f *fetch) checkMaxSize() error {
+	if _, size := f.walk.Progress(); f.maxSize > 0 && size > f.maxSize {
+		return f.errMaxSize()
 	}
 	return nil
 }
 
-func (f *fetch) tooLarge() error {
-	return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", api.Bytes(f.own))
+func (f *fetch) errMaxSize() error {
+	return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", api.Bytes(f.maxSize))
 }
 
 // request requests as many missing blocks as the rate and size limits allow. A block that is
 // already pending under another CID stays missing until it arrives.
-func (f *fetch) ask(ctx context.Context, feeders *feeders) error {
-	room, err := f.room()
+func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
+	quota, err := f.requestQuota()
 	if err != nil {
 		return err
 	}
-	some := min(f.purse.Some(len(f.missing), len(f.pending)), room)
-	if err := f.pay(ctx, some); err != nil {
+	some := min(f.tokens.BatchSize(len(f.missing), len(f.pending)), quota)
+	if err := f.waitRateLimit(ctx, some); err != nil {
 		return err
 	}
 	var cids, later []cid.Cid
 	for i, c := range f.missing {
-		one, asked := f.pending[dag.Key(c)]
-		if asked && one.Equals(c) { // the traversal reached it by a second path
-			f.repeat(c)
+		one, requested := f.pending[dag.Key(c)]
+		if requested && one.Equals(c) { // the traversal reached it by a second path
+			f.noteRepeat(c)
 			continue
 		}
-		if asked || i >= some {
+		if requested || i >= some {
 			later = append(later, c)
 			continue
 		}
@@ -264,5 +264,5 @@ func (f *fetch) ask(ctx context.Context, feeders *feeders) error {
 	if len(cids) == 0 {
 		return nil
 	}
-	return feeders.ask(ctx, cids)
+	return requests.request(ctx, cids)
 }

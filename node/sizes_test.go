@@ -17,7 +17,7 @@ func TestRepeatedBlocksCountAlike(t *testing.T) {
 	counted := []blocks.Block{root, a, b, a, inner, a, b, plain, b}
 	// The leaves are still under way when the inner block turns out to link to them, too.
 	innerCame := make(chan struct{})
-	came := sync.OnceFunc(func() { close(innerCame) })
+	received := sync.OnceFunc(func() { close(innerCame) })
 	holder := &member{blocks: []blocks.Block{root, inner, plain, a, b}, before: func(ctx context.Context, next blocks.Block) bool {
 		if next == a {
 			select {
@@ -33,13 +33,13 @@ func TestRepeatedBlocksCountAlike(t *testing.T) {
 		var count, size uint64
 		if err := sink.Fetch(testContext(t), dataPin(root.Cid()), holder.infos(), func(c, s uint64) {
 			if count, size = c, s; count > 1 {
-				came()
+				received()
 			}
 		}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if count != uint64(len(counted)) || size != uint64(sizeOf(counted)) {
-			t.Errorf("%s: %d blocks of %d bytes, want %d of %d", how, count, size, len(counted), sizeOf(counted))
+		if count != uint64(len(counted)) || size != uint64(totalSize(counted)) {
+			t.Errorf("%s: %d blocks of %d bytes, want %d of %d", how, count, size, len(counted), totalSize(counted))
 		}
 	}
 }

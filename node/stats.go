@@ -19,18 +19,18 @@ import (
 // counters holds the values reported by Stats.
 type counters struct {
 	fetchedBlocks, fetchedBytes                                               atomic.Uint64
-	held                                                                      atomic.Int64 // bytes received by fetches and not yet written
+	buffered                                                                  atomic.Int64 // bytes received by fetches and not yet written
 	collections, collectionsFailed, collectionTime, removedBlocks, freedBytes atomic.Uint64
 }
 
 // addFetched counts blocks received from other nodes.
-func (c *counters) fetch(batch []blocks.Block) {
+func (c *counters) addFetched(batch []blocks.Block) {
 	c.fetchedBlocks.Add(uint64(len(batch)))
-	c.fetchedBytes.Add(uint64(sizeOf(batch)))
+	c.fetchedBytes.Add(uint64(totalSize(batch)))
 }
 
 // totalSize returns the combined size of blocks in bytes.
-func sizeOf(batch []blocks.Block) (bytes int) {
+func totalSize(batch []blocks.Block) (bytes int) {
 	for _, b := range batch {
 		bytes += len(b.RawData())
 	}
@@ -38,32 +38,32 @@ func sizeOf(batch []blocks.Block) (bytes int) {
 }
 
 // newBufferGauge returns the gauge for one session.
-func (c *counters) holding() *holding { return &holding{all: &c.held} }
+func (c *counters) newBufferGauge() *bufferGauge { return &bufferGauge{total: &c.buffered} }
 
 // bufferGauge counts the bytes that one session has received and not yet written. Stats reports the
 // sum over all sessions.
-type holding struct {
-	all *atomic.Int64
-	own atomic.Int64
+type bufferGauge struct {
+	total *atomic.Int64
+	own   atomic.Int64
 }
 
 // add counts received bytes, or written bytes if the argument is negative.
-func (h *holding) add(bytes int) {
+func (h *bufferGauge) add(bytes int) {
 	h.own.Add(int64(bytes))
-	h.all.Add(int64(bytes))
+	h.total.Add(int64(bytes))
 }
 
 // reset removes the session's remaining bytes from the sum. Call it once no more blocks can arrive.
-func (h *holding) end() { h.all.Add(-h.own.Swap(0)) }
+func (h *bufferGauge) reset() { h.total.Add(-h.own.Swap(0)) }
 
 // addRemoved counts a block removed by GC.
-func (c *counters) removed(size int) {
+func (c *counters) addRemoved(size int) {
 	c.removedBlocks.Add(1)
 	c.freedBytes.Add(uint64(max(size, 0)))
 }
 
 // addGCRun counts a GC run.
-func (c *counters) collected(took time.Duration, err error) {
+func (c *counters) addGCRun(took time.Duration, err error) {
 	c.collections.Add(1)
 	if err != nil {
 		c.collectionsFailed.Add(1)
@@ -75,7 +75,7 @@ func (c *counters) collected(took time.Duration, err error) {
 // figures are zero while the node is not open.
 func (n *Node) Stats() contract.Stats {
 	c := &n.counters
-	out := contract.Stats{FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(), FetchWaited: n.budget.Waited(), FetchHeld: c.held.Load(),
+	out := contract.Stats{FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(), FetchWaited: n.limiter.Waited(), FetchHeld: c.buffered.Load(),
 		Collections: c.collections.Load(), CollectionsFailed: c.collectionsFailed.Load(),
 		CollectionTime: time.Duration(c.collectionTime.Load()), CollectedBlocks: c.removedBlocks.Load(), CollectedBytes: c.freedBytes.Load()}
 	o := n.current()
@@ -83,21 +83,21 @@ func (n *Node) Stats() contract.Stats {
 		return out
 	}
 	out.Connected = o.core.PeerHost.Network().Peers()
-	out.Verified, out.DamageFound, out.Damaged = o.damage.Counts()
+	out.Verified, out.DamageFound, out.Damaged = o.corrupt.Counts()
 	return out
 }
 
 // Announcing returns Kubo's progress in announcing CIDs to the public network, or nil if it is unknown.
 func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
 	if o := w.current(); o != nil {
-		return announce.Of(ctx, o.core.Provider)
+		return announce.Status(ctx, o.core.Provider)
 	}
 	return nil
 }
 
 // announce announces the roots of new pins, which Kubo would miss: it has no depth-limited pins,
 // and new pins bypass its pinner. With ProvideAll, Kubo has announced new blocks as they were written.
-func (o *opened) announce(pins []api.Pin, what Provide) error {
+func (o *openNode) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
 		if announce.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
@@ -110,11 +110,11 @@ func (o *opened) announce(pins []api.Pin, what Provide) error {
 	return o.core.Provider.StartProviding(false, roots...)
 }
 
-func init() { announce.Again(levelRoots) }
+func init() { announce.RegisterReprovider(depthLimitedRoots) }
 
 // depthLimitedRoots returns the roots of depth-limited pins, for which Kubo has no pin.
-func levelRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {
-	err = eachLent(ctx, store, func(c cid.Cid, mode api.PinMode) bool {
+func depthLimitedRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {
+	err = eachUnbacked(ctx, store, func(c cid.Cid, mode api.PinMode) bool {
 		if mode.MaxDepth() > 0 {
 			roots = append(roots, c)
 		}
@@ -129,13 +129,13 @@ func (n *Node) Conditions() []api.Condition {
 	if o == nil {
 		return nil
 	}
-	out := append(o.damage.Conditions(time.Now()), n.config.Denied.Conditions()...)
+	out := append(o.corrupt.Conditions(time.Now()), n.config.Denied.Conditions()...)
 	out = append(out, o.missingRoot.conditions()...)
 	out = append(out, o.mounts.Conditions()...)
 	if n.config.Public {
-		out = append(out, n.public.conditions(o.core.PeerHost.Network().Peers(), n.peerSet())...)
+		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.memberSet())...)
 	}
-	return append(out, n.collector.Conditions()...)
+	return append(out, n.gc.conditions()...)
 }
 
 // Damaged lists the corrupt or lost blocks, including those found in earlier runs, that have not
@@ -147,7 +147,7 @@ func (n *Node) Damaged() []cid.Cid {
 	if o == nil {
 		return nil
 	}
-	return o.damage.List()
+	return o.corrupt.List()
 }
 
 // DamageFound returns a channel that receives when Damaged grows, and once at start if it is not

@@ -32,8 +32,8 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	for i, b := range bs {
 		hashes[i] = dag.Key(b.Cid())
 	}
-	n.written.Note(hashes...)
-	return ended(ctx, o.write(ctx, bs))
+	n.written.Add(hashes...)
+	return withCause(ctx, o.write(ctx, bs))
 }
 
 // Sync makes all blocks written so far durable. An add calls it before it is acknowledged.
@@ -44,13 +44,13 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 	defer done()
 	if err := o.core.Repo.Datastore().Sync(ctx, blockstore.BlockPrefix); err != nil {
-		return ended(ctx, fmt.Errorf("sync blocks: %w", blockrepo.Full(err)))
+		return withCause(ctx, fmt.Errorf("sync blocks: %w", blockrepo.WrapDiskFull(err)))
 	}
 	return nil
 }
 
 // blockTimeout bounds the fetch of a single block from connected nodes.
-const blockWait = 10 * time.Second
+const blockTimeout = 10 * time.Second
 
 type reads struct{ running *operations }
 
@@ -66,10 +66,10 @@ func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 // The caller owns the returned bytes.
 func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
-		ctx, end := blockrepo.InSeries(ctx, wanted)
+		ctx, end := blockrepo.WithPrefetch(ctx, wanted)
 		defer end()
 		contract.EachBlock(ctx, wanted, func(ctx context.Context, c cid.Cid) ([]byte, error) {
-			return r.local(ctx, c, (*blockrepo.Store).Uncompared)
+			return r.local(ctx, c, (*blockrepo.Store).GetUnverified)
 		})(yield)
 	}
 }
@@ -85,9 +85,9 @@ func (r reads) local(ctx context.Context, c cid.Cid, read func(*blockrepo.Store,
 		return nil, api.Errorf(api.CodeNotFound, "block %s is not on this peer", c)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read block %s: %w", c, ended(ctx, err))
+		return nil, fmt.Errorf("read block %s: %w", c, withCause(ctx, err))
 	}
-	if !o.store.OneLog() { // Kubo's datastores may return their internal buffer
+	if !o.store.SharedLog() { // Kubo's datastores may return their internal buffer
 		data = slices.Clone(data)
 	}
 	return data, nil
@@ -101,14 +101,14 @@ func (r reads) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 		return nil, err
 	}
 	defer done()
-	short, cancel := context.WithTimeout(ctx, blockWait)
+	short, cancel := context.WithTimeout(ctx, blockTimeout)
 	defer cancel()
 	block, err := o.core.Blocks.GetBlock(short, c)
 	if err != nil && short.Err() != nil && ctx.Err() == nil {
 		return nil, api.Errorf(api.CodeNotFound, "no connected node has block %s", c)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read block %s: %w", c, ended(ctx, err))
+		return nil, fmt.Errorf("read block %s: %w", c, withCause(ctx, err))
 	}
 	return block.RawData(), nil
 }
@@ -137,17 +137,17 @@ func (n *Node) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 }
 
 // write stores blocks under the GC lock and notifies the peers that want them.
-func (o *opened) write(ctx context.Context, bs []blocks.Block) error {
+func (o *openNode) write(ctx context.Context, bs []blocks.Block) error {
 	if len(bs) == 0 {
 		return nil
 	}
-	release, err := o.gate.Touch(ctx)
+	release, err := o.gcLock.Touch(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
 	if err := o.core.Blockstore.PutMany(ctx, bs); err != nil {
-		return fmt.Errorf("write %d blocks: %w", len(bs), blockrepo.Full(err))
+		return fmt.Errorf("write %d blocks: %w", len(bs), blockrepo.WrapDiskFull(err))
 	}
 	o.leaves.add(bs)
 	if err := o.core.Bitswap.NotifyNewBlocks(ctx, bs...); err != nil {
@@ -158,7 +158,7 @@ func (o *opened) write(ctx context.Context, bs []blocks.Block) error {
 
 // visitLocal visits c in the traversal if its block is local, and reports whether it is. It reads
 // the content only if the traversal needs it.
-func (o *opened) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
+func (o *openNode) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return true, w.Visit(b)
 	}
@@ -173,11 +173,11 @@ func (o *opened) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 		w.Leaf(c, size)
 		return true, nil
 	}
-	return o.visitWhole(ctx, w, c)
+	return o.visitVerified(ctx, w, c)
 }
 
 // visitVerified is like visitLocal but always reads and verifies the block.
-func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
+func (o *openNode) visitVerified(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return true, w.Visit(b)
 	}
@@ -192,7 +192,7 @@ func (o *opened) visitWhole(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, 
 }
 
 // read reads and verifies a local block.
-func (o *opened) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (o *openNode) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	data, err := o.store.Get(ctx, blockrepo.Key(c))
 	if err != nil {
 		return nil, err
@@ -206,33 +206,33 @@ type fetcher interface {
 }
 
 // requestGroup merges the blocks of one session's concurrent requests into one channel.
-type feeders struct {
-	session fetcher
-	out     chan<- blocks.Block
-	rest    chan<- []cid.Cid
-	held    *holding // incremented on receipt; the consumer decrements it after writing
-	group   sync.WaitGroup
+type requestGroup struct {
+	session  fetcher
+	out      chan<- blocks.Block
+	rest     chan<- []cid.Cid
+	buffered *bufferGauge // incremented on receipt; the consumer decrements it after writing
+	group    sync.WaitGroup
 }
 
 // newRequestGroup returns a group that sends blocks to out. If rest is not nil, each request sends
 // the CIDs it did not get to rest, after its blocks.
-func newFeeders(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, held *holding) *feeders {
-	return &feeders{session: session, out: out, rest: rest, held: held}
+func newRequestGroup(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, buffered *bufferGauge) *requestGroup {
+	return &requestGroup{session: session, out: out, rest: rest, buffered: buffered}
 }
 
 // request starts a request that runs until it is complete or ctx ends. It takes ownership of cids.
-func (f *feeders) ask(ctx context.Context, cids []cid.Cid) error {
+func (f *requestGroup) request(ctx context.Context, cids []cid.Cid) error {
 	in, err := f.session.GetBlocks(ctx, cids)
 	if err != nil {
 		return fmt.Errorf("request %d blocks: %w", len(cids), err)
 	}
 	f.group.Go(func() {
-		came := make(map[string]bool, len(cids))
+		received := make(map[string]bool, len(cids))
 		for b := range in {
-			f.held.add(len(b.RawData()))
+			f.buffered.add(len(b.RawData()))
 			select {
 			case f.out <- b:
-				came[dag.Key(b.Cid())] = true
+				received[dag.Key(b.Cid())] = true
 			case <-ctx.Done():
 				return
 			}
@@ -241,7 +241,7 @@ func (f *feeders) ask(ctx context.Context, cids []cid.Cid) error {
 			return
 		}
 		select {
-		case f.rest <- slices.DeleteFunc(cids, func(c cid.Cid) bool { return came[dag.Key(c)] }):
+		case f.rest <- slices.DeleteFunc(cids, func(c cid.Cid) bool { return received[dag.Key(c)] }):
 		case <-ctx.Done():
 		}
 	})
@@ -249,24 +249,24 @@ func (f *feeders) ask(ctx context.Context, cids []cid.Cid) error {
 }
 
 // wait waits for all requests to end. Cancel their contexts first.
-func (f *feeders) wait() { f.group.Wait() }
+func (f *requestGroup) wait() { f.group.Wait() }
 
 // leafCacheSize is the minimum number of leaves remembered, enough for 8 GiB in 256 KiB chunks. The
 // cache holds up to twice as many, in 3 to 6 MB.
-const rememberedLeaves = 32 << 10
+const leafCacheSize = 32 << 10
 
 // leafCache remembers recently written dag-pb blocks that have no links. An add is pinned right
 // after its blocks are written, and the pin would otherwise read and hash them all again just to
 // look for links. The cache does not imply that a block is still present.
-type leaves struct {
+type leafCache struct {
 	mu     sync.Mutex
 	recent dag.Recent
 }
 
-func (l *leaves) add(bs []blocks.Block) {
+func (l *leafCache) add(bs []blocks.Block) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.recent.Limit = rememberedLeaves
+	l.recent.Limit = leafCacheSize
 	for _, b := range bs {
 		if b.Cid().Type() == cid.DagProtobuf && dag.IsLeaf(b) {
 			l.recent.Visit(b.Cid())
@@ -274,7 +274,7 @@ func (l *leaves) add(bs []blocks.Block) {
 	}
 }
 
-func (l *leaves) has(c cid.Cid) bool {
+func (l *leafCache) has(c cid.Cid) bool {
 	if c.Type() != cid.DagProtobuf {
 		return false
 	}

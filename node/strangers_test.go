@@ -106,14 +106,14 @@ func TestGatewayReadsFoldersOnce(t *testing.T) {
 	}
 	root := folderOf(t, holder, "/1")
 	var mu sync.Mutex
-	asked := map[cid.Cid]int{}
+	requested := map[cid.Cid]int{}
 	read := readingFrom(holder)()
 	server := httptest.NewServer(n.Gateway(func() contract.Reading {
 		return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, c := range wanted {
-				asked[c]++
+				requested[c]++
 			}
 			return read(ctx, wanted)
 		}
@@ -128,13 +128,13 @@ func TestGatewayReadsFoldersOnce(t *testing.T) {
 	if err != nil || string(body) != "deep" {
 		t.Fatalf("%s %q %v", response.Status, body, err)
 	}
-	for c, times := range asked {
+	for c, times := range requested {
 		if times > 1 {
 			t.Errorf("%s was read %d times", c, times)
 		}
 	}
-	if len(asked) != 9 {
-		t.Errorf("%d blocks were read, want 9", len(asked))
+	if len(requested) != 9 {
+		t.Errorf("%d blocks were read, want 9", len(requested))
 	}
 }
 
@@ -235,7 +235,7 @@ func TestGatewayPathInOneBlock(t *testing.T) {
 	r := httptest.NewRequest(http.MethodPost, "/api/v0/dag/put?store-codec=dag-cbor&input-codec=dag-json", block)
 	r.Header.Set("Content-Type", kind)
 	w := httptest.NewRecorder()
-	rpcHandler{n}.command(w, r, kuborpc.Call{Name: "dag/put"})
+	rpcHandler{n}.serveCommand(w, r, kuborpc.Call{Name: "dag/put"})
 	var put struct{ Cid map[string]string }
 	if err := json.Unmarshal(w.Body.Bytes(), &put); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%d %s %v", w.Code, w.Body, err)

@@ -40,7 +40,7 @@ func TestTorture(t *testing.T) {
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	source := start(t, testConfig(t))
 	acquaint(a, b, source)
-	a.collector.atOnce = 3
+	a.gc.batchSize = 3
 	end := time.Now().Add(length)
 	group, ctx := errgroup.WithContext(ctx)
 	rounds := make([]int, 8)

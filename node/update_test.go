@@ -75,7 +75,7 @@ func TestUpdate(t *testing.T) {
 	if err := b.Pin(ctx, []api.Pin{dataPin(before)}); err != nil {
 		t.Fatal(err)
 	}
-	came := b.Stats().FetchedCount
+	received := b.Stats().FetchedCount
 	is := fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return b.FetchUpdate(ctx, updatePin(before, after), was, holders, progress, func(ctx context.Context) error {
 			// The root alone is here.
@@ -88,8 +88,8 @@ func TestUpdate(t *testing.T) {
 	if is != was { // one leaf is another, as large
 		t.Errorf("%+v became %+v", was, is)
 	}
-	if came = b.Stats().FetchedCount - came; came != 3 {
-		t.Errorf("%d blocks came, and three are new", came)
+	if received = b.Stats().FetchedCount - received; received != 3 {
+		t.Errorf("%d blocks came, and three are new", received)
 	}
 	if complete, missing, err := b.Complete(ctx, dataPin(after)); err != nil || !complete {
 		t.Errorf("%s is missing, %v", missing, err)
@@ -121,12 +121,12 @@ func TestUpdateOfHurt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, hurt := range map[string]func(n *Node, before, after cid.Cid) error{
+	for name, corruptFound := range map[string]func(n *Node, before, after cid.Cid) error{
 		"unpinned": func(n *Node, before, _ cid.Cid) error {
 			return errors.Join(n.Unpin(t.Context(), []cid.Cid{before}), remove(n))
 		},
 		"damaged": func(n *Node, _, _ cid.Cid) error {
-			_ = n.current().damage.Add(t.Context(), blockrepo.Key(leaf), "a test")
+			_ = n.current().corrupt.Add(t.Context(), blockrepo.Key(leaf), "a test")
 			return nil
 		},
 		"missing": func(n *Node, before, _ cid.Cid) error { return lose(n, before) },
@@ -145,7 +145,7 @@ func TestUpdateOfHurt(t *testing.T) {
 			if err := errors.Join(b.Fetch(ctx, dataPin(before), holders, nil, nil), b.Pin(ctx, []api.Pin{dataPin(before)})); err != nil {
 				t.Fatal(err)
 			}
-			if err := hurt(b, before, after); err != nil {
+			if err := corruptFound(b, before, after); err != nil {
 				t.Fatal(err)
 			}
 			if err := b.FetchUpdate(ctx, updatePin(before, after), api.Amount{}, holders, nil, nil); err != nil {
@@ -195,33 +195,33 @@ func TestUpdateToLess(t *testing.T) {
 	var was api.Amount
 	if was = fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return n.Fetch(ctx, dataPin(before), nil, progress, nil)
-	}); was.Blocks < 2*goneLimit {
+	}); was.Blocks < 2*maxRemovedBlocks {
 		t.Fatalf("%d blocks are too few", was.Blocks)
 	}
 	if err := n.Pin(ctx, []api.Pin{dataPin(before)}); err != nil {
 		t.Fatal(err)
 	}
-	told, turns := 0, 0
+	pacer, turns := 0, 0
 	is := fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return n.FetchUpdate(ctx, updatePin(before, after), was, nil, func(blocks, bytes uint64) {
-			told++ // each 256 blocks
+			pacer++ // each 256 blocks
 			progress(blocks, bytes)
 		}, func(context.Context) error {
 			turns++
 			return nil
 		})
 	})
-	if is.Blocks != 4 || turns != 1 || told > goneLimit/256+10 {
-		t.Errorf("%d blocks, %d turns, told %d times", is.Blocks, turns, told)
+	if is.Blocks != 4 || turns != 1 || pacer > maxRemovedBlocks/256+10 {
+		t.Errorf("%d blocks, %d turns, told %d times", is.Blocks, turns, pacer)
 	}
 	ended, end := context.WithCancel(ctx)
-	told = 0
-	err := n.FetchUpdate(ended, updatePin(before, after), was, nil, func(uint64, uint64) { told++ }, func(context.Context) error {
+	pacer = 0
+	err := n.FetchUpdate(ended, updatePin(before, after), was, nil, func(uint64, uint64) { pacer++ }, func(context.Context) error {
 		end()
 		return nil
 	})
-	if !errors.Is(err, context.Canceled) || told > 10 {
-		t.Errorf("%v, after it was told %d times", err, told)
+	if !errors.Is(err, context.Canceled) || pacer > 10 {
+		t.Errorf("%v, after it was told %d times", err, pacer)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // formerClusterPinName is the name given to pins that the cluster has handed over to the user.
-const leftName = "left by a cluster"
+const formerClusterPinName = "left by a cluster"
 
 type userPins struct{ node *Node }
 
@@ -36,26 +36,26 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 		}{{api.ModeRecursive, o.core.Pinning.RecursiveKeys(ctx, true)}, {api.ModeDirect, o.core.Pinning.DirectKeys(ctx, true)}} {
 			for pin := range kind.pins {
 				if pin.Err != nil {
-					yield(api.NodePin{}, fmt.Errorf("list user pins: %w", ended(ctx, pin.Err)))
+					yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, pin.Err)))
 					return
 				}
-				if pin.Pin.Name != ownName && !yield(api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}, nil) {
+				if pin.Pin.Name != clusterPinName && !yield(api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}, nil) {
 					return
 				}
 			}
 		}
 		if err = ctx.Err(); err == nil { // cancellation closes the channels without an error
-			err = o.displaced(ctx, yield)
+			err = o.displacedPins(ctx, yield)
 		}
 		if err != nil {
-			yield(api.NodePin{}, fmt.Errorf("list user pins: %w", ended(ctx, err)))
+			yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, err)))
 		}
 	}
 }
 
 // displacedPins yields the users' direct pins that recursive cluster pins have displaced.
-func (o *opened) displaced(ctx context.Context, yield func(api.NodePin, error) bool) error {
-	records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: ownPrefix.String()})
+func (o *openNode) displacedPins(ctx context.Context, yield func(api.NodePin, error) bool) error {
+	records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: recordPrefix.String()})
 	if err != nil {
 		return err
 	}
@@ -84,8 +84,8 @@ func (u userPins) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int
 	if len(cids) == 0 {
 		return 0, nil
 	}
-	err = withPins(ctx, u.node, "drop user pins", func(ctx context.Context, b *pinBatch) error {
-		present, err := lookup(ctx, b.pinner, cids...)
+	err = updatePins(ctx, u.node, "drop user pins", func(ctx context.Context, b *pinBatch) error {
+		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 		return false, err
 	}
 	for mode, name := range present {
-		if name == ownName {
+		if name == clusterPinName {
 			continue
 		}
 		was = true
@@ -128,15 +128,15 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 				return was, err
 			}
 		}
-		if err := b.pinner.PinWithMode(ctx, c, ours, ownName); err != nil {
+		if err := b.pinner.PinWithMode(ctx, c, ours, clusterPinName); err != nil {
 			return was, err
 		}
-		if err := b.records.Delete(ctx, lentKey(c)); err != nil {
+		if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
 			return was, err
 		}
 	}
 	if len(record) > 1 { // also forget the user's displaced pin
-		return true, b.records.Put(ctx, ownKey(c), record[:1])
+		return true, b.records.Put(ctx, recordKey(c), record[:1])
 	}
 	return was, nil
 }
@@ -150,23 +150,23 @@ func (u userPins) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 			return
 		}
 		defer done()
-		records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: ownPrefix.String(), KeysOnly: true})
+		records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: recordPrefix.String(), KeysOnly: true})
 		if err != nil {
-			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", ended(ctx, err)))
+			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", withCause(ctx, err)))
 			return
 		}
 		defer records.Close()
 		for r := range records.Next() {
 			c, err := cidOfKey(r.Key)
 			if r.Error != nil {
-				err = fmt.Errorf("list cluster pins: %w", ended(ctx, r.Error))
+				err = fmt.Errorf("list cluster pins: %w", withCause(ctx, r.Error))
 			}
 			if !yield(c, err) || err != nil {
 				return
 			}
 		}
 		if ctx.Err() != nil { // cancellation ends the query without an error
-			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", ended(ctx, ctx.Err())))
+			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", withCause(ctx, ctx.Err())))
 		}
 	}
 }
@@ -176,8 +176,8 @@ func (u userPins) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
 	}
-	return withPins(ctx, u.node, "leave pins to the user", func(ctx context.Context, b *pinBatch) error {
-		present, err := lookup(ctx, b.pinner, cids...)
+	return updatePins(ctx, u.node, "leave pins to the user", func(ctx context.Context, b *pinBatch) error {
+		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
 		}
@@ -196,21 +196,21 @@ func (b *pinBatch) leave(ctx context.Context, c cid.Cid, present map[pinner.Mode
 		return err
 	}
 	if len(present) == 0 { // the pin is depth-limited, or relied on a user's pin that is gone
-		present = map[pinner.Mode]string{pinner.Direct: ownName} // Kubo has no depth-limited pins
+		present = map[pinner.Mode]string{pinner.Direct: clusterPinName} // Kubo has no depth-limited pins
 		if modeOf(record) == api.ModeRecursive {
-			present = map[pinner.Mode]string{pinner.Recursive: ownName}
+			present = map[pinner.Mode]string{pinner.Recursive: clusterPinName}
 		}
 	}
 	for mode, name := range present {
-		if name != ownName {
+		if name != clusterPinName {
 			continue
 		}
-		if err := b.pinner.PinWithMode(ctx, c, mode, leftName); err != nil {
+		if err := b.pinner.PinWithMode(ctx, c, mode, formerClusterPinName); err != nil {
 			return err
 		}
 	}
-	if err := b.records.Delete(ctx, lentKey(c)); err != nil {
+	if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
 		return err
 	}
-	return b.records.Delete(ctx, ownKey(c))
+	return b.records.Delete(ctx, recordKey(c))
 }

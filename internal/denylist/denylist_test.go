@@ -162,17 +162,17 @@ func TestFilesChange(t *testing.T) {
 		expect("at first", "a")
 		write(t, filepath.Join(dir, "3.deny"), "/ipns/d.example\n")
 		expect("at once", "a")
-		time.Sleep(lookAgain)
+		time.Sleep(reloadInterval)
 		expect("after a minute", "ad")
 
 		write(t, filepath.Join(dir, "2.deny"), "version: 2\n---\n")
-		time.Sleep(lookAgain)
+		time.Sleep(reloadInterval)
 		expect("with a file that is too new", "ad")
 		if c := l.Conditions(); len(c) != 1 || c[0].Name != api.AlertSettings || !strings.Contains(c[0].Message, "2.deny") {
 			t.Errorf("%v", c)
 		}
 		write(t, filepath.Join(dir, "2.deny"), "")
-		time.Sleep(lookAgain)
+		time.Sleep(reloadInterval)
 		expect("when it was mended", "abd")
 		if c := l.Conditions(); len(c) > 0 {
 			t.Error(c)

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	lookAgain = time.Minute // how often the files are checked for changes
-	extension = ".deny"     // of the denylists in a directory
-	toldLines = 3           // invalid lines logged per file
+	reloadInterval = time.Minute // how often the files are checked for changes
+	extension      = ".deny"     // of the denylists in a directory
+	maxLoggedLines = 3           // invalid lines logged per file
 )
 
 // Lists is a set of denylist files. If changed files cannot be read, the previous rules stay in
@@ -36,10 +36,10 @@ type Lists struct {
 	logger *slog.Logger
 	rules  atomic.Pointer[rules]
 
-	mu      sync.Mutex // held during a reload
-	seen    []string   // name, time and size of the files at the last load
-	looked  time.Time
-	problem error // error of the last reload
+	mu        sync.Mutex // held during a reload
+	seen      []string   // name, time and size of the files at the last load
+	lastCheck time.Time
+	reloadErr error // error of the last reload
 }
 
 // Denial is the error for denied content.
@@ -59,10 +59,10 @@ func (d *Denial) Error() string {
 // Invalid lines are logged and ignored.
 func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 	l := &Lists{paths: paths, logger: logger}
-	if err := l.read(); err != nil {
+	if err := l.load(); err != nil {
 		return nil, err
 	}
-	l.looked = time.Now()
+	l.lastCheck = time.Now()
 	return l, nil
 }
 
@@ -92,7 +92,7 @@ func (l *Lists) Block(c cid.Cid) error {
 }
 
 func (l *Lists) deny(s subject, path, what string) error {
-	l.look()
+	l.maybeReload()
 	rules := l.rules.Load()
 	v := rules.find(s, path)
 	if v.line == 0 || v.allow {
@@ -104,22 +104,22 @@ func (l *Lists) deny(s subject, path, what string) error {
 
 // maybeReload reloads the files if reloadInterval has passed and they have changed. Concurrent
 // callers use the previous rules.
-func (l *Lists) look() {
+func (l *Lists) maybeReload() {
 	if !l.mu.TryLock() {
 		return
 	}
 	defer l.mu.Unlock()
 	now := time.Now()
-	if now.Sub(l.looked) < lookAgain {
+	if now.Sub(l.lastCheck) < reloadInterval {
 		return
 	}
-	l.looked = now
-	if _, state, err := l.files(); err == nil && l.problem == nil && slices.Equal(state, l.seen) {
+	l.lastCheck = now
+	if _, state, err := l.files(); err == nil && l.reloadErr == nil && slices.Equal(state, l.seen) {
 		return
 	}
-	before := l.problem
-	if l.problem = l.read(); l.problem != nil && before == nil {
-		l.logger.Error("cannot read the denylists; the previous rules stay in use", "err", l.problem)
+	before := l.reloadErr
+	if l.reloadErr = l.load(); l.reloadErr != nil && before == nil {
+		l.logger.Error("cannot read the denylists; the previous rules stay in use", "err", l.reloadErr)
 	}
 }
 
@@ -171,7 +171,7 @@ func (l *Lists) files() (names, state []string, err error) {
 	return names, state, nil
 }
 
-func (l *Lists) read() error {
+func (l *Lists) load() error {
 	names, state, err := l.files()
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (l *Lists) read() error {
 		if err != nil {
 			return err
 		}
-		for _, problem := range problems[:min(len(problems), toldLines)] {
+		for _, problem := range problems[:min(len(problems), maxLoggedLines)] {
 			l.logger.Warn("ignoring an invalid denylist line", "err", problem, "such_lines", len(problems))
 		}
 	}
@@ -206,9 +206,9 @@ func (l *Lists) Conditions() []api.Condition {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.problem == nil {
+	if l.reloadErr == nil {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: fmt.Sprintf(
-		"the denylists cannot be read, so the previous rules stay in use: %v", l.problem)}}
+		"the denylists cannot be read, so the previous rules stay in use: %v", l.reloadErr)}}
 }

@@ -22,7 +22,7 @@ type rules struct {
 	plain  map[string][]rule             // by subject
 	hashed map[uint64]map[string]verdict // by hash function and digest
 	lines  int                           // read so far
-	files  []begin
+	files  []fileStart
 	empty  map[string]bool // multihashes of empty blocks, which many DAGs share
 }
 
@@ -41,7 +41,7 @@ type rule struct {
 }
 
 // fileStart is the number of lines that precede a file.
-type begin struct {
+type fileStart struct {
 	file string
 	line int
 }
@@ -75,7 +75,7 @@ const (
 
 // add appends the rules of a file. It skips invalid lines and returns them as problems.
 func (r *rules) add(file string, data []byte) (problems []error, err error) {
-	r.files = append(r.files, begin{file, r.lines})
+	r.files = append(r.files, fileStart{file, r.lines})
 	text, head := strings.TrimPrefix(string(data), "\ufeff"), header{} // byte order mark
 	skipped := 0
 	if before, after, found := cutHeader(text); found {
@@ -210,9 +210,9 @@ func (r *rules) find(s subject, path string) verdict {
 	if r.empty[string(s.hash)] {
 		return verdict{}
 	}
-	found := r.last(s, path)
+	found := r.lastMatch(s, path)
 	if path != "" {
-		if root := r.last(s, ""); !root.allow && root.line > found.line {
+		if root := r.lastMatch(s, ""); !root.allow && root.line > found.line {
 			return root
 		}
 	}
@@ -220,7 +220,7 @@ func (r *rules) find(s subject, path string) verdict {
 }
 
 // lastMatch returns the verdict of the last rule that matches this path itself.
-func (r *rules) last(s subject, path string) verdict {
+func (r *rules) lastMatch(s subject, path string) verdict {
 	found := verdict{}
 	consider := func(v verdict) {
 		if v.line > found.line {
@@ -241,7 +241,7 @@ func (r *rules) last(s subject, path string) verdict {
 	if len(r.hashed) == 0 {
 		return found
 	}
-	for _, text := range s.hashedAs(path) {
+	for _, text := range s.hashInputs(path) {
 		for function, digests := range r.hashed {
 			if sum, err := multihash.Sum([]byte(text), function, -1); err == nil {
 				consider(digests[string(sum)])
@@ -294,7 +294,7 @@ func domainOf(name string) string {
 // hashInputs returns the strings whose hashes represent a path in double-hashed rules: the
 // multihash with the path, and in legacy lists the CID with the path. A client can choose the CID's
 // codec, so every codec that a root may have is tried.
-func (s subject) hashedAs(path string) []string {
+func (s subject) hashInputs(path string) []string {
 	if s.hash == nil {
 		return []string{strings.TrimSuffix("/ipns/"+s.name+"/"+path, "/"), s.name + "/" + path}
 	}

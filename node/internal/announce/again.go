@@ -18,26 +18,26 @@ type Finder func(context.Context, ds.Datastore) ([]cid.Cid, error)
 // RegisterReprovider adds the CIDs from find to every reprovide cycle. Without it, Kubo announces
 // only its own pins or blocks after a restart or in a new cycle. Call it from an init function; it
 // applies to all nodes in the process.
-func Again(find Finder) {
+func RegisterReprovider(find Finder) {
 	core.RegisterFXOptionFunc(func(node core.FXNodeInfo) ([]fx.Option, error) {
-		return append(node.FXOptions, fx.Decorate(func(n parts) provider.KeyChanFunc {
+		return append(node.FXOptions, fx.Decorate(func(n providerDeps) provider.KeyChanFunc {
 			if n.Known == nil {
 				return nil
 			}
-			return both(find, n.Repo.Datastore(), n.Known)
+			return concatKeys(find, n.Repo.Datastore(), n.Known)
 		})), nil
 	})
 }
 
 // providerDeps are the injected components of a Kubo node.
-type parts struct {
+type providerDeps struct {
 	fx.In
 	Repo  repo.Repo
 	Known provider.KeyChanFunc `optional:"true"` // nil if the node does not announce
 }
 
 // concatKeys lists the CIDs from find and then Kubo's. If find fails, its CIDs wait for the next cycle.
-func both(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.KeyChanFunc {
+func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		found, err := find(ctx, store)
 		if err != nil && ctx.Err() != nil {

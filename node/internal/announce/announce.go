@@ -14,8 +14,8 @@ import (
 
 // Status returns the progress of Kubo's provider. It returns nil if the node does not announce, if
 // Provide.DHT.SweepEnabled is off, or if ctx ends first.
-func Of(ctx context.Context, announcer any) *contract.Announcing {
-	sweeping := sweepingOf(announcer)
+func Status(ctx context.Context, announcer any) *contract.Announcing {
+	sweeping := unwrapSweeping(announcer)
 	if sweeping == nil {
 		return nil
 	}
@@ -23,28 +23,28 @@ func Of(ctx context.Context, announcer any) *contract.Announcing {
 	if err != nil || now.Closed {
 		return nil
 	}
-	return picture(now)
+	return fromStats(now)
 }
 
 // unwrapSweeping returns the sweeping provider for the public DHT, or nil.
-func sweepingOf(announcer any) *provider.SweepingProvider {
+func unwrapSweeping(announcer any) *provider.SweepingProvider {
 	switch p := announcer.(type) {
 	case *provider.SweepingProvider:
 		return p
 	case *dual.SweepingProvider:
 		return p.WAN
 	case *buffered.SweepingProvider:
-		return sweepingOf(p.Provider)
+		return unwrapSweeping(p.Provider)
 	}
 	return nil
 }
 
-func picture(now stats.Stats) *contract.Announcing {
+func fromStats(now stats.Stats) *contract.Announcing {
 	return &contract.Announcing{
 		Online:    now.Connectivity.Status == "online",
 		Scheduled: uint64(max(now.Schedule.Keys, 0)),
 		Waiting:   uint64(max(now.Queues.PendingKeyProvides, 0)),
-		Late:      late(now),
+		Late:      backlogAge(now),
 		Announced: uint64(max(now.Operations.Past.KeysProvided, 0)),
 		Failed:    uint64(max(now.Operations.Past.KeysFailed, 0)),
 	}
@@ -53,7 +53,7 @@ func picture(now stats.Stats) *contract.Announcing {
 // backlogAge estimates how overdue the oldest reprovide is. The keyspace is divided into regions
 // scheduled evenly over the reprovide interval, so the share of waiting regions is the share of the
 // interval that has passed.
-func late(now stats.Stats) time.Duration {
+func backlogAge(now stats.Stats) time.Duration {
 	if now.Schedule.Regions == 0 {
 		return 0
 	}

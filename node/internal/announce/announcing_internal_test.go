@@ -18,21 +18,21 @@ func TestPicture(t *testing.T) {
 		Operations:   stats.Operations{Past: stats.PastOperations{KeysProvided: 30, KeysFailed: 2}},
 	}
 	want := contract.Announcing{Online: true, Scheduled: 1000, Waiting: 7, Late: 5 * time.Hour, Announced: 30, Failed: 2}
-	if got := picture(now); *got != want {
+	if got := fromStats(now); *got != want {
 		t.Errorf("got %+v, want %+v", *got, want)
 	}
 	// Regions may be cut anew while some wait, and Kubo says -1 when it does not know.
 	now.Queues.PendingRegionReprovides, now.Schedule.Keys, now.Connectivity.Status = 50, -1, "offline"
-	if got := picture(now); got.Late != 20*time.Hour || got.Scheduled != 0 || got.Online {
+	if got := fromStats(now); got.Late != 20*time.Hour || got.Scheduled != 0 || got.Online {
 		t.Errorf("got %+v", *got)
 	}
-	if got := picture(stats.Stats{}); *got != (contract.Announcing{}) {
+	if got := fromStats(stats.Stats{}); *got != (contract.Announcing{}) {
 		t.Errorf("a new node: %+v", *got)
 	}
 }
 
 func TestWhoDoesNotAnnounce(t *testing.T) {
-	if got := Of(t.Context(), nil); got != nil {
+	if got := Status(t.Context(), nil); got != nil {
 		t.Errorf("got %+v", *got)
 	}
 }

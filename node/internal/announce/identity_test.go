@@ -15,7 +15,7 @@ func TestRoundsLeaveOutIdentityCIDs(t *testing.T) {
 	known <- inline
 	known <- hashed
 	close(known)
-	round, err := both(func(context.Context, ds.Datastore) ([]cid.Cid, error) { return nil, nil }, nil,
+	round, err := concatKeys(func(context.Context, ds.Datastore) ([]cid.Cid, error) { return nil, nil }, nil,
 		func(context.Context) (<-chan cid.Cid, error) { return known, nil })(t.Context())
 	if err != nil {
 		t.Fatal(err)

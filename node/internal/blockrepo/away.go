@@ -14,44 +14,44 @@ import (
 // since the last run. If there are too many, or they cannot be listed, it deletes the repository ID
 // instead, so that all pins are checked. It runs before the store is in use, and is fast if no pack is
 // missing.
-func (s *pairStore) findAway(ctx context.Context) error {
+func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 	packs := s.packs.Load()
 	if packs == nil {
 		return nil
 	}
-	away, unknown := packs.Missing.Blocks(ctx, damageLimit+1)
-	if unknown == nil && len(away) == 0 {
+	lost, unknown := packs.Missing.Blocks(ctx, maxCorruptBlocks+1)
+	if unknown == nil && len(lost) == 0 {
 		return packs.Missing.Forget()
 	}
 	records := map[ds.Key]bool{}
-	for _, block := range away {
+	for _, block := range lost {
 		if has, _ := s.Has(ctx, block); !has { // a database may have a copy
-			records[recordOf(block)] = true
+			records[recordKey(block)] = true
 		}
 	}
-	earlier, err := s.damagedBesides(ctx, records)
+	earlier, err := s.countOtherRecords(ctx, records)
 	if err != nil {
 		return err
 	}
-	if unknown != nil || len(away) > damageLimit || earlier+len(records) > damageLimit {
+	if unknown != nil || len(lost) > maxCorruptBlocks || earlier+len(records) > maxCorruptBlocks {
 		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
 			return fmt.Errorf("delete the ID of a repository with missing packs: %w", err)
 		}
 		return nil // setting the new ID clears packs.Missing
 	}
-	batch := pairBatch{store: s}
+	batch := hybridBatch{store: s}
 	for record := range records {
-		err = errors.Join(err, batch.Put(ctx, record, []byte(goneWhy)))
+		err = errors.Join(err, batch.Put(ctx, record, []byte(reasonLost)))
 	}
-	if err = errors.Join(err, batch.Commit(ctx), s.Sync(ctx, damagedPrefix)); err != nil {
+	if err = errors.Join(err, batch.Commit(ctx), s.Sync(ctx, corruptPrefix)); err != nil {
 		return fmt.Errorf("record the blocks of missing packs: %w", err)
 	}
 	return packs.Missing.Forget()
 }
 
 // countOtherRecords counts the corruption records that are not in exclude.
-func (s *pairStore) damagedBesides(ctx context.Context, some map[ds.Key]bool) (n int, err error) {
-	found, err := s.Query(ctx, query.Query{Prefix: damagedPrefix.String(), KeysOnly: true})
+func (s *hybridStore) countOtherRecords(ctx context.Context, exclude map[ds.Key]bool) (n int, err error) {
+	found, err := s.Query(ctx, query.Query{Prefix: corruptPrefix.String(), KeysOnly: true})
 	if err != nil {
 		return 0, fmt.Errorf("list corrupt blocks: %w", err)
 	}
@@ -60,7 +60,7 @@ func (s *pairStore) damagedBesides(ctx context.Context, some map[ds.Key]bool) (n
 		if r.Error != nil {
 			return 0, fmt.Errorf("list corrupt blocks: %w", r.Error)
 		}
-		if !some[ds.RawKey(r.Key)] {
+		if !exclude[ds.RawKey(r.Key)] {
 			n++
 		}
 	}

@@ -18,12 +18,12 @@ import (
 // be remembered; beyond that the repository is another one, of which all is looked at. When
 // the packs are back, nothing is gone.
 func TestPacksAway(t *testing.T) {
-	for _, blocks := range []int{30, damageLimit, damageLimit + 1} {
+	for _, blocks := range []int{30, maxCorruptBlocks, maxCorruptBlocks + 1} {
 		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
 			ctx := t.Context()
 			fs := vfs.NewMem()
 			s := openTestPair(t, fs)
-			packs, err := s.packed()
+			packs, err := s.ensurePacks()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,13 +36,13 @@ func TestPacksAway(t *testing.T) {
 			if err := errors.Join(packs.Apply(ctx, changes), s.Put(ctx, RepoIDKey, name)); err != nil {
 				t.Fatal(err)
 			}
-			reopen := func() *Damage {
+			reopen := func() *CorruptBlocks {
 				t.Helper()
 				if err := s.Close(); err != nil {
 					t.Fatal(err)
 				}
 				s = openTestPair(t, fs)
-				d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+				d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -53,7 +53,7 @@ func TestPacksAway(t *testing.T) {
 			}
 			movePacks(t, fs, pairPath+packsSuffix, "/away")
 			want := blocks
-			if blocks > damageLimit {
+			if blocks > maxCorruptBlocks {
 				want = 0
 			}
 			for range 2 {

@@ -56,7 +56,7 @@ func BenchmarkBlockStore(b *testing.B) {
 			return pebbleds.NewDatastore(dir, pebbleds.WithPebbleOpts(pebbleOptions(new(atomic.Bool))))
 		},
 		"pair": func(dir string) (ds.Batching, error) {
-			return openPair(vfs.Default, filepath.Join(dir, "db"), 0, pack.FileBytes)
+			return openHybrid(vfs.Default, filepath.Join(dir, "db"), 0, pack.FileBytes)
 		},
 	}
 	for _, load := range []struct {
@@ -165,11 +165,11 @@ func BenchmarkVerify(b *testing.B) {
 			}
 			plain := newPebbleStore(inner, new(atomic.Bool))
 			defer plain.Close()
-			found, err := OpenDamage(ctx, plain, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+			found, err := OpenCorruptBlocks(ctx, plain, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 			if err != nil {
 				b.Fatal(err)
 			}
-			verified := &Store{Datastore: plain, space: &Space{}, damage: found, oneLog: true}
+			verified := &Store{Datastore: plain, space: &Space{}, corrupt: found, sharedLog: true}
 			cids := fill(b, blockstore.NewBlockstore(verified, blockstore.WriteThrough(true)), load.size, load.count)
 			read := func(bs blockstore.Blockstore) float64 {
 				begin := time.Now()

@@ -77,11 +77,11 @@ func TestReadErrors(t *testing.T) {
 					t.Fatal(err)
 				}
 				store := newPebbleStore(inner, new(atomic.Bool))
-				found, err := OpenDamage(ctx, store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+				found, err := OpenCorruptBlocks(ctx, store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 				if err != nil {
 					t.Fatal(err)
 				}
-				return &Store{Datastore: store, space: &Space{}, damage: found, oneLog: true}
+				return &Store{Datastore: store, space: &Space{}, corrupt: found, sharedLog: true}
 			}
 			store := open()
 			blk := rawBlock(t, random(100<<10))
@@ -97,7 +97,7 @@ func TestReadErrors(t *testing.T) {
 			store = open()
 			fault.On()
 			// What is cached may be read; nothing may be read wrong.
-			whole := map[ds.Key][]byte{record: []byte("r"), Key(blk.Cid()): blk.RawData()}
+			incremental := map[ds.Key][]byte{record: []byte("r"), Key(blk.Cid()): blk.RawData()}
 			failed := 0
 			wrong := func(what string, key ds.Key, err error, right bool) {
 				t.Helper()
@@ -107,7 +107,7 @@ func TestReadErrors(t *testing.T) {
 					t.Errorf("%s of %s read what is not there", what, key)
 				}
 			}
-			for key, value := range whole {
+			for key, value := range incremental {
 				got, err := store.Get(ctx, key)
 				wrong("Get", key, err, bytes.Equal(got, value))
 				size, err := store.Datastore.GetSize(ctx, key)
@@ -129,7 +129,7 @@ func TestReadErrors(t *testing.T) {
 				t.Errorf("afterwards: %v", err)
 			}
 			got, err := store.Get(ctx, Key(blk.Cid()))
-			if damaged := store.damage.List(); test.damage != (len(damaged) == 1) || test.damage != (err != nil) {
+			if damaged := store.corrupt.List(); test.damage != (len(damaged) == 1) || test.damage != (err != nil) {
 				t.Errorf("afterwards the block reads %v, and damaged are %v", err, damaged)
 			}
 			if err == nil && !bytes.Equal(got, blk.RawData()) {

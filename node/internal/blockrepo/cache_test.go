@@ -21,7 +21,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for size, many := range map[int]int{4 * largeBytes: 1, 1 << 10: 100} {
+		for size, many := range map[int]int{4 * largeBlockSize: 1, 1 << 10: 100} {
 			for n := range many {
 				key, value := blockOf(fmt.Sprint(size, "-", i, "-", n), size)
 				if err := b.Put(ctx, key, value); err != nil {
@@ -41,7 +41,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 	}
 	look := func() {
 		for i := range writes {
-			for _, size := range []int{4 * largeBytes, 1 << 10} { // between the keys that are there
+			for _, size := range []int{4 * largeBlockSize, 1 << 10} { // between the keys that are there
 				if has, err := s.Has(ctx, ds.NewKey(fmt.Sprint("/blocks/", size, "-", i, "-none"))); has || err != nil {
 					t.Fatal(has, err)
 				}

@@ -12,11 +12,11 @@ import (
 func TestBlocksAfterTheEnd(t *testing.T) {
 	ctx := t.Context()
 	s := openTestPair(t, vfs.NewMem())
-	d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	guarded := Guard(s, nil, d, true)
+	guarded := NewStore(s, nil, d, true)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

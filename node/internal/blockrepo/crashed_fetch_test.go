@@ -21,7 +21,7 @@ func TestCrashAmongRecords(t *testing.T) {
 		}
 		const blocks, lost = 100, 15
 		for i := range blocks {
-			key, value := blockOf(fmt.Sprint(i), largeBytes)
+			key, value := blockOf(fmt.Sprint(i), largeBlockSize)
 			if err := s.Put(ctx, key, value); err != nil {
 				t.Fatal(err)
 			}
@@ -39,7 +39,7 @@ func TestCrashAmongRecords(t *testing.T) {
 		s = openTestPair(t, crashed)
 		defer s.Close()
 		for i := range blocks - lost {
-			key, _ := blockOf(fmt.Sprint(i), largeBytes)
+			key, _ := blockOf(fmt.Sprint(i), largeBlockSize)
 			if there, err := s.Has(ctx, key); err != nil || !there {
 				t.Fatalf("block %d of %d, one in a second, is there: %v, %v", i, blocks, there, err)
 			}

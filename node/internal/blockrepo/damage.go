@@ -26,25 +26,25 @@ import (
 
 // corruptPrefix holds a record for every corrupt or lost block, by multihash, so that a crash does
 // not hide that a pin is incomplete.
-var damagedPrefix = ds.NewKey("/holdfast/damaged")
+var corruptPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
 	// maxCorruptBlocks limits the records. A disk with more is beyond block-by-block repair; further
 	// corrupt blocks only fail to read.
-	damageLimit = 10_000
+	maxCorruptBlocks = 10_000
 	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
-	damageShown = 20
+	maxBlockAlerts = 20
 	// readErrorAlertTTL is how long a transient read error stays in the alerts.
-	readErrorAge = 10 * time.Minute
+	readErrorAlertTTL = 10 * time.Minute
 	// repairAlertTTL is how long repaired blocks stay in the alerts. A repair can finish before the
 	// next report to the leader, and would otherwise appear in no alert or history.
-	repairAge = time.Minute
+	repairAlertTTL = time.Minute
 )
 
 // CorruptBlocks is the persistent set of blocks that are lost, unreadable or do not match their
 // CIDs. Such a block counts as missing until it is overwritten or removed, so it is fetched again
 // and never served (INV-BYTES). Its bytes stay on disk until then, for manual recovery.
-type Damage struct {
+type CorruptBlocks struct {
 	store   ds.Datastore  // holds the records
 	changed chan struct{} // capacity 1
 	logger  *slog.Logger
@@ -58,19 +58,19 @@ type Damage struct {
 
 	// recordsMu is held while a record is written or deleted, to keep disk and memory consistent.
 	// Readers take only mu, which is held briefly and is locked after recordsMu.
-	records sync.Mutex
+	recordsMu sync.Mutex
 
-	mu      sync.Mutex
-	reasons map[ds.Key]string // by datastore key
-	listed  []cid.Cid         // cached result of List; nil if stale
-	more    bool              // maxCorruptBlocks was exceeded
-	failed  error             // last read error that was not corruption
-	at      time.Time
-	repairs repairs
+	mu         sync.Mutex
+	reasons    map[ds.Key]string // by datastore key
+	listed     []cid.Cid         // cached result of List; nil if stale
+	overflowed bool              // maxCorruptBlocks was exceeded
+	readErr    error             // last read error that was not corruption
+	readErrAt  time.Time
+	repairs    recentRepairs
 }
 
 // recentRepairs counts the corrupt blocks that were recently replaced or removed.
-type repairs struct {
+type recentRepairs struct {
 	count int
 	block ds.Key // the most recent one
 	why   string
@@ -79,38 +79,38 @@ type repairs struct {
 
 // CorruptError is returned for a read of a corrupt block. If Online is set it matches
 // ipld.ErrNotFound, which makes Kubo fetch the block from another node.
-type DamagedError struct {
+type CorruptError struct {
 	Cid    cid.Cid
-	Why    string
+	Reason string
 	Online bool // another node may be able to supply the block
 }
 
-func (e *DamagedError) Error() string {
-	return fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it must be fetched again from another peer", e.Cid, e.Why)
+func (e *CorruptError) Error() string {
+	return fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it must be fetched again from another peer", e.Cid, e.Reason)
 }
 
 // Is reports whether target is ipld.ErrNotFound and e.Online is set.
-func (e *DamagedError) Is(target error) bool {
+func (e *CorruptError) Is(target error) bool {
 	_, notFound := target.(ipld.ErrNotFound)
 	return notFound && e.Online
 }
 
 // Unwrap returns api.ErrUnavailable.
-func (e *DamagedError) Unwrap() error { return api.ErrUnavailable }
+func (e *CorruptError) Unwrap() error { return api.ErrUnavailable }
 
 // IsMissing reports whether err means that a block is absent or corrupt and has to be fetched.
 func IsMissing(err error) bool {
-	var damaged *DamagedError
+	var damaged *CorruptError
 	return errors.Is(err, ds.ErrNotFound) || ipld.IsNotFound(err) || errors.As(err, &damaged)
 }
 
 // OpenCorruptBlocks loads the records of earlier runs. changed is signalled whenever blocks are
 // added to the set.
-func OpenDamage(ctx context.Context, store ds.Datastore, changed chan struct{}, logger *slog.Logger) (*Damage, error) {
-	d := &Damage{store: store, changed: changed, logger: logger, reasons: map[ds.Key]string{}}
+func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan struct{}, logger *slog.Logger) (*CorruptBlocks, error) {
+	d := &CorruptBlocks{store: store, changed: changed, logger: logger, reasons: map[ds.Key]string{}}
 	offline := func() bool { return false }
 	d.online.Store(&offline)
-	found, err := store.Query(ctx, query.Query{Prefix: damagedPrefix.String()})
+	found, err := store.Query(ctx, query.Query{Prefix: corruptPrefix.String()})
 	if err != nil {
 		return nil, fmt.Errorf("list corrupt blocks: %w", err)
 	}
@@ -121,7 +121,7 @@ func OpenDamage(ctx context.Context, store ds.Datastore, changed chan struct{}, 
 		}
 		d.reasons[ds.NewKey("/blocks/"+ds.RawKey(r.Key).BaseNamespace())] = string(r.Value)
 	}
-	if err := d.findAgain(ctx); err != nil {
+	if err := d.dropReappeared(ctx); err != nil {
 		return nil, err
 	}
 	d.count.Store(int64(len(d.reasons)))
@@ -134,16 +134,16 @@ func OpenDamage(ctx context.Context, store ds.Datastore, changed chan struct{}, 
 
 // dropReappeared deletes the records of lost blocks that exist again. Part of the repository may
 // have been unavailable, or an older release that cannot see it may have run.
-func (d *Damage) findAgain(ctx context.Context) error {
+func (d *CorruptBlocks) dropReappeared(ctx context.Context) error {
 	for block, why := range d.reasons {
-		if !strings.HasPrefix(why, goneWhy) {
+		if !strings.HasPrefix(why, reasonLost) {
 			continue
 		}
 		has, err := d.store.Has(ctx, block)
 		if err != nil || !has {
 			continue // still lost, as far as is known
 		}
-		if err := d.store.Delete(ctx, recordOf(block)); err != nil {
+		if err := d.store.Delete(ctx, recordKey(block)); err != nil {
 			return fmt.Errorf("delete corrupt block record: %w", err)
 		}
 		delete(d.reasons, block)
@@ -154,11 +154,11 @@ func (d *Damage) findAgain(ctx context.Context) error {
 // Reasons for lost blocks. They are stored in the records and matched by prefix, so they must not
 // change. reasonLost alone means that no pin is known to need the block.
 const (
-	goneWhy   = "it is gone"
-	neededWhy = goneWhy + ", and a pin needs it"
+	reasonLost       = "it is gone"
+	reasonLostNeeded = reasonLost + ", and a pin needs it"
 )
 
-func recordOf(block ds.Key) ds.Key { return damagedPrefix.ChildString(block.BaseNamespace()) }
+func recordKey(block ds.Key) ds.Key { return corruptPrefix.ChildString(block.BaseNamespace()) }
 
 func signal(c chan<- struct{}) {
 	select {
@@ -168,7 +168,7 @@ func signal(c chan<- struct{}) {
 }
 
 // Check returns a CorruptError if block is in the set, and nil otherwise.
-func (d *Damage) Known(block ds.Key) error {
+func (d *CorruptBlocks) Check(block ds.Key) error {
 	if d.count.Load() == 0 {
 		return nil
 	}
@@ -181,33 +181,33 @@ func (d *Damage) Known(block ds.Key) error {
 	return d.errorOf(block, why)
 }
 
-func (d *Damage) errorOf(block ds.Key, why string) error {
+func (d *CorruptBlocks) errorOf(block ds.Key, why string) error {
 	c, _ := pack.CidOf(block)
-	return &DamagedError{Cid: c, Why: why, Online: (*d.online.Load())()}
+	return &CorruptError{Cid: c, Reason: why, Online: (*d.online.Load())()}
 }
 
 // isCorruption reports whether a read error is permanent rather than transient.
-func isDamage(err error) bool {
-	return errors.Is(err, pack.ErrOtherBytes) || pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) ||
+func isCorruption(err error) bool {
+	return errors.Is(err, pack.ErrHashMismatch) || pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // recordReadError records a failed read and returns the error for the reader.
-func (d *Damage) failedRead(ctx context.Context, block ds.Key, err error) error {
-	if isDamage(err) {
+func (d *CorruptBlocks) recordReadError(ctx context.Context, block ds.Key, err error) error {
+	if isCorruption(err) {
 		return d.Add(ctx, block, err.Error())
 	}
 	if ctx.Err() == nil {
 		d.mu.Lock()
-		d.failed, d.at = err, time.Now()
+		d.readErr, d.readErrAt = err, time.Now()
 		d.mu.Unlock()
 	}
 	return err
 }
 
 // Add durably records a block as corrupt and returns the error for its reader.
-func (d *Damage) Add(ctx context.Context, block ds.Key, why string) error {
-	if _, err := d.remember(ctx, block, why); err != nil {
+func (d *CorruptBlocks) Add(ctx context.Context, block ds.Key, why string) error {
+	if _, err := d.record(ctx, block, why); err != nil {
 		return errors.Join(d.errorOf(block, why), err)
 	}
 	return d.errorOf(block, why)
@@ -215,15 +215,15 @@ func (d *Damage) Add(ctx context.Context, block ds.Key, why string) error {
 
 // record adds a block and reports whether it is new. It returns once the record is durable;
 // concurrent calls share a sync.
-func (d *Damage) remember(ctx context.Context, block ds.Key, why string) (isNew bool, err error) {
+func (d *CorruptBlocks) record(ctx context.Context, block ds.Key, why string) (isNew bool, err error) {
 	ctx = context.WithoutCancel(ctx) // write the record even if the reader gives up
-	d.records.Lock()
-	if isNew = d.note(block, why); isNew {
-		err = d.store.Put(ctx, recordOf(block), []byte(why))
+	d.recordsMu.Lock()
+	if isNew = d.insert(block, why); isNew {
+		err = d.store.Put(ctx, recordKey(block), []byte(why))
 	}
-	d.records.Unlock()
+	d.recordsMu.Unlock()
 	if isNew && err == nil {
-		err = d.store.Sync(ctx, recordOf(block))
+		err = d.store.Sync(ctx, recordKey(block))
 	}
 	if err != nil {
 		return isNew, fmt.Errorf("record corrupt block: %w", err)
@@ -232,14 +232,14 @@ func (d *Damage) remember(ctx context.Context, block ds.Key, why string) (isNew 
 }
 
 // insert adds a block in memory, unless it is present or the set is full.
-func (d *Damage) note(block ds.Key, why string) (isNew bool) {
+func (d *CorruptBlocks) insert(block ds.Key, why string) (isNew bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, known := d.reasons[block]; known {
 		return false
 	}
-	if len(d.reasons) >= damageLimit {
-		d.more = true
+	if len(d.reasons) >= maxCorruptBlocks {
+		d.overflowed = true
 		return false
 	}
 	d.reasons[block], d.listed = why, nil
@@ -252,10 +252,10 @@ func (d *Damage) note(block ds.Key, why string) (isNew bool) {
 
 // RecordUnreadable records the block named by a pack.UnreadableError, so that it is fetched again
 // and compaction can proceed. It returns err.
-func (d *Damage) Unreadable(ctx context.Context, err error) error {
+func (d *CorruptBlocks) RecordUnreadable(ctx context.Context, err error) error {
 	var unreadable *pack.UnreadableError
 	if errors.As(err, &unreadable) {
-		_ = d.failedRead(ctx, unreadable.Block, unreadable.Err)
+		_ = d.recordReadError(ctx, unreadable.Block, unreadable.Err)
 	}
 	return err
 }
@@ -263,9 +263,9 @@ func (d *Damage) Unreadable(ctx context.Context, err error) error {
 // RecordMissing records that a block needed by a pin is absent. A new record is withdrawn if the
 // block has arrived meanwhile or the disk cannot be queried. An existing record of a lost block is
 // removed only if the block is certainly present, and that of a corrupt block is left alone.
-func (d *Damage) Hole(ctx context.Context, block ds.Key) error {
-	isNew, _ := d.remember(ctx, block, neededWhy) // if the write fails, the next GC run finds the block again
-	if !isNew && !d.isGone(block) {
+func (d *CorruptBlocks) RecordMissing(ctx context.Context, block ds.Key) error {
+	isNew, _ := d.record(ctx, block, reasonLostNeeded) // if the write fails, the next GC run finds the block again
+	if !isNew && !d.isLost(block) {
 		return nil
 	}
 	has, err := d.store.Has(ctx, block)
@@ -275,61 +275,61 @@ func (d *Damage) Hole(ctx context.Context, block ds.Key) error {
 	return errors.Join(err, d.clear(context.WithoutCancel(ctx), !isNew, block))
 }
 
-func (d *Damage) isGone(block ds.Key) bool {
+func (d *CorruptBlocks) isLost(block ds.Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return strings.HasPrefix(d.reasons[block], goneWhy)
+	return strings.HasPrefix(d.reasons[block], reasonLost)
 }
 
 // SetOnline sets the function that reports whether other nodes can be reached. Until then they cannot.
-func (d *Damage) AskOthers(online func() bool) { d.online.Store(&online) }
+func (d *CorruptBlocks) SetOnline(online func() bool) { d.online.Store(&online) }
 
 // Counts returns how many blocks were verified, how many were found corrupt, and how many are
 // corrupt now.
-func (d *Damage) Counts() (verified, found uint64, now int) {
+func (d *CorruptBlocks) Counts() (verified, found uint64, now int) {
 	return d.verified.Load(), d.found.Load(), int(d.count.Load())
 }
 
 // markRepaired drops the records of blocks that were rewritten or removed.
-func (d *Damage) mended(ctx context.Context, blocks ...ds.Key) error {
+func (d *CorruptBlocks) markRepaired(ctx context.Context, blocks ...ds.Key) error {
 	return d.clear(ctx, true, blocks...)
 }
 
 // clear deletes the records of blocks. repaired is false if they were not corrupt after all.
-func (d *Damage) clear(ctx context.Context, repaired bool, blocks ...ds.Key) error {
-	if !slices.ContainsFunc(blocks, func(block ds.Key) bool { return d.Known(block) != nil }) {
+func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.Key) error {
+	if !slices.ContainsFunc(blocks, func(block ds.Key) bool { return d.Check(block) != nil }) {
 		return nil
 	}
-	d.records.Lock()
-	defer d.records.Unlock()
+	d.recordsMu.Lock()
+	defer d.recordsMu.Unlock()
 	for _, block := range blocks {
-		if d.Known(block) == nil {
+		if d.Check(block) == nil {
 			continue
 		}
-		if err := d.store.Delete(ctx, recordOf(block)); err != nil {
+		if err := d.store.Delete(ctx, recordKey(block)); err != nil {
 			return fmt.Errorf("delete corrupt block record: %w", err)
 		}
-		d.forget(block, repaired)
+		d.remove(block, repaired)
 	}
 	return nil
 }
 
-func (d *Damage) forget(block ds.Key, repaired bool) {
+func (d *CorruptBlocks) remove(block ds.Key, repaired bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if repaired {
-		if time.Since(d.repairs.at) >= repairAge {
+		if time.Since(d.repairs.at) >= repairAlertTTL {
 			d.repairs.count = 0
 		}
-		d.repairs = repairs{count: d.repairs.count + 1, block: block, why: d.reasons[block], at: time.Now()}
+		d.repairs = recentRepairs{count: d.repairs.count + 1, block: block, why: d.reasons[block], at: time.Now()}
 	}
 	delete(d.reasons, block)
-	d.listed, d.more = nil, false
+	d.listed, d.overflowed = nil, false
 	d.count.Store(int64(len(d.reasons)))
 }
 
 // List returns the blocks in the set, sorted. The slice is cached and must not be modified.
-func (d *Damage) List() []cid.Cid {
+func (d *CorruptBlocks) List() []cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.listed != nil {
@@ -347,35 +347,35 @@ func (d *Damage) List() []cid.Cid {
 }
 
 // Conditions returns the alerts for corrupt blocks, recent repairs and recent read errors.
-func (d *Damage) Conditions(now time.Time) []api.Condition {
+func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
 	all := d.List()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var out []api.Condition
-	for _, c := range all[:min(len(all), damageShown)] {
+	for _, c := range all[:min(len(all), maxBlockAlerts)] {
 		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: fmt.Sprintf(
 			"block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+
 				"if nothing needs it, garbage collected ('cluster-ctl ipfs gc'); check the machine's disk and memory",
 			c, d.reasons[Key(c)])})
 	}
-	if more := len(all) - damageShown; more > 0 {
+	if more := len(all) - maxBlockAlerts; more > 0 {
 		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk; check the disk, and replace the peer if this continues", more)
-		if d.more {
-			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk; replace the disk or the peer", damageLimit)
+		if d.overflowed {
+			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk; replace the disk or the peer", maxCorruptBlocks)
 		}
 		out = append(out, api.Condition{Name: api.AlertDamage, Message: text})
 	}
-	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAge {
+	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAlertTTL {
 		c, _ := pack.CidOf(r.block)
 		out = append(out, api.Condition{Name: api.AlertDamage, Subject: "repaired", Message: fmt.Sprintf(
 			"%s on this peer's disk %s repaired or collected, most recently %s (%s); check the machine's disk and memory",
 			english.Plural(r.count, "corrupt block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
 	}
-	if d.failed != nil && now.Sub(d.at) < readErrorAge {
+	if d.readErr != nil && now.Sub(d.readErrAt) < readErrorAlertTTL {
 		out = append(out, api.Condition{Name: api.AlertRead, Message: fmt.Sprintf(
 			"a block could not be read from this peer's disk at %s: %v; "+
 				"requests for such blocks and garbage collection fail until the cause is fixed",
-			d.at.UTC().Format(time.RFC3339), d.failed)})
+			d.readErrAt.UTC().Format(time.RFC3339), d.readErr)})
 	}
 	return out
 }

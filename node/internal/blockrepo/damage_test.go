@@ -16,12 +16,12 @@ import (
 func TestGoneBlocksComeBack(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
-	away, back := pairPath+packsSuffix, pairPath+".away"
-	key := Key(rawBlock(t, bytes.Repeat([]byte("x"), largeBytes)).Cid())
+	lost, back := pairPath+packsSuffix, pairPath+".away"
+	key := Key(rawBlock(t, bytes.Repeat([]byte("x"), largeBlockSize)).Cid())
 	for _, step := range []struct {
 		from, to string
 		damaged  int
-	}{{"", "", 0}, {away, back, 1}, {back, away, 0}} {
+	}{{"", "", 0}, {lost, back, 1}, {back, lost, 0}} {
 		if step.from != "" {
 			if err := fs.Rename(step.from, step.to); err != nil {
 				t.Fatal(err)
@@ -30,16 +30,16 @@ func TestGoneBlocksComeBack(t *testing.T) {
 		s := openTestPair(t, fs)
 		if step.from == "" {
 			putMany(t, s, 0, 4)
-			if err := s.Put(ctx, key, bytes.Repeat([]byte("x"), largeBytes)); err != nil {
+			if err := s.Put(ctx, key, bytes.Repeat([]byte("x"), largeBlockSize)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+		d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if step.damaged > 0 {
-			if err := d.Hole(ctx, key); err != nil {
+			if err := d.RecordMissing(ctx, key); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -80,12 +80,12 @@ func TestHoleIsSure(t *testing.T) {
 			store := watchedStore{inner, func() (bool, error) { return test.has, test.err }, func() {}}
 			key, _ := blockOf("x", 20)
 			for _, again := range []bool{false, true} { // and after a restart
-				d, err := OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+				d, err := OpenCorruptBlocks(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 				if err != nil {
 					t.Fatal(err)
 				}
 				if !again {
-					if err := d.Hole(t.Context(), key); !errors.Is(err, test.err) {
+					if err := d.RecordMissing(t.Context(), key); !errors.Is(err, test.err) {
 						t.Error(err)
 					}
 				}
@@ -105,7 +105,7 @@ func TestHoleIsAskedAgain(t *testing.T) {
 	key, _ := blockOf("x", 20)
 	has, cannot := false, error(nil)
 	store := watchedStore{inner, func() (bool, error) { return has, cannot }, func() {}}
-	var d *Damage
+	var d *CorruptBlocks
 	for _, step := range []struct {
 		restart, has bool
 		cannot       error
@@ -114,11 +114,11 @@ func TestHoleIsAskedAgain(t *testing.T) {
 		has, cannot = step.has, step.cannot
 		if step.restart {
 			var err error
-			if d, err = OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler)); err != nil {
+			if d, err = OpenCorruptBlocks(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := d.Hole(t.Context(), key); err != nil {
+		if err := d.RecordMissing(t.Context(), key); err != nil {
 			t.Error(err)
 		}
 		if got := len(d.List()); got != step.gone {
@@ -132,14 +132,14 @@ func TestHoleIsAskedAgain(t *testing.T) {
 func TestDamageHoldsNobodyUp(t *testing.T) {
 	inner := openTestPair(t, vfs.NewMem())
 	defer inner.Close()
-	var d *Damage
+	var d *CorruptBlocks
 	synced := 0
 	store := watchedStore{inner, nil, func() {
 		synced++
 		for _, lock := range []interface {
 			TryLock() bool
 			Unlock()
-		}{&d.mu, &d.records} {
+		}{&d.mu, &d.recordsMu} {
 			if !lock.TryLock() {
 				t.Error("a lock is held while the disk syncs")
 				continue
@@ -147,7 +147,7 @@ func TestDamageHoldsNobodyUp(t *testing.T) {
 			lock.Unlock()
 		}
 	}}
-	d, err := OpenDamage(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	d, err := OpenCorruptBlocks(t.Context(), store, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,10 +19,10 @@ import (
 func TestFormerRepository(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
-	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, largeBytes) }
+	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, largeBlockSize) }
 	for path, keys := range map[string]map[ds.Key][]byte{
-		pairPath:                {formerIDKey: []byte("A"), ds.NewKey("/other"): []byte("o")},
-		pairPath + formerSuffix: {RepoIDKey: []byte("A")},
+		pairPath:                {legacyIDKey: []byte("A"), ds.NewKey("/other"): []byte("o")},
+		pairPath + legacySuffix: {RepoIDKey: []byte("A")},
 	} {
 		db, err := openStore(fs, path, 0)
 		if err != nil {
@@ -83,7 +83,7 @@ func TestFormerRepository(t *testing.T) {
 	}
 	s = openTestPair(t, fs)
 	check("after a restart", 1, 2, 3)
-	if err := errors.Join(s.Close(), fs.RemoveAll(pairPath+formerSuffix)); err != nil {
+	if err := errors.Join(s.Close(), fs.RemoveAll(pairPath+legacySuffix)); err != nil {
 		t.Fatal(err)
 	}
 	s = openTestPair(t, fs)
@@ -97,7 +97,7 @@ func TestMendBesideDatabase(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
 	s := openTestPair(t, fs)
-	key, value := blockOf("x", largeBytes)
+	key, value := blockOf("x", largeBlockSize)
 	if err := errors.Join(s.Put(ctx, key, value), s.db.DB.Set(key.Bytes(), value, pebble.Sync), s.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestMendBesideDatabase(t *testing.T) {
 	}
 	file, err := fs.OpenReadWrite(fs.PathJoin(pairPath+packsSuffix, names[0]), vfs.WriteCategoryUnspecified)
 	if err == nil {
-		_, err = file.WriteAt([]byte("damage"), int64(largeBytes/2))
+		_, err = file.WriteAt([]byte("damage"), int64(largeBlockSize/2))
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)

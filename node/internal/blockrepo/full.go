@@ -17,55 +17,55 @@ import (
 
 // diskFullRetry is the delay between attempts to write a table on a full disk. Pebble retries
 // without a delay, which would saturate the CPU and flood the log.
-const fullRest = time.Second
+const diskFullRetry = time.Second
 
-var errFull = api.Errorf(api.CodeNoSpace, "the disk is completely full, and garbage collection needs a few MiB to reclaim space: "+
+var errDiskFull = api.Errorf(api.CodeNoSpace, "the disk is completely full, and garbage collection needs a few MiB to reclaim space: "+
 	"delete or move another file on the disk and collect garbage again")
 
 // diskFullFS detects that Pebble cannot write a table because the disk is full. Pebble retries
 // forever and does not report this to waiting callers.
-type roomFS struct {
+type diskFullFS struct {
 	vfs.FS
-	lately *atomic.Int64 // time of the last such failure, in Unix nanoseconds
-	failed chan struct{} // signalled on each failure; capacity 1
+	lastFailure *atomic.Int64 // time of the last such failure, in Unix nanoseconds
+	failed      chan struct{} // signalled on each failure; capacity 1
 }
 
-func newRoomFS(fs vfs.FS) roomFS {
-	return roomFS{FS: fs, lately: new(atomic.Int64), failed: make(chan struct{}, 1)}
+func newDiskFullFS(fs vfs.FS) diskFullFS {
+	return diskFullFS{FS: fs, lastFailure: new(atomic.Int64), failed: make(chan struct{}, 1)}
 }
 
 // Unwrap returns the underlying file system.
-func (f roomFS) Unwrap() vfs.FS { return f.FS }
+func (f diskFullFS) Unwrap() vfs.FS { return f.FS }
 
 // Create creates a file. It delays a table after a recent failure, and retries a write-ahead log
 // until there is space, because Pebble exits if it cannot create one.
-func (f roomFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (f diskFullFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	table := strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
-	if table && time.Since(time.Unix(0, f.lately.Load())) < fullRest {
-		time.Sleep(fullRest)
+	if table && time.Since(time.Unix(0, f.lastFailure.Load())) < diskFullRetry {
+		time.Sleep(diskFullRetry)
 	}
 	file, err := f.FS.Create(name, category)
 	for strings.HasSuffix(name, ".log") && reserve.Full(err) {
-		_ = f.note(err)
-		time.Sleep(fullRest)
+		_ = f.noteError(err)
+		time.Sleep(diskFullRetry)
 		file, err = f.FS.Create(name, category)
 	}
 	if !table {
 		return file, err
 	}
-	if f.note(err) != nil {
+	if f.noteError(err) != nil {
 		return nil, err
 	}
-	buffer := tableBuffer
+	buffer := tableBufferSize
 	if usage, err := f.GetDiskUsage(f.PathDir(name)); err == nil && usage.AvailBytes < reserve.Least {
 		buffer = 1 // unbuffered: Pebble cannot recover if the final flush of a table fails
 	}
 	return tableFile{file, f, bufio.NewWriterSize(file, buffer), new(atomic.Bool)}, nil
 }
 
-func (f roomFS) note(err error) error {
+func (f diskFullFS) noteError(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		f.lately.Store(time.Now().UnixNano())
+		f.lastFailure.Store(time.Now().UnixNano())
 		select {
 		case f.failed <- struct{}{}:
 		default:
@@ -75,27 +75,27 @@ func (f roomFS) note(err error) error {
 }
 
 // cancelIfFull runs do, and cancels it with errDiskFull if a table write fails for lack of space.
-func (f roomFS) whileRoom(ctx context.Context, do func(context.Context) error) error {
-	f.forget()
+func (f diskFullFS) cancelIfFull(ctx context.Context, do func(context.Context) error) error {
+	f.reset()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
 		select {
 		case <-f.failed:
-			cancel(errFull)
+			cancel(errDiskFull)
 		case <-ctx.Done():
 		}
 	}()
 	err := do(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), errFull) {
-		return errFull
+	if err != nil && errors.Is(context.Cause(ctx), errDiskFull) {
+		return errDiskFull
 	}
 	return err
 }
 
 // abandonIfFull runs do, and stops waiting for it if a table write fails for lack of space.
-func (f roomFS) unlessFull(do func() error) error {
-	f.forget()
+func (f diskFullFS) abandonIfFull(do func() error) error {
+	f.reset()
 	done := make(chan error, 1)
 	go func() { done <- do() }()
 	select {
@@ -107,7 +107,7 @@ func (f roomFS) unlessFull(do func() error) error {
 }
 
 // reset discards an earlier failure signal.
-func (f roomFS) forget() {
+func (f diskFullFS) reset() {
 	select {
 	case <-f.failed:
 	default:
@@ -115,48 +115,48 @@ func (f roomFS) forget() {
 }
 
 // tableBufferSize batches Pebble's 4 KiB writes to a table.
-const tableBuffer = 128 << 10
+const tableBufferSize = 128 << 10
 
 // tableFile is a table or blob file that is being written.
 type tableFile struct {
 	vfs.File
-	fs   roomFS
-	out  *bufio.Writer // buffers File
-	told *atomic.Bool
+	fs       diskFullFS
+	out      *bufio.Writer // buffers File
+	reported *atomic.Bool
 }
 
 // noteError signals only the file's first error, because the buffer keeps returning it even after
 // space is freed.
-func (t tableFile) note(err error) error {
-	if err == nil || t.told.Swap(true) {
+func (t tableFile) noteError(err error) error {
+	if err == nil || t.reported.Swap(true) {
 		return err
 	}
-	return t.fs.note(err)
+	return t.fs.noteError(err)
 }
 
 func (t tableFile) Write(p []byte) (int, error) {
 	n, err := t.out.Write(p)
-	return n, t.note(err)
+	return n, t.noteError(err)
 }
 
 // afterFlush flushes the buffer and then calls do.
-func (t tableFile) flushed(do func() error) error {
+func (t tableFile) afterFlush(do func() error) error {
 	err := t.out.Flush()
 	if err == nil {
 		err = do()
 	}
-	return t.note(err)
+	return t.noteError(err)
 }
 
 // Sync implements vfs.File.
-func (t tableFile) Sync() error { return t.flushed(t.File.Sync) }
+func (t tableFile) Sync() error { return t.afterFlush(t.File.Sync) }
 
 // SyncData implements vfs.File.
-func (t tableFile) SyncData() error { return t.flushed(t.File.SyncData) }
+func (t tableFile) SyncData() error { return t.afterFlush(t.File.SyncData) }
 
 // SyncTo implements vfs.File.
 func (t tableFile) SyncTo(length int64) (all bool, err error) {
-	err = t.flushed(func() error {
+	err = t.afterFlush(func() error {
 		all, err = t.File.SyncTo(length)
 		return err
 	})
@@ -165,5 +165,5 @@ func (t tableFile) SyncTo(length int64) (all bool, err error) {
 
 // Close flushes and closes the file.
 func (t tableFile) Close() error {
-	return errors.Join(t.flushed(func() error { return nil }), t.File.Close())
+	return errors.Join(t.afterFlush(func() error { return nil }), t.File.Close())
 }

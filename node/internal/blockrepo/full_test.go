@@ -24,10 +24,10 @@ func TestCollectOnFullDisk(t *testing.T) {
 		}
 		return nil
 	})}
-	ctx := AfterMany(t.Context())
+	ctx := WithFullCompaction(t.Context())
 	s := openTestPair(t, errorfs.Wrap(vfs.NewMem(), full))
 	for n := range 40 {
-		key, value := blockOf(fmt.Sprint(n), 100+n%2*largeBytes)
+		key, value := blockOf(fmt.Sprint(n), 100+n%2*largeBlockSize)
 		if err := errors.Join(s.Put(ctx, key, value), s.Delete(ctx, key)); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestCollectOnFullDisk(t *testing.T) {
 		t.Errorf("closed on a full disk: %v", err)
 	}
 	full.Off()
-	<-s.db.shut
+	<-s.db.done
 }
 
 // A table that does not fit is told of at once, and not again when it is closed: by then there
@@ -58,13 +58,13 @@ func TestFullIsToldOnce(t *testing.T) {
 		}
 		return nil
 	})}
-	fs := newRoomFS(errorfs.Wrap(vfs.NewMem(), full))
+	fs := newDiskFullFS(errorfs.Wrap(vfs.NewMem(), full))
 	table, err := fs.Create("1.sst", vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
 	}
 	full.On()
-	if _, err := table.Write(make([]byte, 2*tableBuffer)); !errors.Is(err, syscall.ENOSPC) {
+	if _, err := table.Write(make([]byte, 2*tableBufferSize)); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
 	<-fs.failed
@@ -88,7 +88,7 @@ func TestLogWaitsForRoom(t *testing.T) {
 			}
 			return nil
 		})}
-		fs := newRoomFS(errorfs.Wrap(vfs.NewMem(), full))
+		fs := newDiskFullFS(errorfs.Wrap(vfs.NewMem(), full))
 		full.On()
 		made := make(chan error)
 		go func() {

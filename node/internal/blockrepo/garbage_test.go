@@ -11,7 +11,7 @@ import (
 // What a process deleted that ended before it gave the space back is known to the next one.
 func TestGarbageIsKnownAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const blocks, size, deleted = 5000, 2 * separatedBytes, 500 // of more Pebble takes care itself
+		const blocks, size, deleted = 5000, 2 * minBlobValueSize, 500 // of more Pebble takes care itself
 		ctx, fs := t.Context(), vfs.NewMem()
 		s := openTestPair(t, fs)
 		restart := func(wasteful bool) {
@@ -21,7 +21,7 @@ func TestGarbageIsKnownAfterRestart(t *testing.T) {
 			}
 			s = openTestPair(t, fs)
 			synctest.Wait() // Pebble has looked at its tables
-			if got := s.db.wasteful(); got != wasteful {
+			if got := s.db.needsCompaction(); got != wasteful {
 				t.Errorf("there is much garbage: %v", got)
 			}
 		}

@@ -16,9 +16,9 @@ import (
 // ParseLevelDB wraps Kubo's parser for a "levelds" spec so that queries report errors. In
 // go-ds-leveldb v0.5.3 a query ends silently at an unreadable table, and GC would then treat the
 // remaining pins as garbage. (INV-PINNED)
-func ParseLevelDB(kubos fsrepo.ConfigFromMap) fsrepo.ConfigFromMap {
+func ParseLevelDB(parse fsrepo.ConfigFromMap) fsrepo.ConfigFromMap {
 	return func(params map[string]any) (fsrepo.DatastoreConfig, error) {
-		c, err := kubos(params)
+		c, err := parse(params)
 		if err != nil {
 			return nil, err
 		}
@@ -44,13 +44,13 @@ func (c levelConfig) Create(repoPath string) (repo.Datastore, error) {
 
 type levelStore struct {
 	*leveldb.Datastore
-	life sync.RWMutex // read-locked while an iterator is in use, to exclude Close
+	closeMu sync.RWMutex // read-locked while an iterator is in use, to exclude Close
 }
 
 // Query implements ds.Datastore. A read error ends the results with that error.
 func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, error) {
-	s.life.RLock()
-	defer s.life.RUnlock()
+	s.closeMu.RLock()
+	defer s.closeMu.RUnlock()
 	var under *util.Range
 	rest := q
 	if prefix := ds.NewKey(q.Prefix).String(); prefix != "/" {
@@ -68,8 +68,8 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 	}
 	ended := false
 	next := func() (query.Result, bool) {
-		s.life.RLock()
-		defer s.life.RUnlock()
+		s.closeMu.RLock()
+		defer s.closeMu.RUnlock()
 		if ended {
 			return query.Result{}, false
 		}
@@ -85,8 +85,8 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 		return query.Result{Entry: entry}, true
 	}
 	release := func() error {
-		s.life.RLock()
-		defer s.life.RUnlock()
+		s.closeMu.RLock()
+		defer s.closeMu.RUnlock()
 		it.Release()
 		return nil
 	}
@@ -95,7 +95,7 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 
 // Close closes the database.
 func (s *levelStore) Close() error {
-	s.life.Lock()
-	defer s.life.Unlock()
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
 	return s.Datastore.Close()
 }

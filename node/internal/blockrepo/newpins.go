@@ -15,12 +15,12 @@ import (
 // PinWriter writes pins in the format of Kubo's pinner, but into a batch. The pinner needs two
 // lookups, two goroutines and three writes per pin (see docs/internals/decisions/writes.md). The
 // batch is atomic, so the pinner's dirty flag is not needed.
-type NewPins struct {
-	to      ds.Batch
-	name    string
-	series  string // common to all pin IDs of this writer
-	count   uint32
-	encoder *codec.Encoder
+type PinWriter struct {
+	batch    ds.Batch
+	name     string
+	idPrefix string // common to all pin IDs of this writer
+	count    uint32
+	encoder  *codec.Encoder
 }
 
 // kuboPin is the pinner's CBOR record of a pin.
@@ -31,31 +31,31 @@ type kuboPin struct {
 }
 
 // NewPinWriter returns a writer of pins with the given name, which must not be empty.
-func PinsInto(to ds.Batch, name string) *NewPins {
+func NewPinWriter(to ds.Batch, name string) *PinWriter {
 	const random = 24 // of the 32 hex digits in a pin ID
-	return &NewPins{to: to, name: name, series: ds.RandomKey().Name()[:random], encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
+	return &PinWriter{batch: to, name: name, idPrefix: ds.RandomKey().Name()[:random], encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
 }
 
 // Add writes a recursive or direct pin. c must not have a pin yet, in the store or in the batch.
-func (n *NewPins) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error {
+func (n *PinWriter) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error {
 	var value []byte
 	n.encoder.ResetBytes(&value)
 	if err := n.encoder.Encode(&kuboPin{Cid: c.Bytes(), Mode: mode, Name: n.name}); err != nil {
 		return fmt.Errorf("encode pin: %w", err)
 	}
 	n.count++
-	id, index := fmt.Sprintf("%s%08x", n.series, n.count), recursiveIndex
+	id, index := fmt.Sprintf("%s%08x", n.idPrefix, n.count), recursiveIndex
 	if mode == pinner.Direct {
 		index = directIndex
 	}
 	return errors.Join(
-		n.to.Put(ctx, ds.RawKey("/pins/pin/"+id), value),
-		n.to.Put(ctx, entryOf(index, c.KeyString(), id), nil),
-		n.to.Put(ctx, entryOf("/pins/index/nameIndex", n.name, id), nil))
+		n.batch.Put(ctx, ds.RawKey("/pins/pin/"+id), value),
+		n.batch.Put(ctx, indexEntry(index, c.KeyString(), id), nil),
+		n.batch.Put(ctx, indexEntry("/pins/index/nameIndex", n.name, id), nil))
 }
 
 // indexEntry returns the key that maps from to a pin ID in one of the pinner's indexes.
-func entryOf(index, from, id string) ds.Key {
+func indexEntry(index, from, id string) ds.Key {
 	encode := multibase.MustNewEncoder(multibase.Base64url).Encode
 	return ds.RawKey(index + "/" + encode([]byte(from)) + "/" + encode([]byte(id)))
 }

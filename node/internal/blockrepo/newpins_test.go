@@ -19,7 +19,7 @@ func pinInBatch(t *testing.T, s *Store, c cid.Cid, mode pinner.Mode) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(PinsInto(batch, "a name").Add(t.Context(), c, mode), batch.Commit(t.Context()))
+	return errors.Join(NewPinWriter(batch, "a name").Add(t.Context(), c, mode), batch.Commit(t.Context()))
 }
 
 // ofThePin is all that a store has of its only pin, with "ID" for that.
@@ -60,7 +60,7 @@ func TestNewPinsAreThoseOfKubo(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := ofThePin(t, s)
-			if err := errors.Join(pins.Unpin(t.Context(), c, true), s.KnowPins(t.Context()), pinInBatch(t, s, c, mode)); err != nil {
+			if err := errors.Join(pins.Unpin(t.Context(), c, true), s.LoadPinFilter(t.Context()), pinInBatch(t, s, c, mode)); err != nil {
 				t.Fatal(err)
 			}
 			if got := ofThePin(t, s); len(want) == 0 || !maps.Equal(got, want) {
@@ -78,10 +78,10 @@ func TestNewPinsAreKnown(t *testing.T) {
 	pins, s, disk := pinsOn(t)
 	ctx := t.Context()
 	batch, err := s.Batch(ctx)
-	if err = errors.Join(err, s.KnowPins(ctx)); err != nil {
+	if err = errors.Join(err, s.LoadPinFilter(ctx)); err != nil {
 		t.Fatal(err)
 	}
-	fresh, cids := PinsInto(batch, "a name"), []cid.Cid{}
+	fresh, cids := NewPinWriter(batch, "a name"), []cid.Cid{}
 	for i := range byte(20) {
 		cids = append(cids, rawBlock(t, []byte{i}).Cid())
 		err = errors.Join(err, fresh.Add(ctx, cids[i], pinner.Recursive))

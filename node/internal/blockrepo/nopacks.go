@@ -27,7 +27,7 @@ func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 }
 
 // usesPacks reports whether large blocks go to packs.
-func (s *pairStore) usesPacks() bool {
+func (s *hybridStore) usesPacks() bool {
 	if s.packs.Load() != nil {
 		return true
 	}

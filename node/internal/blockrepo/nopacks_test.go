@@ -18,7 +18,7 @@ func TestLargeBlocksWithoutPacks(t *testing.T) {
 		if err := AllowPacks(fs, fs.PathDir(pairPath), step.allow); err != nil {
 			t.Fatal(err)
 		}
-		key, data := blockOf(step.name, largeBytes)
+		key, data := blockOf(step.name, largeBlockSize)
 		if err := s.Put(t.Context(), key, data); err != nil {
 			t.Fatal(err)
 		}

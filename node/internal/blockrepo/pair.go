@@ -22,10 +22,10 @@ import (
 
 const (
 	// largeBlockSize is the size from which a block is stored in a pack, where it is written only once.
-	largeBytes = 64 << 10
+	largeBlockSize = 64 << 10
 	// These suffixes are appended to the database path. legacySuffix names the database that held large
 	// blocks before packs existed; it is still read, but gets no new blocks.
-	packsSuffix, formerSuffix = "-packs", "-unlogged"
+	packsSuffix, legacySuffix = "-packs", "-unlogged"
 )
 
 // hybridStore is the datastore of a Pebble repository: a database with a write-ahead log, plus
@@ -34,37 +34,37 @@ const (
 // A large block can be lost in a crash until the packs are synced. Metadata may refer to blocks, so
 // it is written only after all earlier blocks are durable. This gives the ordering of a single log:
 // metadata that survives a crash has its blocks.
-type pairStore struct {
+type hybridStore struct {
 	fs     vfs.FS
 	path   string // of the database
 	db     *pebbleStore
-	former *pebbleStore // may be nil
+	legacy *pebbleStore // may be nil
 
 	packBytes int64 // target size of a pack
 
-	opening sync.Mutex
-	closed  bool
-	packs   atomic.Pointer[pack.Store] // nil until packs exist
+	openMu sync.Mutex
+	closed bool
+	packs  atomic.Pointer[pack.Store] // nil until packs exist
 }
 
 // openHybrid opens or creates the database at path, and opens its packs if there are any.
-func openPair(fs vfs.FS, path string, cacheSize, packBytes int64) (*pairStore, error) {
+func openHybrid(fs vfs.FS, path string, cacheSize, packBytes int64) (*hybridStore, error) {
 	db, err := openStore(fs, path, cacheSize)
 	if err != nil {
 		return nil, err
 	}
-	s := &pairStore{fs: fs, path: path, db: db, packBytes: packBytes}
-	former, err := s.isThere(formerSuffix)
-	if former && err == nil {
-		s.former, err = openStore(fs, path+formerSuffix, 0)
+	s := &hybridStore{fs: fs, path: path, db: db, packBytes: packBytes}
+	legacy, err := s.exists(legacySuffix)
+	if legacy && err == nil {
+		s.legacy, err = openStore(fs, path+legacySuffix, 0)
 	}
-	packs, there := former, error(nil)
+	packs, there := legacy, error(nil)
 	if !packs {
-		packs, there = s.isThere(packsSuffix)
+		packs, there = s.exists(packsSuffix)
 	}
 	if err = errors.Join(err, there); packs && err == nil {
-		if _, err = s.packed(); err == nil {
-			err = s.findAway(context.Background())
+		if _, err = s.ensurePacks(); err == nil {
+			err = s.recordLostBlocks(context.Background())
 		}
 	}
 	if err != nil {
@@ -73,7 +73,7 @@ func openPair(fs vfs.FS, path string, cacheSize, packBytes int64) (*pairStore, e
 	return s, nil
 }
 
-func (s *pairStore) isThere(suffix string) (bool, error) {
+func (s *hybridStore) exists(suffix string) (bool, error) {
 	_, err := s.fs.Stat(s.path + suffix)
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
@@ -82,12 +82,12 @@ func (s *pairStore) isThere(suffix string) (bool, error) {
 }
 
 // ensurePacks returns the pack store, creating it if necessary.
-func (s *pairStore) packed() (*pack.Store, error) {
+func (s *hybridStore) ensurePacks() (*pack.Store, error) {
 	if p := s.packs.Load(); p != nil {
 		return p, nil
 	}
-	s.opening.Lock()
-	defer s.opening.Unlock()
+	s.openMu.Lock()
+	defer s.openMu.Unlock()
 	if p := s.packs.Load(); p != nil {
 		return p, nil
 	}
@@ -101,9 +101,9 @@ func (s *pairStore) packed() (*pack.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := s.formerName()
+	id, err := s.previousID()
 	if err == nil {
-		err = s.name(p, id)
+		err = s.setID(p, id)
 	}
 	if err != nil && !errors.Is(err, ds.ErrNotFound) {
 		return nil, errors.Join(err, p.Close())
@@ -119,41 +119,41 @@ func (s *pairStore) packed() (*pack.Store, error) {
 // hasLegacyKey exists while the legacy database may hold blocks. The ID is invalid if that database is
 // missing.
 var (
-	packedIDKey = ds.NewKey("/holdfast/repository-with-packs")
-	formerIDKey = ds.NewKey("/holdfast/repository-of-two")
-	besideKey   = ds.NewKey("/holdfast/repository-has-former")
+	packedIDKey  = ds.NewKey("/holdfast/repository-with-packs")
+	legacyIDKey  = ds.NewKey("/holdfast/repository-of-two")
+	hasLegacyKey = ds.NewKey("/holdfast/repository-has-former")
 )
 
 // previousID returns the ID written by a release without packs.
-func (s *pairStore) formerName() ([]byte, error) {
+func (s *hybridStore) previousID() ([]byte, error) {
 	id, err := s.db.get(RepoIDKey)
-	if s.former == nil || !errors.Is(err, ds.ErrNotFound) {
+	if s.legacy == nil || !errors.Is(err, ds.ErrNotFound) {
 		return id, err
 	}
-	if id, err = s.db.get(formerIDKey); err != nil {
+	if id, err = s.db.get(legacyIDKey); err != nil {
 		return nil, err
 	}
-	if beside, err := s.former.get(RepoIDKey); err != nil || !bytes.Equal(id, beside) {
+	if beside, err := s.legacy.get(RepoIDKey); err != nil || !bytes.Equal(id, beside) {
 		return nil, errors.Join(err, ds.ErrNotFound)
 	}
 	return id, nil
 }
 
-func (s *pairStore) nameFile() string { return s.fs.PathJoin(s.path+packsSuffix, "repository") }
+func (s *hybridStore) idFile() string { return s.fs.PathJoin(s.path+packsSuffix, "repository") }
 
 // setID writes the repository ID to the database and the pack directory. It clears the list of
 // missing packs, because a new ID causes all pins to be checked anyway.
-func (s *pairStore) name(packs *pack.Store, id []byte) error {
-	if err := atomicfile.Replace(s.fs, s.nameFile(), id); err != nil {
+func (s *hybridStore) setID(packs *pack.Store, id []byte) error {
+	if err := atomicfile.Replace(s.fs, s.idFile(), id); err != nil {
 		return fmt.Errorf("write the repository's ID to the pack directory: %w", err)
 	}
 	b := s.db.DB.NewBatch()
 	defer b.Close()
-	beside := b.Delete(besideKey.Bytes(), nil)
-	if s.former != nil {
-		beside = errors.Join(s.former.DB.Set(RepoIDKey.Bytes(), id, pebble.Sync), b.Set(besideKey.Bytes(), nil, nil))
+	beside := b.Delete(hasLegacyKey.Bytes(), nil)
+	if s.legacy != nil {
+		beside = errors.Join(s.legacy.DB.Set(RepoIDKey.Bytes(), id, pebble.Sync), b.Set(hasLegacyKey.Bytes(), nil, nil))
 	}
-	err := errors.Join(beside, b.Set(packedIDKey.Bytes(), id, nil), b.Delete(RepoIDKey.Bytes(), nil), b.Delete(formerIDKey.Bytes(), nil), b.Commit(pebble.Sync))
+	err := errors.Join(beside, b.Set(packedIDKey.Bytes(), id, nil), b.Delete(RepoIDKey.Bytes(), nil), b.Delete(legacyIDKey.Bytes(), nil), b.Commit(pebble.Sync))
 	if err != nil {
 		return fmt.Errorf("write the repository's ID: %w", err)
 	}
@@ -161,12 +161,12 @@ func (s *pairStore) name(packs *pack.Store, id []byte) error {
 }
 
 // repoID returns the repository ID, or ds.ErrNotFound if the database and the packs do not belong together.
-func (s *pairStore) repoID() ([]byte, error) {
+func (s *hybridStore) repoID() ([]byte, error) {
 	id, err := s.db.get(packedIDKey)
 	if err != nil {
 		return nil, err
 	}
-	file, err := s.fs.Open(s.nameFile())
+	file, err := s.fs.Open(s.idFile())
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, ds.ErrNotFound
 	}
@@ -181,28 +181,28 @@ func (s *pairStore) repoID() ([]byte, error) {
 	if !bytes.Equal(id, beside) {
 		return nil, ds.ErrNotFound
 	}
-	_, err = s.db.get(besideKey)
-	if errors.Is(err, ds.ErrNotFound) && s.former == nil {
+	_, err = s.db.get(hasLegacyKey)
+	if errors.Is(err, ds.ErrNotFound) && s.legacy == nil {
 		return id, nil
 	}
-	if err != nil || s.former == nil {
+	if err != nil || s.legacy == nil {
 		return nil, errors.Join(err, ds.ErrNotFound) // the legacy database disappeared or reappeared
 	}
-	if beside, err = s.former.get(RepoIDKey); err == nil && !bytes.Equal(id, beside) {
+	if beside, err = s.legacy.get(RepoIDKey); err == nil && !bytes.Equal(id, beside) {
 		err = ds.ErrNotFound
 	}
 	return id, err
 }
 
 // Get implements ds.Datastore.
-func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err error) {
+func (s *hybridStore) Get(ctx context.Context, key ds.Key) (value []byte, err error) {
 	packs := s.packs.Load()
 	if packs != nil && key == RepoIDKey {
 		return s.repoID()
 	}
 	if packs != nil && isBlock(key) {
-		if series, ok := ctx.Value(inSeries{}).(*pack.Series); ok {
-			value, err = series.Get(packs, key)
+		if prefetcher, ok := ctx.Value(prefetcherKey{}).(*pack.Prefetcher); ok {
+			value, err = prefetcher.Get(packs, key)
 		} else {
 			value, err = packs.Get(key)
 		}
@@ -210,26 +210,26 @@ func (s *pairStore) Get(ctx context.Context, key ds.Key) (value []byte, err erro
 			return value, nil
 		}
 	}
-	return elsewhere(s, key, err, func(db *pebbleStore) ([]byte, error) { return db.Get(ctx, key) })
+	return readFromDatabases(s, key, err, func(db *pebbleStore) ([]byte, error) { return db.Get(ctx, key) })
 }
 
 // headKey is the context key that makes GetSize also return the first bytes of a block. Kubo wraps
 // the datastore, so the context is the only way to pass this down.
-type headWanted struct{}
+type headKey struct{}
 
 // prefetcherKey is the context key for the pack.Prefetcher that Get uses.
-type inSeries struct{}
+type prefetcherKey struct{}
 
 // WithPrefetch returns a context that enables read-ahead for one goroutine reading blocks in the
 // given order. Call end after the last read.
-func InSeries(ctx context.Context, blocks []api.Cid) (_ context.Context, end func()) {
-	series := pack.NewSeries(len(blocks), func(i int) ds.Key { return Key(blocks[i].Cid) })
-	return context.WithValue(ctx, inSeries{}, series), series.Close
+func WithPrefetch(ctx context.Context, blocks []api.Cid) (_ context.Context, end func()) {
+	prefetcher := pack.NewPrefetcher(len(blocks), func(i int) ds.Key { return Key(blocks[i].Cid) })
+	return context.WithValue(ctx, prefetcherKey{}, prefetcher), prefetcher.Close
 }
 
 // headAndSize reads the first dag.HeadBytes of a packed block. It returns ds.ErrNotFound for other
 // blocks, which are as cheap to read in full.
-func (s *pairStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
+func (s *hybridStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
 	packs := s.packs.Load()
 	if packs == nil {
 		return nil, -1, ds.ErrNotFound
@@ -238,8 +238,8 @@ func (s *pairStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
 }
 
 // GetSize implements ds.Datastore.
-func (s *pairStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
-	if head, wanted := ctx.Value(headWanted{}).(*[]byte); wanted {
+func (s *hybridStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
+	if head, wanted := ctx.Value(headKey{}).(*[]byte); wanted {
 		*head, size, err = s.headAndSize(key)
 		return size, err
 	}
@@ -248,7 +248,7 @@ func (s *pairStore) GetSize(ctx context.Context, key ds.Key) (size int, err erro
 			return size, nil
 		}
 	}
-	size, err = elsewhere(s, key, err, func(db *pebbleStore) (int, error) { return db.GetSize(ctx, key) })
+	size, err = readFromDatabases(s, key, err, func(db *pebbleStore) (int, error) { return db.GetSize(ctx, key) })
 	if err != nil {
 		return -1, err
 	}
@@ -257,9 +257,9 @@ func (s *pairStore) GetSize(ctx context.Context, key ds.Key) (size int, err erro
 
 // readFromDatabases reads a key that the packs failed to supply with packErr. Blocks are immutable,
 // so a copy in a database is valid even if the pack is corrupt.
-func elsewhere[V any](s *pairStore, key ds.Key, packs error, read func(*pebbleStore) (V, error)) (value V, err error) {
-	if s.former != nil && isBlock(key) {
-		value, err = read(s.former)
+func readFromDatabases[V any](s *hybridStore, key ds.Key, packs error, read func(*pebbleStore) (V, error)) (value V, err error) {
+	if s.legacy != nil && isBlock(key) {
+		value, err = read(s.legacy)
 		if err == nil {
 			return value, nil
 		}
@@ -275,7 +275,7 @@ func elsewhere[V any](s *pairStore, key ds.Key, packs error, read func(*pebbleSt
 }
 
 // Has implements ds.Datastore.
-func (s *pairStore) Has(ctx context.Context, key ds.Key) (bool, error) {
+func (s *hybridStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, nil
@@ -284,36 +284,36 @@ func (s *pairStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 }
 
 // Put implements ds.Datastore.
-func (s *pairStore) Put(ctx context.Context, key ds.Key, value []byte) error {
+func (s *hybridStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if packs := s.packs.Load(); packs != nil && key == RepoIDKey {
-		return s.name(packs, value)
+		return s.setID(packs, value)
 	}
-	b := pairBatch{store: s}
+	b := hybridBatch{store: s}
 	return errors.Join(b.Put(ctx, key, value), b.Commit(ctx))
 }
 
 // Delete implements ds.Datastore.
-func (s *pairStore) Delete(ctx context.Context, key ds.Key) error {
-	b := pairBatch{store: s}
+func (s *hybridStore) Delete(ctx context.Context, key ds.Key) error {
+	b := hybridBatch{store: s}
 	return errors.Join(b.Delete(ctx, key), b.Commit(ctx))
 }
 
 // Batch returns a batch whose database writes are atomic.
-func (s *pairStore) Batch(context.Context) (ds.Batch, error) { return &pairBatch{store: s}, nil }
+func (s *hybridStore) Batch(context.Context) (ds.Batch, error) { return &hybridBatch{store: s}, nil }
 
 // Sync makes all earlier writes durable.
-func (s *pairStore) Sync(ctx context.Context, key ds.Key) error {
-	if err := s.settle(ctx); err != nil {
+func (s *hybridStore) Sync(ctx context.Context, key ds.Key) error {
+	if err := s.syncPacks(ctx); err != nil {
 		return err
 	}
 	if p := s.packs.Load(); p != nil {
-		p.Loose.End()
+		p.SyncTimer.Reset()
 	}
 	return s.db.Sync(ctx, key)
 }
 
 // syncPacks makes all blocks written to packs durable.
-func (s *pairStore) settle(ctx context.Context) error {
+func (s *hybridStore) syncPacks(ctx context.Context) error {
 	if p := s.packs.Load(); p != nil {
 		return p.Sync(ctx)
 	}
@@ -321,11 +321,11 @@ func (s *pairStore) settle(ctx context.Context) error {
 }
 
 // DiskUsage returns the size of the databases and packs in bytes.
-func (s *pairStore) DiskUsage(ctx context.Context) (uint64, error) {
+func (s *hybridStore) DiskUsage(ctx context.Context) (uint64, error) {
 	size, err := s.db.DiskUsage(ctx)
-	if s.former != nil && err == nil {
+	if s.legacy != nil && err == nil {
 		var more uint64
-		more, err = s.former.DiskUsage(ctx)
+		more, err = s.legacy.DiskUsage(ctx)
 		size += more
 	}
 	if p := s.packs.Load(); p != nil {
@@ -334,41 +334,41 @@ func (s *pairStore) DiskUsage(ctx context.Context) (uint64, error) {
 	return size, err
 }
 
-type manyDeleted struct{}
+type fullCompactionKey struct{}
 
 // WithFullCompaction returns a context that makes CollectGarbage compact the database too. That is
 // worthwhile after many blocks were deleted.
-func AfterMany(ctx context.Context) context.Context {
-	return context.WithValue(ctx, manyDeleted{}, true)
+func WithFullCompaction(ctx context.Context) context.Context {
+	return context.WithValue(ctx, fullCompactionKey{}, true)
 }
 
 // CollectGarbage reclaims the space of deleted blocks. It always compacts the packs, and the
 // database if ctx comes from WithFullCompaction or Pebble reports much garbage.
-func (s *pairStore) CollectGarbage(ctx context.Context) error {
+func (s *hybridStore) CollectGarbage(ctx context.Context) error {
 	var err error
 	if p := s.packs.Load(); p != nil {
 		err = p.CollectGarbage(ctx)
 	}
-	if s.former != nil {
-		err = errors.Join(err, s.former.CollectGarbage(ctx))
+	if s.legacy != nil {
+		err = errors.Join(err, s.legacy.CollectGarbage(ctx))
 	}
-	if ctx.Value(manyDeleted{}) != nil || s.db.wasteful() {
+	if ctx.Value(fullCompactionKey{}) != nil || s.db.needsCompaction() {
 		err = errors.Join(err, s.db.CollectGarbage(ctx))
 	}
 	return err
 }
 
 // Close ends open queries and closes the packs and databases.
-func (s *pairStore) Close() error {
-	s.opening.Lock()
-	defer s.opening.Unlock()
+func (s *hybridStore) Close() error {
+	s.openMu.Lock()
+	defer s.openMu.Unlock()
 	s.closed = true
 	var err error
 	if p := s.packs.Load(); p != nil {
 		err = p.Close()
 	}
-	if s.former != nil {
-		err = errors.Join(err, s.former.Close())
+	if s.legacy != nil {
+		err = errors.Join(err, s.legacy.Close())
 	}
 	return errors.Join(err, s.db.Close())
 }

@@ -27,9 +27,9 @@ import (
 const pairPath = "/repo"
 
 // openTestPair opens a pair whose packs have a few blocks each.
-func openTestPair(t *testing.T, fs vfs.FS) *pairStore {
+func openTestPair(t *testing.T, fs vfs.FS) *hybridStore {
 	t.Helper()
-	s, err := openPair(fs, pairPath, 0, 4*largeBytes)
+	s, err := openHybrid(fs, pairPath, 0, 4*largeBlockSize)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestPairAfterCrashes(t *testing.T) {
 				for n := range 1 + own.IntN(6) {
 					size := 100
 					if own.IntN(3) > 0 {
-						size = largeBytes + own.IntN(largeBytes)
+						size = largeBlockSize + own.IntN(largeBlockSize)
 					}
 					name := fmt.Sprintf("%d-%d-%d-%d", w, i, n, size)
 					key, value := blockOf(name, size)
@@ -105,11 +105,11 @@ func TestPairAfterCrashes(t *testing.T) {
 					return err
 				}
 				last, _ = blockOf(fmt.Sprint("garbage", w, i), 1)
-				if err := s.Put(ctx, last, make([]byte, largeBytes)); err != nil {
+				if err := s.Put(ctx, last, make([]byte, largeBlockSize)); err != nil {
 					return err
 				}
 				if own.IntN(4) == 0 {
-					if err := s.CollectGarbage(AfterMany(ctx)); err != nil {
+					if err := s.CollectGarbage(WithFullCompaction(ctx)); err != nil {
 						return err
 					}
 				}
@@ -153,8 +153,8 @@ func TestPairAfterCrashes(t *testing.T) {
 				}
 			}
 		}
-		if gone, err := crashed.damagedBesides(ctx, nil); err != nil || gone > 0 {
-			t.Fatalf("%d blocks are said to have been in packs that are away, %v", gone, err)
+		if blobMissing, err := crashed.countOtherRecords(ctx, nil); err != nil || blobMissing > 0 {
+			t.Fatalf("%d blocks are said to have been in packs that are away, %v", blobMissing, err)
 		}
 		if p := crashed.packs.Load(); p != nil && p.Bytes() > 0 {
 			packed++
@@ -233,7 +233,7 @@ func TestPairIsOneStore(t *testing.T) {
 		}
 		for range 10 {
 			i := r.IntN(40)
-			key, value := blockOf(strconv.Itoa(i), 10+i%2*largeBytes)
+			key, value := blockOf(strconv.Itoa(i), 10+i%2*largeBlockSize)
 			if i%10 == 0 {
 				key = ds.NewKey("/other/" + strconv.Itoa(i))
 			}
@@ -253,7 +253,7 @@ func TestPairIsOneStore(t *testing.T) {
 		}
 		check()
 		if r.IntN(3) == 0 {
-			if err := s.CollectGarbage(AfterMany(ctx)); err != nil {
+			if err := s.CollectGarbage(WithFullCompaction(ctx)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -303,7 +303,7 @@ func TestPairHasOneName(t *testing.T) {
 	is("at first", "")
 	put("A")
 	for i := range 4 {
-		key, value := blockOf(strconv.Itoa(i), largeBytes)
+		key, value := blockOf(strconv.Itoa(i), largeBlockSize)
 		if err := s.Put(ctx, key, value); err != nil {
 			t.Fatal(err)
 		}
@@ -354,7 +354,7 @@ func TestPairOnAFullDisk(t *testing.T) {
 	write := func(from int) {
 		t.Helper()
 		for i := range 4 {
-			key, value := blockOf(strconv.Itoa(from+i), largeBytes)
+			key, value := blockOf(strconv.Itoa(from+i), largeBlockSize)
 			if err := s.Put(ctx, key, value); err != nil {
 				t.Fatal(err)
 			}
@@ -377,7 +377,7 @@ func TestPairOnAFullDisk(t *testing.T) {
 		t.Errorf("with room again: %v", err)
 	}
 	for i := range 4 {
-		key, want := blockOf(strconv.Itoa(10+i), largeBytes)
+		key, want := blockOf(strconv.Itoa(10+i), largeBlockSize)
 		if got, err := s.Get(ctx, key); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("with room again block %d has %d bytes: %v", i, len(got), err)
 		}

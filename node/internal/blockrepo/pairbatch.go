@@ -16,28 +16,28 @@ import (
 type change struct{ key, value []byte }
 
 // hybridBatch splits a batch among the database, the packs and the legacy database.
-type pairBatch struct {
-	store  *pairStore
-	logged []change
-	packed []pack.Change
-	former []change // deletions only
-	speaks bool     // has a change to metadata, which may refer to blocks
+type hybridBatch struct {
+	store       *hybridStore
+	logged      []change
+	packed      []pack.Change
+	legacy      []change // deletions only
+	hasMetadata bool     // has a change to metadata, which may refer to blocks
 
 	deletes bool // deletes a block, so later puts must not be skipped
 }
 
 // Put adds a write. value must not be modified before Commit.
-func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
+func (b *hybridBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if value == nil {
 		value = []byte{}
 	}
 	if !isBlock(key) {
-		b.speaks = true
-	} else if len(value) >= largeBytes && b.store.usesPacks() {
-		if !b.deletes && b.store.hasElsewhere(ctx, key, value) {
+		b.hasMetadata = true
+	} else if len(value) >= largeBlockSize && b.store.usesPacks() {
+		if !b.deletes && b.store.inDatabase(ctx, key, value) {
 			return nil
 		}
-		if _, err := b.store.packed(); err == nil { // otherwise fall back to the database
+		if _, err := b.store.ensurePacks(); err == nil { // otherwise fall back to the database
 			b.packed = append(b.packed, pack.Change{Key: key, Data: value})
 			return nil
 		}
@@ -47,38 +47,38 @@ func (b *pairBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 }
 
 // Delete adds a deletion. A block is deleted from every store, which is cheaper than looking it up first.
-func (b *pairBatch) Delete(_ context.Context, key ds.Key) error {
+func (b *hybridBatch) Delete(_ context.Context, key ds.Key) error {
 	c := change{key: key.Bytes()}
 	b.logged = append(b.logged, c)
 	if !isBlock(key) {
-		b.speaks = true
+		b.hasMetadata = true
 		return nil
 	}
 	b.deletes = true
 	if b.store.packs.Load() != nil {
 		b.packed = append(b.packed, pack.Change{Key: key})
 	}
-	if b.store.former != nil {
-		b.former = append(b.former, c)
+	if b.store.legacy != nil {
+		b.legacy = append(b.legacy, c)
 	}
 	return nil
 }
 
 // Commit writes the blocks before the metadata that may refer to them.
-func (b *pairBatch) Commit(ctx context.Context) error {
+func (b *hybridBatch) Commit(ctx context.Context) error {
 	s := b.store
 	if len(b.packed) > 0 {
 		if err := s.packs.Load().Apply(ctx, b.packed); err != nil {
 			return err
 		}
 	}
-	if len(b.former) > 0 {
-		if err := commit(s.former.DB, b.former); err != nil {
+	if len(b.legacy) > 0 {
+		if err := commit(s.legacy.DB, b.legacy); err != nil {
 			return err
 		}
 	}
-	if b.speaks {
-		if err := s.settle(ctx); err != nil {
+	if b.hasMetadata {
+		if err := s.syncPacks(ctx); err != nil {
 			return err
 		}
 	}
@@ -90,13 +90,13 @@ func (b *pairBatch) Commit(ctx context.Context) error {
 
 // inDatabase reports whether a database has an intact copy of a large block, written by an earlier
 // release. It returns false if a pack has the block, because reads prefer that copy.
-func (s *pairStore) hasElsewhere(ctx context.Context, key ds.Key, value []byte) bool {
+func (s *hybridStore) inDatabase(ctx context.Context, key ds.Key, value []byte) bool {
 	if packs := s.packs.Load(); packs != nil {
 		if _, err := packs.Size(key); !errors.Is(err, ds.ErrNotFound) {
 			return false
 		}
 	}
-	for _, db := range []*pebbleStore{s.former, s.db} {
+	for _, db := range []*pebbleStore{s.legacy, s.db} {
 		if db == nil {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 
 // faulty is a pair whose packs meet an error at some operations,
 // while fault is on.
-func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s *pairStore, fault *errorfs.Toggle) {
+func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s *hybridStore, fault *errorfs.Toggle) {
 	t.Helper()
 	fault = &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		for _, kind := range kinds {
@@ -36,10 +36,10 @@ func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s 
 }
 
 // putMany writes large blocks whose keys are all over the place.
-func putMany(t *testing.T, s *pairStore, from, count int) {
+func putMany(t *testing.T, s *hybridStore, from, count int) {
 	t.Helper()
 	for i := from; i < from+count; i++ {
-		key, value := blockOf(fmt.Sprintf("%03d", i*619%1000), largeBytes)
+		key, value := blockOf(fmt.Sprintf("%03d", i*619%1000), largeBlockSize)
 		if err := s.Put(t.Context(), key, value); err != nil {
 			t.Fatal(err)
 		}

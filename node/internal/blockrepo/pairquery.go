@@ -11,22 +11,22 @@ import (
 )
 
 // Query implements ds.Datastore by merging the databases and the packs.
-func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
+func (s *hybridStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
 	prefix := ds.NewKey(q.Prefix)
 	if prefix != ds.NewKey("/") && !isBlock(prefix.ChildString("x")) {
 		return s.db.Query(ctx, q)
 	}
-	all := &pairQuery{}
+	all := &mergedQuery{}
 	add := func(it *pebbleQuery, next func() (query.Result, bool)) {
 		all.backwards = it.backwards
-		all.parts = append(all.parts, &part{next: next, close: it.close})
+		all.parts = append(all.parts, &subQuery{next: next, close: it.close})
 	}
 	var rest query.Query
-	for _, db := range []*pebbleStore{s.former, s.db} {
+	for _, db := range []*pebbleStore{s.legacy, s.db} {
 		if db == nil {
 			continue
 		}
-		it, left, err := db.begin("", q)
+		it, left, err := db.startQuery("", q)
 		if err != nil {
 			return nil, errors.Join(err, all.close())
 		}
@@ -37,7 +37,7 @@ func (s *pairStore) Query(ctx context.Context, q query.Query) (query.Results, er
 		if err := packs.Sync(ctx); err != nil { // so that the index is complete
 			return nil, errors.Join(err, all.close())
 		}
-		it, _, err := s.db.begin(pack.IndexPrefix, query.Query{Prefix: q.Prefix, Orders: q.Orders})
+		it, _, err := s.db.startQuery(pack.IndexPrefix, query.Query{Prefix: q.Prefix, Orders: q.Orders})
 		if err != nil {
 			return nil, errors.Join(err, all.close())
 		}
@@ -65,20 +65,20 @@ func nextPacked(it *pebbleQuery, packs *pack.Store, q query.Query) (query.Result
 }
 
 // mergedQuery merges queries that have the same order. It is not safe for concurrent use.
-type pairQuery struct {
-	parts     []*part
+type mergedQuery struct {
+	parts     []*subQuery
 	backwards bool
 }
 
 // subQuery is one input of a mergedQuery. If several have the same key, the last one wins.
-type part struct {
+type subQuery struct {
 	next  func() (query.Result, bool)
 	close func() error
 	head  *query.Result // read but not yet returned
 	ended bool
 }
 
-func (m *pairQuery) next() (query.Result, bool) {
+func (m *mergedQuery) next() (query.Result, bool) {
 	var first *query.Result
 	for _, p := range m.parts {
 		if p.head == nil && !p.ended {
@@ -107,7 +107,7 @@ func (m *pairQuery) next() (query.Result, bool) {
 	return *first, true
 }
 
-func (m *pairQuery) close() error {
+func (m *mergedQuery) close() error {
 	var err error
 	for _, p := range m.parts {
 		err = errors.Join(err, p.close())

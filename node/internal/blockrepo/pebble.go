@@ -24,23 +24,23 @@ import (
 
 // minBlobValueSize is the size from which Pebble stores a value in a blob file, so that compactions
 // do not rewrite it; see DESIGN.md.
-const separatedBytes = 4 << 10
+const minBlobValueSize = 4 << 10
 
 // tableSize is the target size of a table, including its separated values. Each table starts a blob
 // file, so Pebble's default of 2 MiB yields many small blob files that are soon merged again.
-const tableBytes = 32 << 20
+const tableSize = 32 << 20
 
 // defaultCacheSize is enough for the tables' indexes and filters and for recent reads. Caching
 // large blocks costs more than reading them again.
-const cachedBytes = 32 << 20
+const defaultCacheSize = 32 << 20
 
 // blobRewriteRetry is the delay after a failed rewrite of a blob file. Pebble retries without a
 // delay, and the output of each attempt stays on disk until the next start.
-const rewriteRest = time.Minute
+const blobRewriteRetry = time.Minute
 
 // pebbleOptions returns options suited to blocks of all sizes and a small idle footprint. While
 // blobMissing is set, blob files are not rewritten, because a missing one would terminate the process.
-func pebbleOptions(gone *atomic.Bool) *pebble.Options {
+func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 	o := &pebble.Options{
 		FormatMajorVersion:    pebble.FormatNewest,
 		MemTableSize:          16 << 20,
@@ -51,7 +51,7 @@ func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 		MaxOpenFiles:          500,
 	}
 	for i := range o.TargetFileSizes {
-		o.TargetFileSizes[i] = tableBytes
+		o.TargetFileSizes[i] = tableSize
 	}
 	o.FS = blobFS{vfs.Default}
 	o.EnsureDefaults() // creates o.Levels
@@ -70,12 +70,12 @@ func pebbleOptions(gone *atomic.Bool) *pebble.Options {
 	}
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		garbage := 0.2
-		if last := failed.Load(); gone.Load() || last != nil && time.Since(*last) < rewriteRest {
+		if last := failed.Load(); blobMissing.Load() || last != nil && time.Since(*last) < blobRewriteRetry {
 			garbage = 1 // disables rewrites
 		}
 		return pebble.ValueSeparationPolicy{
 			Enabled:     true,
-			MinimumSize: separatedBytes,
+			MinimumSize: minBlobValueSize,
 			// Keys are hashes and are not read in order, so it does not matter how many blob files a table refers to.
 			MaxBlobReferenceDepth: 100_000,
 			RewriteMinimumAge:     time.Minute,
@@ -122,7 +122,7 @@ func (c pebbleConfig) Create(repoPath string) (repo.Datastore, error) {
 	if err := fsutil.DirWritable(path); err != nil {
 		return nil, err
 	}
-	return openPair(vfs.Default, path, c.cacheSize, pack.FileBytes)
+	return openHybrid(vfs.Default, path, c.cacheSize, pack.FileBytes)
 }
 
 // openStore opens or creates a database.
@@ -130,38 +130,38 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	if err := atomicfile.MakeDir(fs, path); err != nil {
 		return nil, err
 	}
-	holed, err := isHoled(fs, path)
+	corrupt, err := checkManifest(fs, path)
 	if err != nil {
 		return nil, err
 	}
-	gone := new(atomic.Bool)
-	how := pebbleOptions(gone)
-	room := newRoomFS(blobFS{fs})
-	how.FS = room
-	store, err := openWith(path, cacheSize, how)
+	blobMissing := new(atomic.Bool)
+	options := pebbleOptions(blobMissing)
+	room := newDiskFullFS(blobFS{fs})
+	options.FS = room
+	store, err := openWith(path, cacheSize, options)
 	if err != nil {
 		return nil, fmt.Errorf("%w; if files in %s are missing or corrupt, restore them, or move the repository away: "+
 			"the peer then creates a new one and fetches its pins again", err, path)
 	}
-	if holed {
-		if err := forgetID(fs, path, store); err != nil {
+	if corrupt {
+		if err := deleteID(fs, path, store); err != nil {
 			return nil, errors.Join(err, store.Close())
 		}
 	}
 	// Detect missing blob files now, because reading from one panics.
 	if files, err := fs.List(path); err == nil {
 		there := slices.DeleteFunc(files, func(name string) bool { return !strings.HasSuffix(name, ".blob") })
-		gone.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(there)))
+		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(there)))
 	}
-	made := newPebbleStore(store, gone)
-	made.room = room
+	made := newPebbleStore(store, blobMissing)
+	made.fs = room
 	return made, nil
 }
 
 // OpenPebble opens the database at path with this package's options. While blobMissing is set, blob
 // files are not rewritten.
-func OpenPebble(path string, cacheSize int64, gone *atomic.Bool) (*pebbleds.Datastore, error) {
-	return openWith(path, cacheSize, pebbleOptions(gone))
+func OpenPebble(path string, cacheSize int64, blobMissing *atomic.Bool) (*pebbleds.Datastore, error) {
+	return openWith(path, cacheSize, pebbleOptions(blobMissing))
 }
 
 func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbleds.Datastore, err error) {
@@ -171,7 +171,7 @@ func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbled
 		}
 	}()
 	if cacheSize == 0 {
-		cacheSize = cachedBytes
+		cacheSize = defaultCacheSize
 	}
 	// Pebble charges its memtables to the cache, usually two of them. Without this allowance no cache
 	// is left, and every lookup reads the index and filter of every table again.
@@ -181,11 +181,11 @@ func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbled
 
 // corruptManifestFile marks a database whose manifest was found corrupt, until the repository ID
 // has been deleted.
-const holedFile = "HOLED"
+const corruptManifestFile = "HOLED"
 
 // checkManifest reports whether the database at path may have lost data to a corrupt manifest.
-func isHoled(fs vfs.FS, path string) (bool, error) {
-	mark := fs.PathJoin(path, holedFile)
+func checkManifest(fs vfs.FS, path string) (bool, error) {
+	mark := fs.PathJoin(path, corruptManifestFile)
 	if _, err := fs.Stat(mark); err == nil {
 		return true, nil
 	}
@@ -198,11 +198,11 @@ func isHoled(fs vfs.FS, path string) (bool, error) {
 
 // deleteID deletes the repository ID and the marker of the pack index, so that the index is rebuilt
 // and all pins are checked and fetched again.
-func forgetID(fs vfs.FS, path string, store *pebbleds.Datastore) error {
+func deleteID(fs vfs.FS, path string, store *pebbleds.Datastore) error {
 	err := errors.Join(store.DB.Delete(RepoIDKey.Bytes(), pebble.NoSync), store.DB.Delete(packedIDKey.Bytes(), pebble.NoSync),
-		store.DB.Delete([]byte(pack.IndexPrefix), pebble.NoSync), store.DB.Delete(formerIDKey.Bytes(), pebble.NoSync), store.DB.Flush())
+		store.DB.Delete([]byte(pack.IndexPrefix), pebble.NoSync), store.DB.Delete(legacyIDKey.Bytes(), pebble.NoSync), store.DB.Flush())
 	if err != nil {
 		return fmt.Errorf("delete the ID of a corrupt repository: %w", err)
 	}
-	return fs.Remove(fs.PathJoin(path, holedFile))
+	return fs.Remove(fs.PathJoin(path, corruptManifestFile))
 }

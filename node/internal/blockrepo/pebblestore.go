@@ -24,18 +24,18 @@ import (
 // only on Close), and ends a failing query as if it were complete.
 type pebbleStore struct {
 	*pebbleds.Datastore
-	gone *atomic.Bool // a blob file is missing, so none may be rewritten
-	room roomFS
+	blobMissing *atomic.Bool // a blob file is missing, so none may be rewritten
+	fs          diskFullFS
 
-	shut   chan struct{} // closed, through once, when the database has closed
+	done   chan struct{} // closed, through once, when the database has closed
 	once   sync.Once
 	mu     sync.Mutex
 	closed bool
 	open   map[*pebbleQuery]struct{} // must be ended before Pebble closes
 }
 
-func newPebbleStore(store *pebbleds.Datastore, gone *atomic.Bool) *pebbleStore {
-	return &pebbleStore{Datastore: store, gone: gone, shut: make(chan struct{}), open: map[*pebbleQuery]struct{}{}}
+func newPebbleStore(store *pebbleds.Datastore, blobMissing *atomic.Bool) *pebbleStore {
+	return &pebbleStore{Datastore: store, blobMissing: blobMissing, done: make(chan struct{}), open: map[*pebbleQuery]struct{}{}}
 }
 
 // DiskUsage returns the size of the database in bytes.
@@ -43,18 +43,18 @@ func (s *pebbleStore) DiskUsage(context.Context) (uint64, error) { return pebble
 
 // Get implements ds.Datastore.
 func (s *pebbleStore) Get(_ context.Context, key ds.Key) ([]byte, error) {
-	if s.gone.Load() {
-		return s.getCarefully(key)
+	if s.blobMissing.Load() {
+		return s.getWithIter(key)
 	}
 	value, err := s.get(key)
-	if errors.Is(err, errFileGone) {
-		s.gone.Store(true)
+	if errors.Is(err, errBlobMissing) {
+		s.blobMissing.Store(true)
 	}
 	return value, err
 }
 
 func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
-	defer recoverFileGone(&err)
+	defer recoverMissingBlob(&err)
 	value, closer, err := s.DB.Get(key.Bytes())
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, ds.ErrNotFound
@@ -72,8 +72,8 @@ func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
 
 // getWithIter is get for a database with a missing blob file. It releases its resources even if the
 // read panics.
-func (s *pebbleStore) getCarefully(key ds.Key) ([]byte, error) {
-	iter, err := s.DB.NewIter(bounds(key))
+func (s *pebbleStore) getWithIter(key ds.Key) ([]byte, error) {
+	iter, err := s.DB.NewIter(singleKey(key))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
@@ -94,11 +94,11 @@ func (s *pebbleStore) getCarefully(key ds.Key) ([]byte, error) {
 }
 
 // errBlobMissing means that the blob file holding a value no longer exists.
-var errFileGone = fmt.Errorf("a blob file of the database is missing: %w", syscall.EIO)
+var errBlobMissing = fmt.Errorf("a blob file of the database is missing: %w", syscall.EIO)
 
 // recoverMissingBlob converts to errBlobMissing the panic of Pebble v2.1.6 on reading a blob file
 // that was missing when the database was opened. Pebble holds no lock at that point.
-func recoverFileGone(err *error) {
+func recoverMissingBlob(err *error) {
 	r := recover()
 	if r == nil {
 		return
@@ -106,17 +106,17 @@ func recoverFileGone(err *error) {
 	if !strings.Contains(fmt.Sprint(r), "unknown metadata type") {
 		panic(r)
 	}
-	*err = errFileGone
+	*err = errBlobMissing
 }
 
 // valueOf returns the iterator's current value.
 func valueOf(iter *pebble.Iterator) (value []byte, err error) {
-	defer recoverFileGone(&err)
+	defer recoverMissingBlob(&err)
 	return iter.ValueAndErr()
 }
 
 // singleKey returns options that limit an iterator to key.
-func bounds(key ds.Key) *pebble.IterOptions {
+func singleKey(key ds.Key) *pebble.IterOptions {
 	raw := key.Bytes()
 	return &pebble.IterOptions{LowerBound: raw, UpperBound: append(raw[:len(raw):len(raw)], 0), UseL6Filters: true}
 }
@@ -137,7 +137,7 @@ func (s *pebbleStore) GetSize(ctx context.Context, key ds.Key) (size int, err er
 }
 
 func (s *pebbleStore) sizeOf(key ds.Key) (size int, err error) {
-	iter, err := s.DB.NewIter(bounds(key))
+	iter, err := s.DB.NewIter(singleKey(key))
 	if err != nil {
 		return -1, fmt.Errorf("look for %s: %w", key, err)
 	}
@@ -167,7 +167,7 @@ func (s *pebbleStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 // Query implements ds.Datastore. Results are in key order by default, and a read error ends them
 // with that error.
 func (s *pebbleStore) Query(_ context.Context, q query.Query) (query.Results, error) {
-	it, rest, err := s.begin("", q)
+	it, rest, err := s.startQuery("", q)
 	if err != nil {
 		return nil, err
 	}
@@ -176,13 +176,13 @@ func (s *pebbleStore) Query(_ context.Context, q query.Query) (query.Results, er
 
 // startQuery starts q within namespace, a key prefix that is removed from the results. rest is the
 // part of q that the caller must apply.
-func (s *pebbleStore) begin(below string, q query.Query) (it *pebbleQuery, rest query.Query, err error) {
-	prefix := below + ds.NewKey(q.Prefix).String()
+func (s *pebbleStore) startQuery(namespace string, q query.Query) (it *pebbleQuery, rest query.Query, err error) {
+	prefix := namespace + ds.NewKey(q.Prefix).String()
 	if !strings.HasSuffix(prefix, "/") {
 		prefix += "/"
 	}
 	under := &pebble.IterOptions{LowerBound: []byte(prefix), UpperBound: append([]byte(prefix[:len(prefix)-1]), '/'+1)}
-	it = &pebbleQuery{store: s, below: len(below), keysOnly: q.KeysOnly, sizes: q.ReturnsSizes}
+	it = &pebbleQuery{store: s, namespaceLen: len(namespace), keysOnly: q.KeysOnly, sizes: q.ReturnsSizes}
 	rest = q
 	rest.Prefix = ""
 	if len(q.Orders) == 1 {
@@ -216,10 +216,10 @@ func (s *pebbleStore) Close() error {
 	}
 	s.mu.Unlock()
 	for _, it := range left {
-		_ = it.end(errStoreClosed) // the query's next result reports it
+		_ = it.abort(errStoreClosed) // the query's next result reports it
 	}
-	return s.room.unlessFull(func() error {
-		defer s.once.Do(func() { close(s.shut) })
+	return s.fs.abandonIfFull(func() error {
+		defer s.once.Do(func() { close(s.done) })
 		return s.Datastore.Close()
 	})
 }
@@ -239,7 +239,7 @@ func (e *TableError) Error() string {
 func (e *TableError) Unwrap() error { return e.err }
 
 // asTableError wraps corruption and I/O errors in a TableError.
-func ofTable(err error) error {
+func asTableError(err error) error {
 	if pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) {
 		return &TableError{err}
 	}
@@ -249,28 +249,28 @@ func ofTable(err error) error {
 // pebbleQuery is an open query.
 type pebbleQuery struct {
 	store           *pebbleStore
-	below           int // bytes to remove from the start of each key
+	namespaceLen    int // bytes to remove from the start of each key
 	backwards       bool
 	keysOnly, sizes bool
 
 	mu      sync.Mutex
 	iter    *pebble.Iterator // nil once the query has ended
 	started bool
-	failed  error // returned once
+	err     error // returned once
 }
 
 func (it *pebbleQuery) next() (query.Result, bool) {
 	it.mu.Lock()
 	defer it.mu.Unlock()
 	if it.iter == nil || !it.advance() {
-		return it.last()
+		return it.finalResult()
 	}
-	entry := query.Entry{Key: string(it.iter.Key()[it.below:])}
+	entry := query.Entry{Key: string(it.iter.Key()[it.namespaceLen:])}
 	if !it.keysOnly || it.sizes {
 		value, err := valueOf(it.iter)
 		if err != nil {
-			it.failed = err
-			return it.last()
+			it.err = err
+			return it.finalResult()
 		}
 		entry.Size = len(value)
 		if !it.keysOnly {
@@ -296,19 +296,19 @@ func (it *pebbleQuery) advance() bool {
 }
 
 // finalResult ends the query and returns its error, if any, once.
-func (it *pebbleQuery) last() (query.Result, bool) {
-	if err := it.finish(); it.failed == nil {
-		it.failed = err
+func (it *pebbleQuery) finalResult() (query.Result, bool) {
+	if err := it.closeIter(); it.err == nil {
+		it.err = err
 	}
-	if err := it.failed; err != nil {
-		it.failed = nil
-		return query.Result{Error: fmt.Errorf("query: %w", ofTable(err))}, true
+	if err := it.err; err != nil {
+		it.err = nil
+		return query.Result{Error: fmt.Errorf("query: %w", asTableError(err))}, true
 	}
 	return query.Result{}, false
 }
 
 // closeIter closes the iterator and returns the error that stopped it, if any.
-func (it *pebbleQuery) finish() error {
+func (it *pebbleQuery) closeIter() error {
 	if it.iter == nil {
 		return nil
 	}
@@ -321,22 +321,22 @@ func (it *pebbleQuery) finish() error {
 }
 
 // abort ends the query early. Its next result is cause, if that is not nil.
-func (it *pebbleQuery) end(why error) error {
+func (it *pebbleQuery) abort(why error) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()
 	if it.iter == nil {
 		return nil
 	}
-	it.failed = why
-	return it.finish()
+	it.err = why
+	return it.closeIter()
 }
 
-func (it *pebbleQuery) close() error { return it.end(nil) }
+func (it *pebbleQuery) close() error { return it.abort(nil) }
 
 // needsCompaction reports whether at least 5% of the database is known to be garbage, which happens
 // if a process exited before compacting or after many small deletions. Pebble's estimate covers
 // only tables and is available shortly after opening.
-func (s *pebbleStore) wasteful() bool {
+func (s *pebbleStore) needsCompaction() bool {
 	return s.DB.Metrics().Table.Garbage.PointDeletionsBytesEstimate >= max(1, pebbledb.Bytes(s.DB)/20)
 }
 
@@ -345,11 +345,11 @@ func (s *pebbleStore) wasteful() bool {
 // later. The error code is no_space if the new tables do not fit.
 func (s *pebbleStore) CollectGarbage(ctx context.Context) error {
 	for _, prefix := range []string{"", pack.IndexPrefix} {
-		err := s.room.whileRoom(ctx, func(ctx context.Context) error {
+		err := s.fs.cancelIfFull(ctx, func(ctx context.Context) error {
 			return s.DB.Compact(ctx, []byte(prefix+"/"), []byte(prefix+"0"), false)
 		})
 		if err != nil {
-			return fmt.Errorf("compact: %w", ofTable(err))
+			return fmt.Errorf("compact: %w", asTableError(err))
 		}
 	}
 	return nil

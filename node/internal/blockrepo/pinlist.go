@@ -14,7 +14,7 @@ import (
 )
 
 // maxAddedPins limits the new pins that a PinList tracks, to about 20 MB.
-const madeMost = 1 << 17
+const maxAddedPins = 1 << 17
 
 // PinList lists Kubo's pins for GC: all of them at first, and then those added since the previous
 // listing. The pinner's own listing holds all pins in memory, at 200 bytes each, and blocks pinning
@@ -24,59 +24,61 @@ const madeMost = 1 << 17
 // pin once one of them has run without concurrent pinning.
 type PinList struct {
 	store *Store
-	most  int // maxAddedPins, except in tests
+	limit int // maxAddedPins, except in tests
 
 	// Guarded by store.pinFilter.mu.
-	made  []string // index entries written since the last listing
-	whole bool     // added is complete; otherwise the next listing is a full one
+	added       []string // index entries written since the last listing
+	incremental bool     // added is complete; otherwise the next listing is a full one
 }
 
 // ListPins starts a list, which must be closed.
 func (g *Store) ListPins() *PinList {
-	l := &PinList{store: g, most: madeMost}
-	g.pinned.mu.Lock()
-	defer g.pinned.mu.Unlock()
-	g.pinned.list = l
+	l := &PinList{store: g, limit: maxAddedPins}
+	g.pinFilter.mu.Lock()
+	defer g.pinFilter.mu.Unlock()
+	g.pinFilter.list = l
 	return l
 }
 
 // Close stops tracking new pins.
 func (l *PinList) Close() {
-	l.store.pinned.mu.Lock()
-	defer l.store.pinned.mu.Unlock()
-	if l.store.pinned.list == l {
-		l.store.pinned.list = nil
+	l.store.pinFilter.mu.Lock()
+	defer l.store.pinFilter.mu.Unlock()
+	if l.store.pinFilter.list == l {
+		l.store.pinFilter.list = nil
 	}
 }
 
 // notifyList passes an index entry to the active list, if any. Call it after the entry is written,
 // so that a listing that starts in between finds it on disk.
-func (p *pinned) written(entry string) {
+func (p *pinFilter) notifyList(entry string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch l := p.list; {
-	case l == nil || !l.whole:
-	case len(l.made) < l.most:
-		l.made = append(l.made, entry)
+	case l == nil || !l.incremental:
+	case len(l.added) < l.limit:
+		l.added = append(l.added, entry)
 	default:
-		l.made, l.whole = nil, false
+		l.added, l.incremental = nil, false
 	}
 }
 
 // Next calls each for the pins not listed yet, and possibly for others, until each returns false.
 // After that, or after an error, the list is invalid.
 func (l *PinList) Next(ctx context.Context, each func(c cid.Cid, recursive bool) bool) error {
-	l.store.pinned.mu.Lock()
-	made, whole := l.made, l.whole
-	l.made, l.whole = nil, true
-	l.store.pinned.mu.Unlock()
+	l.store.pinFilter.mu.Lock()
+	made, incremental := l.added, l.incremental
+	l.added, l.incremental = nil, true
+	l.store.pinFilter.mu.Unlock()
 	entries := l.store.allPins
-	if whole {
-		entries = func(ctx context.Context, yield func(string) error) error { return l.store.standing(ctx, made, yield) }
+	if incremental {
+		entries = func(ctx context.Context, yield func(string) error) error {
+			return l.store.existingPins(ctx, made, yield)
+		}
 	}
 	enough := errors.New("enough")
 	err := entries(ctx, func(entry string) error {
-		c, err := pinOf(entry)
+		c, err := pinCid(entry)
 		if err == nil && !each(c, strings.HasPrefix(entry, recursiveIndex)) {
 			return enough
 		}
@@ -112,7 +114,7 @@ func (g *Store) allPins(ctx context.Context, yield func(entry string) error) err
 }
 
 // existingPins yields those of the entries that still exist.
-func (g *Store) standing(ctx context.Context, entries []string, yield func(entry string) error) error {
+func (g *Store) existingPins(ctx context.Context, entries []string, yield func(entry string) error) error {
 	for _, entry := range entries {
 		has, err := g.Datastore.Has(ctx, ds.RawKey(entry))
 		if err == nil && has {
@@ -126,7 +128,7 @@ func (g *Store) standing(ctx context.Context, entries []string, yield func(entry
 }
 
 // pinCid decodes the CID of an index entry.
-func pinOf(entry string) (cid.Cid, error) {
+func pinCid(entry string) (cid.Cid, error) {
 	_, data, err := multibase.Decode(path.Base(path.Dir(entry)))
 	c := cid.Undef
 	if err == nil {

@@ -40,7 +40,7 @@ func TestPinList(t *testing.T) {
 	}
 	list := s.ListPins()
 	defer list.Close()
-	list.most = 3
+	list.limit = 3
 	expect := func(when string, want map[cid.Cid]bool) {
 		t.Helper()
 		if got := next(t, list); !maps.Equal(got, want) {

@@ -23,15 +23,15 @@ const recursiveIndex, directIndex = "/pins/index/cidRindex", "/pins/index/cidDin
 // pinFilter is a Bloom filter of the CID prefixes in the pinner's indexes. For each new pin the
 // pinner queries four prefixes, which are usually empty, and each query opens every table. The zero
 // value rules out nothing.
-type pinned struct {
-	writing sync.RWMutex // read-locked while entries are written; locked to take a snapshot
-	mu      sync.Mutex
-	folders bloom.Set
-	list    *PinList // the active list, or nil
+type pinFilter struct {
+	writing  sync.RWMutex // read-locked while entries are written; locked to take a snapshot
+	mu       sync.Mutex
+	prefixes bloom.Set
+	list     *PinList // the active list, or nil
 }
 
 // pinPrefix returns the CID prefix of a key in a pin index.
-func pinFolder(key string) (folder string, ok bool) {
+func pinPrefix(key string) (folder string, ok bool) {
 	for _, index := range pinIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
 			cid, _, _ := strings.Cut(rest, "/")
@@ -42,92 +42,92 @@ func pinFolder(key string) (folder string, ok bool) {
 }
 
 // isEmpty reports whether prefix certainly has no entries.
-func (p *pinned) lacks(prefix string) bool {
-	folder, ok := pinFolder(prefix)
+func (p *pinFilter) isEmpty(prefix string) bool {
+	folder, ok := pinPrefix(prefix)
 	if !ok {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.folders.May(folder)
+	return !p.prefixes.May(folder)
 }
 
 // beginWrite adds the prefixes of entries to the filter. Call done after writing the entries.
-func (p *pinned) put(entries ...string) (done func()) {
+func (p *pinFilter) beginWrite(entries ...string) (done func()) {
 	p.writing.RLock()
 	for _, entry := range entries {
-		folder, _ := pinFolder(entry)
+		folder, _ := pinPrefix(entry)
 		p.add(folder)
 	}
 	return func() {
 		defer p.writing.RUnlock()
 		for _, entry := range entries {
-			p.written(entry)
+			p.notifyList(entry)
 		}
 	}
 }
 
-func (p *pinned) add(folder string) {
+func (p *pinFilter) add(folder string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.folders.Add(folder)
+	p.prefixes.Add(folder)
 }
 
-func (p *pinned) forget() {
+func (p *pinFilter) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.folders.Forget()
+	p.prefixes.Forget()
 }
 
 // LoadPinFilter builds the filter that lets Query skip lookups of unpinned CIDs. Call it again to
 // drop CIDs that were unpinned. Until it succeeds, all queries read the disk.
-func (g *Store) KnowPins(ctx context.Context) error {
-	if !g.oneLog { // other datastores do not guarantee snapshot queries
+func (g *Store) LoadPinFilter(ctx context.Context) error {
+	if !g.sharedLog { // other datastores do not guarantee snapshot queries
 		return nil
 	}
-	entries, err := g.beginPins(ctx)
-	for _, some := range entries {
+	entries, err := g.snapshotPins(ctx)
+	for _, exclude := range entries {
 		for err == nil {
-			next, more := some.NextSync()
+			next, more := exclude.NextSync()
 			if !more {
 				break
 			}
 			if err = errors.Join(next.Error, ctx.Err()); err == nil {
-				g.pinned.add(path.Dir(next.Key))
+				g.pinFilter.add(path.Dir(next.Key))
 			}
 		}
-		err = errors.Join(err, some.Close())
+		err = errors.Join(err, exclude.Close())
 	}
 	if err != nil {
-		g.pinned.forget()
+		g.pinFilter.reset()
 		return fmt.Errorf("list pinned CIDs: %w", err)
 	}
-	g.pinned.mu.Lock()
-	defer g.pinned.mu.Unlock()
-	g.pinned.folders.Complete()
+	g.pinFilter.mu.Lock()
+	defer g.pinFilter.mu.Unlock()
+	g.pinFilter.prefixes.Complete()
 	return nil
 }
 
 // snapshotPins returns a snapshot of all index entries and makes the filter track later ones.
-func (g *Store) beginPins(ctx context.Context) (entries []query.Results, err error) {
-	g.pinned.writing.Lock()
-	defer g.pinned.writing.Unlock()
-	g.pinned.mu.Lock()
-	g.pinned.folders.Begin(0)
-	g.pinned.mu.Unlock()
+func (g *Store) snapshotPins(ctx context.Context) (entries []query.Results, err error) {
+	g.pinFilter.writing.Lock()
+	defer g.pinFilter.writing.Unlock()
+	g.pinFilter.mu.Lock()
+	g.pinFilter.prefixes.Begin(0)
+	g.pinFilter.mu.Unlock()
 	for _, index := range pinIndexes {
-		some, err := g.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
+		exclude, err := g.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
 		if err != nil {
 			return entries, err
 		}
-		entries = append(entries, some)
+		entries = append(entries, exclude)
 	}
 	return entries, nil
 }
 
 // Query implements ds.Datastore. It skips the disk for a CID that is known not to be pinned.
 func (g *Store) Query(ctx context.Context, q query.Query) (query.Results, error) {
-	if g.pinned.lacks(ds.NewKey(q.Prefix).String()) {
+	if g.pinFilter.isEmpty(ds.NewKey(q.Prefix).String()) {
 		return query.ResultsWithEntries(q, nil), nil
 	}
 	return g.Datastore.Query(ctx, q)

@@ -24,7 +24,7 @@ type lookedInto struct {
 }
 
 func (l *lookedInto) Query(ctx context.Context, q query.Query) (query.Results, error) {
-	if _, ok := pinFolder(q.Prefix); ok {
+	if _, ok := pinPrefix(q.Prefix); ok {
 		l.folders.Add(1)
 	}
 	return l.Datastore.Query(ctx, q)
@@ -33,11 +33,11 @@ func (l *lookedInto) Query(ctx context.Context, q query.Query) (query.Results, e
 // pinsOn is Kubo's pinner on a store.
 func pinsOn(t *testing.T) (pinner.Pinner, *Store, *lookedInto) {
 	inner := &lookedInto{Datastore: openTestPair(t, vfs.NewMem())}
-	damage, err := OpenDamage(t.Context(), inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	corrupt, err := OpenCorruptBlocks(t.Context(), inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Guard(inner, spaceFor(t, 1<<30), damage, true)
+	s := NewStore(inner, spaceFor(t, 1<<30), corrupt, true)
 	pins, err := dspinner.New(t.Context(), s, merkledag.NewDAGService(nil))
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestNewPinIsNotLookedFor(t *testing.T) {
 	if asked := pin(1, pinner.Recursive); asked == 0 {
 		t.Error("Kubo's pinner looks elsewhere by now")
 	}
-	if err := s.KnowPins(t.Context()); err != nil {
+	if err := s.LoadPinFilter(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for n := range 100 {
@@ -84,7 +84,7 @@ func TestEachPinIsKnown(t *testing.T) {
 		if dice.IntN(50) == 0 {
 			reading.Wait()
 			reading.Go(func() {
-				if err := s.KnowPins(ctx); err != nil {
+				if err := s.LoadPinFilter(ctx); err != nil {
 					t.Error(err)
 				}
 			})

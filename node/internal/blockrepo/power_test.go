@@ -35,7 +35,7 @@ type outage struct {
 const pinsPrefix = "/holdfast/pins/"
 
 func kept(name string) (record ds.Key, blocks []string) {
-	for i, size := range []int{100, largeBytes / 2, largeBytes, 2 * largeBytes} {
+	for i, size := range []int{100, largeBlockSize / 2, largeBlockSize, 2 * largeBlockSize} {
 		blocks = append(blocks, fmt.Sprintf("%s-%d-%d", name, i, size))
 	}
 	return ds.NewKey(pinsPrefix + name), blocks
@@ -96,7 +96,7 @@ func (o *outage) crash() *vfs.MemFS {
 // look opens what a crash has left. The lock is held.
 func (o *outage) look(after vfs.FS) error {
 	ctx := context.Background()
-	s, err := openPair(after, pairPath, 0, 4*largeBytes)
+	s, err := openHybrid(after, pairPath, 0, 4*largeBlockSize)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (o *outage) look(after vfs.FS) error {
 		for _, name := range blocks {
 			key, want := sized(name)
 			got, err := s.Get(ctx, key)
-			if gone := errors.Is(err, ds.ErrNotFound); gone && !is {
+			if blobMissing := errors.Is(err, ds.ErrNotFound); blobMissing && !is {
 				continue // there is no record of it
 			}
 			if err != nil || !bytes.Equal(got, want) {
@@ -127,10 +127,10 @@ func (o *outage) look(after vfs.FS) error {
 			}
 		}
 	}
-	if gone, err := s.damagedBesides(ctx, nil); err != nil || gone > 0 {
-		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", gone, err)
+	if blobMissing, err := s.countOtherRecords(ctx, nil); err != nil || blobMissing > 0 {
+		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", blobMissing, err)
 	}
-	key, value := blockOf("written afterwards", largeBytes)
+	key, value := blockOf("written afterwards", largeBlockSize)
 	err = errors.Join(s.Put(ctx, key, value), s.Sync(ctx, ds.NewKey("/")))
 	if got, failed := s.Get(ctx, key); err != nil || failed != nil || !bytes.Equal(got, value) {
 		return fmt.Errorf("a new block has %d bytes, %v, %v", len(got), err, failed)
@@ -155,7 +155,7 @@ func (o *outage) doubt(record int) {
 const rounds = 8
 
 // work has a store do all that it can.
-func (o *outage) work(s *pairStore, round int) error {
+func (o *outage) work(s *hybridStore, round int) error {
 	ctx := o.t.Context()
 	record, blocks := kept(strconv.Itoa(round))
 	b, err := s.Batch(ctx)
@@ -169,7 +169,7 @@ func (o *outage) work(s *pairStore, round int) error {
 		}
 	}
 	// What comes after the record drives it to the disk before the sync.
-	loose, value := blockOf("loose", largeBytes*3/4)
+	loose, value := blockOf("loose", largeBlockSize*3/4)
 	if err := errors.Join(b.Commit(ctx), s.Put(ctx, record, nil), s.Put(ctx, loose, value), s.Sync(ctx, ds.NewKey("/"))); err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (o *outage) work(s *pairStore, round int) error {
 			return err
 		}
 	}
-	if err := errors.Join(s.CollectGarbage(AfterMany(ctx)), s.Sync(ctx, ds.NewKey("/"))); err != nil {
+	if err := errors.Join(s.CollectGarbage(WithFullCompaction(ctx)), s.Sync(ctx, ds.NewKey("/"))); err != nil {
 		return err
 	}
 	o.promise(round-1, false)
@@ -201,7 +201,7 @@ func (o *outage) work(s *pairStore, round int) error {
 func TestPowerGoes(t *testing.T) {
 	o := &outage{t: t, rng: seeded(t), disk: vfs.NewCrashableMem(), met: map[string]int{}, sure: map[string]bool{}}
 	for round := 0; round < rounds; {
-		s, err := openPair(o.around(), pairPath, 0, 4*largeBytes)
+		s, err := openHybrid(o.around(), pairPath, 0, 4*largeBlockSize)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,63 +16,63 @@ import (
 
 // measurementTTL is how long a measurement of free space is reused. Writes in between are
 // subtracted from it.
-const spaceAge = time.Second
+const measurementTTL = time.Second
 
 // maxRefusalAge is the maximum age of a measurement that is used to refuse a write.
-const refuseAge = 20 * time.Millisecond
+const maxRefusalAge = 20 * time.Millisecond
 
 // writeSize is the space that a write of blocks needs.
-type demand struct {
+type writeSize struct {
 	blocks uint64 // bytes of block data
 	disk   uint64 // bytes on disk until the write-ahead log is recycled
 }
 
 // add counts a block. A large block is written once, to a pack. A small one counts twice, because
 // it goes to the write-ahead log and then to a table.
-func (d *demand) add(size int) {
+func (d *writeSize) add(size int) {
 	d.blocks += uint64(size)
 	d.disk += uint64(size)
-	if size < largeBytes {
+	if size < largeBlockSize {
 		d.disk += uint64(size)
 	}
 }
 
 // repairShare is the divisor for the part of the reserve that repairs may use. GC cannot run while
 // a pin is incomplete, because it needs the links of the missing block, so repair must work on a full disk.
-const mendShare = 4
+const repairShare = 4
 
 // maxCleanupWrite is the largest write that AllowCleanup admits. It covers a directory block, which
 // is sharded above 256 KiB.
-const clearingBlocks = 1 << 20
+const maxCleanupWrite = 1 << 20
 
 // Space tracks how many bytes of blocks may still be written.
 type Space struct {
-	dir     string
-	layout  Layout
-	max     uint64                  // StorageMax; 0 means no limit
-	reserve uint64                  // 0 derives it from the disk's size
-	aside   func(dir string) uint64 // may be nil
-	usage   func(context.Context) (uint64, error)
-	room    func(dir string) (free, total uint64, err error)
-	noFiles func(dir string) bool
+	dir         string
+	layout      Layout
+	max         uint64                  // StorageMax; 0 means no limit
+	reserve     uint64                  // 0 derives it from the disk's size
+	aside       func(dir string) uint64 // may be nil
+	usage       func(context.Context) (uint64, error)
+	diskUsage   func(dir string) (free, total uint64, err error)
+	outOfInodes func(dir string) bool
 
-	mu       sync.Mutex
-	enforced bool // false while the node opens, when Kubo writes a few blocks
-	at       time.Time
-	free     uint64
-	limit    string // describes the limit behind free and the fix, for errors
-	toMend   uint64 // bytes available to repairs
-	writing  uint64 // bytes admitted but possibly not on disk yet
-	clearing int    // active AllowCleanup calls
-	kept     uint64 // bytes of the disk that not even repairs may use
+	mu         sync.Mutex
+	enforced   bool // false while the node opens, when Kubo writes a few blocks
+	measuredAt time.Time
+	free       uint64
+	limit      string // describes the limit behind free and the fix, for errors
+	repairFree uint64 // bytes available to repairs
+	writing    uint64 // bytes admitted but possibly not on disk yet
+	cleanups   int    // active AllowCleanup calls
+	floor      uint64 // bytes of the disk that not even repairs may use
 }
 
 // NewSpace returns the Space of the repository in dir, whose size usage reports. max limits that
 // size (0: no limit), and keepFree bytes of the disk stay free (0: derived from the disk's size).
 // aside, if not nil, returns further free bytes reserved for other uses. No write is refused until
 // Enforce is called.
-func NewSpace(dir string, max, stays uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
-	return &Space{dir: dir, layout: LayoutOf(dir), room: reserve.Room, max: max, reserve: stays, aside: aside, usage: usage, noFiles: reserve.NoFiles}
+func NewSpace(dir string, max, keepFree uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
+	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.Room, max: max, reserve: keepFree, aside: aside, usage: usage, outOfInodes: reserve.NoFiles}
 }
 
 // measure queries the disks and the repository's size. The caller holds mu.
@@ -86,10 +86,10 @@ func (s *Space) measure(ctx context.Context) error {
 		return err
 	}
 	// The database is small, so its disk matters only when it is full.
-	if database.left == 0 && blocks.left > 0 {
+	if database.available == 0 && blocks.available > 0 {
 		blocks = database
 	}
-	left, limit, free, kept := blocks.left, blocks.limit, blocks.free, blocks.kept
+	left, limit, free, kept := blocks.available, blocks.limit, blocks.free, blocks.floor
 	if s.max > 0 {
 		used, err := s.usage(ctx)
 		if err != nil {
@@ -99,35 +99,35 @@ func (s *Space) measure(ctx context.Context) error {
 			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may use; unpin something, or raise ipfs.storage_max"
 		}
 	}
-	s.at = time.Now()
-	s.free, s.limit, s.toMend, s.kept = left-min(left, s.writing), limit, free-min(free, kept+s.writing), kept
+	s.measuredAt = time.Now()
+	s.free, s.limit, s.repairFree, s.floor = left-min(left, s.writing), limit, free-min(free, kept+s.writing), kept
 	return nil
 }
 
 // diskSpace is the space on one disk, in bytes.
 type diskSpace struct {
-	free  uint64 // free on the disk
-	left  uint64 // available to new blocks
-	kept  uint64 // unavailable even to repairs
-	limit string // describes the limit behind available and the fix
+	free      uint64 // free on the disk
+	available uint64 // available to new blocks
+	floor     uint64 // unavailable even to repairs
+	limit     string // describes the limit behind available and the fix
 }
 
 func (s *Space) measureDisk(dir string) (diskSpace, error) {
-	free, total, err := s.room(dir)
+	free, total, err := s.diskUsage(dir)
 	if err != nil {
 		return diskSpace{}, err
 	}
-	stays := s.reserve
-	if stays == 0 {
-		stays = reserve.NotForBlocks(total)
+	keepFree := s.reserve
+	if keepFree == 0 {
+		keepFree = reserve.NotForBlocks(total)
 	}
-	out := diskSpace{free: free, kept: stays - stays/mendShare}
+	out := diskSpace{free: free, floor: keepFree - keepFree/repairShare}
 	if s.aside != nil {
-		stays += s.aside(dir) // repairs and cleanup may still use it
+		keepFree += s.aside(dir) // repairs and cleanup may still use it
 	}
-	out.left, out.limit = free-min(free, stays), "above the "+humanize.IBytes(stays)+" of the disk that must stay free; free some space on the disk of "+dir
-	if s.noFiles(dir) {
-		out.left, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of "+dir
+	out.available, out.limit = free-min(free, keepFree), "above the "+humanize.IBytes(keepFree)+" of the disk that must stay free; free some space on the disk of "+dir
+	if s.outOfInodes(dir) {
+		out.available, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of "+dir
 	}
 	return out, nil
 }
@@ -141,7 +141,7 @@ func (s *Space) Free(ctx context.Context) (uint64, error) {
 }
 
 func (s *Space) refresh(ctx context.Context) error {
-	if time.Since(s.at) < spaceAge {
+	if time.Since(s.measuredAt) < measurementTTL {
 		return nil
 	}
 	return s.measure(ctx)
@@ -149,7 +149,7 @@ func (s *Space) refresh(ctx context.Context) error {
 
 // admit reserves space for a write, or returns no_space. Call written when the write has ended. A
 // repair, which overwrites corrupt blocks, may exceed the maximum and use part of the reserve.
-func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(), err error) {
+func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.enforced {
@@ -158,24 +158,24 @@ func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(),
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	mends = mends || s.clearing > 0 && d.blocks <= clearingBlocks
-	free, limit := s.left(mends)
-	if (free < d.disk || free == 0) && time.Since(s.at) >= refuseAge {
+	repair = repair || s.cleanups > 0 && d.blocks <= maxCleanupWrite
+	free, limit := s.available(repair)
+	if (free < d.disk || free == 0) && time.Since(s.measuredAt) >= maxRefusalAge {
 		// Recent writes may have used less space than was subtracted.
 		if err := s.measure(ctx); err != nil {
 			return nil, err
 		}
-		free, limit = s.left(mends)
+		free, limit = s.available(repair)
 	}
 	if free < d.disk || free == 0 {
 		twice := ""
 		if d.disk > d.blocks {
-			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice", humanize.IBytes(d.disk), humanize.IBytes(largeBytes))
+			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice", humanize.IBytes(d.disk), humanize.IBytes(largeBlockSize))
 		}
 		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s", humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)
 	}
 	s.free -= min(s.free, d.disk)
-	s.toMend -= min(s.toMend, d.disk)
+	s.repairFree -= min(s.repairFree, d.disk)
 	s.writing += d.disk
 	return func() {
 		s.mu.Lock()
@@ -185,20 +185,20 @@ func (s *Space) take(ctx context.Context, d demand, mends bool) (written func(),
 }
 
 // available returns the bytes that a write may use and a description of the limit. The caller holds mu.
-func (s *Space) left(mends bool) (free uint64, limit string) {
-	if mends {
-		return s.toMend, "above the " + humanize.IBytes(s.kept) + " of the disk that even repairs and cleanup must leave free; free some space on the disk"
+func (s *Space) available(repair bool) (free uint64, limit string) {
+	if repair {
+		return s.repairFree, "above the " + humanize.IBytes(s.floor) + " of the disk that even repairs and cleanup must leave free; free some space on the disk"
 	}
 	return s.free, s.limit
 }
 
 // AllowCleanup lets small writes use the repair reserve until done is called. Freeing space needs
 // them: removing a file from MFS rewrites its directory, and GC starts by flushing MFS.
-func (s *Space) Clear() (done func()) {
+func (s *Space) AllowCleanup() (done func()) {
 	add := func(n int) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.clearing += n
+		s.cleanups += n
 	}
 	add(1)
 	return func() { add(-1) }
@@ -212,14 +212,14 @@ func (s *Space) Enforce() {
 }
 
 // Invalidate discards the cached measurement.
-func (s *Space) Forget() {
+func (s *Space) Invalidate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.at = time.Time{}
+	s.measuredAt = time.Time{}
 }
 
 // WrapDiskFull gives ENOSPC and EDQUOT errors the code no_space, and returns other errors unchanged.
-func Full(err error) error {
+func WrapDiskFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return api.Errorf(api.CodeNoSpace, "the disk is full: %w", err)
 	}

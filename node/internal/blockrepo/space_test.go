@@ -23,7 +23,7 @@ func spaceFor(t *testing.T, bytes uint64) *Space {
 
 // Large blocks go to the disk once and need as much of it as they have, small ones twice.
 func TestSpaceForWhatIsWritten(t *testing.T) {
-	const room = 20 * largeBytes
+	const room = 20 * largeBlockSize
 	for _, test := range []struct {
 		name         string
 		small, large int // blocks
@@ -39,19 +39,19 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			ctx := t.Context()
 			inner := openTestPair(t, vfs.NewMem())
-			damage, err := OpenDamage(ctx, inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+			corrupt, err := OpenCorruptBlocks(ctx, inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := Guard(inner, spaceFor(t, room), damage, true)
+			s := NewStore(inner, spaceFor(t, room), corrupt, true)
 			b, err := s.Batch(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for i := range test.small + test.large {
-				data := bytes.Repeat([]byte{byte(i)}, largeBytes)
+				data := bytes.Repeat([]byte{byte(i)}, largeBlockSize)
 				if i < test.small {
-					data = data[:largeBytes/2]
+					data = data[:largeBlockSize/2]
 				}
 				if err := b.Put(ctx, Key(rawBlock(t, data).Cid()), data); err != nil {
 					t.Fatal(err)
@@ -75,22 +75,22 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 // have got there yet.
 func TestSpaceIsGivenOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := spaceFor(t, 10*largeBytes)
-		var most demand
+		s := spaceFor(t, 10*largeBlockSize)
+		var most writeSize
 		for range 6 {
-			most.add(largeBytes)
+			most.add(largeBlockSize)
 		}
-		written, err := s.take(t.Context(), most, false)
+		written, err := s.admit(t.Context(), most, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * spaceAge)
-		if _, err := s.take(t.Context(), most, false); api.CodeOf(err) != api.CodeNoSpace {
+		time.Sleep(2 * measurementTTL)
+		if _, err := s.admit(t.Context(), most, false); api.CodeOf(err) != api.CodeNoSpace {
 			t.Errorf("what is being written is given to others: %v", err)
 		}
 		written()
-		time.Sleep(2 * spaceAge)
-		again, err := s.take(t.Context(), most, false)
+		time.Sleep(2 * measurementTTL)
+		again, err := s.admit(t.Context(), most, false)
 		if err != nil {
 			t.Fatalf("what was written counts though nothing is used: %v", err)
 		}
@@ -101,11 +101,11 @@ func TestSpaceIsGivenOnce(t *testing.T) {
 // A disk that takes no more files has no room, whatever space it has.
 func TestNoInodes(t *testing.T) {
 	s := spaceFor(t, 1<<20)
-	s.noFiles = func(string) bool { return true }
+	s.outOfInodes = func(string) bool { return true }
 	if free, err := s.Free(t.Context()); err != nil || free != 0 {
 		t.Errorf("%d bytes are free, %v", free, err)
 	}
-	_, err := s.take(t.Context(), demand{blocks: 1, disk: 1}, false)
+	_, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false)
 	if api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "inodes are used up") {
 		t.Error(err)
 	}
@@ -116,14 +116,14 @@ func TestDatabaseOnAnotherDisk(t *testing.T) {
 	for database, want := range map[uint64]uint64{101: 1000, 100: 0} {
 		s := NewSpace(t.TempDir(), 0, 100, nil, nil)
 		s.layout = Layout{Blocks: "/large", Database: "/small"}
-		s.room = func(dir string) (free, total uint64, err error) {
+		s.diskUsage = func(dir string) (free, total uint64, err error) {
 			return map[string]uint64{"/large": 1100, "/small": database}[dir], 2000, nil
 		}
 		s.Enforce()
 		if free, err := s.Free(t.Context()); err != nil || free != want {
 			t.Errorf("%d bytes are free, %v; want %d", free, err, want)
 		}
-		if _, err := s.take(t.Context(), demand{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
+		if _, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
 			t.Errorf("a write to a full disk: %v", err)
 		}
 	}

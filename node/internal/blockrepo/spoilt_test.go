@@ -68,11 +68,11 @@ func TestWrittenAnewOverASpoiltTable(t *testing.T) {
 	spoil(t, fs, pairPath)
 	s = openTestPair(t, fs)
 	defer s.Close()
-	d, err := OpenDamage(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := Guard(s, &Space{}, d, true)
+	store := NewStore(s, &Space{}, d, true)
 	lost := 0
 	for _, b := range old {
 		if has, err := store.Has(ctx, Key(b.Cid())); err != nil {

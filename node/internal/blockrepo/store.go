@@ -20,27 +20,27 @@ import (
 // unpinning and GC keep working. Get verifies blocks against their CIDs.
 type Store struct {
 	repo.Datastore
-	space  *Space
-	damage *Damage
-	pinned pinned
-	oneLog bool // see SharedLog
-	hidden atomic.Pointer[ds.Key]
+	space     *Space
+	corrupt   *CorruptBlocks
+	pinFilter pinFilter
+	sharedLog bool // see SharedLog
+	hidden    atomic.Pointer[ds.Key]
 }
 
 // NewStore wraps a datastore that Kubo has opened. For sharedLog, see Store.SharedLog.
-func Guard(inner repo.Datastore, space *Space, damage *Damage, oneLog bool) *Store {
-	return &Store{Datastore: inner, space: space, damage: damage, oneLog: oneLog}
+func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, sharedLog bool) *Store {
+	return &Store{Datastore: inner, space: space, corrupt: corrupt, sharedLog: sharedLog}
 }
 
 // SharedLog reports whether blocks and metadata share a write-ahead log, so that one sync makes
 // both durable.
-func (g *Store) OneLog() bool { return g.oneLog }
+func (g *Store) SharedLog() bool { return g.sharedLog }
 
 // Space returns the store's space accounting.
 func (g *Store) Space() *Space { return g.space }
 
 // Corrupt returns the store's set of corrupt blocks.
-func (g *Store) Damage() *Damage { return g.damage }
+func (g *Store) Corrupt() *CorruptBlocks { return g.corrupt }
 
 // dirtyKey is the flag that Kubo's pinner sets before a change and clears after a flush, each time
 // with a sync.
@@ -49,19 +49,19 @@ var dirtyKey = ds.NewKey("/pins/state/dirty")
 // Sync implements ds.Datastore. With a shared log it skips the syncs of dirtyKey: the log preserves
 // the order of writes, so the pinner's flush is enough.
 func (g *Store) Sync(ctx context.Context, key ds.Key) error {
-	if g.oneLog && key == dirtyKey {
+	if g.sharedLog && key == dirtyKey {
 		return nil
 	}
-	return Full(g.Datastore.Sync(ctx, key))
+	return WrapDiskFull(g.Datastore.Sync(ctx, key))
 }
 
 func isBlock(key ds.Key) bool { return strings.HasPrefix(key.String(), "/blocks/") }
 
 func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if isBlock(key) {
-		var needs demand
+		var needs writeSize
 		needs.add(len(value))
-		written, err := g.space.take(ctx, needs, g.damage.Known(key) != nil)
+		written, err := g.space.admit(ctx, needs, g.corrupt.Check(key) != nil)
 		if err != nil {
 			// Kubo rewrites existing blocks, such as the MFS root when it closes. That needs no space.
 			if has, _ := g.Has(ctx, key); has {
@@ -70,20 +70,20 @@ func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 			return err
 		}
 		defer written()
-	} else if _, ok := pinFolder(key.String()); ok {
-		defer g.pinned.put(key.String())()
+	} else if _, ok := pinPrefix(key.String()); ok {
+		defer g.pinFilter.beginWrite(key.String())()
 	}
 	if err := g.Datastore.Put(ctx, key, value); err != nil || !isBlock(key) {
-		return Full(err)
+		return WrapDiskFull(err)
 	}
-	return g.damage.mended(ctx, key)
+	return g.corrupt.markRepaired(ctx, key)
 }
 
 func (g *Store) Delete(ctx context.Context, key ds.Key) error {
 	if err := g.Datastore.Delete(ctx, key); err != nil || !isBlock(key) {
-		return Full(err)
+		return WrapDiskFull(err)
 	}
-	return g.damage.mended(ctx, key)
+	return g.corrupt.markRepaired(ctx, key)
 }
 
 // Hide makes Get report one metadata key as not found until reveal is called. The value stays on disk.
@@ -100,20 +100,20 @@ func (g *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 		}
 		return g.Datastore.Get(ctx, key)
 	}
-	value, err := g.block(ctx, key, pack.Compare)
+	value, err := g.getBlock(ctx, key, pack.Verify)
 	if err == nil {
-		g.damage.verified.Add(1)
+		g.corrupt.verified.Add(1)
 	}
 	return value, err
 }
 
 // GetUnverified reads a block without hashing it. The receiver must verify it.
-func (g *Store) Uncompared(ctx context.Context, block ds.Key) ([]byte, error) {
-	return g.block(ctx, block, func(ds.Key, []byte) error { return nil })
+func (g *Store) GetUnverified(ctx context.Context, block ds.Key) ([]byte, error) {
+	return g.getBlock(ctx, block, func(ds.Key, []byte) error { return nil })
 }
 
 // getBlock reads a block and validates it with check.
-func (g *Store) block(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
+func (g *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
 	var value []byte
 	err := g.readBlock(ctx, key, func() (err error) {
 		if value, err = g.Datastore.Get(ctx, key); err == nil {
@@ -132,13 +132,13 @@ func (g *Store) block(ctx context.Context, key ds.Key, check func(ds.Key, []byte
 
 // IsLeaf reports whether the first bytes of a stored dag-pb block show that it has no links. The
 // bytes are not verified. False means unknown.
-func (g *Store) DataAlone(ctx context.Context, block ds.Key) bool {
-	if !g.oneLog {
+func (g *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
+	if !g.sharedLog {
 		return false // only hybridStore supports headKey
 	}
 	var head []byte
-	size, err := g.Datastore.GetSize(context.WithValue(ctx, headWanted{}, &head), block)
-	return err == nil && dag.DataAlone(head, size) && g.damage.Known(block) == nil
+	size, err := g.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
+	return err == nil && dag.DataAlone(head, size) && g.corrupt.Check(block) == nil
 }
 
 // GetSize implements ds.Datastore. It does not verify blocks.
@@ -168,7 +168,7 @@ func (g *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 		return err
 	})
 	if err == nil && !has {
-		has = isNothing(key)
+		has = isEmptyBlock(key)
 	}
 	if IsMissing(err) {
 		return false, nil
@@ -179,16 +179,16 @@ func (g *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 // emptySHA256Key is the key of the empty block under SHA-256, which nearly all CIDs use, and
 // sha256KeyPrefix is how all SHA-256 keys begin.
 var (
-	sha256Nothing = Key(dag.EmptyRaw).String()
-	sha256Start   = sha256Nothing[:len("/blocks/CIQ")]
+	emptySHA256Key  = Key(dag.EmptyRaw).String()
+	sha256KeyPrefix = emptySHA256Key[:len("/blocks/CIQ")]
 )
 
 // isEmptyBlock reports whether a key is that of the zero-length block. It runs for every missing
 // block, hence the fast path.
-func isNothing(block ds.Key) bool {
+func isEmptyBlock(block ds.Key) bool {
 	key := block.String()
-	if len(key) == len(sha256Nothing) && strings.HasPrefix(key, sha256Start) {
-		return key == sha256Nothing
+	if len(key) == len(emptySHA256Key) && strings.HasPrefix(key, sha256KeyPrefix) {
+		return key == emptySHA256Key
 	}
 	c, ok := pack.CidOf(block)
 	return ok && dag.Nothing(c)
@@ -198,25 +198,25 @@ func isNothing(block ds.Key) bool {
 // transient or the block may just have been repaired.
 func (g *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (err error) {
 	defer recoverClosed(&err)
-	if err = g.damage.Known(key); err == nil {
+	if err = g.corrupt.Check(key); err == nil {
 		err = read()
-		if errors.Is(err, ds.ErrNotFound) && isNothing(key) {
+		if errors.Is(err, ds.ErrNotFound) && isEmptyBlock(key) {
 			return nil // the empty block is always present
 		}
 		if err == nil || errors.Is(err, ds.ErrNotFound) {
 			return err
 		}
-		if errors.Is(err, syscall.EIO) || errors.Is(err, pack.ErrOtherBytes) {
+		if errors.Is(err, syscall.EIO) || errors.Is(err, pack.ErrHashMismatch) {
 			err = read()
 		}
 		if err != nil && !errors.Is(err, ds.ErrNotFound) {
-			err = g.damage.failedRead(ctx, key, err)
+			err = g.corrupt.recordReadError(ctx, key, err)
 		}
 	}
 	if err == nil || errors.Is(err, ds.ErrNotFound) {
 		return err
 	}
-	readFailed(ctx, key, err, (*g.damage.online.Load())())
+	notifyReadWatch(ctx, key, err, (*g.corrupt.online.Load())())
 	return err
 }
 
@@ -249,48 +249,48 @@ func (g *Store) DiskUsage(ctx context.Context) (uint64, error) {
 
 type guardedBatch struct {
 	ds.Batch
-	store  *Store
-	needs  demand
-	blocks []ds.Key // written or deleted
-	pins   []string // entries of the pinner's indexes
-	mends  *mending // nil unless a corrupt block is overwritten
+	store   *Store
+	needs   writeSize
+	blocks  []ds.Key     // written or deleted
+	pins    []string     // entries of the pinner's indexes
+	repairs *repairBatch // nil unless a corrupt block is overwritten
 
 	deletes bool // deletes a block, so later puts must not be reordered
 }
 
 // repairBatch is the part of a batch that overwrites corrupt blocks.
-type mending struct {
+type repairBatch struct {
 	ds.Batch
-	needs  demand
+	needs  writeSize
 	blocks []ds.Key
 }
 
 func (b *guardedBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if !isBlock(key) {
-		if _, ok := pinFolder(key.String()); ok {
+		if _, ok := pinPrefix(key.String()); ok {
 			b.pins = append(b.pins, key.String())
 		}
 		return b.Batch.Put(ctx, key, value)
 	}
-	if !b.deletes && b.store.damage.Known(key) != nil {
-		return b.putToMend(ctx, key, value)
+	if !b.deletes && b.store.corrupt.Check(key) != nil {
+		return b.putRepair(ctx, key, value)
 	}
 	b.needs.add(len(value))
 	b.blocks = append(b.blocks, key)
 	return b.Batch.Put(ctx, key, value)
 }
 
-func (b *guardedBatch) putToMend(ctx context.Context, key ds.Key, value []byte) error {
-	if b.mends == nil {
+func (b *guardedBatch) putRepair(ctx context.Context, key ds.Key, value []byte) error {
+	if b.repairs == nil {
 		inner, err := b.store.Datastore.Batch(ctx)
 		if err != nil {
 			return err
 		}
-		b.mends = &mending{Batch: inner}
+		b.repairs = &repairBatch{Batch: inner}
 	}
-	b.mends.needs.add(len(value))
-	b.mends.blocks = append(b.mends.blocks, key)
-	return b.mends.Put(ctx, key, value)
+	b.repairs.needs.add(len(value))
+	b.repairs.blocks = append(b.repairs.blocks, key)
+	return b.repairs.Put(ctx, key, value)
 }
 
 func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
@@ -303,9 +303,9 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 // Commit writes the repairs first, because they may fit when the rest does not.
 func (b *guardedBatch) Commit(ctx context.Context) error {
 	if len(b.pins) > 0 {
-		defer b.store.pinned.put(b.pins...)()
+		defer b.store.pinFilter.beginWrite(b.pins...)()
 	}
-	if m := b.mends; m != nil {
+	if m := b.repairs; m != nil {
 		if err := b.commit(ctx, m.Batch, m.needs, true, m.blocks); err != nil {
 			return err
 		}
@@ -313,16 +313,16 @@ func (b *guardedBatch) Commit(ctx context.Context) error {
 	return b.commit(ctx, b.Batch, b.needs, false, b.blocks)
 }
 
-func (b *guardedBatch) commit(ctx context.Context, part ds.Batch, needs demand, mends bool, blocks []ds.Key) error {
+func (b *guardedBatch) commit(ctx context.Context, part ds.Batch, needs writeSize, repair bool, blocks []ds.Key) error {
 	if needs.blocks > 0 {
-		written, err := b.store.space.take(ctx, needs, mends)
+		written, err := b.store.space.admit(ctx, needs, repair)
 		if err != nil {
 			return err
 		}
 		defer written()
 	}
 	if err := part.Commit(ctx); err != nil {
-		return Full(err)
+		return WrapDiskFull(err)
 	}
-	return b.store.damage.mended(ctx, blocks...)
+	return b.store.corrupt.markRepaired(ctx, blocks...)
 }

@@ -61,7 +61,7 @@ func TestSmallBlocksLieTogether(t *testing.T) {
 // Whoever could not rewrite a file of values does not try again at once, for ever.
 func TestRewritingRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(rewriteRest)
+		time.Sleep(blobRewriteRetry)
 		o := pebbleOptions(new(atomic.Bool))
 		rewrites := func() bool { return o.Experimental.ValueSeparationPolicy().TargetGarbageRatio < 1 }
 		o.EventListener.BlobFileRewriteEnd(pebble.BlobFileRewriteInfo{})
@@ -72,7 +72,7 @@ func TestRewritingRests(t *testing.T) {
 		if rewrites() {
 			t.Error("it goes on at once after one that failed")
 		}
-		time.Sleep(rewriteRest)
+		time.Sleep(blobRewriteRetry)
 		if !rewrites() {
 			t.Error("none is rewritten a while later")
 		}

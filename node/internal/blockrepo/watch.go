@@ -40,7 +40,7 @@ func (g *Store) Watch(ctx context.Context, wait time.Duration) (watched context.
 }
 
 // notifyReadWatch reports an unreadable block to the readWatch in ctx, if any.
-func readFailed(ctx context.Context, block ds.Key, why error, online bool) {
+func notifyReadWatch(ctx context.Context, block ds.Key, why error, online bool) {
 	w, ok := ctx.Value(readWatchKey{}).(*readWatch)
 	if !ok {
 		return

@@ -26,7 +26,7 @@ import (
 )
 
 // retryInterval is the delay between attempts to mount in the configured directory.
-const retry = time.Minute
+const retryInterval = time.Minute
 
 // Host is the open node that the mounts serve.
 type Host struct {
@@ -37,7 +37,7 @@ type Host struct {
 	// Lease holds off garbage collection.
 	Lease func(context.Context) (release func(), err error)
 	// AllowCleanup admits small writes on a full disk until done is called.
-	MakeRoom func() (done func())
+	AllowCleanup func() (done func())
 	// Full reports whether there is no space for blocks.
 	Full func() bool
 	// Changed is called after MFS has changed.
@@ -51,17 +51,17 @@ type Host struct {
 type Mounts struct {
 	host Host
 
-	mu      sync.Mutex
-	folder  string // parent of the mount points; "" if nothing is mounted
-	places  []place
-	told    bool // Mount or Unmount was called, so the configured directory no longer applies
-	stopped bool
+	mu         sync.Mutex
+	dir        string // parent of the mount points; "" if nothing is mounted
+	points     []mountPoint
+	overridden bool // Mount or Unmount was called, so the configured directory no longer applies
+	stopped    bool
 	// lastErr is the error of the last attempt to mount in the configured directory. It is not guarded
 	// by mu, which a mount on a dead network disk can hold indefinitely.
-	failed atomic.Pointer[error]
+	lastErr atomic.Pointer[error]
 }
 
-type place struct {
+type mountPoint struct {
 	path   string
 	server *fuse.Server
 }
@@ -71,14 +71,14 @@ func New(host Host) *Mounts { return &Mounts{host: host} }
 
 // Run removes stale mounts left by a killed process and then mounts in dir, retrying until it
 // succeeds or ctx ends. If dir is empty it mounts nothing.
-func (m *Mounts) Run(ctx context.Context, folder string) {
-	m.clear()
-	for folder != "" {
-		if m.follow(folder) {
+func (m *Mounts) Run(ctx context.Context, dir string) {
+	m.removeStale()
+	for dir != "" {
+		if m.mountConfigured(dir) {
 			return
 		}
 		select {
-		case <-time.After(retry):
+		case <-time.After(retryInterval):
 		case <-ctx.Done():
 			return
 		}
@@ -86,35 +86,35 @@ func (m *Mounts) Run(ctx context.Context, folder string) {
 }
 
 // mountConfigured tries to mount in the configured directory, and reports whether to stop retrying.
-func (m *Mounts) follow(folder string) bool {
+func (m *Mounts) mountConfigured(dir string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.told || m.stopped {
+	if m.overridden || m.stopped {
 		return true
 	}
-	_, err := m.mount(folder)
+	_, err := m.mount(dir)
 	if err == nil {
-		m.failed.Store(nil)
-		m.host.Logger.Info("mounted", "folder", folder)
+		m.lastErr.Store(nil)
+		m.host.Logger.Info("mounted", "folder", dir)
 		return true
 	}
-	if before := m.failed.Swap(&err); before == nil {
-		m.host.Logger.Warn("cannot mount; will retry", "folder", folder, "err", err)
+	if before := m.lastErr.Swap(&err); before == nil {
+		m.host.Logger.Warn("cannot mount; will retry", "folder", dir, "err", err)
 	}
 	return false
 }
 
 // Mount mounts in dir, replacing any current mounts.
-func (m *Mounts) Mount(folder string) (api.Mounts, error) {
+func (m *Mounts) Mount(dir string) (api.Mounts, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.stopped {
 		return api.Mounts{}, api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 	}
-	at, err := m.mount(folder)
+	at, err := m.mount(dir)
 	if err == nil {
-		m.told = true
-		m.failed.Store(nil)
+		m.overridden = true
+		m.lastErr.Store(nil)
 	}
 	return at, err
 }
@@ -123,8 +123,8 @@ func (m *Mounts) Mount(folder string) (api.Mounts, error) {
 func (m *Mounts) Unmount() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.told = true
-	m.failed.Store(nil)
+	m.overridden = true
+	m.lastErr.Store(nil)
 	m.unmount()
 }
 
@@ -138,23 +138,23 @@ func (m *Mounts) Stop() {
 
 // Conditions returns an alert if mounting in the configured directory has failed.
 func (m *Mounts) Conditions() []api.Condition {
-	failed := m.failed.Load()
+	failed := m.lastErr.Load()
 	if failed == nil {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertMount, Message: "cannot mount the directory set in ipfs.mount: " + (*failed).Error()}}
 }
 
-func (m *Mounts) mount(folder string) (api.Mounts, error) {
-	if !filepath.IsAbs(folder) {
-		return api.Mounts{}, api.Errorf(api.CodeInvalid, "mount directory %q is not an absolute path", folder)
+func (m *Mounts) mount(dir string) (api.Mounts, error) {
+	if !filepath.IsAbs(dir) {
+		return api.Mounts{}, api.Errorf(api.CodeInvalid, "mount directory %q is not an absolute path", dir)
 	}
-	at := api.Mounts{IPFS: filepath.Join(folder, "ipfs"), IPNS: filepath.Join(folder, "ipns"), MFS: filepath.Join(folder, "mfs")}
+	at := api.Mounts{IPFS: filepath.Join(dir, "ipfs"), IPNS: filepath.Join(dir, "ipns"), MFS: filepath.Join(dir, "mfs")}
 	config, err := m.host.Core.Repo.Config()
 	if err != nil {
 		return api.Mounts{}, err
 	}
-	if folder = filepath.Clean(folder); folder == m.folder {
+	if dir = filepath.Clean(dir); dir == m.dir {
 		m.unmount()
 	}
 	// Content under /ipfs is immutable. Names and MFS are cached for a second.
@@ -164,26 +164,26 @@ func (m *Mounts) mount(folder string) (api.Mounts, error) {
 	self := m.host.Core.Identity.String()
 	inodes := &kubowritable.Config{} // numbers the entries of /ipns
 	inodes.InitInodes()
-	var places []place
+	var points []mountPoint
 	for _, part := range []struct {
 		path    string
 		files   fuse.RawFileSystem
 		options *fs.Options
 	}{
-		{at.IPFS, &guarded{fs.NewNodeFS(readonly.NewRoot(m.host.Core), content), m.host}, content},
-		{at.IPNS, &guarded{fs.NewNodeFS(&ipns.Root{Ipfs: m.host.API, IpfsRoot: at.IPFS, IpnsRoot: at.IPNS, RepoPath: m.host.Core.Repo.Path(),
+		{at.IPFS, &guardedFS{fs.NewNodeFS(readonly.NewRoot(m.host.Core), content), m.host}, content},
+		{at.IPNS, &guardedFS{fs.NewNodeFS(&ipns.Root{Ipfs: m.host.API, IpfsRoot: at.IPFS, IpnsRoot: at.IPNS, RepoPath: m.host.Core.Repo.Path(),
 			Cfg: inodes, LocalLinks: map[string]*ipns.Link{"local": {Target: self}}}, names), m.host}, names},
-		{at.MFS, newWritable(&guarded{fs.NewNodeFS(mfs.NewFileSystem(m.host.Core, config.Mounts, config.Import), tree), m.host}), tree},
+		{at.MFS, newWritableFS(&guardedFS{fs.NewNodeFS(mfs.NewFileSystem(m.host.Core, config.Mounts, config.Import), tree), m.host}), tree},
 	} {
 		server, err := serve(part.path, part.files, part.options.MountOptions)
 		if err != nil {
-			m.takeAway(places)
+			m.unmountAll(points)
 			return api.Mounts{}, err
 		}
-		places = append(places, place{part.path, server})
+		points = append(points, mountPoint{part.path, server})
 	}
 	m.unmount()
-	m.folder, m.places = folder, places
+	m.dir, m.points = dir, points
 	return at, nil
 }
 
@@ -203,23 +203,23 @@ func (m *Mounts) source(kind string) string { return kind + "@" + m.host.Core.Id
 
 // serve mounts a file system and serves it in the background.
 func serve(path string, files fuse.RawFileSystem, options fuse.MountOptions) (*fuse.Server, error) {
-	if err := prepare(path); err != nil {
+	if err := prepareMountPoint(path); err != nil {
 		return nil, err
 	}
 	server, err := fuse.NewServer(files, path, &options)
 	if err != nil {
-		return nil, explain(path, options.AllowOther, err)
+		return nil, explainMountError(path, options.AllowOther, err)
 	}
 	go server.Serve() // returns once it is unmounted and no longer in use
 	if err := server.WaitMount(); err != nil {
-		return nil, errors.Join(explain(path, options.AllowOther, err), server.Unmount())
+		return nil, errors.Join(explainMountError(path, options.AllowOther, err), server.Unmount())
 	}
 	return server, nil
 }
 
 // prepareMountPoint creates the mount point and checks that it is empty. A mount would hide its
 // content, which might be a peer's repository.
-func prepare(path string) error {
+func prepareMountPoint(path string) error {
 	if err := os.MkdirAll(path, 0o755); err != nil {
 		return api.Errorf(api.CodeForbidden, "create mount point: %w; create it yourself and give it to the peer's user, for example with 'sudo install -d -o %d %s'", err, os.Getuid(), path)
 	}
@@ -235,12 +235,12 @@ func prepare(path string) error {
 
 // unmount removes the mounts even if they are in use; further requests then fail.
 func (m *Mounts) unmount() {
-	m.takeAway(m.places)
-	m.folder, m.places = "", nil
+	m.unmountAll(m.points)
+	m.dir, m.points = "", nil
 }
 
-func (m *Mounts) takeAway(places []place) {
-	for _, p := range slices.Backward(places) {
+func (m *Mounts) unmountAll(points []mountPoint) {
+	for _, p := range slices.Backward(points) {
 		if err := p.server.Unmount(); err != nil {
 			m.host.Logger.Info("mount is still in use; detaching it", "path", p.path, "err", err)
 			m.detach(p.path)
@@ -255,8 +255,8 @@ func (m *Mounts) detach(path string) {
 }
 
 // removeStale removes this node's mounts from an earlier process. Only one process runs a node at a time.
-func (m *Mounts) clear() {
-	for _, path := range left(fmt.Sprintf("@%s", m.host.Core.Identity)) {
+func (m *Mounts) removeStale() {
+	for _, path := range listMounts(fmt.Sprintf("@%s", m.host.Core.Identity)) {
 		m.host.Logger.Info("removing a stale mount", "path", path)
 		m.detach(path)
 	}

@@ -40,7 +40,7 @@ type host struct {
 }
 
 func (h *host) host() Host {
-	return Host{Logger: slog.New(slog.DiscardHandler), Full: func() bool { return h.full }, Changed: func() { h.changes++ }, MakeRoom: func() func() { return func() {} },
+	return Host{Logger: slog.New(slog.DiscardHandler), Full: func() bool { return h.full }, Changed: func() { h.changes++ }, AllowCleanup: func() func() { return func() {} },
 		Begin: func() (context.Context, func(), error) {
 			ctx, cancel := context.WithCancel(context.Background())
 			if h.closed {
@@ -102,14 +102,14 @@ func TestRequestsEnd(t *testing.T) {
 		want        fuse.Status
 		took        time.Duration
 	}{
-		"nobody has it":      {answer: hang, want: fuse.Status(syscall.ETIMEDOUT), took: answerTime},
-		"who asked gives up": {interrupted: func() <-chan struct{} { return soon(time.Second) }, answer: hang, want: fuse.EINTR, took: time.Second + interruptTime},
-		"an interruption in passing": {interrupted: func() <-chan struct{} { return soon(0) }, want: fuse.OK, took: interruptTime / 2,
+		"nobody has it":      {answer: hang, want: fuse.Status(syscall.ETIMEDOUT), took: requestTimeout},
+		"who asked gives up": {interrupted: func() <-chan struct{} { return soon(time.Second) }, answer: hang, want: fuse.EINTR, took: time.Second + interruptGrace},
+		"an interruption in passing": {interrupted: func() <-chan struct{} { return soon(0) }, want: fuse.OK, took: interruptGrace / 2,
 			answer: func(c <-chan struct{}) fuse.Status {
 				select {
 				case <-c:
 					return fuse.EINTR
-				case <-time.After(interruptTime / 2):
+				case <-time.After(interruptGrace / 2):
 					return fuse.OK
 				}
 			}},
@@ -126,7 +126,7 @@ func TestRequestsEnd(t *testing.T) {
 				if test.interrupted != nil {
 					interrupted = test.interrupted()
 				}
-				g := &guarded{files{fuse.NewDefaultRawFileSystem(), test.answer}, h.host()}
+				g := &guardedFS{files{fuse.NewDefaultRawFileSystem(), test.answer}, h.host()}
 				begun := time.Now()
 				if got := g.Lookup(interrupted, &fuse.InHeader{}, "name", &fuse.EntryOut{}); got != test.want || time.Since(begun) != test.took {
 					t.Errorf("%v after %s, want %v after %s", got, time.Since(begun), test.want, test.took)
@@ -140,9 +140,9 @@ func TestRequestsEnd(t *testing.T) {
 // go on without asking.
 func TestErrorsAreErrors(t *testing.T) {
 	h := &host{}
-	answer := fuse.ENOSYS
+	handle := fuse.ENOSYS
 	lookup := func() fuse.Status {
-		g := &guarded{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return answer }}, h.host()}
+		g := &guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return handle }}, h.host()}
 		return g.Lookup(nil, &fuse.InHeader{}, "name", &fuse.EntryOut{})
 	}
 	if got := lookup(); got != fuse.EIO {
@@ -151,7 +151,7 @@ func TestErrorsAreErrors(t *testing.T) {
 	if h.full = true; lookup() != fuse.Status(syscall.ENOSPC) {
 		t.Errorf("a full disk: %v", lookup())
 	}
-	if answer = fuse.ENOENT; lookup() != fuse.ENOENT {
+	if handle = fuse.ENOENT; lookup() != fuse.ENOENT {
 		t.Errorf("what is not there: %v", lookup())
 	}
 	if h.closed = true; lookup() != fuse.EIO {
@@ -164,7 +164,7 @@ func TestErrorsAreErrors(t *testing.T) {
 func TestWritesAreHeld(t *testing.T) {
 	h := &host{}
 	status := fuse.OK
-	w := newWritable(&guarded{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()})
+	w := newWritableFS(&guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()})
 	write := func(file uint64) {
 		t.Helper()
 		if n, status := w.Write(nil, &fuse.WriteIn{Fh: file}, []byte("some")); n != 4 || !status.Ok() {
@@ -197,7 +197,7 @@ func TestWritesAreHeld(t *testing.T) {
 // tell of what is wrong.
 func TestConditionsDoNotWait(t *testing.T) {
 	m := New((&host{}).host())
-	if m.follow("nowhere") {
+	if m.mountConfigured("nowhere") {
 		t.Error("a path that is not absolute was mounted")
 	}
 	m.mu.Lock() // as while it is mounted

@@ -9,37 +9,37 @@ import (
 
 const (
 	// requestTimeout bounds a FUSE request, so that reading an unavailable CID fails instead of hanging.
-	answerTime = time.Minute
+	requestTimeout = time.Minute
 	// interruptGrace is how long an interrupted request may continue. Go programs are interrupted
 	// constantly by their own runtime and retry, so cancelling at once would starve them.
-	interruptTime = time.Second
+	interruptGrace = time.Second
 )
 
 // guardedFS passes requests to a file system while the node is open, with a timeout.
-type guarded struct {
+type guardedFS struct {
 	fuse.RawFileSystem
 	host Host
 }
 
 // do runs handle for one request. The channel passed to handle is closed to cancel it. It stays
 // open after a response, because open files keep using it.
-func (g *guarded) do(interrupted <-chan struct{}, answer func(cancel <-chan struct{}) fuse.Status) fuse.Status {
+func (g *guardedFS) do(interrupted <-chan struct{}, handle func(cancel <-chan struct{}) fuse.Status) fuse.Status {
 	ctx, done, err := g.host.Begin()
 	if err != nil {
 		return fuse.EIO
 	}
 	defer done()
 	cancel, answered, watched := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	late := false
+	timedOut := false
 	go func() {
 		defer close(watched)
-		limit := time.NewTimer(answerTime)
+		limit := time.NewTimer(requestTimeout)
 		defer limit.Stop()
 		select {
 		case <-answered:
 			return
 		case <-interrupted:
-			limit.Reset(interruptTime)
+			limit.Reset(interruptGrace)
 			select {
 			case <-answered:
 				return
@@ -47,18 +47,18 @@ func (g *guarded) do(interrupted <-chan struct{}, answer func(cancel <-chan stru
 			case <-ctx.Done():
 			}
 		case <-limit.C:
-			late = true
+			timedOut = true
 		case <-ctx.Done():
 		}
 		close(cancel)
 	}()
-	status := answer(cancel)
+	status := handle(cancel)
 	close(answered)
 	<-watched
 	switch {
 	case status.Ok():
 		return status
-	case late:
+	case timedOut:
 		return fuse.Status(syscall.ETIMEDOUT)
 	case status == fuse.ENOSYS:
 		// go-fuse reports errors without an errno as ENOSYS. The kernel would conclude that the operation
@@ -71,19 +71,19 @@ func (g *guarded) do(interrupted <-chan struct{}, answer func(cancel <-chan stru
 	return status
 }
 
-func (g *guarded) Lookup(c <-chan struct{}, header *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
+func (g *guardedFS) Lookup(c <-chan struct{}, header *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.Lookup(c, header, name, out) })
 }
 
-func (g *guarded) GetAttr(c <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+func (g *guardedFS) GetAttr(c <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.GetAttr(c, in, out) })
 }
 
-func (g *guarded) Access(c <-chan struct{}, in *fuse.AccessIn) fuse.Status {
+func (g *guardedFS) Access(c <-chan struct{}, in *fuse.AccessIn) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.Access(c, in) })
 }
 
-func (g *guarded) GetXAttr(c <-chan struct{}, header *fuse.InHeader, name string, to []byte) (size uint32, _ fuse.Status) {
+func (g *guardedFS) GetXAttr(c <-chan struct{}, header *fuse.InHeader, name string, to []byte) (size uint32, _ fuse.Status) {
 	status := g.do(c, func(c <-chan struct{}) (status fuse.Status) {
 		size, status = g.RawFileSystem.GetXAttr(c, header, name, to)
 		return status
@@ -91,11 +91,11 @@ func (g *guarded) GetXAttr(c <-chan struct{}, header *fuse.InHeader, name string
 	return size, status
 }
 
-func (g *guarded) Open(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+func (g *guardedFS) Open(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.Open(c, in, out) })
 }
 
-func (g *guarded) Read(c <-chan struct{}, in *fuse.ReadIn, to []byte) (result fuse.ReadResult, _ fuse.Status) {
+func (g *guardedFS) Read(c <-chan struct{}, in *fuse.ReadIn, to []byte) (result fuse.ReadResult, _ fuse.Status) {
 	status := g.do(c, func(c <-chan struct{}) (status fuse.Status) {
 		result, status = g.RawFileSystem.Read(c, in, to)
 		return status
@@ -103,21 +103,21 @@ func (g *guarded) Read(c <-chan struct{}, in *fuse.ReadIn, to []byte) (result fu
 	return result, status
 }
 
-func (g *guarded) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
+func (g *guardedFS) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
 	g.do(c, func(c <-chan struct{}) fuse.Status {
 		g.RawFileSystem.Release(c, in)
 		return fuse.OK
 	})
 }
 
-func (g *guarded) OpenDir(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+func (g *guardedFS) OpenDir(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.OpenDir(c, in, out) })
 }
 
-func (g *guarded) ReadDir(c <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
+func (g *guardedFS) ReadDir(c <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.ReadDir(c, in, out) })
 }
 
-func (g *guarded) ReadDirPlus(c <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
+func (g *guardedFS) ReadDirPlus(c <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
 	return g.do(c, func(c <-chan struct{}) fuse.Status { return g.RawFileSystem.ReadDirPlus(c, in, out) })
 }

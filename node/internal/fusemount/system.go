@@ -11,7 +11,7 @@ import (
 )
 
 // explainMountError adds the likely cause and the fix to a mount error.
-func explain(path string, others bool, err error) error {
+func explainMountError(path string, others bool, err error) error {
 	missing := func(name string) bool {
 		_, err := exec.LookPath(name)
 		return err != nil

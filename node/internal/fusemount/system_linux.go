@@ -9,7 +9,7 @@ import (
 )
 
 // listMounts returns the FUSE mount points whose source has the given suffix.
-func left(source string) []string {
+func listMounts(source string) []string {
 	table, err := os.Open("/proc/self/mountinfo")
 	if err != nil {
 		return nil

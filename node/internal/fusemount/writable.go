@@ -11,72 +11,72 @@ import (
 
 // writableFS is the MFS file system. Kubo excludes GC only during single requests; writableFS also
 // holds it off while a file has writes that are not linked into MFS yet.
-type writable struct {
-	*guarded
+type writableFS struct {
+	*guardedFS
 
 	mu     sync.Mutex
 	leases map[uint64]func() // GC leases of files with unflushed writes, by file handle
 }
 
-func newWritable(files *guarded) *writable {
-	return &writable{guarded: files, leases: map[uint64]func(){}}
+func newWritableFS(files *guardedFS) *writableFS {
+	return &writableFS{guardedFS: files, leases: map[uint64]func(){}}
 }
 
 // mutate runs a request that changes MFS.
-func (w *writable) change(c <-chan struct{}, answer func(cancel <-chan struct{}) fuse.Status) fuse.Status {
-	status := w.do(c, answer)
+func (w *writableFS) mutate(c <-chan struct{}, handle func(cancel <-chan struct{}) fuse.Status) fuse.Status {
+	status := w.do(c, handle)
 	if status.Ok() {
 		w.host.Changed()
 	}
 	return status
 }
 
-func (w *writable) SetAttr(c <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.SetAttr(c, in, out) })
+func (w *writableFS) SetAttr(c <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.SetAttr(c, in, out) })
 }
 
-func (w *writable) Mkdir(c <-chan struct{}, in *fuse.MkdirIn, name string, out *fuse.EntryOut) fuse.Status {
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Mkdir(c, in, name, out) })
+func (w *writableFS) Mkdir(c <-chan struct{}, in *fuse.MkdirIn, name string, out *fuse.EntryOut) fuse.Status {
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Mkdir(c, in, name, out) })
 }
 
-func (w *writable) Unlink(c <-chan struct{}, header *fuse.InHeader, name string) fuse.Status {
-	defer w.host.MakeRoom()()
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Unlink(c, header, name) })
+func (w *writableFS) Unlink(c <-chan struct{}, header *fuse.InHeader, name string) fuse.Status {
+	defer w.host.AllowCleanup()()
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Unlink(c, header, name) })
 }
 
-func (w *writable) Rmdir(c <-chan struct{}, header *fuse.InHeader, name string) fuse.Status {
-	defer w.host.MakeRoom()()
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Rmdir(c, header, name) })
+func (w *writableFS) Rmdir(c <-chan struct{}, header *fuse.InHeader, name string) fuse.Status {
+	defer w.host.AllowCleanup()()
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Rmdir(c, header, name) })
 }
 
-func (w *writable) Rename(c <-chan struct{}, in *fuse.RenameIn, from, to string) fuse.Status {
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Rename(c, in, from, to) })
+func (w *writableFS) Rename(c <-chan struct{}, in *fuse.RenameIn, from, to string) fuse.Status {
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Rename(c, in, from, to) })
 }
 
-func (w *writable) Symlink(c <-chan struct{}, header *fuse.InHeader, target, name string, out *fuse.EntryOut) fuse.Status {
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Symlink(c, header, target, name, out) })
+func (w *writableFS) Symlink(c <-chan struct{}, header *fuse.InHeader, target, name string, out *fuse.EntryOut) fuse.Status {
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Symlink(c, header, target, name, out) })
 }
 
-func (w *writable) Create(c <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
-	return w.change(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Create(c, in, name, out) })
+func (w *writableFS) Create(c <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
+	return w.mutate(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Create(c, in, name, out) })
 }
 
-func (w *writable) Open(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+func (w *writableFS) Open(c <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	if in.Flags&syscall.O_TRUNC == 0 {
-		return w.guarded.Open(c, in, out)
+		return w.guardedFS.Open(c, in, out)
 	}
 	return w.do(c, func(c <-chan struct{}) fuse.Status {
 		status := w.RawFileSystem.Open(c, in, out)
-		if status.Ok() && w.hold(&fuse.Context{Cancel: c}, out.Fh) != nil {
+		if status.Ok() && w.acquireLease(&fuse.Context{Cancel: c}, out.Fh) != nil {
 			w.host.Logger.Debug("cannot protect a truncated file from garbage collection") // it has no data to lose
 		}
 		return status
 	})
 }
 
-func (w *writable) Write(c <-chan struct{}, in *fuse.WriteIn, data []byte) (written uint32, _ fuse.Status) {
+func (w *writableFS) Write(c <-chan struct{}, in *fuse.WriteIn, data []byte) (written uint32, _ fuse.Status) {
 	status := w.do(c, func(c <-chan struct{}) (status fuse.Status) {
-		if w.hold(&fuse.Context{Cancel: c}, in.Fh) != nil {
+		if w.acquireLease(&fuse.Context{Cancel: c}, in.Fh) != nil {
 			return fuse.EINTR
 		}
 		written, status = w.RawFileSystem.Write(c, in, data)
@@ -86,13 +86,13 @@ func (w *writable) Write(c <-chan struct{}, in *fuse.WriteIn, data []byte) (writ
 }
 
 // Flush is called when a file is closed.
-func (w *writable) Flush(c <-chan struct{}, in *fuse.FlushIn) fuse.Status {
-	return w.settle(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Flush(c, in) }))
+func (w *writableFS) Flush(c <-chan struct{}, in *fuse.FlushIn) fuse.Status {
+	return w.releaseLease(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Flush(c, in) }))
 }
 
 // Fsync makes the file durable. Kubo's Fsync does not wait for the MFS root to reach the disk.
-func (w *writable) Fsync(c <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
-	return w.settle(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status {
+func (w *writableFS) Fsync(c <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	return w.releaseLease(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status {
 		if status := w.RawFileSystem.Fsync(c, in); !status.Ok() {
 			return status
 		}
@@ -101,17 +101,17 @@ func (w *writable) Fsync(c <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 }
 
 // FsyncDir makes a directory's entries durable.
-func (w *writable) FsyncDir(c <-chan struct{}, _ *fuse.FsyncIn) fuse.Status {
+func (w *writableFS) FsyncDir(c <-chan struct{}, _ *fuse.FsyncIn) fuse.Status {
 	return w.do(c, func(c <-chan struct{}) fuse.Status { return w.sync(&fuse.Context{Cancel: c}) })
 }
 
-func (w *writable) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
-	w.guarded.Release(c, in)
-	w.settle(in.Fh, fuse.OK)
+func (w *writableFS) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
+	w.guardedFS.Release(c, in)
+	w.releaseLease(in.Fh, fuse.OK)
 }
 
 // sync flushes MFS to disk.
-func (w *writable) sync(ctx context.Context) fuse.Status {
+func (w *writableFS) sync(ctx context.Context) fuse.Status {
 	node := w.host.Core
 	defer node.Blockstore.PinLock(ctx).Unlock(ctx)
 	if _, err := mfs.FlushPath(ctx, node.FilesRoot, "/"); err != nil {
@@ -121,7 +121,7 @@ func (w *writable) sync(ctx context.Context) fuse.Status {
 }
 
 // acquireLease holds off GC from the first write to a file until releaseLease.
-func (w *writable) hold(ctx context.Context, file uint64) error {
+func (w *writableFS) acquireLease(ctx context.Context, file uint64) error {
 	w.mu.Lock()
 	_, held := w.leases[file]
 	w.mu.Unlock()
@@ -143,7 +143,7 @@ func (w *writable) hold(ctx context.Context, file uint64) error {
 }
 
 // releaseLease ends a file's lease if status shows that its writes are linked into MFS.
-func (w *writable) settle(file uint64, status fuse.Status) fuse.Status {
+func (w *writableFS) releaseLease(file uint64, status fuse.Status) fuse.Status {
 	if !status.Ok() {
 		return status
 	}

@@ -25,9 +25,9 @@ type filter struct{ denied *denylist.Lists }
 
 // checkRequestPath is middleware that checks the URL path before anything is read. Responses such
 // as 304 read no block and would otherwise escape the denylists.
-func (b filteredBackend) before(next http.Handler) http.Handler {
+func (b filteredBackend) checkRequestPath(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if b.path(r.Context(), r.URL.Path) != nil {
+		if b.checkPath(r.Context(), r.URL.Path) != nil {
 			w.WriteHeader(http.StatusGone)
 			return
 		}
@@ -39,19 +39,19 @@ func (b filteredBackend) before(next http.Handler) http.Handler {
 func (r *request) deny(err error) error {
 	if denial := (*denylist.Denial)(nil); errors.As(err, &denial) {
 		r.denial.CompareAndSwap(nil, denial)
-		r.fail(err)
+		r.cancel(err)
 	}
 	return err
 }
 
 // filteredStore is a blockstore that refuses to read denied blocks.
-type filtered struct {
+type filteredStore struct {
 	blockstore.Blockstore
 	filter
 }
 
-func (s filtered) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	if err := from(ctx).deny(s.denied.Block(c)); err != nil {
+func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if err := requestFrom(ctx).deny(s.denied.Block(c)); err != nil {
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -59,7 +59,7 @@ func (s filtered) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	}
 	b, err := s.Blockstore.Get(ctx, c)
 	if err == nil {
-		err = from(ctx).again(c, len(b.RawData()))
+		err = requestFrom(ctx).countRead(c, len(b.RawData()))
 	}
 	return b, err
 }
@@ -68,38 +68,38 @@ func (s filtered) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 type filteredBackend struct {
 	*boxo.BlocksBackend
 	filter
-	plain *plainHosts
+	noDNSLink *noDNSLinkCache
 }
 
 // checkPath checks a requested path. With a trailing slash, a directory shows its index.html.
-func (b filteredBackend) path(ctx context.Context, p string) error {
+func (b filteredBackend) checkPath(ctx context.Context, p string) error {
 	err := b.denied.Path(p)
 	if err == nil && strings.HasSuffix(p, "/") {
-		err = b.index(ctx, p+"index.html")
+		err = b.checkIndex(ctx, p+"index.html")
 	}
-	return from(ctx).deny(err)
+	return requestFrom(ctx).deny(err)
 }
 
 // checkRead checks a path that boxo reads. Before it lists a directory, boxo tries its index.html.
-func (b filteredBackend) read(ctx context.Context, p string) error {
+func (b filteredBackend) checkRead(ctx context.Context, p string) error {
 	if strings.HasSuffix(p, "/index.html") {
-		return from(ctx).deny(b.index(ctx, p))
+		return requestFrom(ctx).deny(b.checkIndex(ctx, p))
 	}
-	return b.path(ctx, p)
+	return b.checkPath(ctx, p)
 }
 
 // checkIndex returns the denial of an index.html unless the file is known not to exist, so that a
 // rule for all files of a directory does not deny its listing.
-func (b filteredBackend) index(ctx context.Context, p string) error {
+func (b filteredBackend) checkIndex(ctx context.Context, p string) error {
 	denial := b.denied.Path(p)
-	if denial == nil || b.absent(ctx, p) {
+	if denial == nil || b.isAbsent(ctx, p) {
 		return nil
 	}
 	return denial
 }
 
 // isAbsent reports whether a directory on the path was read and lacks the next name.
-func (b filteredBackend) absent(ctx context.Context, p string) bool {
+func (b filteredBackend) isAbsent(ctx context.Context, p string) bool {
 	ctx, cancel := context.WithTimeout(ctx, boxo.DefaultRetrievalTimeout)
 	defer cancel()
 	parsed, err := path.NewPath(p)
@@ -119,20 +119,20 @@ func (b filteredBackend) absent(ctx context.Context, p string) bool {
 func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.ImmutablePath, time.Duration, time.Time, error) {
 	to, ttl, changed, err := b.BlocksBackend.ResolveMutable(ctx, p)
 	if err == nil {
-		err = b.path(ctx, to.String())
+		err = b.checkPath(ctx, to.String())
 	}
 	return to, ttl, changed, err
 }
 
 func (b filteredBackend) Get(ctx context.Context, p path.ImmutablePath, ranges ...boxo.ByteRange) (boxo.ContentPathMetadata, *boxo.GetResponse, error) {
-	if err := b.read(ctx, p.String()); err != nil {
+	if err := b.checkRead(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
 	return b.BlocksBackend.Get(ctx, p, ranges...)
 }
 
 func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, *boxo.HeadResponse, error) {
-	if err := b.read(ctx, p.String()); err != nil {
+	if err := b.checkRead(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
 	return b.BlocksBackend.Head(ctx, p)
@@ -140,20 +140,20 @@ func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.C
 
 // errorWriter replaces a response with an error if a denial or a missing block occurred before its
 // header was written.
-type refusable struct {
+type errorWriter struct {
 	http.ResponseWriter
-	asked          *request
-	begun, refused bool
+	req             *request
+	begun, replaced bool
 }
 
-func (a *refusable) WriteHeader(status int) {
+func (a *errorWriter) WriteHeader(status int) {
 	if a.begun || status < http.StatusOK {
 		a.ResponseWriter.WriteHeader(status)
 		return
 	}
 	a.begun = true
-	a.asked.answered()
-	denial, missed, text := a.asked.denial.Load(), a.asked.missed(), ""
+	a.req.stopCountingReads()
+	denial, missed, text := a.req.denial.Load(), a.req.missing(), ""
 	switch {
 	case denial != nil:
 		text, status = denial.Error(), denial.Status
@@ -167,7 +167,7 @@ func (a *refusable) WriteHeader(status int) {
 		a.ResponseWriter.WriteHeader(status)
 		return
 	}
-	a.refused = true
+	a.replaced = true
 	for name := range a.Header() { // they describe the content, or allow caching it forever
 		if !strings.HasPrefix(name, "Access-Control-") {
 			a.Header().Del(name)
@@ -177,18 +177,18 @@ func (a *refusable) WriteHeader(status int) {
 	http.Error(a.ResponseWriter, text, status)
 }
 
-func (a *refusable) Write(data []byte) (int, error) {
+func (a *errorWriter) Write(data []byte) (int, error) {
 	if !a.begun {
 		a.WriteHeader(http.StatusOK)
 	}
-	if a.refused {
+	if a.replaced {
 		return len(data), nil
 	}
 	return a.ResponseWriter.Write(data)
 }
 
 // Flush implements http.Flusher.
-func (a *refusable) Flush() {
+func (a *errorWriter) Flush() {
 	if !a.begun {
 		a.WriteHeader(http.StatusOK)
 	}
@@ -196,15 +196,15 @@ func (a *refusable) Flush() {
 }
 
 // ReadFrom preserves the io.ReaderFrom fast path of the underlying writer.
-func (a *refusable) ReadFrom(r io.Reader) (int64, error) {
+func (a *errorWriter) ReadFrom(r io.Reader) (int64, error) {
 	if !a.begun {
 		a.WriteHeader(http.StatusOK)
 	}
-	if a.refused {
+	if a.replaced {
 		return io.Copy(io.Discard, r)
 	}
 	return io.Copy(a.ResponseWriter, r)
 }
 
 // Unwrap supports http.ResponseController.
-func (a *refusable) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (a *errorWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }

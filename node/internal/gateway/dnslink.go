@@ -11,46 +11,46 @@ import (
 )
 
 const (
-	lookupTime = 3 * time.Second // for one DNS lookup
-	lookAgain  = time.Minute     // how long a host is assumed to have no DNSLink
-	mostHosts  = 4096            // cache size
+	lookupTimeout  = 3 * time.Second // for one DNS lookup
+	negativeTTL    = time.Minute     // how long a host is assumed to have no DNSLink
+	maxCachedHosts = 4096            // cache size
 )
 
 // noDNSLinkCache is a negative cache of DNSLink lookups. boxo looks up the host of every request,
 // even for /ipfs/CID, so without it unresponsive DNS would delay them all.
-type plainHosts struct {
+type noDNSLinkCache struct {
 	mu    sync.Mutex
 	until map[string]time.Time
 }
 
 var errNoLink = errors.New("this host has no DNSLink")
 
-func (h *plainHosts) known(host string) bool {
+func (h *noDNSLinkCache) has(host string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return time.Now().Before(h.until[host])
 }
 
-func (h *plainHosts) remember(host string) {
+func (h *noDNSLinkCache) add(host string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.until) >= mostHosts {
+	if len(h.until) >= maxCachedHosts {
 		clear(h.until) // probably filled by one client with invented hosts
 	}
-	h.until[host] = time.Now().Add(lookAgain)
+	h.until[host] = time.Now().Add(negativeTTL)
 }
 
 // GetDNSLinkRecord returns the path in a host's DNSLink record.
 func (b filteredBackend) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
 	host = strings.ToLower(host)
-	if b.plain.known(host) {
+	if b.noDNSLink.has(host) {
 		return nil, errNoLink
 	}
-	bounded, cancel := context.WithTimeout(ctx, lookupTime)
+	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	to, err := b.BlocksBackend.GetDNSLinkRecord(bounded, host)
 	if err != nil && ctx.Err() == nil {
-		b.plain.remember(host)
+		b.noDNSLink.add(host)
 	}
 	return to, err
 }

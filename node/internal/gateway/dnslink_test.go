@@ -40,7 +40,7 @@ func TestPlainHosts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := filteredBackend{reader, filter{}, &plainHosts{until: map[string]time.Time{}}}
+		b := filteredBackend{reader, filter{}, &noDNSLinkCache{until: map[string]time.Time{}}}
 		gone, leave := context.WithTimeout(t.Context(), time.Second)
 		defer leave()
 		if _, err := b.GetDNSLinkRecord(gone, "peer0"); !errors.Is(err, context.DeadlineExceeded) {
@@ -51,14 +51,14 @@ func TestPlainHosts(t *testing.T) {
 			asked int // then
 			took  time.Duration
 			link  bool
-		}{{"peer0", 2, lookupTime, false}, {"Peer0", 2, 0, false}, {"site.example", 3, 0, true}, {"site.example", 4, 0, true}} {
+		}{{"peer0", 2, lookupTimeout, false}, {"Peer0", 2, 0, false}, {"site.example", 3, 0, true}, {"site.example", 4, 0, true}} {
 			begun := time.Now()
 			_, err := b.GetDNSLinkRecord(t.Context(), test.host)
 			if took := time.Since(begun); (err == nil) != test.link || names.asked != test.asked || took != test.took {
 				t.Errorf("%s: %v after %s, DNS was asked %d times", test.host, err, took, names.asked)
 			}
 		}
-		time.Sleep(lookAgain)
+		time.Sleep(negativeTTL)
 		if _, err := b.GetDNSLinkRecord(t.Context(), "peer0"); err == nil || names.asked != 5 {
 			t.Errorf("after a minute: %v, asked %d times", err, names.asked)
 		}

@@ -20,13 +20,13 @@ import (
 type Reading = contract.Reading
 
 // requestFrom returns the request state in ctx.
-func from(ctx context.Context) *request {
+func requestFrom(ctx context.Context) *request {
 	r, _ := ctx.Value(requestKey{}).(*request) // always set, because only Serve calls the handler
 	return r
 }
 
 // readRemote reads blocks from the request's Reading.
-func (r *request) blocks(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.Block, error] {
+func (r *request) readRemote(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.Block, error] {
 	if r.read != nil {
 		return r.read(ctx, cids)
 	}
@@ -35,36 +35,36 @@ func (r *request) blocks(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.B
 
 // maxCachedBytes limits the remote blocks cached per request. The cache is for the directories on
 // the path, which boxo reads again for every path segment.
-const rememberBytes = 4 << 20
+const maxCachedBytes = 4 << 20
 
-func (r *request) remember(b blocks.Block) {
+func (r *request) cacheBlock(b blocks.Block) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.kept+len(b.RawData()) > rememberBytes {
+	if r.cachedBytes+len(b.RawData()) > maxCachedBytes {
 		return
 	}
-	if r.memory == nil {
-		r.memory = map[cid.Cid]blocks.Block{}
+	if r.cache == nil {
+		r.cache = map[cid.Cid]blocks.Block{}
 	}
-	r.memory[b.Cid()], r.kept = b, r.kept+len(b.RawData())
+	r.cache[b.Cid()], r.cachedBytes = b, r.cachedBytes+len(b.RawData())
 }
 
 // maxRereadBytes limits how much a request may read repeatedly before its response begins. boxo
 // restarts at the root for each path segment, so a short path into one large block of nested maps
 // could occupy a core for half a minute.
-const rereadBytes = 32 << 20
+const maxRereadBytes = 32 << 20
 
-func (r *request) again(c cid.Cid, size int) error {
+func (r *request) countRead(c cid.Cid, size int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.path == nil {
+	if r.seen == nil {
 		return nil
 	}
-	if r.path[c] {
+	if r.seen[c] {
 		r.reread += size
 	}
-	r.path[c] = true
-	if r.reread > rereadBytes {
+	r.seen[c] = true
+	if r.reread > maxRereadBytes {
 		return boxo.NewErrorStatusCode(errors.New("the path has too many segments inside large blocks; request a CID further down the path"), http.StatusBadRequest)
 	}
 	return nil
@@ -72,46 +72,46 @@ func (r *request) again(c cid.Cid, size int) error {
 
 // stopCountingReads lifts maxRereadBytes once the response has begun, because a file may contain
 // one block many times.
-func (r *request) answered() {
+func (r *request) stopCountingReads() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.path = nil
+	r.seen = nil
 }
 
 // setMissing records why a block was unavailable.
-func (r *request) miss(err error) {
+func (r *request) setMissing(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.lack = err
+	r.missingErr = err
 }
 
-func (r *request) missed() error {
+func (r *request) missing() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.lack
+	return r.missingErr
 }
 
-func (r *request) remembered(c cid.Cid) blocks.Block {
+func (r *request) cachedBlock(c cid.Cid) blocks.Block {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.memory[c]
+	return r.cache[c]
 }
 
 // remoteExchange is a boxo exchange backed by the request's Reading.
-type elsewhere struct{}
+type remoteExchange struct{}
 
 // GetBlock returns a block, or an error that determines the HTTP status.
-func (elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	r := from(ctx)
-	if b := r.remembered(c); b != nil {
+func (remoteExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	r := requestFrom(ctx)
+	if b := r.cachedBlock(c); b != nil {
 		return b, nil
 	}
-	for b, err := range r.blocks(ctx, []cid.Cid{c}) {
+	for b, err := range r.readRemote(ctx, []cid.Cid{c}) {
 		if err == nil {
-			r.remember(b)
+			r.cacheBlock(b)
 			return b, nil
 		}
-		r.miss(err)
+		r.setMissing(err)
 		if code := api.CodeOf(err); code != api.CodeNotFound && !ipld.IsNotFound(err) {
 			return nil, boxo.NewErrorStatusCode(err, code.HTTPStatus())
 		}
@@ -121,14 +121,14 @@ func (elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) 
 
 // GetBlocks closes its channel early if a block is unavailable. Files are read ahead, so that is an
 // error only if the response needs the block.
-func (elsewhere) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+func (remoteExchange) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
-		r := from(ctx)
-		for b, err := range r.blocks(ctx, cids) {
+		r := requestFrom(ctx)
+		for b, err := range r.readRemote(ctx, cids) {
 			if err != nil {
-				r.miss(err)
+				r.setMissing(err)
 				return
 			}
 			select {
@@ -141,11 +141,11 @@ func (elsewhere) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.B
 	return out, nil
 }
 
-func (elsewhere) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
-func (elsewhere) Close() error                                           { return nil }
+func (remoteExchange) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
+func (remoteExchange) Close() error                                           { return nil }
 
 // readOnlyStore discards writes, so that gateway clients cannot fill the disk with remote blocks.
-type unwritten struct{ blockstore.Blockstore }
+type readOnlyStore struct{ blockstore.Blockstore }
 
-func (unwritten) Put(context.Context, blocks.Block) error       { return nil }
-func (unwritten) PutMany(context.Context, []blocks.Block) error { return nil }
+func (readOnlyStore) Put(context.Context, blocks.Block) error       { return nil }
+func (readOnlyStore) PutMany(context.Context, []blocks.Block) error { return nil }

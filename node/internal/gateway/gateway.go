@@ -36,15 +36,15 @@ type Config struct {
 // New returns a handler for path, subdomain and DNSLink requests. It must be called through Serve.
 func New(c Config) (http.Handler, error) {
 	filter := filter{c.Denied}
-	content := blockservice.New(filtered{unwritten{c.Blocks.Blockstore()}, filter}, elsewhere{})
+	content := blockservice.New(filteredStore{readOnlyStore{c.Blocks.Blockstore()}, filter}, remoteExchange{})
 	if c.Network {
-		content = blockservice.New(filtered{c.Blocks.Blockstore(), filter}, c.Blocks.Exchange())
+		content = blockservice.New(filteredStore{c.Blocks.Blockstore(), filter}, c.Blocks.Exchange())
 	}
 	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(c.Names), boxo.WithValueStore(c.Records))
 	if err != nil {
 		return nil, err
 	}
-	backend := filteredBackend{reader, filter, &plainHosts{until: map[string]time.Time{}}}
+	backend := filteredBackend{reader, filter, &noDNSLinkCache{until: map[string]time.Time{}}}
 	config := boxo.Config{
 		DeserializedResponses: true,
 		DeprecatedXIpfsPath:   true, // clients and IPFS Companion read it
@@ -56,15 +56,15 @@ func New(c Config) (http.Handler, error) {
 	for _, domain := range append([]string{"localhost"}, c.Domains...) {
 		config.PublicGateways[domain] = &boxo.PublicGateway{Paths: []string{"/ipfs", "/ipns"}, UseSubdomains: true, InlineDNSLink: true, DeserializedResponses: true}
 	}
-	paths, handler := http.NewServeMux(), backend.before(boxo.NewHandler(config, backend))
+	paths, handler := http.NewServeMux(), backend.checkRequestPath(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)
 	paths.Handle("/ipns/", handler)
-	return asProxy(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
+	return acceptConnect(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
 }
 
 // acceptConnect lets browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
 // It accepts CONNECT without opening a tunnel, so the requests that follow come to the gateway.
-func asProxy(next http.Handler) http.Handler {
+func acceptConnect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodConnect {
 			next.ServeHTTP(w, r)
@@ -75,15 +75,15 @@ func asProxy(next http.Handler) http.Handler {
 // request is the per-request state, carried in the context.
 type request struct {
 	read   Reading // may be nil
-	fail   context.CancelCauseFunc
+	cancel context.CancelCauseFunc
 	denial atomic.Pointer[denylist.Denial]
 
-	mu     sync.Mutex
-	lack   error // why a block was unavailable, or nil
-	memory map[cid.Cid]blocks.Block
-	kept   int              // size of cache
-	path   map[cid.Cid]bool // blocks read so far; nil once the response has begun
-	reread int              // bytes read more than once
+	mu          sync.Mutex
+	missingErr  error // why a block was unavailable, or nil
+	cache       map[cid.Cid]blocks.Block
+	cachedBytes int              // size of cache
+	seen        map[cid.Cid]bool // blocks read so far; nil once the response has begun
+	reread      int              // bytes read more than once
 }
 
 type requestKey struct{}
@@ -94,16 +94,16 @@ type requestKey struct{}
 func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request) {
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
-	answer, asked := &recorder.Answer{ResponseWriter: w}, &request{read: read, fail: fail, path: map[cid.Cid]bool{}}
-	h.ServeHTTP(&refusable{ResponseWriter: answer, asked: asked}, r.WithContext(context.WithValue(ctx, requestKey{}, asked)))
-	if (ctx.Err() != nil || asked.missed() != nil) && !whole(r, answer) {
+	response, req := &recorder.Answer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
+	h.ServeHTTP(&errorWriter{ResponseWriter: response, req: req}, r.WithContext(context.WithValue(ctx, requestKey{}, req)))
+	if (ctx.Err() != nil || req.missing() != nil) && !isComplete(r, response) {
 		panic(http.ErrAbortHandler)
 	}
 }
 
 // isComplete reports whether the response is certainly complete, in which case it did not need the
 // missing block.
-func whole(r *http.Request, answer *recorder.Answer) bool {
-	return answer.Status >= http.StatusMultipleChoices || answer.Status != 0 && r.Method == http.MethodHead ||
-		answer.Header().Get("Content-Length") == strconv.FormatInt(answer.Bytes, 10)
+func isComplete(r *http.Request, response *recorder.Answer) bool {
+	return response.Status >= http.StatusMultipleChoices || response.Status != 0 && r.Method == http.MethodHead ||
+		response.Header().Get("Content-Length") == strconv.FormatInt(response.Bytes, 10)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // maxInlineSize is the IPFS limit on the data in an identity CID, in bytes.
-const longest = 128
+const maxInlineSize = 128
 
 // Root returns a dag-pb node with a single link.
 func Root(to cid.Cid) (cid.Cid, error) {
@@ -30,8 +30,8 @@ func root(node *merkledag.ProtoNode, link *ipld.Link) (cid.Cid, error) {
 	if err := node.AddRawLink(link.Name, link); err != nil {
 		return cid.Undef, fmt.Errorf("build inline root for %s: %w", link.Cid, err)
 	}
-	if size := len(node.RawData()); size > longest {
-		return cid.Undef, fmt.Errorf("inline root for %s has %d bytes; the limit is %d", link.Cid, size, longest)
+	if size := len(node.RawData()); size > maxInlineSize {
+		return cid.Undef, fmt.Errorf("inline root for %s has %d bytes; the limit is %d", link.Cid, size, maxInlineSize)
 	}
 	return node.Cid(), nil
 }

@@ -17,30 +17,30 @@ import (
 const (
 	// pruneInterval is how often expired records are deleted. The first pass also waits this long, so
 	// that a node holding a name's key has renewed the record by then.
-	forgetEvery = 24 * time.Hour
+	pruneInterval = 24 * time.Hour
 	// expiredRetention is how long a record is kept after it expires. If its key is imported here,
 	// publishing continues from its sequence number.
-	endedFor = 7 * 24 * time.Hour
+	expiredRetention = 7 * 24 * time.Hour
 )
 
 // prune deletes long-expired records, at most once per pruneInterval. It runs on writes, since only
 // they add records. The caller holds writeLock.
-func (r *Router) forget(ctx context.Context) {
+func (r *Router) prune(ctx context.Context) {
 	now := time.Now()
-	if now.Sub(r.forgot) < forgetEvery {
+	if now.Sub(r.lastPrune) < pruneInterval {
 		return
 	}
-	r.forgot = now
+	r.lastPrune = now
 	err := errors.Join(
-		forgetIn(ctx, r.published, "/ipns", now, func(value []byte) []byte { return value }),
-		forgetIn(ctx, kuborouting.DHTValueDatastore(r.published), "/", now, recordIn))
+		pruneStore(ctx, r.published, "/ipns", now, func(value []byte) []byte { return value }),
+		pruneStore(ctx, kuborouting.DHTValueDatastore(r.published), "/", now, unwrapDHTRecord))
 	if err != nil {
-		r.cluster.Logger.Warn("cannot delete expired IPNS records", "err", err, "next_try", forgetEvery)
+		r.cluster.Logger.Warn("cannot delete expired IPNS records", "err", err, "next_try", pruneInterval)
 	}
 }
 
 // unwrapDHTRecord returns the IPNS record inside a DHT record.
-func recordIn(value []byte) []byte {
+func unwrapDHTRecord(value []byte) []byte {
 	var stored recordpb.Record
 	if proto.Unmarshal(value, &stored) != nil {
 		return nil
@@ -48,13 +48,13 @@ func recordIn(value []byte) []byte {
 	return stored.GetValue()
 }
 
-func forgetIn(ctx context.Context, store ds.Datastore, prefix string, now time.Time, record func([]byte) []byte) error {
+func pruneStore(ctx context.Context, store ds.Datastore, prefix string, now time.Time, record func([]byte) []byte) error {
 	found, err := store.Query(ctx, query.Query{Prefix: prefix})
 	if err != nil {
 		return fmt.Errorf("list IPNS records: %w", err)
 	}
 	defer found.Close()
-	var ended []ds.Key
+	var expired []ds.Key
 	for one := range found.Next() {
 		if one.Error != nil {
 			return fmt.Errorf("list IPNS records: %w", one.Error)
@@ -63,11 +63,11 @@ func forgetIn(ctx context.Context, store ds.Datastore, prefix string, now time.T
 		if err != nil {
 			continue // a public key or other value
 		}
-		if end, err := known.Validity(); err == nil && now.Sub(end) > endedFor {
-			ended = append(ended, ds.RawKey(one.Key))
+		if end, err := known.Validity(); err == nil && now.Sub(end) > expiredRetention {
+			expired = append(expired, ds.RawKey(one.Key))
 		}
 	}
-	for _, key := range ended {
+	for _, key := range expired {
 		if err := store.Delete(ctx, key); err != nil {
 			return fmt.Errorf("delete IPNS record: %w", err)
 		}

@@ -23,8 +23,8 @@ import (
 func TestForgetEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, valid := dssync.MutexWrap(ds.NewMapDatastore()), ipns.Validator{}
-		r := &Router{kept: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(store), valid), published: store, valid: valid,
-			cluster: Cluster{Logger: slog.New(slog.DiscardHandler)}, keeping: make(chan struct{}, 1), forgot: time.Now()}
+		r := &Router{records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(store), valid), published: store, validator: valid,
+			cluster: Cluster{Logger: slog.New(slog.DiscardHandler)}, writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
 		sequence := uint64(0)
 		publish := func(name byte) {
 			sequence++
@@ -44,7 +44,7 @@ func TestForgetEnded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := r.keep(t.Context(), string(ipns.NameFromPeer(id).RoutingKey()), data); err != nil {
+			if err := r.put(t.Context(), string(ipns.NameFromPeer(id).RoutingKey()), data); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -26,9 +26,9 @@ import (
 const (
 	protocol = "/holdfast/names/1.0.0"
 	// requestTimeout bounds a request to one node, and so the delay of a lookup.
-	askTime = time.Second
+	requestTimeout = time.Second
 	// maxMessageSize allows for a record of 10 KiB, the maximum, in base64.
-	maxMessage = 32 << 10
+	maxMessageSize = 32 << 10
 )
 
 // message requests the record for Key, or delivers one if Record is set. The response to a request
@@ -57,25 +57,25 @@ type validator interface {
 // IPNS records on disk, so that they outlive their publisher.
 type Router struct {
 	routing.Routing // the null router
-	kept            routing.ValueStore
+	records         routing.ValueStore
 	published       ds.Datastore
-	valid           validator
+	validator       validator
 	host            host.Host
 	cluster         Cluster
-	keeping         chan struct{} // serializes writes; a channel so that waiting can be cancelled
-	forgot          time.Time     // last prune, or the start
+	writeLock       chan struct{} // serializes writes; a channel so that waiting can be cancelled
+	lastPrune       time.Time     // last prune, or the start
 }
 
 // Option returns a Kubo routing option that creates a Router. Records are stored where Kubo's DHT
 // stores them, so they remain available if the DHT is enabled later.
 func Option(cluster Cluster) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
-		nobody, err := libp2p.NilRouterOption(args)
+		null, err := libp2p.NilRouterOption(args)
 		if err != nil {
 			return nil, err
 		}
-		r := &Router{Routing: nobody, kept: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(args.Datastore), args.Validator),
-			published: args.Datastore, valid: args.Validator, host: args.Host, cluster: cluster, keeping: make(chan struct{}, 1), forgot: time.Now()}
+		r := &Router{Routing: null, records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(args.Datastore), args.Validator),
+			published: args.Datastore, validator: args.Validator, host: args.Host, cluster: cluster, writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
 		r.host.SetStreamHandler(protocol, r.serve)
 		return r, nil
 	}
@@ -84,35 +84,35 @@ func Option(cluster Cluster) libp2p.RoutingOption {
 // PutValue stores a record on this node and the connected members. Other members get it on lookup,
 // or when the node republishes it every few hours.
 func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...routing.Option) error {
-	if err := r.keep(ctx, key, record); err != nil {
+	if err := r.put(ctx, key, record); err != nil {
 		return err
 	}
-	r.ask(ctx, message{Key: []byte(key), Record: record})
+	r.broadcast(ctx, message{Key: []byte(key), Record: record})
 	return nil
 }
 
 // GetValue returns the newest record on this node or any connected member.
 func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Option) ([]byte, error) {
 	var records [][]byte
-	own, err := r.kept.GetValue(ctx, key, options...)
+	own, err := r.records.GetValue(ctx, key, options...)
 	if err == nil {
 		records = append(records, own)
 	}
-	for _, record := range r.ask(ctx, message{Key: []byte(key)}) {
-		if r.valid.Validate(key, record) == nil {
+	for _, record := range r.broadcast(ctx, message{Key: []byte(key)}) {
+		if r.validator.Validate(key, record) == nil {
 			records = append(records, record)
 		}
 	}
 	if len(records) == 0 {
 		return nil, err
 	}
-	newest, err := r.valid.Select(key, records)
+	newest, err := r.validator.Select(key, records)
 	if err != nil {
 		return nil, err
 	}
 	if own == nil || newest > 0 {
 		// Store it, because the other nodes may be offline at the next lookup.
-		if err := r.keep(ctx, key, records[newest]); err != nil {
+		if err := r.put(ctx, key, records[newest]); err != nil {
 			r.cluster.Logger.Debug("cannot store a resolved IPNS record", "err", err)
 		}
 	}
@@ -134,16 +134,16 @@ func (r *Router) SearchValue(ctx context.Context, key string, options ...routing
 // put stores a record if it is valid and not older than the stored one. It also makes it the node's
 // last published record, so that a node with the name's key continues its sequence and renews it.
 // Writes are serialized to keep both copies consistent.
-func (r *Router) keep(ctx context.Context, key string, record []byte) error {
+func (r *Router) put(ctx context.Context, key string, record []byte) error {
 	select {
-	case r.keeping <- struct{}{}:
-		defer func() { <-r.keeping }()
+	case r.writeLock <- struct{}{}:
+		defer func() { <-r.writeLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	r.forget(ctx)
-	before, _ := r.kept.GetValue(ctx, key) // an absent or expired record compares unequal below
-	if err := r.kept.PutValue(ctx, key, record); err != nil {
+	r.prune(ctx)
+	before, _ := r.records.GetValue(ctx, key) // an absent or expired record compares unequal below
+	if err := r.records.PutValue(ctx, key, record); err != nil {
 		return err
 	}
 	name, err := ipns.NameFromRoutingKey([]byte(key))
@@ -158,49 +158,49 @@ func (r *Router) keep(ctx context.Context, key string, record []byte) error {
 }
 
 // broadcast sends m to all connected members and returns the records in their responses.
-func (r *Router) ask(ctx context.Context, m message) (records [][]byte) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+func (r *Router) broadcast(ctx context.Context, m message) (records [][]byte) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var asked sync.WaitGroup
+	var requests sync.WaitGroup
 	for _, id := range r.host.Network().Peers() {
 		if !r.cluster.Has(id) {
 			continue
 		}
-		asked.Go(func() {
-			answer, err := r.send(ctx, id, m)
+		requests.Go(func() {
+			response, err := r.send(ctx, id, m)
 			if err != nil { // an older release may not support the protocol
 				r.cluster.Logger.Debug("IPNS request to a node failed", "node", id, "err", err)
 				return
 			}
-			if len(answer.Record) > 0 {
+			if len(response.Record) > 0 {
 				mu.Lock()
 				defer mu.Unlock()
-				records = append(records, answer.Record)
+				records = append(records, response.Record)
 			}
 		})
 	}
-	asked.Wait()
+	requests.Wait()
 	return records
 }
 
-func (r *Router) send(ctx context.Context, to peer.ID, m message) (answer message, err error) {
+func (r *Router) send(ctx context.Context, to peer.ID, m message) (response message, err error) {
 	s, err := r.host.NewStream(network.WithNoDial(ctx, "IPNS requests use existing connections"), to, protocol)
 	if err != nil {
-		return answer, err
+		return response, err
 	}
 	defer s.Reset() // no effect after a clean close
 	deadline, _ := ctx.Deadline()
 	if err := s.SetDeadline(deadline); err != nil {
-		return answer, err
+		return response, err
 	}
 	if err := json.NewEncoder(s).Encode(m); err != nil {
-		return answer, err
+		return response, err
 	}
-	if err := json.NewDecoder(io.LimitReader(s, maxMessage)).Decode(&answer); err != nil {
-		return answer, fmt.Errorf("read response: %w", err)
+	if err := json.NewDecoder(io.LimitReader(s, maxMessageSize)).Decode(&response); err != nil {
+		return response, fmt.Errorf("read response: %w", err)
 	}
-	return answer, s.Close()
+	return response, s.Close()
 }
 
 // serve handles one incoming stream.
@@ -214,27 +214,27 @@ func (r *Router) serve(s network.Stream) {
 		return
 	}
 	defer done()
-	if err := r.answer(ctx, s); err != nil {
+	if err := r.handle(ctx, s); err != nil {
 		r.cluster.Logger.Debug("cannot answer an IPNS request", "node", s.Conn().RemotePeer(), "err", err)
 		_ = s.Reset()
 	}
 }
 
-func (r *Router) answer(ctx context.Context, s network.Stream) error {
-	if err := s.SetDeadline(time.Now().Add(askTime)); err != nil {
+func (r *Router) handle(ctx context.Context, s network.Stream) error {
+	if err := s.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	var m message
-	if err := json.NewDecoder(io.LimitReader(s, maxMessage)).Decode(&m); err != nil {
+	if err := json.NewDecoder(io.LimitReader(s, maxMessageSize)).Decode(&m); err != nil {
 		return err
 	}
-	answer := message{Key: m.Key}
+	response := message{Key: m.Key}
 	if len(m.Record) > 0 {
-		if err := r.keep(ctx, string(m.Key), m.Record); err != nil {
+		if err := r.put(ctx, string(m.Key), m.Record); err != nil {
 			return err
 		}
-	} else if own, err := r.kept.GetValue(ctx, string(m.Key)); err == nil {
-		answer.Record = own
+	} else if own, err := r.records.GetValue(ctx, string(m.Key)); err == nil {
+		response.Record = own
 	}
-	return errors.Join(json.NewEncoder(s).Encode(answer), s.Close())
+	return errors.Join(json.NewEncoder(s).Encode(response), s.Close())
 }

@@ -65,11 +65,11 @@ func TestKeepNewest(t *testing.T) {
 		}
 		disk := &slowDisk{Datastore: dssync.MutexWrap(ds.NewMapDatastore())}
 		valid := ipns.Validator{}
-		r := &Router{kept: offline.NewOfflineRouter(dssync.MutexWrap(ds.NewMapDatastore()), valid), published: disk, valid: valid, cluster: Cluster{Logger: slog.New(slog.DiscardHandler)}, keeping: make(chan struct{}, 1)}
+		r := &Router{records: offline.NewOfflineRouter(dssync.MutexWrap(ds.NewMapDatastore()), valid), published: disk, validator: valid, cluster: Cluster{Logger: slog.New(slog.DiscardHandler)}, writeLock: make(chan struct{}, 1)}
 		older, newer := record(1), record(2)
 		var keeping sync.WaitGroup
 		for _, one := range [][]byte{older, newer} {
-			keeping.Go(func() { _ = r.keep(t.Context(), string(name.RoutingKey()), one) })
+			keeping.Go(func() { _ = r.put(t.Context(), string(name.RoutingKey()), one) })
 			time.Sleep(time.Millisecond)
 		}
 		keeping.Wait()
@@ -78,7 +78,7 @@ func TestKeepNewest(t *testing.T) {
 		}
 		syncs := disk.syncs.Load()
 		for range 10 {
-			if err := r.keep(t.Context(), string(name.RoutingKey()), newer); err != nil {
+			if err := r.put(t.Context(), string(name.RoutingKey()), newer); err != nil {
 				t.Error(err)
 			}
 		}

@@ -35,13 +35,13 @@ type Missing struct {
 
 // findMissing compares the files on disk with their keys, and adds a key for each file that has
 // none because an earlier release wrote it or it was absent before.
-func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
-	m := &Missing{index: index, files: maps.Clone(there)}
+func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
+	m := &Missing{index: index, files: maps.Clone(onDisk)}
 	iter, err := index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
 	if err != nil {
 		return nil, fmt.Errorf("list packs in the index: %w", err)
 	}
-	unknown, longer := maps.Clone(there), map[uint64]int64{}
+	unknown, longer := maps.Clone(onDisk), map[uint64]int64{}
 	for ok := iter.First(); ok; ok = iter.Next() {
 		key, value := iter.Key()[len(filePrefix):], iter.Value()
 		if len(key) != 8 {
@@ -49,7 +49,7 @@ func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 		}
 		number := binary.BigEndian.Uint64(key)
 		delete(unknown, number)
-		length, exists := there[number]
+		length, exists := onDisk[number]
 		switch {
 		case !exists:
 			m.files[number] = absent
@@ -82,18 +82,18 @@ func findMissing(index *pebble.DB, there map[uint64]int64) (*Missing, error) {
 
 // Blocks returns up to limit indexed blocks that these files lack. It scans the index only if there
 // are such files.
-func (m *Missing) Blocks(ctx context.Context, most int) (blocks []ds.Key, err error) {
+func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err error) {
 	m.mu.Lock()
 	lengths := maps.Clone(m.files)
 	m.mu.Unlock()
 	if len(lengths) == 0 {
 		return nil, nil
 	}
-	err = eachPlace(ctx, m.index, func(key ds.Key, at place) bool {
+	err = scanIndex(ctx, m.index, func(key ds.Key, at location) bool {
 		if length, suspect := lengths[at.file]; suspect && at.end() > length {
 			blocks = append(blocks, key)
 		}
-		return len(blocks) < most
+		return len(blocks) < limit
 	})
 	return blocks, err
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // dropPageCache advises the kernel to evict the file's clean pages.
-func dropCached(f vfs.File) {
+func dropPageCache(f vfs.File) {
 	if fd := f.Fd(); fd != vfs.InvalidFd {
 		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) // the entire file
 	}

@@ -5,4 +5,4 @@ package pack
 import "github.com/cockroachdb/pebble/v2/vfs"
 
 // dropPageCache does nothing outside Linux.
-func dropCached(vfs.File) {}
+func dropPageCache(vfs.File) {}

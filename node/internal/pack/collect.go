@@ -18,7 +18,7 @@ const (
 	// Packs of at most 1/smallShare of the target size, which a restart or GC ended early, are merged.
 	smallShare = 4
 	// filesPerScan is how many packs are rewritten per scan of the index.
-	filesAtOnce = 64
+	filesPerScan = 64
 )
 
 // usage describes the live data in a pack.
@@ -33,20 +33,20 @@ type usage struct {
 // disk. A pack with an unreadable live block is kept.
 func (s *Store) CollectGarbage(ctx context.Context) error {
 	select {
-	case s.collecting <- struct{}{}:
-		defer func() { <-s.collecting }()
+	case s.compactLock <- struct{}{}:
+		defer func() { <-s.compactLock }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	s.appending.Lock()
-	s.finish()
-	s.appending.Unlock()
+	s.appendMu.Lock()
+	s.finishFile()
+	s.appendMu.Unlock()
 	if err := s.Sync(ctx); err != nil {
 		return err
 	}
 	c := collection{s}
-	files := c.files()
-	if err := c.look(ctx, files, false); err != nil {
+	files := c.compactableFiles()
+	if err := c.scanUsage(ctx, files, false); err != nil {
 		return err
 	}
 	// A file shorter than its indexed blocks is truncated. Copying them reports the loss.
@@ -57,9 +57,9 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	}
 	slices.SortFunc(files, func(a, b *usage) int { return cmp.Compare(a.used, b.used) })
 	var failed error
-	for some := range slices.Chunk(files, filesAtOnce) {
+	for some := range slices.Chunk(files, filesPerScan) {
 		if some[len(some)-1].used > 0 {
-			if err := c.look(ctx, some, true); err != nil {
+			if err := c.scanUsage(ctx, some, true); err != nil {
 				return err
 			}
 		}
@@ -67,7 +67,7 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			failed = errors.Join(failed, c.remove(ctx, u))
+			failed = errors.Join(failed, c.compactFile(ctx, u))
 		}
 	}
 	return failed
@@ -76,12 +76,12 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 type collection struct{ *Store }
 
 // compactableFiles lists the sealed files, whose live blocks are all in the index.
-func (s collection) files() []*usage {
+func (s collection) compactableFiles() []*usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var files []*usage
-	for number, size := range s.whole {
-		if !s.kept[number] {
+	for number, size := range s.sealed {
+		if !s.unparsed[number] {
 			files = append(files, &usage{file: number, size: size})
 		}
 	}
@@ -89,13 +89,13 @@ func (s collection) files() []*usage {
 }
 
 // scanUsage reads the live bytes of files from the index, and their block keys if withBlocks is set.
-func (s collection) look(ctx context.Context, files []*usage, blocks bool) error {
+func (s collection) scanUsage(ctx context.Context, files []*usage, blocks bool) error {
 	of := map[uint64]*usage{}
 	for _, u := range files {
 		u.used, u.blocks = 0, nil
 		of[u.file] = u
 	}
-	return eachPlace(ctx, s.index, func(key ds.Key, at place) bool {
+	return scanIndex(ctx, s.index, func(key ds.Key, at location) bool {
 		if u := of[at.file]; u != nil {
 			u.used += int64(at.size)
 			if blocks {
@@ -107,17 +107,17 @@ func (s collection) look(ctx context.Context, files []*usage, blocks bool) error
 }
 
 // scanIndex calls yield for each index entry until it returns false.
-func eachPlace(ctx context.Context, index *pebble.DB, tell func(ds.Key, place) (more bool)) error {
+func scanIndex(ctx context.Context, index *pebble.DB, yield func(ds.Key, location) (more bool)) error {
 	iter, err := index.NewIterWithContext(ctx, &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")})
 	if err != nil {
 		return fmt.Errorf("read pack index: %w", err)
 	}
 	for ok := iter.First(); ok; ok = iter.Next() {
-		at, err := decodePlace(iter.Value())
+		at, err := decodeLocation(iter.Value())
 		if err != nil {
 			return errors.Join(err, iter.Close())
 		}
-		if !tell(ds.RawKey(string(iter.Key()[len(IndexPrefix):])), at) {
+		if !yield(ds.RawKey(string(iter.Key()[len(IndexPrefix):])), at) {
 			break
 		}
 	}
@@ -128,8 +128,8 @@ func eachPlace(ctx context.Context, index *pebble.DB, tell func(ds.Key, place) (
 }
 
 // compactFile copies the live blocks out of a file and removes it.
-func (s collection) remove(ctx context.Context, u *usage) error {
-	if err := s.empty(ctx, u.file, u.blocks); err != nil {
+func (s collection) compactFile(ctx context.Context, u *usage) error {
+	if err := s.moveBlocks(ctx, u.file, u.blocks); err != nil {
 		return err
 	}
 	if err := s.Sync(ctx); err != nil {
@@ -144,14 +144,14 @@ func (s collection) remove(ctx context.Context, u *usage) error {
 	}
 	s.bytes.Add(-u.size)
 	s.mu.Lock()
-	delete(s.whole, u.file)
+	delete(s.sealed, u.file)
 	s.mu.Unlock()
 	return nil
 }
 
 // moveBlocks copies blocks of a file to the active file, unless they were deleted or moved
 // meanwhile. The index is updated by the next Sync.
-func (s *Store) empty(ctx context.Context, file uint64, blocks []ds.Key) error {
+func (s *Store) moveBlocks(ctx context.Context, file uint64, blocks []ds.Key) error {
 	for _, key := range blocks {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -165,12 +165,12 @@ func (s *Store) empty(ctx context.Context, file uint64, blocks []ds.Key) error {
 		}
 		data, err := s.read(was)
 		if err == nil {
-			err = Compare(key, data)
+			err = Verify(key, data)
 		}
 		if err != nil {
 			return &UnreadableError{Block: key, Pack: s.path(file), Err: err}
 		}
-		if err := s.append(Change{key, data}, func() (bool, error) { return s.isStill(key, was) }); err != nil {
+		if err := s.append(Change{key, data}, func() (bool, error) { return s.isAt(key, was) }); err != nil {
 			return err
 		}
 	}
@@ -191,7 +191,7 @@ func (e *UnreadableError) Error() string {
 func (e *UnreadableError) Unwrap() error { return e.Err }
 
 // isAt reports whether a block is still at the given location. The caller holds locationMu.
-func (s *Store) isStill(key ds.Key, was place) (bool, error) {
+func (s *Store) isAt(key ds.Key, was location) (bool, error) {
 	now, err := s.find(key)
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, nil

@@ -23,7 +23,7 @@ var header = func() []byte {
 }()
 
 // writebackBytes is how often writeback is started, so that a sync has little left to do.
-const writtenBack = 8 << 20
+const writebackBytes = 8 << 20
 
 // cachedFiles is how many of the newest packs may stay in the page cache. A large add would
 // otherwise evict everything else, and on a virtual machine touching new memory can cost more than
@@ -35,19 +35,19 @@ type file struct {
 	number uint64
 	// writer writes and starts writeback, which may consume a disk error: the kernel reports it once
 	// per open file. syncer is a second descriptor, so that a sync sees every error.
-	to, synced vfs.File
-	end        int64 // bytes
-	told       int64 // offset up to which writeback was started
-	blocks     int   // number written
-	ended      bool  // no more blocks will be appended
-	named      bool  // its directory entry is durable
-	broken     bool  // a write failed, so nothing may be appended
+	writer, syncer vfs.File
+	end            int64 // bytes
+	writeback      int64 // offset up to which writeback was started
+	blocks         int   // number written
+	finished       bool  // no more blocks will be appended
+	dirSynced      bool  // its directory entry is durable
+	broken         bool  // a write failed, so nothing may be appended
 	// syncFailed means that the file's data may never reach the disk, even if a later sync succeeds.
-	lost atomic.Bool
-	used bool // the index refers, or once referred, to it
+	syncFailed atomic.Bool
+	indexed    bool // the index refers, or once referred, to it
 }
 
-func (f *file) close() error { return errors.Join(f.to.Close(), f.synced.Close()) }
+func (f *file) close() error { return errors.Join(f.writer.Close(), f.syncer.Close()) }
 
 // path returns the path of a pack. Numbers are random, so that a stale index entry cannot refer to
 // a newer file.
@@ -67,7 +67,7 @@ func numberOf(name string) (uint64, bool) {
 }
 
 // createFile starts a new active file. The caller holds appendMu.
-func (s *Store) begin() error {
+func (s *Store) createFile() error {
 	number := rand.Uint64() | 1 // 0 means no file
 	to, err := s.fs.OpenReadWrite(s.path(number), vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -77,38 +77,38 @@ func (s *Store) begin() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("open pack: %w", err), to.Close(), s.fs.Remove(s.path(number)))
 	}
-	f := &file{number: number, to: to, synced: synced}
+	f := &file{number: number, writer: to, syncer: synced}
 	s.mu.Lock()
 	s.unsynced = append(s.unsynced, f)
 	s.mu.Unlock()
-	s.last = f
+	s.active = f
 	return s.write(header)
 }
 
 // evictOldFiles drops older packs from the page cache once they are on disk; after a failed sync,
 // rewriteFailed reads from the cache. It runs in the background, because it would slow writes by a
 // fifth. The caller holds appendMu.
-func (s *Store) dropCached() {
+func (s *Store) evictOldFiles() {
 	if len(s.cached) <= cachedFiles {
 		return
 	}
 	select {
-	case s.turn <- struct{}{}: // keeps the files and the store from being closed
+	case s.syncLock <- struct{}{}: // keeps the files and the store from being closed
 	default:
 		return // try again with the next file
 	}
 	old := s.cached[:len(s.cached)-cachedFiles]
 	s.cached = slices.Clone(s.cached[len(old):])
 	go func() {
-		defer func() { <-s.turn }()
+		defer func() { <-s.syncLock }()
 		for _, number := range old {
-			forget(s, number)
+			evictFile(s, number)
 		}
 	}()
 }
 
 // evictFile syncs a finished pack and drops it from the page cache. The caller holds syncLock.
-func forget(s *Store, number uint64) {
+func evictFile(s *Store, number uint64) {
 	s.mu.RLock()
 	i := slices.IndexFunc(s.unsynced, func(f *file) bool { return f.number == number })
 	var f *file
@@ -118,14 +118,14 @@ func forget(s *Store, number uint64) {
 	s.mu.RUnlock()
 	if f == nil { // already synced, or removed
 		if old, err := s.fs.Open(s.path(number)); err == nil {
-			dropCached(old)
+			dropPageCache(old)
 			_ = old.Close()
 		}
-	} else if !f.lost.Load() && !f.broken {
-		if f.to.SyncData() != nil {
-			f.lost.Store(true)
+	} else if !f.syncFailed.Load() && !f.broken {
+		if f.writer.SyncData() != nil {
+			f.syncFailed.Store(true)
 		} else {
-			dropCached(f.to)
+			dropPageCache(f.writer)
 		}
 	}
 }
@@ -133,29 +133,29 @@ func forget(s *Store, number uint64) {
 // write appends to the active file. A failed write ends the file. If it has no blocks it is removed
 // at once, because a full disk may produce many such files.
 func (s *Store) write(data []byte) error {
-	f := s.last
-	n, err := f.to.WriteAt(data, f.end) // Write may modify data
+	f := s.active
+	n, err := f.writer.WriteAt(data, f.end) // Write may modify data
 	f.end += int64(n)
 	s.bytes.Add(int64(n))
-	if err == nil && f.end-f.told >= writtenBack {
-		f.told = f.end
-		if _, err = f.to.SyncTo(f.end); err != nil {
-			f.lost.Store(true)
+	if err == nil && f.end-f.writeback >= writebackBytes {
+		f.writeback = f.end
+		if _, err = f.writer.SyncTo(f.end); err != nil {
+			f.syncFailed.Store(true)
 		}
 	}
 	if err == nil {
 		return nil
 	}
 	f.broken = true
-	s.finish()
+	s.finishFile()
 	if f.blocks == 0 {
 		select {
-		case s.turn <- struct{}{}:
+		case s.syncLock <- struct{}{}:
 			s.mu.Lock()
 			s.unsynced = slices.DeleteFunc(s.unsynced, func(other *file) bool { return other == f })
 			s.mu.Unlock()
 			err = errors.Join(err, s.discard(f))
-			<-s.turn
+			<-s.syncLock
 		default: // a running Sync will close it
 		}
 	}
@@ -169,59 +169,59 @@ func (s *Store) discard(f *file) error {
 }
 
 // finishFile makes the next block start a new file. The caller holds appendMu.
-func (s *Store) finish() {
-	if s.last == nil {
+func (s *Store) finishFile() {
+	if s.active == nil {
 		return
 	}
 	s.mu.Lock()
-	s.last.ended = true
+	s.active.finished = true
 	s.mu.Unlock()
-	s.last = nil
+	s.active = nil
 }
 
 // append writes a block to the active file and makes that its location, unless mayMove is set and
 // returns false. Both happen under appendMu, so compaction cannot finish the file in between and
 // find it unused.
-func (s *Store) append(c Change, still func() (bool, error)) error {
+func (s *Store) append(c Change, mayMove func() (bool, error)) error {
 	name, ok := CidOf(c.Key)
 	if !ok {
 		return fmt.Errorf("%s is not a block key", c.Key)
 	}
-	s.appending.Lock()
-	defer s.appending.Unlock()
+	s.appendMu.Lock()
+	defer s.appendMu.Unlock()
 	if s.closed {
 		return errClosed
 	}
-	if s.last != nil && s.last.end >= s.fileBytes {
-		s.finish()
+	if s.active != nil && s.active.end >= s.fileBytes {
+		s.finishFile()
 	}
-	if s.last == nil {
-		if err := s.begin(); err != nil {
+	if s.active == nil {
+		if err := s.createFile(); err != nil {
 			return err
 		}
 	}
-	f := s.last
+	f := s.active
 	if err := s.write(append(binary.AppendUvarint(nil, uint64(name.ByteLen()+len(c.Data))), name.Bytes()...)); err != nil {
 		return err
 	}
-	at := place{f.number, f.end, len(c.Data)}
+	at := location{f.number, f.end, len(c.Data)}
 	if err := s.write(c.Data); err != nil {
 		return err
 	}
 	if f.blocks++; f.blocks == 1 { // write removes a file that has no blocks
 		s.cached = append(s.cached, f.number)
-		s.dropCached()
+		s.evictOldFiles()
 	}
-	s.placing.Lock()
-	defer s.placing.Unlock()
-	if still != nil {
-		if may, err := still(); !may || err != nil {
+	s.locationMu.Lock()
+	defer s.locationMu.Unlock()
+	if mayMove != nil {
+		if may, err := mayMove(); !may || err != nil {
 			return err
 		}
 	}
 	s.mu.Lock()
-	s.waiting[c.Key] = at
+	s.pending[c.Key] = at
 	s.mu.Unlock()
-	s.Loose.begin() // last, or a concurrent Sync could reset the timer without syncing this block
+	s.SyncTimer.start() // last, or a concurrent Sync could reset the timer without syncing this block
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrHashMismatch means that a block's data does not match its CID.
-var ErrOtherBytes = errors.New("data does not match its hash")
+var ErrHashMismatch = errors.New("data does not match its hash")
 
 // CidOf returns the raw-codec CID for a block's datastore key.
 func CidOf(block ds.Key) (cid.Cid, bool) {
@@ -21,14 +21,14 @@ func CidOf(block ds.Key) (cid.Cid, bool) {
 }
 
 // Verify returns ErrHashMismatch if data does not match the block's key.
-func Compare(block ds.Key, data []byte) error {
+func Verify(block ds.Key, data []byte) error {
 	c, ok := CidOf(block)
 	if !ok {
 		return nil // not a block key
 	}
 	// A block with an unsupported hash function cannot be verified.
 	if sum, err := c.Prefix().Sum(data); err == nil && !sum.Equals(c) {
-		return ErrOtherBytes
+		return ErrHashMismatch
 	}
 	return nil
 }

@@ -7,15 +7,15 @@ import (
 
 // maxSyncDelay is how long a block may stay unsynced while writes continue. A large pin can take
 // days to fetch and is otherwise synced only at the end, so a crash would lose all of it.
-const syncAfter = 10 * time.Second
+const maxSyncDelay = 10 * time.Second
 
 // SyncTimer tracks the age of the oldest block whose data or index entry is not yet durable.
-type Loose struct {
+type SyncTimer struct {
 	mu    sync.Mutex
 	since time.Time // zero if all blocks are durable
 }
 
-func (l *Loose) begin() {
+func (l *SyncTimer) start() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.since.IsZero() {
@@ -24,10 +24,10 @@ func (l *Loose) begin() {
 }
 
 // expired reports whether maxSyncDelay has passed. It resets the timer, so only one writer syncs.
-func (l *Loose) late() bool {
+func (l *SyncTimer) expired() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.since.IsZero() || time.Since(l.since) < syncAfter {
+	if l.since.IsZero() || time.Since(l.since) < maxSyncDelay {
 		return false
 	}
 	l.since = time.Time{}
@@ -35,7 +35,7 @@ func (l *Loose) late() bool {
 }
 
 // Reset stops the timer. Call it after Store.Sync and before syncing the index's database.
-func (l *Loose) End() {
+func (l *SyncTimer) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.since = time.Time{}

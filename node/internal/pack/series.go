@@ -13,44 +13,46 @@ import (
 const (
 	// prefetchBytes is the read-ahead distance: enough to keep reading while the disk is busy with a
 	// sync, and to amortize the seeks of a spinning disk.
-	aheadBytes = 32 << 20
+	prefetchBytes = 32 << 20
 	// prefetchStep is how far the read-ahead grows per block read, so that the first read does not wait
 	// for all of it.
-	aheadStep = 4 << 20
+	prefetchStep = 4 << 20
 	// prefetchChunk is the size of one Prefetch call. Linux caps each at its read-ahead window, which
 	// is usually this large.
-	aheadPiece = 128 << 10
+	prefetchChunk = 128 << 10
 )
 
 // Prefetcher reads a known sequence of blocks with read-ahead. It is not safe for concurrent use,
 // and keeps up to two files open until it is closed.
-type Series struct {
+type Prefetcher struct {
 	blocks int
 	key    func(int) ds.Key
 	at     int // index of the block read last
 	next   int // first block not prefetched yet
 	ahead  int // bytes prefetched and not read yet
 
-	reading, telling handle
+	reader, prefetcher handle
 }
 
 // NewPrefetcher returns a prefetcher for a sequence of blocks, which need not be in packs. key
 // returns the key of the i'th block; it is not called until a block is found in a pack.
-func NewSeries(blocks int, key func(int) ds.Key) *Series { return &Series{blocks: blocks, key: key} }
+func NewPrefetcher(blocks int, key func(int) ds.Key) *Prefetcher {
+	return &Prefetcher{blocks: blocks, key: key}
+}
 
 // Get is like Store.Get. The caller owns the bytes and may return them to go-buffer-pool.
-func (r *Series) Get(s *Store, key ds.Key) (data []byte, err error) {
-	err = s.wherever(key, func(at place) error {
-		r.reach(key, at.size)
-		r.tell(s)
-		data, err = r.reading.read(s, at, pool.Get(at.size))
+func (r *Prefetcher) Get(s *Store, key ds.Key) (data []byte, err error) {
+	err = s.withLocation(key, func(at location) error {
+		r.advance(key, at.size)
+		r.prefetch(s)
+		data, err = r.reader.read(s, at, pool.Get(at.size))
 		return err
 	})
 	return data, err
 }
 
 // advance moves the position to the block being read.
-func (r *Series) reach(key ds.Key, size int) {
+func (r *Prefetcher) advance(key ds.Key, size int) {
 	for r.at < r.blocks && r.key(r.at) != key {
 		r.at++
 	}
@@ -60,29 +62,29 @@ func (r *Series) reach(key ds.Key, size int) {
 }
 
 // prefetch extends the read-ahead. It ignores errors, which the reads will report.
-func (r *Series) tell(s *Store) {
-	if r.ahead > aheadBytes-aheadStep {
+func (r *Prefetcher) prefetch(s *Store) {
+	if r.ahead > prefetchBytes-prefetchStep {
 		return
 	}
-	for enough := r.ahead + aheadStep; r.next < r.blocks && r.ahead < enough; r.next++ {
+	for enough := r.ahead + prefetchStep; r.next < r.blocks && r.ahead < enough; r.next++ {
 		at, err := s.find(r.key(r.next))
 		if err != nil {
 			continue
 		}
 		r.ahead += at.size
-		if r.telling.open(s, at.file) != nil {
+		if r.prefetcher.open(s, at.file) != nil {
 			continue
 		}
-		for done := 0; done < at.size; done += aheadPiece {
-			_ = r.telling.file.Prefetch(at.offset+int64(done), int64(min(aheadPiece, at.size-done)))
+		for done := 0; done < at.size; done += prefetchChunk {
+			_ = r.prefetcher.file.Prefetch(at.offset+int64(done), int64(min(prefetchChunk, at.size-done)))
 		}
 	}
 }
 
 // Close closes the open files. It may be called after Store.Close.
-func (r *Series) Close() {
-	r.reading.close()
-	r.telling.close()
+func (r *Prefetcher) Close() {
+	r.reader.close()
+	r.prefetcher.close()
 }
 
 // handle holds at most one pack open for reading.
@@ -106,7 +108,7 @@ func (h *handle) open(s *Store, number uint64) error {
 }
 
 // read fills data from the given location and returns it.
-func (h *handle) read(s *Store, at place, data []byte) ([]byte, error) {
+func (h *handle) read(s *Store, at location, data []byte) ([]byte, error) {
 	if err := h.open(s, at.file); err != nil {
 		return nil, err
 	}

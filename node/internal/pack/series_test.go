@@ -52,20 +52,20 @@ func TestSeriesReadsAhead(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, farthest := fs.open, int64(0)
-	series := NewSeries(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
+	series := NewPrefetcher(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
 	for i := range blocks {
 		data, err := series.Get(s, blockOf(t, i).Key)
 		if err != nil || len(data) != size || data[size-1] != byte(i) {
 			t.Fatalf("block %d reads %d bytes, %v", i, len(data), err)
 		}
 		ahead := size + fs.told - fs.read
-		if ahead > int64(i+1)*aheadStep || ahead < min(aheadStep, int64(blocks-1-i)*size) || fs.open > before+2 {
+		if ahead > int64(i+1)*prefetchStep || ahead < min(prefetchStep, int64(blocks-1-i)*size) || fs.open > before+2 {
 			t.Fatalf("at block %d the disk is %d bytes ahead, in %d files", i, ahead, fs.open-before)
 		}
 		farthest = max(farthest, ahead)
 	}
 	series.Close()
-	if farthest <= aheadBytes-aheadStep || farthest > aheadBytes || fs.told != fs.read-size || fs.open != before {
+	if farthest <= prefetchBytes-prefetchStep || farthest > prefetchBytes || fs.told != fs.read-size || fs.open != before {
 		t.Errorf("it was %d bytes ahead at most, %d were told and %d read, %d files stay open", farthest, fs.told, fs.read, fs.open-before)
 	}
 }
@@ -76,14 +76,14 @@ func TestSeriesDuringCollection(t *testing.T) {
 	s := open(t, vfs.NewMem())
 	defer shut(t, s)
 	put(t, s, 0, blocks-5)
-	series := NewSeries(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
+	series := NewPrefetcher(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
 	defer series.Close()
-	get := func(i int, there bool) {
+	get := func(i int, onDisk bool) {
 		t.Helper()
 		want := blockOf(t, i)
 		data, err := series.Get(s, want.Key)
-		if there && (err != nil || !bytes.Equal(data, want.Data)) || !there && !errors.Is(err, ds.ErrNotFound) {
-			t.Fatalf("block %d is there: %v, and reads %d bytes, %v", i, there, len(data), err)
+		if onDisk && (err != nil || !bytes.Equal(data, want.Data)) || !onDisk && !errors.Is(err, ds.ErrNotFound) {
+			t.Fatalf("block %d is there: %v, and reads %d bytes, %v", i, onDisk, len(data), err)
 		}
 	}
 	get(0, true)

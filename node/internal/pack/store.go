@@ -24,7 +24,7 @@ const (
 	FileBytes = 64 << 20
 	// maxPendingBlocks is the number of unsynced blocks, at about 200 bytes of memory each, at which a
 	// write syncs automatically.
-	waitingBlocks = 1 << 14
+	maxPendingBlocks = 1 << 14
 	// IndexPrefix precedes the block key in index keys. On its own it is the key that marks the index
 	// as built. Datastore queries never see these keys, because theirs start with a slash.
 	IndexPrefix = "packed"
@@ -41,25 +41,25 @@ type Store struct {
 	bytes     atomic.Int64 // total size of the files
 	Missing   *Missing     // files that were missing or truncated at Open
 
-	appending sync.Mutex // held while writing to the active file
-	last      *file      // nil if the next block starts a file
-	cached    []uint64   // the newest files; see cachedFiles
+	appendMu sync.Mutex // held while writing to the active file
+	active   *file      // nil if the next block starts a file
+	cached   []uint64   // the newest files; see cachedFiles
 
-	placing sync.Mutex // held while block locations change, in the index or in pending
+	locationMu sync.Mutex // held while block locations change, in the index or in pending
 
-	Loose Loose
+	SyncTimer SyncTimer
 
-	mu       sync.RWMutex     // held briefly, because every read takes it
-	waiting  map[ds.Key]place // blocks not indexed yet
-	unsynced []*file          // open files, oldest first
-	whole    map[uint64]int64 // all other files, with their sizes
+	mu       sync.RWMutex        // held briefly, because every read takes it
+	pending  map[ds.Key]location // blocks not indexed yet
+	unsynced []*file             // open files, oldest first
+	sealed   map[uint64]int64    // all other files, with their sizes
 
-	turn chan struct{} // held while syncing; a channel so that waiting can be cancelled
+	syncLock chan struct{} // held while syncing; a channel so that waiting can be cancelled
 	// closed is set with both syncLock and appendMu held.
-	closed bool
-	kept   map[uint64]bool // see unparsedPrefix
+	closed   bool
+	unparsed map[uint64]bool // see unparsedPrefix
 
-	collecting chan struct{} // held during CollectGarbage
+	compactLock chan struct{} // held during CollectGarbage
 }
 
 // Change writes a block, or deletes it if Data is nil.
@@ -69,36 +69,36 @@ type Change struct {
 }
 
 // location is the position of a block's data in a pack.
-type place struct {
+type location struct {
 	file   uint64 // see path
 	offset int64
 	size   int
 }
 
 // end returns the offset just past the block.
-func (p place) end() int64 { return p.offset + int64(p.size) }
+func (p location) end() int64 { return p.offset + int64(p.size) }
 
-func (p place) encode() []byte {
+func (p location) encode() []byte {
 	value := binary.BigEndian.AppendUint64(nil, p.file)
 	value = binary.AppendUvarint(value, uint64(p.offset))
 	return binary.AppendUvarint(value, uint64(p.size))
 }
 
-func decodePlace(value []byte) (place, error) {
+func decodeLocation(value []byte) (location, error) {
 	const fixed = 8
 	if len(value) > fixed {
 		offset, n := binary.Uvarint(value[fixed:])
 		size, m := binary.Uvarint(value[fixed+max(n, 0):])
 		if n > 0 && m > 0 && fixed+n+m == len(value) {
-			return place{binary.BigEndian.Uint64(value), int64(offset), int(size)}, nil
+			return location{binary.BigEndian.Uint64(value), int64(offset), int(size)}, nil
 		}
 	}
-	return place{}, fmt.Errorf("corrupt pack index: invalid %d-byte location: %w", len(value), syscall.EIO)
+	return location{}, fmt.Errorf("corrupt pack index: invalid %d-byte location: %w", len(value), syscall.EIO)
 }
 
 // SizeOf returns the block size in an index value, or ds.ErrNotFound if its file is missing.
 func (s *Store) SizeOf(value []byte) (int, error) {
-	at, err := decodePlace(value)
+	at, err := decodeLocation(value)
 	if err == nil && !s.exists(at.file) {
 		err = ds.ErrNotFound
 	}
@@ -111,8 +111,8 @@ func indexKey(block ds.Key) []byte { return append([]byte(IndexPrefix), block.St
 // other data. A pack is finished at fileBytes. If the database has no complete index, Open rebuilds
 // it by scanning all packs.
 func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, error) {
-	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes, waiting: map[ds.Key]place{}, whole: map[uint64]int64{}, kept: map[uint64]bool{},
-		turn: make(chan struct{}, 1), collecting: make(chan struct{}, 1)}
+	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes, pending: map[ds.Key]location{}, sealed: map[uint64]int64{}, unparsed: map[uint64]bool{},
+		syncLock: make(chan struct{}, 1), compactLock: make(chan struct{}, 1)}
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list packs: %w", err)
@@ -126,51 +126,51 @@ func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, err
 		if err != nil {
 			return nil, fmt.Errorf("stat pack: %w", err)
 		}
-		s.whole[number] = info.Size()
+		s.sealed[number] = info.Size()
 		s.bytes.Add(info.Size())
 	}
-	if s.Missing, err = findMissing(index, s.whole); err != nil {
+	if s.Missing, err = findMissing(index, s.sealed); err != nil {
 		return nil, err
 	}
 	_, closer, err := index.Get([]byte(IndexPrefix))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return s, rebuilding{s}.all()
+		return s, rebuilding{s}.rebuildIndex()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read pack index: %w", err)
 	}
-	return s, errors.Join(closer.Close(), rebuilding{s}.readKept())
+	return s, errors.Join(closer.Close(), rebuilding{s}.loadUnparsed())
 }
 
 // Bytes returns the total size of the packs.
 func (s *Store) Bytes() uint64 { return uint64(max(s.bytes.Load(), 0)) }
 
 // find returns the location of a block, or ds.ErrNotFound.
-func (s *Store) find(key ds.Key) (place, error) {
+func (s *Store) find(key ds.Key) (location, error) {
 	s.mu.RLock()
-	at, ok := s.waiting[key]
+	at, ok := s.pending[key]
 	s.mu.RUnlock()
 	if ok {
 		return at, nil
 	}
-	return s.indexed(key) // a block leaves pending only after it is indexed
+	return s.findIndexed(key) // a block leaves pending only after it is indexed
 }
 
-func (s *Store) indexed(key ds.Key) (place, error) {
-	for was := (place{}); ; {
+func (s *Store) findIndexed(key ds.Key) (location, error) {
+	for was := (location{}); ; {
 		value, closer, err := s.index.Get(indexKey(key))
 		if errors.Is(err, pebble.ErrNotFound) {
-			return place{}, ds.ErrNotFound
+			return location{}, ds.ErrNotFound
 		}
 		if err != nil {
-			return place{}, fmt.Errorf("look for %s: %w", key, err)
+			return location{}, fmt.Errorf("look for %s: %w", key, err)
 		}
-		at, err := decodePlace(value)
+		at, err := decodeLocation(value)
 		if err = errors.Join(err, closer.Close()); err != nil || s.exists(at.file) {
 			return at, err
 		}
 		if at == was {
-			return place{}, ds.ErrNotFound
+			return location{}, ds.ErrNotFound
 		}
 		was = at // the block may have moved since the index was read
 	}
@@ -181,8 +181,8 @@ func (s *Store) indexed(key ds.Key) (place, error) {
 func (s *Store) exists(number uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	_, whole := s.whole[number]
-	return whole || slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.number == number })
+	_, sealed := s.sealed[number]
+	return sealed || slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.number == number })
 }
 
 // Size returns a block's size without reading it, or ds.ErrNotFound, also if its file is truncated.
@@ -195,10 +195,10 @@ func (s *Store) Size(key ds.Key) (int, error) {
 }
 
 // truncated reports whether the file was too short for the block when the store was opened.
-func (s *Store) truncated(at place) bool {
+func (s *Store) truncated(at location) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	length, closed := s.whole[at.file]
+	length, closed := s.sealed[at.file]
 	return closed && at.end() > length
 }
 
@@ -209,9 +209,9 @@ func (s *Store) Get(key ds.Key) ([]byte, error) {
 }
 
 // Head is like Get but reads at most limit bytes, and also returns the block's size.
-func (s *Store) Head(key ds.Key, most int) (data []byte, size int, err error) {
-	err = s.wherever(key, func(at place) error {
-		size, at.size = at.size, min(at.size, most)
+func (s *Store) Head(key ds.Key, limit int) (data []byte, size int, err error) {
+	err = s.withLocation(key, func(at location) error {
+		size, at.size = at.size, min(at.size, limit)
 		data, err = s.read(at)
 		return err
 	})
@@ -220,7 +220,7 @@ func (s *Store) Head(key ds.Key, most int) (data []byte, size int, err error) {
 
 // withLocation calls read with a block's location, and retries if compaction has moved the block
 // and removed its file.
-func (s *Store) wherever(key ds.Key, read func(place) error) error {
+func (s *Store) withLocation(key ds.Key, read func(location) error) error {
 	at, err := s.find(key)
 	for err == nil {
 		if err = read(at); !errors.Is(err, os.ErrNotExist) {
@@ -234,7 +234,7 @@ func (s *Store) wherever(key ds.Key, read func(place) error) error {
 	return err
 }
 
-func (s *Store) read(at place) ([]byte, error) {
+func (s *Store) read(at location) ([]byte, error) {
 	var h handle
 	defer h.close()
 	return h.read(s, at, make([]byte, at.size))
@@ -264,9 +264,9 @@ func (s *Store) Apply(ctx context.Context, changes []Change) error {
 		return err
 	}
 	s.mu.RLock()
-	many := len(s.waiting) >= waitingBlocks
+	many := len(s.pending) >= maxPendingBlocks
 	s.mu.RUnlock()
-	late := s.Loose.late()
+	late := s.SyncTimer.expired()
 	if !many && !late {
 		return nil
 	}
@@ -294,8 +294,8 @@ func (s *Store) delete(blocks []ds.Key) error {
 	if len(blocks) == 0 {
 		return nil
 	}
-	s.placing.Lock()
-	defer s.placing.Unlock()
+	s.locationMu.Lock()
+	defer s.locationMu.Unlock()
 	batch := s.index.NewBatch()
 	defer batch.Close()
 	for _, key := range blocks {
@@ -309,7 +309,7 @@ func (s *Store) delete(blocks []ds.Key) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, key := range blocks {
-		delete(s.waiting, key)
+		delete(s.pending, key)
 	}
 	return nil
 }
@@ -319,16 +319,16 @@ var errClosed = errors.New("the pack store is closed")
 // Close syncs and closes the files. It does not close the database.
 func (s *Store) Close() error {
 	err := s.Sync(context.Background())
-	s.turn <- struct{}{}
-	defer func() { <-s.turn }()
-	s.appending.Lock()
-	defer s.appending.Unlock()
+	s.syncLock <- struct{}{}
+	defer func() { <-s.syncLock }()
+	s.appendMu.Lock()
+	defer s.appendMu.Unlock()
 	s.closed = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.unsynced {
 		err = errors.Join(err, f.close())
 	}
-	s.last, s.unsynced = nil, nil
+	s.active, s.unsynced = nil, nil
 	return err
 }

@@ -88,9 +88,9 @@ func remove(t *testing.T, s *Store, blocks ...int) {
 }
 
 // has fails unless those blocks are there and whole, and no others below most.
-func has(t *testing.T, s *Store, most int, blocks func(int) bool) {
+func has(t *testing.T, s *Store, limit int, blocks func(int) bool) {
 	t.Helper()
-	for i := range most {
+	for i := range limit {
 		c := blockOf(t, i)
 		data, err := s.Get(c.Key)
 		if !blocks(i) {
@@ -361,13 +361,13 @@ func TestChangesInAnyOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	fs := vfs.NewMem()
 	s := open(t, fs)
-	there := map[int]bool{}
+	onDisk := map[int]bool{}
 	for range 200 {
 		var changes []Change
 		for range 1 + r.IntN(5) {
 			i := r.IntN(30)
 			c := blockOf(t, i)
-			if there[i] = r.IntN(2) == 0; !there[i] {
+			if onDisk[i] = r.IntN(2) == 0; !onDisk[i] {
 				c.Data = nil
 			}
 			changes = append(changes, c)
@@ -388,7 +388,7 @@ func TestChangesInAnyOrder(t *testing.T) {
 			shut(t, s)
 			s = open(t, fs)
 		}
-		has(t, s, 30, func(i int) bool { return there[i] })
+		has(t, s, 30, func(i int) bool { return onDisk[i] })
 	}
 	shut(t, s)
 }

@@ -21,8 +21,8 @@ func (s *Store) Sync(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.syncLock <- struct{}{}:
+		defer func() { <-s.syncLock }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -32,42 +32,42 @@ func (s *Store) Sync(ctx context.Context) error {
 	if s.closed {
 		return errClosed
 	}
-	if err := s.rescue(ctx); err != nil {
+	if err := s.rewriteFailed(ctx); err != nil {
 		return err
 	}
 	s.mu.RLock()
-	blocks, files := maps.Clone(s.waiting), slices.Clone(s.unsynced)
+	blocks, files := maps.Clone(s.pending), slices.Clone(s.unsynced)
 	ended := map[*file]bool{} // files that get no further writes
 	for _, f := range files {
-		ended[f] = f.ended
+		ended[f] = f.finished
 	}
 	s.mu.RUnlock()
 	if err := s.syncFiles(files); err != nil {
 		return err
 	}
-	return s.enter(blocks, ended)
+	return s.commitIndex(blocks, ended)
 }
 
 // synced reports whether there is nothing to sync and no file to close.
 func (s *Store) synced() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return len(s.waiting) == 0 && !slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.ended })
+	return len(s.pending) == 0 && !slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.finished })
 }
 
-var errLost = fmt.Errorf("disk error while writing a pack: %w", syscall.EIO)
+var errSyncFailed = fmt.Errorf("disk error while writing a pack: %w", syscall.EIO)
 
 func (s *Store) syncFiles(files []*file) error {
 	unnamed := false
 	for _, f := range files {
-		if err := f.synced.SyncData(); err != nil {
-			f.lost.Store(true)
+		if err := f.syncer.SyncData(); err != nil {
+			f.syncFailed.Store(true)
 			return fmt.Errorf("sync pack: %w", err)
 		}
-		if f.lost.Load() { // set by a concurrent write
-			return errLost
+		if f.syncFailed.Load() { // set by a concurrent write
+			return errSyncFailed
 		}
-		unnamed = unnamed || !f.named
+		unnamed = unnamed || !f.dirSynced
 	}
 	if !unnamed {
 		return nil
@@ -76,21 +76,21 @@ func (s *Store) syncFiles(files []*file) error {
 		return err
 	}
 	for _, f := range files {
-		f.named = true
+		f.dirSynced = true
 	}
 	return nil
 }
 
 // commitIndex indexes synced blocks, unless they were moved or deleted meanwhile, and closes the
 // finished files.
-func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
-	s.placing.Lock() // excludes all other writers of pending
-	defer s.placing.Unlock()
+func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) error {
+	s.locationMu.Lock() // excludes all other writers of pending
+	defer s.locationMu.Unlock()
 	batch := s.index.NewBatch()
 	defer batch.Close()
 	needed := map[uint64]int64{} // required length of each file
 	for key, at := range blocks {
-		if s.waiting[key] != at {
+		if s.pending[key] != at {
 			delete(blocks, key)
 			continue
 		}
@@ -100,7 +100,7 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 		}
 	}
 	for f := range ended {
-		if f.used && needed[f.number] == 0 { // a nonzero length only grows, because blocks are appended
+		if f.indexed && needed[f.number] == 0 { // a nonzero length only grows, because blocks are appended
 			continue
 		}
 		if err := batch.Set(fileKey(f.number), encodeLength(needed[f.number]), nil); err != nil {
@@ -112,7 +112,7 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 	}
 	var err error
 	for f, done := range ended {
-		f.used = true
+		f.indexed = true
 		if done {
 			err = errors.Join(err, f.close())
 		}
@@ -120,11 +120,11 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key := range blocks {
-		delete(s.waiting, key)
+		delete(s.pending, key)
 	}
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(f *file) bool {
 		if ended[f] {
-			s.whole[f.number] = f.end
+			s.sealed[f.number] = f.end
 		}
 		return ended[f]
 	})
@@ -133,25 +133,25 @@ func (s *Store) enter(blocks map[ds.Key]place, ended map[*file]bool) error {
 
 // rewriteFailed copies the blocks out of files whose sync failed. The kernel may have dropped the
 // unwritten pages and report success for the next sync. The caller holds syncLock.
-func (s *Store) rescue(ctx context.Context) error {
+func (s *Store) rewriteFailed(ctx context.Context) error {
 	s.mu.RLock()
-	lost := slices.DeleteFunc(slices.Clone(s.unsynced), func(f *file) bool { return !f.lost.Load() })
+	lost := slices.DeleteFunc(slices.Clone(s.unsynced), func(f *file) bool { return !f.syncFailed.Load() })
 	s.mu.RUnlock()
 	for _, f := range lost {
-		s.appending.Lock()
-		if s.last == f {
-			s.finish()
+		s.appendMu.Lock()
+		if s.active == f {
+			s.finishFile()
 		}
-		s.appending.Unlock()
+		s.appendMu.Unlock()
 		s.mu.RLock()
 		var blocks []ds.Key
-		for key, at := range s.waiting {
+		for key, at := range s.pending {
 			if at.file == f.number {
 				blocks = append(blocks, key)
 			}
 		}
 		s.mu.RUnlock()
-		if err := s.empty(ctx, f.number, blocks); err != nil {
+		if err := s.moveBlocks(ctx, f.number, blocks); err != nil {
 			return fmt.Errorf("blocks may have been lost in a failed sync; if this persists after the disk is fixed, restart the peer: %w", err)
 		}
 		if err := s.drop(f); err != nil {
@@ -166,11 +166,11 @@ func (s *Store) rescue(ctx context.Context) error {
 func (s *Store) drop(f *file) error {
 	s.mu.Lock()
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(other *file) bool { return other == f })
-	if f.used { // the next compaction removes it
-		s.whole[f.number] = f.end
+	if f.indexed { // the next compaction removes it
+		s.sealed[f.number] = f.end
 	}
 	s.mu.Unlock()
-	if f.used {
+	if f.indexed {
 		return f.close()
 	}
 	return s.discard(f)

@@ -20,7 +20,7 @@ func TestCrashTakesTheLastSeconds(t *testing.T) {
 			t.Fatal(err)
 		}
 		put(t, s, 0, 20)
-		time.Sleep(2 * syncAfter)
+		time.Sleep(2 * maxSyncDelay)
 		put(t, s, 20, 40) // with the first of them
 		crashed := fs.CrashClone(vfs.CrashCloneCfg{})
 		shut(t, s)

@@ -15,38 +15,38 @@ import (
 
 // RequestFunc requests blocks from the member that runs the given IPFS node. It yields those that
 // the member has, verified and in any order. An error ends the request.
-type Ask func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
+type RequestFunc func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 
 const (
 	// requestsPerSource lets one response be transferred while the next is read from disk.
-	requestsAtOnce = 2
+	requestsPerSource = 2
 	// maxHolders is how many randomly chosen holders a source tries.
-	mostHolders = 3
+	maxHolders = 3
 	// requestsPerMember limits concurrent requests to one member from all sources. A further request
 	// waits up to slotTimeout and then skips the member.
-	perMember = 16
-	turnWait  = 5 * time.Second
+	requestsPerMember = 16
+	slotTimeout       = 5 * time.Second
 	// blockTimeout is how long a member may take per block. A member that times out or fails is avoided
 	// for failureBackoff.
-	patience = 15 * time.Second
-	avoidFor = 2 * time.Minute
+	blockTimeout   = 15 * time.Second
+	failureBackoff = 2 * time.Minute
 	// firstBlockTimeout: a member also counts as failed if a cancelled request had received nothing for this
 	// long.
-	quick = time.Second
+	firstBlockTimeout = time.Second
 	// minRate is the rate in bytes per second, measured over rateWindow on blocks of at least
 	// largeBlockSize, below which a member is left to bitswap for slowBackoff. The link is then the
 	// bottleneck rather than the CPU, and bitswap lets peers that fetch the same pin help one another.
-	fast     = 128e6
-	fastTime = time.Second
-	slowFor  = 10 * time.Minute
-	largeOne = 16 << 10
+	minRate        = 128e6
+	rateWindow     = time.Second
+	slowBackoff    = 10 * time.Minute
+	largeBlockSize = 16 << 10
 	// readerTimeout is how long a member waits for this node to read before it may abort the request.
-	unread = 30 * time.Second
+	readerTimeout = 30 * time.Second
 )
 
 // Members tracks the health of the members that sources fetch from. It is safe for concurrent use.
 type Members struct {
-	ask Ask
+	request RequestFunc
 
 	mu    sync.Mutex
 	last  peer.ID               // the member that most recently supplied a block, or ""
@@ -57,7 +57,7 @@ type Members struct {
 
 // link tracks the requests to one member.
 type link struct {
-	turn chan struct{} // semaphore of requestsPerMember
+	slots chan struct{} // semaphore of requestsPerMember
 
 	// These are guarded by Members.mu.
 	active int       // requests in progress
@@ -67,11 +67,11 @@ type link struct {
 
 // NewMembers returns members that are reached through request. If request is nil it returns nil,
 // which has no members.
-func NewMembers(ask Ask) *Members {
-	if ask == nil {
+func NewMembers(request RequestFunc) *Members {
+	if request == nil {
 		return nil
 	}
-	return &Members{ask: ask, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
+	return &Members{request: request, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
 // Source returns a source for related blocks, or nil if no member is usable. all lists the members'
@@ -82,20 +82,20 @@ func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holde
 // LastResort is like Source but includes slow members. Use it when bitswap has stalled.
 func (m *Members) LastResort(holders, all []peer.ID) *Source { return m.source(holders, all, true) }
 
-func (m *Members) source(holders, all []peer.ID, patient bool) *Source {
+func (m *Members) source(holders, all []peer.ID, allowSlow bool) *Source {
 	if m == nil {
 		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := &Source{members: m, patient: patient, slots: make(chan struct{}, requestsAtOnce)}
+	s := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}
 	var others []peer.ID
 	last := false
 	for _, i := range rand.Perm(len(all)) {
 		switch id := all[i]; {
-		case time.Now().Before(m.avoid[id]), !patient && time.Now().Before(m.slow[id]):
-		case len(s.lenders) < mostHolders && slices.Contains(holders, id):
-			s.lenders = append(s.lenders, &lender{node: id})
+		case time.Now().Before(m.avoid[id]), !allowSlow && time.Now().Before(m.slow[id]):
+		case len(s.candidates) < maxHolders && slices.Contains(holders, id):
+			s.candidates = append(s.candidates, &candidate{node: id})
 		case id == m.last:
 			last = true
 		default:
@@ -106,9 +106,9 @@ func (m *Members) source(holders, all []peer.ID, patient bool) *Source {
 		others = []peer.ID{m.last}
 	}
 	if len(others) > 0 {
-		s.lenders = append(s.lenders, &lender{node: others[0]})
+		s.candidates = append(s.candidates, &candidate{node: others[0]})
 	}
-	if len(s.lenders) == 0 {
+	if len(s.candidates) == 0 {
 		return nil
 	}
 	return s
@@ -118,13 +118,13 @@ func (m *Members) linkTo(id peer.ID) *link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.links[id] == nil {
-		m.links[id] = &link{turn: make(chan struct{}, perMember)}
+		m.links[id] = &link{slots: make(chan struct{}, requestsPerMember)}
 	}
 	return m.links[id]
 }
 
 // beginRequest counts a request as active until end is called.
-func (m *Members) begin(l *link) (end func()) {
+func (m *Members) beginRequest(l *link) (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if l.active++; l.active == 1 {
@@ -138,19 +138,19 @@ func (m *Members) begin(l *link) (end func()) {
 }
 
 // recordBlock counts a received block and reports whether the member is fast enough.
-func (m *Members) came(id peer.ID, l *link, size int) bool {
-	if size < largeOne {
+func (m *Members) recordBlock(id peer.ID, l *link, size int) bool {
+	if size < largeBlockSize {
 		return true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l.bytes += size
 	took := time.Since(l.since)
-	if took < fastTime {
+	if took < rateWindow {
 		return true
 	}
-	if float64(l.bytes) < fast*took.Seconds() {
-		m.slow[id] = time.Now().Add(slowFor)
+	if float64(l.bytes) < minRate*took.Seconds() {
+		m.slow[id] = time.Now().Add(slowBackoff)
 		return false
 	}
 	l.since, l.bytes = time.Now(), 0
@@ -158,33 +158,33 @@ func (m *Members) came(id peer.ID, l *link, size int) bool {
 }
 
 // recordResult records the outcome of a request.
-func (m *Members) note(id peer.ID, gave, failed bool) {
+func (m *Members) recordResult(id peer.ID, supplied, failed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if gave {
+	if supplied {
 		m.last = id
 	}
-	if until := time.Now().Add(avoidFor); failed && until.After(m.avoid[id]) {
+	if until := time.Now().Add(failureBackoff); failed && until.After(m.avoid[id]) {
 		m.avoid[id] = until
 	}
 }
 
 // Source fetches blocks like a bitswap session, but ends a request when no member has the remaining blocks.
 type Source struct {
-	members *Members
-	patient bool // slow members are used too
-	slots   chan struct{}
+	members   *Members
+	allowSlow bool // slow members are used too
+	slots     chan struct{}
 
-	mu      sync.Mutex
-	lenders []*lender
+	mu         sync.Mutex
+	candidates []*candidate
 }
 
 // candidate is a member that a source may use. It is guarded by Source.mu.
-type lender struct {
-	node  peer.ID
-	busy  int  // requests in progress
-	poor  bool // its last request returned no blocks
-	broke bool // not used again
+type candidate struct {
+	node     peer.ID
+	busy     int  // requests in progress
+	empty    bool // its last request returned no blocks
+	excluded bool // not used again
 }
 
 // GetBlocks tries the members in turn for the blocks that are still missing. It closes the channel
@@ -199,27 +199,27 @@ func (s *Source) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks
 		case <-ctx.Done():
 			return
 		}
-		missing, asked := slices.Clone(wanted), map[*lender]bool{}
+		missing, tried := slices.Clone(wanted), map[*candidate]bool{}
 		for len(missing) > 0 && ctx.Err() == nil {
-			l := s.next(asked)
+			l := s.pick(tried)
 			if l == nil {
 				return
 			}
-			asked[l] = true
-			missing = s.borrow(ctx, l, missing, out)
+			tried[l] = true
+			missing = s.fetchFrom(ctx, l, missing, out)
 		}
 	}()
 	return out, nil
 }
 
 // pick returns the next untried member, preferring those that had blocks, and then the least busy.
-func (s *Source) next(asked map[*lender]bool) (best *lender) {
+func (s *Source) pick(tried map[*candidate]bool) (best *candidate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range s.lenders {
+	for _, l := range s.candidates {
 		switch {
-		case asked[l], l.broke:
-		case best == nil, best.poor && !l.poor, best.poor == l.poor && l.busy < best.busy:
+		case tried[l], l.excluded:
+		case best == nil, best.empty && !l.empty, best.empty == l.empty && l.busy < best.busy:
 			best = l
 		}
 	}
@@ -230,68 +230,68 @@ func (s *Source) next(asked map[*lender]bool) (best *lender) {
 }
 
 // fetchFrom sends the blocks that one member has to out and returns the rest.
-func (s *Source) borrow(ctx context.Context, l *lender, wanted []cid.Cid, out chan<- blocks.Block) (missing []cid.Cid) {
-	had, failed := map[cid.Cid]bool{}, false
-	timer := time.NewTimer(turnWait)
+func (s *Source) fetchFrom(ctx context.Context, l *candidate, wanted []cid.Cid, out chan<- blocks.Block) (missing []cid.Cid) {
+	received, failed := map[cid.Cid]bool{}, false
+	timer := time.NewTimer(slotTimeout)
 	defer timer.Stop()
 	at := s.members.linkTo(l.node)
 	select {
-	case at.turn <- struct{}{}:
-		had, failed = s.request(ctx, l.node, at, wanted, out)
-		<-at.turn
-		s.members.note(l.node, len(had) > 0, failed)
+	case at.slots <- struct{}{}:
+		received, failed = s.request(ctx, l.node, at, wanted, out)
+		<-at.slots
+		s.members.recordResult(l.node, len(received) > 0, failed)
 	case <-timer.C:
 	case <-ctx.Done():
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.busy--
-	l.poor, l.broke = len(had) == 0, l.broke || failed
-	return slices.DeleteFunc(wanted, func(c cid.Cid) bool { return had[c] })
+	l.empty, l.excluded = len(received) == 0, l.excluded || failed
+	return slices.DeleteFunc(wanted, func(c cid.Cid) bool { return received[c] })
 }
 
 // exclude stops this source from using a member.
-func (s *Source) leave(node peer.ID) {
+func (s *Source) exclude(node peer.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range s.lenders {
-		l.broke = l.broke || l.node == node
+	for _, l := range s.candidates {
+		l.excluded = l.excluded || l.node == node
 	}
 }
 
 // request makes one request and returns the blocks received and whether the member failed. It is
 // not the member's fault if this node read too slowly or cancelled early.
-func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid, out chan<- blocks.Block) (had map[cid.Cid]bool, failed bool) {
+func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid, out chan<- blocks.Block) (received map[cid.Cid]bool, failed bool) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
-	slow := time.AfterFunc(patience, cancel)
+	slow := time.AfterFunc(blockTimeout, cancel)
 	defer slow.Stop()
-	defer s.members.begin(at)()
-	begun, came, waited := time.Now(), false, time.Duration(0)
-	had = map[cid.Cid]bool{}
-	for b, err := range s.members.ask(ctx, node, wanted) {
+	defer s.members.beginRequest(at)()
+	begun, gotBlock, waited := time.Now(), false, time.Duration(0)
+	received = map[cid.Cid]bool{}
+	for b, err := range s.members.request(ctx, node, wanted) {
 		if err != nil {
-			failed = waited < unread
+			failed = waited < readerTimeout
 			break
 		}
 		slow.Stop()
-		came = true
+		gotBlock = true
 		offered := time.Now()
 		select {
 		case out <- b:
-			had[b.Cid()] = true
+			received[b.Cid()] = true
 		case <-parent.Done():
-			return had, false
+			return received, false
 		}
 		waited = max(waited, time.Since(offered))
-		if !s.members.came(node, at, len(b.RawData())) && !s.patient {
-			s.leave(node)
-			return had, false
+		if !s.members.recordBlock(node, at, len(b.RawData())) && !s.allowSlow {
+			s.exclude(node)
+			return received, false
 		}
-		slow.Reset(patience)
+		slow.Reset(blockTimeout)
 	}
 	if parent.Err() != nil {
-		return had, !came && time.Since(begun) > quick
+		return received, !gotBlock && time.Since(begun) > firstBlockTimeout
 	}
-	return had, failed || ctx.Err() != nil
+	return received, failed || ctx.Err() != nil
 }

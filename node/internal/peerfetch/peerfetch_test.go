@@ -106,7 +106,7 @@ func TestLeft(t *testing.T) {
 		all, cids := some(3)
 		s := NewMembers((&town{has: map[peer.ID][]blocks.Block{"a": all}}).ask).Source(nil, []peer.ID{"a"})
 		ctx, cancel := context.WithCancel(t.Context())
-		for range 2 * requestsAtOnce {
+		for range 2 * requestsPerSource {
 			if _, err := s.GetBlocks(ctx, cids); err != nil {
 				t.Error(err)
 			}
@@ -133,12 +133,12 @@ func TestAvoided(t *testing.T) {
 				t.Fatalf("%d blocks came", got)
 			}
 		}
-		if s := m.Source(holders, holders); len(s.lenders) != 1 {
-			t.Errorf("asked are %d", len(s.lenders))
+		if s := m.Source(holders, holders); len(s.candidates) != 1 {
+			t.Errorf("asked are %d", len(s.candidates))
 		}
-		time.Sleep(2 * avoidFor)
-		if s := m.Source(holders, holders); len(s.lenders) != 2 {
-			t.Errorf("later asked are %d", len(s.lenders))
+		time.Sleep(2 * failureBackoff)
+		if s := m.Source(holders, holders); len(s.candidates) != 2 {
+			t.Errorf("later asked are %d", len(s.candidates))
 		}
 	})
 }

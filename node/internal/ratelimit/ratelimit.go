@@ -12,20 +12,20 @@ import (
 const (
 	// minQuantum and maxQuantum bound the bytes granted in one turn: few enough that other fetches do
 	// not wait long, and enough for a link with high latency.
-	leastPart = 64 << 10
-	mostPart  = 8 << 20
+	minQuantum = 64 << 10
+	maxQuantum = 8 << 20
 	// turnsPerSecond determines the quantum within those bounds.
-	partsPerSecond = 8
+	turnsPerSecond = 8
 	// heartbeatInterval is how often a waiting fetch reports that it is alive.
-	sign = time.Second
+	heartbeatInterval = time.Second
 )
 
 // Limiter is the token bucket shared by all fetches of a node. The foreground lane (new pins) and
 // the background lane (repair, for example) take turns, as do the fetches within a lane. A nil
 // Limiter is unlimited.
-type Budget struct {
-	limiter *rate.Limiter
-	part    int
+type Limiter struct {
+	bucket  *rate.Limiter
+	quantum int
 	turn    chan struct{}    // held while waiting for tokens
 	lanes   [2]chan struct{} // foreground, background; held by the lane's next fetch
 	spare   atomic.Int64     // balance left by closed reservations, in bytes; may be negative
@@ -33,17 +33,17 @@ type Budget struct {
 }
 
 // New returns a limiter for perSecond bytes per second, or nil if perSecond is zero.
-func New(perSecond uint64) *Budget {
+func New(perSecond uint64) *Limiter {
 	if perSecond == 0 {
 		return nil
 	}
-	part := int(min(max(perSecond/partsPerSecond, leastPart), mostPart))
-	return &Budget{limiter: rate.NewLimiter(rate.Limit(perSecond), part), part: part,
+	quantum := int(min(max(perSecond/turnsPerSecond, minQuantum), maxQuantum))
+	return &Limiter{bucket: rate.NewLimiter(rate.Limit(perSecond), quantum), quantum: quantum,
 		turn: make(chan struct{}, 1), lanes: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 }
 
 // Waited returns the total time that fetches have waited.
-func (b *Budget) Waited() time.Duration {
+func (b *Limiter) Waited() time.Duration {
 	if b == nil {
 		return 0
 	}
@@ -52,41 +52,41 @@ func (b *Budget) Waited() time.Duration {
 
 // wait blocks until bytes may be fetched, calling heartbeat periodically from another goroutine.
 // Channels wake senders in FIFO order, which makes the lanes, and the fetches in a lane, take turns.
-func (b *Budget) spend(ctx context.Context, lane, bytes int, waits func()) error {
+func (b *Limiter) wait(ctx context.Context, lane, bytes int, heartbeat func()) error {
 	if bytes -= int(b.spare.Swap(0)); bytes <= 0 {
 		b.spare.Add(int64(-bytes))
 		return nil
 	}
 	began, done := time.Now(), make(chan struct{})
-	var signs sync.WaitGroup
-	signs.Go(func() { signal(done, waits) })
+	var beats sync.WaitGroup
+	beats.Go(func() { runHeartbeat(done, heartbeat) })
 	defer func() {
 		close(done)
-		signs.Wait()
+		beats.Wait()
 		b.waited.Add(int64(time.Since(began)))
 	}()
-	for ; bytes > 0; bytes -= b.part {
-		if err := b.pay(ctx, lane, min(bytes, b.part)); err != nil {
+	for ; bytes > 0; bytes -= b.quantum {
+		if err := b.waitTurn(ctx, lane, min(bytes, b.quantum)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func signal(done <-chan struct{}, waits func()) {
-	signs := time.NewTicker(sign)
-	defer signs.Stop()
+func runHeartbeat(done <-chan struct{}, heartbeat func()) {
+	beats := time.NewTicker(heartbeatInterval)
+	defer beats.Stop()
 	for {
 		select {
-		case <-signs.C:
-			waits()
+		case <-beats.C:
+			heartbeat()
 		case <-done:
 			return
 		}
 	}
 }
 
-func (b *Budget) pay(ctx context.Context, lane, bytes int) error {
+func (b *Limiter) waitTurn(ctx context.Context, lane, bytes int) error {
 	for _, turn := range []chan struct{}{b.lanes[lane], b.turn} {
 		select {
 		case turn <- struct{}{}:
@@ -95,5 +95,5 @@ func (b *Budget) pay(ctx context.Context, lane, bytes int) error {
 			return context.Cause(ctx)
 		}
 	}
-	return b.limiter.WaitN(ctx, bytes)
+	return b.bucket.WaitN(ctx, bytes)
 }

@@ -14,19 +14,19 @@ import (
 const block = 256 << 10
 
 // fetch gets so many blocks, each as soon as it was asked for.
-func fetch(ctx context.Context, p *ratelimit.Purse, blocks int, waits func()) error {
+func fetch(ctx context.Context, p *ratelimit.Reservation, blocks int, heartbeat func()) error {
 	defer p.Close()
 	for blocks > 0 {
-		some := p.Some(blocks, 0)
-		if err := p.Pay(ctx, some, waits); err != nil {
+		some := p.BatchSize(blocks, 0)
+		if err := p.Wait(ctx, some, heartbeat); err != nil {
 			return err
 		}
 		for range some {
-			p.Came(block)
+			p.Received(block)
 		}
 		blocks -= some
 	}
-	return p.Pay(ctx, 0, waits)
+	return p.Wait(ctx, 0, heartbeat)
 }
 
 // However many fetch at once, and however few blocks each has, they stay within the budget.
@@ -38,7 +38,7 @@ func TestBudgetHolds(t *testing.T) {
 				var all sync.WaitGroup
 				for i := range test.fetches {
 					all.Go(func() {
-						if err := fetch(t.Context(), b.Purse(i%2 == 0), test.blocks, func() {}); err != nil {
+						if err := fetch(t.Context(), b.NewReservation(i%2 == 0), test.blocks, func() {}); err != nil {
 							t.Error(err)
 						}
 					})
@@ -62,18 +62,18 @@ func TestNewAndOldPinsShare(t *testing.T) {
 		b := ratelimit.New(4 * block)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		var old sync.WaitGroup
-		signs := make([]int, 30)
-		for i := range signs {
-			old.Go(func() {
-				if err := fetch(ctx, b.Purse(true), 1<<20, func() { signs[i]++ }); !errors.Is(err, context.Canceled) {
+		var background sync.WaitGroup
+		beats := make([]int, 30)
+		for i := range beats {
+			background.Go(func() {
+				if err := fetch(ctx, b.NewReservation(true), 1<<20, func() { beats[i]++ }); !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
 			})
 		}
 		for _, alone := range []bool{false, true} {
 			began := time.Now()
-			if err := fetch(t.Context(), b.Purse(false), 100, func() {}); err != nil {
+			if err := fetch(t.Context(), b.NewReservation(false), 100, func() {}); err != nil {
 				t.Error(err)
 			}
 			want := 50 * time.Second
@@ -84,9 +84,9 @@ func TestNewAndOldPinsShare(t *testing.T) {
 				t.Errorf("alone %t: 25 seconds' worth took %s", alone, took)
 			}
 			cancel()
-			old.Wait()
+			background.Wait()
 		}
-		for i, n := range signs {
+		for i, n := range beats {
 			if n < 30 {
 				t.Errorf("fetch %d waited for 50 seconds and gave %d signs of life", i, n)
 			}
@@ -100,9 +100,9 @@ func TestWhatIsLeft(t *testing.T) {
 		b := ratelimit.New(4 * block)
 		began := time.Now()
 		for range 40 { // each gets one block, pays for more, and is called off
-			p := b.Purse(false)
-			p.Came(block)
-			if err := p.Pay(t.Context(), p.Some(10, 0), func() {}); err != nil {
+			p := b.NewReservation(false)
+			p.Received(block)
+			if err := p.Wait(t.Context(), p.BatchSize(10, 0), func() {}); err != nil {
 				t.Error(err)
 			}
 			p.Close()
@@ -114,8 +114,8 @@ func TestWhatIsLeft(t *testing.T) {
 }
 
 func TestNoBudget(t *testing.T) {
-	p := ratelimit.New(0).Purse(false)
-	if n := p.Some(500, 100); n != 500 {
+	p := ratelimit.New(0).NewReservation(false)
+	if n := p.BatchSize(500, 100); n != 500 {
 		t.Errorf("%d of 500 blocks may be asked for", n)
 	}
 	if err := fetch(t.Context(), p, 1000, nil); err != nil || ratelimit.New(0).Waited() != 0 {

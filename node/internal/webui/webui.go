@@ -16,17 +16,17 @@ import (
 )
 
 // fetchTimeout bounds the search for a web UI that is not stored locally.
-const lookTime = 5 * time.Second
+const fetchTimeout = 5 * time.Second
 
 // New returns a handler that redirects /webui to Kubo's current web UI and serves the files of that
 // and earlier versions, from this node or connected ones. It serves nothing else, because any page
 // from this origin may use the RPC API.
 func New(blocks blockservice.BlockService, paths resolver.Resolver) (http.Handler, error) {
-	return serve(blocks, paths, corehttp.WebUIPaths)
+	return newHandler(blocks, paths, corehttp.WebUIPaths)
 }
 
 // newHandler is New for the given versions, newest first.
-func serve(blocks blockservice.BlockService, paths resolver.Resolver, versions []string) (http.Handler, error) {
+func newHandler(blocks blockservice.BlockService, paths resolver.Resolver, versions []string) (http.Handler, error) {
 	root, err := cid.Decode(strings.TrimPrefix(versions[0], "/ipfs/"))
 	if err != nil {
 		return nil, fmt.Errorf("decode web UI CID: %w", err)
@@ -41,7 +41,7 @@ func serve(blocks blockservice.BlockService, paths resolver.Resolver, versions [
 		case r.Method != http.MethodGet && r.Method != http.MethodHead:
 			http.Error(w, "405 method not allowed", http.StatusMethodNotAllowed)
 		case strings.TrimSuffix(r.URL.Path, "/") == "/webui":
-			begin(w, r, blocks, root)
+			redirect(w, r, blocks, root)
 		case slices.ContainsFunc(versions, func(v string) bool { return r.URL.Path == v || strings.HasPrefix(r.URL.Path, v+"/") }):
 			pages.ServeHTTP(w, r)
 		default:
@@ -51,8 +51,8 @@ func serve(blocks blockservice.BlockService, paths resolver.Resolver, versions [
 }
 
 // redirect redirects to the web UI, or explains how to install it.
-func begin(w http.ResponseWriter, r *http.Request, blocks blockservice.BlockService, root cid.Cid) {
-	ctx, cancel := context.WithTimeout(r.Context(), lookTime)
+func redirect(w http.ResponseWriter, r *http.Request, blocks blockservice.BlockService, root cid.Cid) {
+	ctx, cancel := context.WithTimeout(r.Context(), fetchTimeout)
 	defer cancel()
 	if _, err := blocks.GetBlock(ctx, root); err != nil {
 		http.Error(w, fmt.Sprintf(`IPFS WebUI Not Available

@@ -46,7 +46,7 @@ func TestServe(t *testing.T) {
 		{"POST", "/webui", []string{newest, old}, http.StatusMethodNotAllowed, ""},
 		{"GET", "/webui", []string{missing}, http.StatusServiceUnavailable, "ipfs dag import"},
 	} {
-		handler, err := serve(node.Blocks, node.UnixFSPathResolver, test.versions)
+		handler, err := newHandler(node.Blocks, node.UnixFSPathResolver, test.versions)
 		if err != nil {
 			t.Fatal(err)
 		}

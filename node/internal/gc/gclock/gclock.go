@@ -16,20 +16,20 @@ import (
 // Writers use Lease for long work and BeginWrite for a single write. While a lease is held, a
 // single write overtakes a waiting GC, because it may belong to that lease.
 type Gate struct {
-	mu      sync.Mutex
-	changed chan struct{} // closed and replaced to wake waiters
-	leases  map[uint64]lease
-	next    uint64
-	working int // leases not yet released
-	touches int
-	waiting bool // GC is waiting for the lock
-	held    bool // GC holds the lock
+	mu           sync.Mutex
+	changed      chan struct{} // closed and replaced to wake waiters
+	leases       map[uint64]lease
+	next         uint64
+	activeLeases int // leases not yet released
+	writes       int
+	waiting      bool // GC is waiting for the lock
+	held         bool // GC holds the lock
 }
 
 type lease struct {
 	what    string
 	since   time.Time
-	lingers time.Time // when a released lease stops counting; zero until it is released
+	expires time.Time // when a released lease stops counting; zero until it is released
 }
 
 // New returns an unlocked Lock.
@@ -69,14 +69,14 @@ func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (re
 	id := g.next
 	g.next++
 	g.leases[id] = lease{what: what, since: time.Now()}
-	g.working++
+	g.activeLeases++
 	return sync.OnceFunc(func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.working--
+		g.activeLeases--
 		if linger > 0 {
 			l := g.leases[id]
-			l.lingers = time.Now().Add(linger)
+			l.expires = time.Now().Add(linger)
 			g.leases[id] = l
 		} else {
 			delete(g.leases, id)
@@ -87,16 +87,16 @@ func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (re
 
 // BeginWrite holds off GC for one short write.
 func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
-	if err := g.wait(ctx, func() bool { return !g.held && (!g.waiting || g.working > 0) }); err != nil {
+	if err := g.wait(ctx, func() bool { return !g.held && (!g.waiting || g.activeLeases > 0) }); err != nil {
 		return nil, fmt.Errorf("wait for garbage collection: %w", err)
 	}
 	defer g.mu.Unlock()
-	g.touches++
+	g.writes++
 	return func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.touches--
-		if g.touches == 0 {
+		g.writes--
+		if g.writes == 0 {
 			g.signal()
 		}
 	}, nil
@@ -107,11 +107,11 @@ func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
 func (g *Gate) expire(now time.Time) (next time.Time) {
 	for id, l := range g.leases {
 		switch {
-		case l.lingers.IsZero(): // still active
-		case !now.Before(l.lingers):
+		case l.expires.IsZero(): // still active
+		case !now.Before(l.expires):
 			delete(g.leases, id)
-		case next.IsZero() || l.lingers.Before(next):
-			next = l.lingers
+		case next.IsZero() || l.expires.Before(next):
+			next = l.expires
 		}
 	}
 	return next
@@ -123,22 +123,22 @@ func (g *Gate) expire(now time.Time) (next time.Time) {
 //
 // For the first half of limit, it waits for lingering leases without blocking anyone. After that it
 // blocks new leases until they expire, for at most four times attemptTimeout.
-func (g *Gate) Exclude(ctx context.Context, patience, limit time.Duration) (release func(), err error) {
+func (g *Gate) Exclude(ctx context.Context, attemptTimeout, limit time.Duration) (release func(), err error) {
 	deadline := time.Now().Add(limit)
 	for {
 		late := time.Until(deadline) <= limit/2
 		if !late {
-			if err := g.settle(ctx, deadline.Add(-limit/2)); err != nil {
+			if err := g.awaitLingering(ctx, deadline.Add(-limit/2)); err != nil {
 				return nil, err
 			}
 		}
-		try, cancel := context.WithTimeout(ctx, patience)
+		try, cancel := context.WithTimeout(ctx, attemptTimeout)
 		entered, lingering := g.tryExclude(try, func(rest time.Duration) bool {
-			return late && rest < 3*patience && Sleep(ctx, rest) == nil
+			return late && rest < 3*attemptTimeout && Sleep(ctx, rest) == nil
 		})
 		cancel()
 		if entered {
-			return g.reopen, nil
+			return g.unlock, nil
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -149,7 +149,7 @@ func (g *Gate) Exclude(ctx context.Context, patience, limit time.Duration) (rele
 		if lingering && !late {
 			continue
 		}
-		if err := Sleep(ctx, patience); err != nil {
+		if err := Sleep(ctx, attemptTimeout); err != nil {
 			return nil, err
 		}
 	}
@@ -157,7 +157,7 @@ func (g *Gate) Exclude(ctx context.Context, patience, limit time.Duration) (rele
 
 // awaitLingering waits for lingering leases to expire without blocking writers, at most until the given
 // time.
-func (g *Gate) settle(ctx context.Context, until time.Time) error {
+func (g *Gate) awaitLingering(ctx context.Context, until time.Time) error {
 	for {
 		g.mu.Lock()
 		next := g.expire(time.Now())
@@ -180,7 +180,7 @@ func (g *Gate) tryExclude(ctx context.Context, outlast func(time.Duration) bool)
 	}
 	g.waiting = true
 	g.mu.Unlock()
-	err := g.wait(ctx, func() bool { return g.working == 0 && g.touches == 0 })
+	err := g.wait(ctx, func() bool { return g.activeLeases == 0 && g.writes == 0 })
 	if err != nil {
 		g.mu.Lock()
 	}
@@ -205,7 +205,7 @@ func (g *Gate) tryExclude(ctx context.Context, outlast func(time.Duration) bool)
 	return entered, lingering
 }
 
-func (g *Gate) reopen() {
+func (g *Gate) unlock() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held = false

@@ -238,17 +238,17 @@ func TestLongLinger(t *testing.T) {
 // TestSettle: who collects waits for adds that ended a moment ago, but for none that goes on.
 func TestSettle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWritten(10 * time.Second)
+		w := NewRecentWrites(10 * time.Second)
 		waits := func(want time.Duration) {
 			t.Helper()
 			begun := time.Now()
-			if err := w.Settle(t.Context()); err != nil || time.Since(begun).Round(time.Second) != want {
+			if err := w.AwaitExpiry(t.Context()); err != nil || time.Since(begun).Round(time.Second) != want {
 				t.Errorf("waited %s, %v; want %s", time.Since(begun), err, want)
 			}
 		}
 		waits(0)
 		end := w.Begin()
-		w.Note("a")
+		w.Add("a")
 		waits(0)
 		end()
 		waits(10 * time.Second)
@@ -278,8 +278,8 @@ func TestWritten(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			w := NewWritten(linger)
-			w.Note("nobody adds")
+			w := NewRecentWrites(linger)
+			w.Add("nobody adds")
 			until := map[string]time.Time{} // zero: its add goes on
 			var adds sync.WaitGroup
 			var mu sync.Mutex
@@ -292,7 +292,7 @@ func TestWritten(t *testing.T) {
 					for i := range 5 {
 						name := fmt.Sprint(add, i)
 						mine = append(mine, name)
-						w.Note(name)
+						w.Add(name)
 						mu.Lock()
 						until[name] = time.Time{}
 						mu.Unlock()

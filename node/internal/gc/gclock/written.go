@@ -12,7 +12,7 @@ import (
 // skips them, so it need not wait for a moment without adds, which never comes on a busy peer. The
 // blocks are kept in Bloom filters, at 2 to 4 bytes each, for up to twice the duration of the
 // longest add.
-type Written struct {
+type RecentWrites struct {
 	linger time.Duration
 
 	mu     sync.Mutex
@@ -20,24 +20,24 @@ type Written struct {
 	ended  time.Time // when the last add ended
 	// An add writes during the generation it started in or the next one. The older generation is
 	// dropped once all adds that started in it have expired.
-	older, newer *period
+	older, newer *generation
 }
 
-type period struct {
+type generation struct {
 	adds   int // started in this generation, and running or lingering
 	blocks bloom.Set
 }
 
 // NewRecentWrites returns a set that remembers an add's blocks until linger after it ends.
-func NewWritten(linger time.Duration) *Written {
-	return &Written{linger: linger, older: &period{}, newer: &period{}}
+func NewRecentWrites(linger time.Duration) *RecentWrites {
+	return &RecentWrites{linger: linger, older: &generation{}, newer: &generation{}}
 }
 
 // Begin starts an add. end is idempotent.
-func (w *Written) Begin() (end func()) {
+func (w *RecentWrites) Begin() (end func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.turn()
+	w.rotate()
 	in := w.newer
 	in.adds++
 	w.active++
@@ -50,7 +50,7 @@ func (w *Written) Begin() (end func()) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			in.adds--
-			w.turn()
+			w.rotate()
 		})
 	})
 }
@@ -58,7 +58,7 @@ func (w *Written) Begin() (end func()) {
 // AwaitExpiry waits until the blocks of finished adds have expired, so that content that is added,
 // unpinned and collected in quick succession is removed. It returns at once while an add is
 // running, and waits at most a second longer than linger.
-func (w *Written) Settle(ctx context.Context) error {
+func (w *RecentWrites) AwaitExpiry(ctx context.Context) error {
 	for latest := time.Now().Add(w.linger + time.Second); time.Now().Before(latest); {
 		w.mu.Lock()
 		rest, done := time.Until(w.ended.Add(w.linger)), w.active > 0 || w.older.adds+w.newer.adds == 0
@@ -74,17 +74,17 @@ func (w *Written) Settle(ctx context.Context) error {
 }
 
 // rotate starts a new generation once all adds of the older one have expired.
-func (w *Written) turn() {
+func (w *RecentWrites) rotate() {
 	if w.older.adds == 0 {
-		w.older, w.newer = w.newer, &period{}
+		w.older, w.newer = w.newer, &generation{}
 	}
 	if w.older.adds == 0 {
-		w.older = &period{}
+		w.older = &generation{}
 	}
 }
 
 // Add remembers blocks that are about to be written, by multihash.
-func (w *Written) Note(hashes ...string) {
+func (w *RecentWrites) Add(hashes ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.older.adds+w.newer.adds == 0 {
@@ -100,10 +100,10 @@ func (w *Written) Note(hashes ...string) {
 }
 
 // Has reports whether an add may have written the block recently. There are no false negatives.
-func (w *Written) Has(hash string) bool {
+func (w *RecentWrites) Has(hash string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, p := range []*period{w.older, w.newer} {
+	for _, p := range []*generation{w.older, w.newer} {
 		if p.blocks.Whole() && p.blocks.May(hash) {
 			return true
 		}

@@ -36,7 +36,7 @@ func TestSomeLevels(t *testing.T) {
 			}
 			var roots []Root
 			for range 1 + r.IntN(3) {
-				root := Root{Cid: all[r.IntN(len(all))].Cid(), Whole: round < 2, Levels: uint8(r.IntN(6))}
+				root := Root{Cid: all[r.IntN(len(all))].Cid(), Complete: round < 2, Levels: uint8(r.IntN(6))}
 				roots = append(roots, root)
 				for level, at := 1, []cid.Cid{root.Cid}; len(at) > 0 && (root.Levels == 0 || level <= int(root.Levels)); level++ {
 					next := map[cid.Cid]bool{}
@@ -57,7 +57,7 @@ func TestSomeLevels(t *testing.T) {
 			}
 		}
 		for _, b := range all {
-			if loose.Keeps(b.Cid()) != want[b.Cid()] {
+			if loose.Has(b.Cid()) != want[b.Cid()] {
 				t.Errorf("seed %d: block %s is kept: %v", seed, b.Cid(), !want[b.Cid()])
 			}
 		}

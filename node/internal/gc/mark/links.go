@@ -15,7 +15,7 @@ import (
 // linksOf returns the links of a block. A corrupt or missing block is an error, because its links
 // are unknown. So is an unsupported codec, unless the root is only Wanted: that pin has failed, and
 // nothing below the block was fetched. A block that is invalid under its codec has no links.
-func linksOf(ctx context.Context, from Store, r Root) ([]cid.Cid, error) {
+func linksOf(ctx context.Context, store Store, r Root) ([]cid.Cid, error) {
 	if err := dag.CheckCodec(r.Cid); err != nil {
 		if r.Wanted {
 			return nil, nil
@@ -26,11 +26,11 @@ func linksOf(ctx context.Context, from Store, r Root) ([]cid.Cid, error) {
 	b, ok := dag.Identity(r.Cid)
 	if !ok {
 		var err error
-		b, err = from.Read(ctx, r.Cid)
-		var damaged *blockrepo.DamagedError
+		b, err = store.Read(ctx, r.Cid)
+		var damaged *blockrepo.CorruptError
 		switch {
 		case blockrepo.IsMissing(err) && !errors.As(err, &damaged):
-			return nil, &HoleError{r.Cid}
+			return nil, &MissingBlockError{r.Cid}
 		case err != nil:
 			return nil, fmt.Errorf("read block %s: %w", r.Cid, err)
 		}
@@ -43,11 +43,11 @@ func linksOf(ctx context.Context, from Store, r Root) ([]cid.Cid, error) {
 }
 
 // MissingBlockError reports that a block of a pin is missing.
-type HoleError struct{ Cid cid.Cid }
+type MissingBlockError struct{ Cid cid.Cid }
 
-func (e *HoleError) Error() string {
+func (e *MissingBlockError) Error() string {
 	return fmt.Sprintf("block %s of a pin is missing, so its links are unknown", e.Cid)
 }
 
 // Unwrap returns api.ErrUnavailable.
-func (e *HoleError) Unwrap() error { return api.ErrUnavailable }
+func (e *MissingBlockError) Unwrap() error { return api.ErrUnavailable }

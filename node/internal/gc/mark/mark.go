@@ -15,14 +15,14 @@ import (
 )
 
 // maxQueued is the stack size at which adding a root blocks.
-const ahead = 4096
+const maxQueued = 4096
 
 // Root is a GC root.
 type Root struct {
 	Cid cid.Cid
 	// Complete means that the DAG is pinned and must be entirely local. A missing block is then an
 	// error, because it hides its links.
-	Whole bool
+	Complete bool
 	// Wanted means that the DAG is kept only because the cluster wants it here. It may never become pinnable.
 	Wanted bool
 	// Levels limits the depth; see dag.LevelsOf. Zero means unlimited.
@@ -35,55 +35,55 @@ type Store interface {
 	Read(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	// IsLeaf reports whether a stored dag-pb block is known to have no links without reading it in
 	// full. This skips most bytes of files.
-	DataAlone(ctx context.Context, c cid.Cid) bool
+	IsLeaf(ctx context.Context, c cid.Cid) bool
 }
 
 // Set is the set of marked blocks. Each CID is visited once, or at most once per depth for
 // depth-limited roots, so mark the strictest roots first. Leaves are kept in a Bloom filter at 2 to
 // 4 bytes each, so under 1% of unreachable blocks are kept too. (INV-PINNED)
-type Mark struct {
-	from  Store
-	below *Mark // earlier marks that this set extends; may be nil
+type Set struct {
+	store Store
+	base  *Set // earlier marks that this set extends; may be nil
 
-	mu     sync.Mutex
-	change *sync.Cond
-	stack  []step
-	kept   bloom.Set // by multihash
-	seen   dag.Set   // visited roots and blocks that may have links
-	partly dag.Reach // visited to a limited depth
-	holes  []step    // missing blocks of incomplete DAGs, which may arrive later
-	busy   int
-	closed bool // no more roots will be added
-	failed error
+	mu      sync.Mutex
+	cond    *sync.Cond
+	stack   []step
+	marked  bloom.Set // by multihash
+	seen    dag.Set   // visited roots and blocks that may have links
+	limited dag.Reach // visited to a limited depth
+	missing []step    // missing blocks of incomplete DAGs, which may arrive later
+	busy    int
+	closed  bool // no more roots will be added
+	err     error
 }
 
 // step is a CID to visit.
 type step struct {
 	Root
-	begins bool // roots are remembered exactly, because they are listed repeatedly
+	isRoot bool // roots are remembered exactly, because they are listed repeatedly
 }
 
 // New returns a set that extends base, which may be nil and is not modified. Blocks that base found
 // missing are visited again, because they may have arrived and may link to existing blocks.
-func New(from Store, below *Mark) *Mark {
-	m := &Mark{from: from, below: below}
-	m.kept.Begin(0)
-	m.kept.Complete()
-	if below != nil {
-		m.stack = slices.Clone(below.holes)
+func New(store Store, base *Set) *Set {
+	m := &Set{store: store, base: base}
+	m.marked.Begin(0)
+	m.marked.Complete()
+	if base != nil {
+		m.stack = slices.Clone(base.missing)
 	}
-	m.change = sync.NewCond(&m.mu)
+	m.cond = sync.NewCond(&m.mu)
 	return m
 }
 
 // Has reports whether a block is marked, regardless of its codec. It must not be called during Run.
-func (m *Mark) Keeps(c cid.Cid) bool {
-	return m.kept.May(dag.Key(c)) || m.below != nil && m.below.Keeps(c)
+func (m *Set) Has(c cid.Cid) bool {
+	return m.marked.May(dag.Key(c)) || m.base != nil && m.base.Has(c)
 }
 
 // Run marks from the roots that feed adds, until all are marked or an error occurs, after which add
 // returns false. Unless it failed, Run may be called again with the same or new roots.
-func (m *Mark) Run(ctx context.Context, feed func(add func(Root) bool) error) error {
+func (m *Set) Run(ctx context.Context, feed func(add func(Root) bool) error) error {
 	m.closed = false
 	stop := context.AfterFunc(ctx, func() { m.fail(ctx.Err()) })
 	defer stop()
@@ -94,59 +94,59 @@ func (m *Mark) Run(ctx context.Context, feed func(add func(Root) bool) error) er
 	err := feed(m.add)
 	m.mu.Lock()
 	m.closed = true
-	if m.failed == nil {
-		m.failed = err
+	if m.err == nil {
+		m.err = err
 	}
-	m.change.Broadcast()
+	m.cond.Broadcast()
 	m.mu.Unlock()
 	workers.Wait()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failed == nil {
+	if m.err == nil {
 		// ctx may have ended unnoticed, leaving blocks unmarked.
-		m.failed = ctx.Err()
+		m.err = ctx.Err()
 	}
-	return m.failed
+	return m.err
 }
 
 // add queues a root, waiting while the stack is full.
-func (m *Mark) add(r Root) bool {
+func (m *Set) add(r Root) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for len(m.stack) >= ahead && m.failed == nil {
-		m.change.Wait()
+	for len(m.stack) >= maxQueued && m.err == nil {
+		m.cond.Wait()
 	}
 	m.push(step{r, true})
-	m.change.Signal()
-	return m.failed == nil
+	m.cond.Signal()
+	return m.err == nil
 }
 
 // push marks a CID and schedules its visit, unless it was visited already. The caller holds mu.
-func (m *Mark) push(s step) {
-	if m.looked(s.Root) {
+func (m *Set) push(s step) {
+	if m.visited(s.Root) {
 		return
 	}
-	m.kept.Add(dag.Key(s.Cid))
+	m.marked.Add(dag.Key(s.Cid))
 	if s.Cid.Type() != cid.Raw && s.Levels != 1 {
 		m.stack = append(m.stack, s)
 	}
 }
 
 // visited reports whether r.Cid was visited to at least r's depth.
-func (m *Mark) looked(r Root) bool {
-	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.partly.Asked(r.Cid) >= r.Levels || m.below != nil && m.below.looked(r)
+func (m *Set) visited(r Root) bool {
+	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.limited.Asked(r.Cid) >= r.Levels || m.base != nil && m.base.visited(r)
 }
 
-func (m *Mark) fail(err error) {
+func (m *Set) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failed == nil {
-		m.failed = err
+	if m.err == nil {
+		m.err = err
 	}
-	m.change.Broadcast()
+	m.cond.Broadcast()
 }
 
-func (m *Mark) work(ctx context.Context) {
+func (m *Set) work(ctx context.Context) {
 	for {
 		s, ok := m.next()
 		if !ok {
@@ -169,18 +169,18 @@ func (m *Mark) work(ctx context.Context) {
 			}
 		}
 		m.busy--
-		m.change.Broadcast()
+		m.cond.Broadcast()
 		m.mu.Unlock()
 	}
 }
 
-func (m *Mark) next() (step, bool) {
+func (m *Set) next() (step, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for m.failed == nil && len(m.stack) == 0 && (m.busy > 0 || !m.closed) {
-		m.change.Wait()
+	for m.err == nil && len(m.stack) == 0 && (m.busy > 0 || !m.closed) {
+		m.cond.Wait()
 	}
-	if m.failed != nil || len(m.stack) == 0 {
+	if m.err != nil || len(m.stack) == 0 {
 		return step{}, false
 	}
 	s := m.stack[len(m.stack)-1]
@@ -190,9 +190,9 @@ func (m *Mark) next() (step, bool) {
 }
 
 // follow returns a block's links on its first visit.
-func (m *Mark) follow(ctx context.Context, s step) ([]cid.Cid, error) {
-	leaf := s.Cid.Type() == cid.DagProtobuf && m.from.DataAlone(ctx, s.Cid)
-	if leaf && !s.begins {
+func (m *Set) follow(ctx context.Context, s step) ([]cid.Cid, error) {
+	leaf := s.Cid.Type() == cid.DagProtobuf && m.store.IsLeaf(ctx, s.Cid)
+	if leaf && !s.isRoot {
 		return nil, nil // checking again is cheaper than remembering it
 	}
 	m.mu.Lock()
@@ -200,18 +200,18 @@ func (m *Mark) follow(ctx context.Context, s step) ([]cid.Cid, error) {
 	if s.Levels == dag.AllLevels {
 		m.seen.Visit(s.Cid)
 	} else if first {
-		first = m.partly.Ask(s.Cid, s.Levels)
+		first = m.limited.Ask(s.Cid, s.Levels)
 	}
 	m.mu.Unlock()
 	if leaf || !first {
 		return nil, nil
 	}
-	links, err := linksOf(ctx, m.from, s.Root)
-	var hole *HoleError
-	if errors.As(err, &hole) && !s.Whole {
+	links, err := linksOf(ctx, m.store, s.Root)
+	var missing *MissingBlockError
+	if errors.As(err, &missing) && !s.Complete {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.holes = append(m.holes, s)
+		m.missing = append(m.missing, s)
 		return nil, nil
 	}
 	return links, err

@@ -70,7 +70,7 @@ func (s *store) Read(_ context.Context, c cid.Cid) (blocks.Block, error) {
 	return nil, ds.ErrNotFound
 }
 
-func (s *store) DataAlone(_ context.Context, c cid.Cid) bool {
+func (s *store) IsLeaf(_ context.Context, c cid.Cid) bool {
 	b, ok := s.has[c]
 	return s.heads && ok && dag.IsLeaf(b)
 }
@@ -98,14 +98,14 @@ func TestStopsAtErrors(t *testing.T) {
 		fails bool
 		keeps []cid.Cid
 	}{
-		{"whole", Root{Cid: top.Cid(), Whole: true}, nil, false, []cid.Cid{top.Cid(), leaf.Cid()}},
-		{"a pin's block is missing", Root{Cid: top.Cid(), Whole: true}, ds.ErrNotFound, true, nil},
+		{"whole", Root{Cid: top.Cid(), Complete: true}, nil, false, []cid.Cid{top.Cid(), leaf.Cid()}},
+		{"a pin's block is missing", Root{Cid: top.Cid(), Complete: true}, ds.ErrNotFound, true, nil},
 		{"a block that is still to be fetched is missing", Root{Cid: top.Cid()}, ds.ErrNotFound, false, []cid.Cid{top.Cid()}},
-		{"damaged", Root{Cid: top.Cid()}, &blockrepo.DamagedError{Cid: top.Cid(), Online: true}, true, nil},
+		{"damaged", Root{Cid: top.Cid()}, &blockrepo.CorruptError{Cid: top.Cid(), Online: true}, true, nil},
 		{"cannot be read", Root{Cid: top.Cid()}, boom, true, nil},
-		{"cannot be decoded", Root{Cid: undecodable.Cid(), Whole: true}, nil, false, []cid.Cid{undecodable.Cid()}},
+		{"cannot be decoded", Root{Cid: undecodable.Cid(), Complete: true}, nil, false, []cid.Cid{undecodable.Cid()}},
 		{"codec is not known", Root{Cid: unknown}, nil, true, nil},
-		{"codec is not known, and a pin needs it", Root{Cid: unknown, Whole: true}, nil, true, nil},
+		{"codec is not known, and a pin needs it", Root{Cid: unknown, Complete: true}, nil, true, nil},
 		{"codec is not known, and only the cluster wants it", Root{Cid: unknown, Wanted: true}, nil, false, []cid.Cid{top.Cid()}},
 	} {
 		has := storeOf(leaf, top, undecodable)
@@ -116,7 +116,7 @@ func TestStopsAtErrors(t *testing.T) {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		for _, c := range test.keeps {
-			if !m.Keeps(c) {
+			if !m.Has(c) {
 				t.Errorf("%s: %s is not kept", test.name, c)
 			}
 		}
@@ -137,7 +137,7 @@ func TestMoreRoots(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var all []blocks.Block
-		below := map[cid.Cid]map[cid.Cid]bool{}
+		base := map[cid.Cid]map[cid.Cid]bool{}
 		for i := range 60 {
 			var links []cid.Cid
 			reach := map[cid.Cid]bool{}
@@ -147,12 +147,12 @@ func TestMoreRoots(t *testing.T) {
 				}
 				link := all[r.IntN(len(all))].Cid()
 				links, reach[link] = append(links, link), true
-				for c := range below[link] {
+				for c := range base[link] {
 					reach[c] = true
 				}
 			}
 			b := blockOf(t, fmt.Sprint(seed, i), links...)
-			all, below[b.Cid()] = append(all, b), reach
+			all, base[b.Cid()] = append(all, b), reach
 		}
 		has := storeOf(all...)
 		has.heads = seed%2 == 0
@@ -165,8 +165,8 @@ func TestMoreRoots(t *testing.T) {
 			var roots []Root
 			for range 1 + r.IntN(5) {
 				c := all[r.IntN(len(all))].Cid()
-				roots, want[c] = append(roots, Root{Cid: c, Whole: round < 3}), true
-				for c := range below[c] {
+				roots, want[c] = append(roots, Root{Cid: c, Complete: round < 3}), true
+				for c := range base[c] {
 					want[c] = true
 				}
 			}
@@ -175,7 +175,7 @@ func TestMoreRoots(t *testing.T) {
 			}
 		}
 		for _, b := range all {
-			if loose.Keeps(b.Cid()) != want[b.Cid()] {
+			if loose.Has(b.Cid()) != want[b.Cid()] {
 				t.Errorf("seed %d: block %s is kept: %v", seed, b.Cid(), !want[b.Cid()])
 			}
 		}
@@ -197,12 +197,12 @@ func TestHolesThatClose(t *testing.T) {
 	top := blockOf(t, "", inner.Cid())
 	has := storeOf(leaf, top)
 	first := New(has, nil)
-	if err := first.Run(t.Context(), from(Root{Cid: top.Cid()})); err != nil || first.Keeps(leaf.Cid()) || !first.Keeps(inner.Cid()) {
+	if err := first.Run(t.Context(), from(Root{Cid: top.Cid()})); err != nil || first.Has(leaf.Cid()) || !first.Has(inner.Cid()) {
 		t.Errorf("below a hole something is kept, or the hole is not: %v", err)
 	}
 	has.has[inner.Cid()] = inner
 	next := New(has, first)
-	if err := next.Run(t.Context(), from()); err != nil || !next.Keeps(leaf.Cid()) {
+	if err := next.Run(t.Context(), from()); err != nil || !next.Has(leaf.Cid()) {
 		t.Errorf("what came is not looked at: %v", err)
 	}
 }
@@ -217,7 +217,7 @@ func TestManyPaths(t *testing.T) {
 	}
 	has := storeOf(all...)
 	m := New(has, nil)
-	if err := m.Run(t.Context(), from(Root{Cid: all[40].Cid(), Whole: true})); err != nil || len(has.reads) != len(all) {
+	if err := m.Run(t.Context(), from(Root{Cid: all[40].Cid(), Complete: true})); err != nil || len(has.reads) != len(all) {
 		t.Errorf("%d blocks were read %d times, %v", len(all), len(has.reads), err)
 	}
 }
