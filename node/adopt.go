@@ -21,6 +21,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // Existing describes a Kubo repository, as found by Inspect.
@@ -92,21 +93,15 @@ func InPrivateSwarm(dir string) bool {
 // rejectFilestore returns an error if the repository refers to files outside it ('ipfs add
 // --nocopy'). The embedded node cannot read those blocks, so their pins would be incomplete.
 func rejectFilestore(ctx context.Context, repo *overlaidRepo) error {
-	found, err := repo.Datastore().Query(ctx, query.Query{Prefix: filestore.FilestorePrefix.String(), KeysOnly: true, Limit: 1})
-	if err != nil {
-		return fmt.Errorf("list filestore references: %w", err)
+	for _, err := range blockrepo.Scan(ctx, repo.store, query.Query{Prefix: filestore.FilestorePrefix.String(), KeysOnly: true, Limit: 1}) {
+		if err != nil {
+			return fmt.Errorf("list filestore references: %w", err)
+		}
+		return api.Errorf(api.CodeUnsupported, "this repository refers to files outside it ('ipfs add --nocopy', 'ipfs urlstore'), "+
+			"which can change at any time. Keep Kubo running and import its pins with 'cluster-ctl import-pins --from URL', "+
+			"or copy the content into the repository first: 'ipfs filestore ls' lists the files")
 	}
-	defer found.Close()
-	r, more := found.NextSync()
-	switch {
-	case !more:
-		return nil
-	case r.Error != nil:
-		return fmt.Errorf("list filestore references: %w", r.Error)
-	}
-	return api.Errorf(api.CodeUnsupported, "this repository refers to files outside it ('ipfs add --nocopy', 'ipfs urlstore'), which can change at any time. "+
-		"Keep Kubo running and import its pins with 'cluster-ctl import-pins --from URL', "+
-		"or copy the content into the repository first: 'ipfs filestore ls' lists the files")
+	return nil
 }
 
 // customAddresses returns the swarm addresses in k that are not Kubo's defaults.

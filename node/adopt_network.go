@@ -50,7 +50,8 @@ func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 			out.Peering = append(out.Peering, strings.TrimSuffix(addr.String(), id)+id)
 		}
 	}
-	out.DelegatedRouters = slices.DeleteFunc(slices.Clone(k.Routing.DelegatedRouters), func(url string) bool { return url == kubo.AutoPlaceholder })
+	out.DelegatedRouters = slices.DeleteFunc(slices.Clone(k.Routing.DelegatedRouters),
+		func(url string) bool { return url == kubo.AutoPlaceholder })
 	maps.DeleteFunc(out.DNSResolvers, func(_, url string) bool { return url == kubo.AutoPlaceholder || url == "" })
 	// Kubo's default is on, but only delegated routers return HTTP providers.
 	out.HTTPRetrieval = k.HTTPRetrieval.Enabled.WithDefault(len(out.DelegatedRouters) > 0)
@@ -70,13 +71,15 @@ func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 func ignoredSettings(k *kubo.Config) []string {
 	custom := func(url string) bool { return url != kubo.AutoPlaceholder }
 	return matchingTexts([]note{
-		{slices.Contains(k.Routing.DelegatedRouters, kubo.AutoPlaceholder) || slices.Contains(slices.Collect(maps.Values(k.DNS.Resolvers)), kubo.AutoPlaceholder),
+		{slices.Contains(k.Routing.DelegatedRouters, kubo.AutoPlaceholder) ||
+			slices.Contains(slices.Collect(maps.Values(k.DNS.Resolvers)), kubo.AutoPlaceholder),
 			`the routers and DNS resolvers named "auto": AutoConf is off; name those you want in ipfs.delegated_routers and ipfs.dns_resolvers`},
 		{slices.ContainsFunc(k.Ipns.DelegatedPublishers, custom), "Ipns.DelegatedPublishers: IPNS records are not sent to routers"},
 		{len(k.Routing.IgnoreProviders) > 0, "Routing.IgnoreProviders: all providers are used"},
 		{len(k.API.Authorizations) > 0, "API.Authorizations: set http.users to protect the IPFS API proxy"},
 		{len(k.Addresses.Swarm) == 0, "the empty Addresses.Swarm: the node listens on ipfs.swarm, so that other peers can reach it"},
-		{len(k.Addresses.NoAnnounce)+len(k.Addresses.AppendAnnounce) > 0, "Addresses.NoAnnounce and AppendAnnounce: list the addresses to announce in ipfs.announce"},
+		{len(k.Addresses.NoAnnounce)+len(k.Addresses.AppendAnnounce) > 0,
+			"Addresses.NoAnnounce and AppendAnnounce: list the addresses to announce in ipfs.announce"},
 		{k.Swarm.DisableNatPortMap, "Swarm.DisableNatPortMap: a public peer asks its router to forward the swarm port"},
 	})
 }

@@ -154,10 +154,10 @@ func TestAdoptRepository(t *testing.T) {
 			if has, missing, err := n.Complete(t.Context(), dataPin(pins["whole"])); err != nil || !has {
 				t.Errorf("block %s is not there: %v", missing, err)
 			}
-			if k, err := n.open.core.Repo.Config(); err != nil || profile == "" && enableFlatfsSync(k.Datastore.Spec) {
+			if k, err := n.ops.open.core.Repo.Config(); err != nil || profile == "" && enableFlatfsSync(k.Datastore.Spec) {
 				t.Errorf("blocks are not synced: %v", err)
 			}
-			if one := n.open.store.SharedLog(); one != strings.HasPrefix(profile, "pebbleds") {
+			if one := n.ops.open.store.SharedLog(); one != strings.HasPrefix(profile, "pebbleds") {
 				t.Errorf("blocks and pins are in one log: %v", one)
 			}
 			// One of them is taken over by the cluster.
@@ -265,7 +265,7 @@ func TestCollectionOfDamagedLevelDB(t *testing.T) {
 		t.Error("a collection did not notice")
 	}
 	for _, c := range pinned {
-		if _, err := n.open.read(t.Context(), c); err != nil {
+		if _, err := n.ops.open.read(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
 	}

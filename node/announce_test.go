@@ -29,7 +29,7 @@ func inDHT(t *testing.T, bootstrap string, provide Provide) *Node {
 // knows says whether a node in the DHT can tell who has a block.
 func knows(t *testing.T, n *Node, c cid.Cid) bool {
 	t.Helper()
-	all, err := n.current().api.Routing().FindProviders(testContext(t), path.FromCid(c), options.Routing.NumProviders(1))
+	all, err := n.ops.current().api.Routing().FindProviders(testContext(t), path.FromCid(c), options.Routing.NumProviders(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	holder, stop := startStoppable(t, c)
-	if holder.current().core.ProvidingKeyChanFunc != nil {
+	if holder.ops.current().core.ProvidingKeyChanFunc != nil {
 		t.Error("a node in a private cluster lists what to announce")
 	}
 	var pins []api.Pin
@@ -103,7 +103,7 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 	c.Bootstrap = []string{info(between).Addrs[0].String() + "/p2p/" + between.ID().String()}
 	again := start(t, c)
 	ctx = testContext(t) // three nodes have started with the other one
-	list, err := again.current().core.ProvidingKeyChanFunc(ctx)
+	list, err := again.ops.current().core.ProvidingKeyChanFunc(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

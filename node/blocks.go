@@ -23,7 +23,7 @@ import (
 // PutBlocks stores blocks that the caller has verified against their CIDs. They are not durable
 // until Pin or Sync is called. The error code is no_space if they do not all fit.
 func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
-	o, ctx, done, err := n.begin(ctx, "write blocks")
+	o, ctx, done, err := n.ops.begin(ctx, "write blocks")
 	if err != nil {
 		return err
 	}
@@ -32,13 +32,13 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	for i, b := range bs {
 		hashes[i] = dag.Key(b.Cid())
 	}
-	n.written.Add(hashes...)
+	n.recentWrites.Add(hashes...)
 	return withCause(ctx, o.write(ctx, bs))
 }
 
 // Sync makes all blocks written so far durable. An add calls it before it is acknowledged.
 func (n *Node) Sync(ctx context.Context) error {
-	o, ctx, done, err := n.begin(ctx, "sync blocks")
+	o, ctx, done, err := n.ops.begin(ctx, "sync blocks")
 	if err != nil {
 		return err
 	}
@@ -52,11 +52,13 @@ func (n *Node) Sync(ctx context.Context) error {
 // blockTimeout bounds the fetch of a single block from connected nodes.
 const blockTimeout = 10 * time.Second
 
-type reads struct{ running *operations }
+// blockReader holds the methods of Node that read single blocks. They are in the method set of the
+// Node value type, and Node itself has locks and so cannot have value receivers.
+type blockReader struct{ ops *opTracker }
 
 // LocalBlock reads and verifies a block from the local store. The error code is not_found if it is
 // missing or corrupt.
-func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
+func (r blockReader) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return r.local(ctx, c, (*blockrepo.Store).Get)
 }
 
@@ -64,7 +66,7 @@ func (r reads) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 // peer. It does not verify them: the receiver does, and hashing twice would take a sixth of a
 // fetch's CPU time. A receiver that gets bad bytes calls LocalBlock, which records the corruption.
 // The caller owns the returned bytes.
-func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+func (r blockReader) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		ctx, end := blockrepo.WithPrefetch(ctx, wanted)
 		defer end()
@@ -74,8 +76,9 @@ func (r reads) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.B
 	}
 }
 
-func (r reads) local(ctx context.Context, c cid.Cid, read func(*blockrepo.Store, context.Context, ds.Key) ([]byte, error)) ([]byte, error) {
-	o, ctx, done, err := r.running.begin(ctx, "read "+c.String())
+func (r blockReader) local(ctx context.Context, c cid.Cid,
+	read func(*blockrepo.Store, context.Context, ds.Key) ([]byte, error)) ([]byte, error) {
+	o, ctx, done, err := r.ops.begin(ctx, "read "+c.String())
 	if err != nil {
 		return nil, err
 	}
@@ -95,8 +98,8 @@ func (r reads) local(ctx context.Context, c cid.Cid, read func(*blockrepo.Store,
 
 // Block reads a block from the local store or, failing that, from a connected node. The error code
 // is not_found if no node sends it in time.
-func (r reads) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
-	o, ctx, done, err := r.running.begin(ctx, "read "+c.String())
+func (r blockReader) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
+	o, ctx, done, err := r.ops.begin(ctx, "read "+c.String())
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +124,7 @@ func (n *Node) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 	if err != nil {
 		return cid.Undef, api.Errorf(api.CodeInvalid, "resolve %s: %w", to, err)
 	}
-	o, ctx, done, err := n.begin(ctx, "resolve "+string(to))
+	o, ctx, done, err := n.ops.begin(ctx, "resolve "+string(to))
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -200,57 +203,6 @@ func (o *openNode) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return blocks.NewBlockWithCid(data, c)
 }
 
-// fetcher is the subset of boxo's exchange.Fetcher that a fetch uses.
-type fetcher interface {
-	GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error)
-}
-
-// requestGroup merges the blocks of one session's concurrent requests into one channel.
-type requestGroup struct {
-	session  fetcher
-	out      chan<- blocks.Block
-	rest     chan<- []cid.Cid
-	buffered *bufferGauge // incremented on receipt; the consumer decrements it after writing
-	group    sync.WaitGroup
-}
-
-// newRequestGroup returns a group that sends blocks to out. If rest is not nil, each request sends
-// the CIDs it did not get to rest, after its blocks.
-func newRequestGroup(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, buffered *bufferGauge) *requestGroup {
-	return &requestGroup{session: session, out: out, rest: rest, buffered: buffered}
-}
-
-// request starts a request that runs until it is complete or ctx ends. It takes ownership of cids.
-func (f *requestGroup) request(ctx context.Context, cids []cid.Cid) error {
-	in, err := f.session.GetBlocks(ctx, cids)
-	if err != nil {
-		return fmt.Errorf("request %d blocks: %w", len(cids), err)
-	}
-	f.group.Go(func() {
-		received := make(map[string]bool, len(cids))
-		for b := range in {
-			f.buffered.add(len(b.RawData()))
-			select {
-			case f.out <- b:
-				received[dag.Key(b.Cid())] = true
-			case <-ctx.Done():
-				return
-			}
-		}
-		if f.rest == nil {
-			return
-		}
-		select {
-		case f.rest <- slices.DeleteFunc(cids, func(c cid.Cid) bool { return received[dag.Key(c)] }):
-		case <-ctx.Done():
-		}
-	})
-	return nil
-}
-
-// wait waits for all requests to end. Cancel their contexts first.
-func (f *requestGroup) wait() { f.group.Wait() }
-
 // leafCacheSize is the minimum number of leaves remembered, enough for 8 GiB in 256 KiB chunks. The
 // cache holds up to twice as many, in 3 to 6 MB.
 const leafCacheSize = 32 << 10
@@ -281,4 +233,25 @@ func (l *leafCache) has(c cid.Cid) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.recent.Has(c)
+}
+
+// blockSize returns the size of a block, or -1 if it is not local.
+func (o *openNode) blockSize(ctx context.Context, c cid.Cid) (int, error) {
+	if b, ok := dag.Identity(c); ok {
+		return len(b.RawData()), nil
+	}
+	size, err := o.store.GetSize(ctx, blockrepo.Key(c))
+	if blockrepo.IsMissing(err) {
+		return -1, nil
+	}
+	return size, err
+}
+
+// readIfLocal is like read but returns nil if the block is missing.
+func (o *openNode) readIfLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	b, err := o.read(ctx, c)
+	if blockrepo.IsMissing(err) {
+		return nil, nil
+	}
+	return b, err
 }

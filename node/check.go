@@ -5,7 +5,6 @@ import (
 	"iter"
 	"time"
 
-	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -13,17 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-type looking struct {
-	*operations
-	descents chan struct{}
-}
-
 // maxDescents limits concurrent calls of Below, to bound their memory.
 const maxDescents = 3
-
-func newLooking(at *operations) looking {
-	return looking{operations: at, descents: make(chan struct{}, maxDescents)}
-}
 
 // Check calls pace after checkBatchBlocks blocks or checkBatchBytes bytes, whichever comes first.
 const (
@@ -46,12 +36,13 @@ const lookaheadTimeout = time.Second
 // from resumes an earlier check: of the first from blocks in traversal order, only those with links
 // are read. pace, if not nil, is called regularly with the number of blocks and bytes verified
 // since its last call. It may block, and its error ends the check.
-func (n *looking) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
+func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
+	pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
 	w, err := dag.NewWalk(pin.Cid.Cid, pin.Mode.MaxDepth())
 	if err != nil {
 		return cid.Undef, err
 	}
-	o, ctx, done, err := n.begin(ctx, "check "+pin.Cid.String())
+	o, ctx, done, err := n.ops.begin(ctx, "check "+pin.Cid.String())
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -142,14 +133,14 @@ func (s *checkPacer) step(ctx context.Context, w *dag.Walk, last bool) error {
 }
 
 // Complete reports whether all blocks of a pin are local and intact. It is Check without pacing.
-func (n *looking) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
+func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
 	missing, err = n.Check(ctx, pin, 0, nil)
 	return err == nil && !missing.Defined(), missing, err
 }
 
 // Has reports for each CID whether its block is in the local store. It does not read the blocks.
-func (n *looking) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
-	o, ctx, done, err := n.begin(ctx, "look for blocks")
+func (n *Node) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "look for blocks")
 	if err != nil {
 		return nil, err
 	}
@@ -167,8 +158,8 @@ func (n *looking) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 
 // Below calls visit for each local block below the roots of the given pins, until visit returns
 // false. A block that is linked several times may be visited several times.
-func (n *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
-	o, ctx, done, err := n.begin(ctx, "list blocks below pins")
+func (n *Node) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+	o, ctx, done, err := n.ops.begin(ctx, "list blocks below pins")
 	if err != nil {
 		return err
 	}
@@ -190,25 +181,4 @@ func (n *looking) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vi
 		}
 	}
 	return nil
-}
-
-// blockSize returns the size of a block, or -1 if it is not local.
-func (o *openNode) blockSize(ctx context.Context, c cid.Cid) (int, error) {
-	if b, ok := dag.Identity(c); ok {
-		return len(b.RawData()), nil
-	}
-	size, err := o.store.GetSize(ctx, blockrepo.Key(c))
-	if blockrepo.IsMissing(err) {
-		return -1, nil
-	}
-	return size, err
-}
-
-// readIfLocal is like read but returns nil if the block is missing.
-func (o *openNode) readIfLocal(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	b, err := o.read(ctx, c)
-	if blockrepo.IsMissing(err) {
-		return nil, nil
-	}
-	return b, err
 }

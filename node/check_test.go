@@ -57,8 +57,8 @@ func TestMissingIsToldSoon(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := newLooking(&operations{running: map[uint64]operation{}, open: &openNode{core: &core.IpfsNode{Repo: &repo.Mock{D: store}},
-			store: blockrepo.NewStore(store, nil, damage, false), corrupt: damage}})
+		n := &Node{ops: opTracker{running: map[uint64]operation{}, open: &openNode{core: &core.IpfsNode{Repo: &repo.Mock{D: store}},
+			store: blockrepo.NewStore(store, nil, damage, false), corrupt: damage}}}
 		began := time.Now()
 		missing, err := n.Check(t.Context(), pin, 0, nil)
 		if err != nil || missing != top.Links()[0].Cid || len(damage.List()) != 1 {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -200,30 +201,23 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.BlockStore, BlocksPebble)
-	setDefault(&c.Provide, ProvideRoots)
-	setDefault(&c.ProvideInterval, kubo.DefaultProvideDHTInterval)
-	setDefault(&c.GCPeriod, time.Hour)
-	setDefault(&c.GCWatermark, 90)
+	c.BlockStore = cmp.Or(c.BlockStore, BlocksPebble)
+	c.Provide = cmp.Or(c.Provide, ProvideRoots)
+	c.ProvideInterval = cmp.Or(c.ProvideInterval, kubo.DefaultProvideDHTInterval)
+	c.GCPeriod = cmp.Or(c.GCPeriod, time.Hour)
+	c.GCWatermark = cmp.Or(c.GCWatermark, 90)
 	if c.Turn == nil {
 		c.Turn = func(context.Context, bool) func() { return func() {} }
 	}
-	setDefault(&c.StallTimeout, 20*time.Second)
-	setDefault(&c.StallLimit, 3)
-	setDefault(&c.LeaseLinger, 10*time.Second)
-	setDefault(&c.ShutdownTimeout, 20*time.Second)
+	c.StallTimeout = cmp.Or(c.StallTimeout, 20*time.Second)
+	c.StallLimit = cmp.Or(c.StallLimit, 3)
+	c.LeaseLinger = cmp.Or(c.LeaseLinger, 10*time.Second)
+	c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, 20*time.Second)
 	if c.Public {
-		setDefault(&c.Routing, RoutingAuto)
+		c.Routing = cmp.Or(c.Routing, RoutingAuto)
 	}
-	setDefault(&c.Routing, RoutingNone)
+	c.Routing = cmp.Or(c.Routing, RoutingNone)
 	return c
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // withDetachableCallbacks returns a copy of c whose callbacks drop their references to the caller

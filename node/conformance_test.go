@@ -50,7 +50,7 @@ func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.
 
 func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
 	t.Helper()
-	present, err := lookupKuboPins(t.Context(), n.(*Node).open.core.Pinning, c)
+	present, err := lookupKuboPins(t.Context(), n.(*Node).ops.open.core.Pinning, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.Pi
 // Damage writes other bytes in the block's place, past all that checks, and reads.
 func (f folder) Damage(t *testing.T, n conformance.Node, c cid.Cid) {
 	t.Helper()
-	o := n.(*Node).open
+	o := n.(*Node).ops.open
 	bare := o.core.Repo.Datastore().(*blockrepo.Store).Datastore
 	if err := bare.Put(t.Context(), blockrepo.Key(c), []byte("other bytes")); err != nil {
 		t.Fatal(err)

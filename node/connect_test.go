@@ -65,7 +65,7 @@ func (l *lopsided) Connect(ctx context.Context, info peer.AddrInfo) error {
 func TestHolderThatIsGoneHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: &lopsided{answers: "here"}}}
-		n := &neighbours{logger: slog.New(slog.DiscardHandler)}
+		n := &peerManager{logger: slog.New(slog.DiscardHandler)}
 		at := []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/1")}
 		began := time.Now()
 		n.connect(t.Context(), o, []peer.AddrInfo{{ID: "gone", Addrs: at}, {ID: "here", Addrs: at}})
@@ -86,7 +86,7 @@ func TestOriginsAreDialled(t *testing.T) {
 		dial := func(c Config, lasts time.Duration) map[peer.ID]int {
 			h, filters := &lopsided{}, multiaddr.NewFilters()
 			filters.AddFilter(net.IPNet{IP: net.IPv4(10, 0, 0, 0).To4(), Mask: net.CIDRMask(8, 32)}, multiaddr.ActionDeny)
-			n := &neighbours{config: c, logger: slog.New(slog.DiscardHandler)}
+			n := &peerManager{config: c, logger: slog.New(slog.DiscardHandler)}
 			end := n.dialOrigins(t.Context(), &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}}, origins)
 			time.Sleep(lasts)
 			end()
@@ -117,7 +117,7 @@ func TestDialsInVainAreForgotten(t *testing.T) {
 		lower, higher = higher, lower
 	}
 	for range 20 { // from now on the swarm refuses to dial for five minutes
-		lower.open.core.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(higher.ID(), info(higher).Addrs[0])
+		lower.ops.open.core.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(higher.ID(), info(higher).Addrs[0])
 	}
 	acquaint(higher, lower)
 	waitConnected(t, testContext(t), lower, higher.ID())

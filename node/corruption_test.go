@@ -188,12 +188,12 @@ func TestDamageWhileOpen(t *testing.T) {
 	c := testConfig(t)
 	data, pin, leaf := stored(t, c)
 	n := start(t, c)
-	if _, err := n.open.read(ctx, leaf); err != nil {
+	if _, err := n.ops.open.read(ctx, leaf); err != nil {
 		t.Fatal(err)
 	}
 	damages[0].spoil(t, c.Dir, data)
 	for range 3 {
-		if got, err := n.open.read(ctx, leaf); err == nil && !bytes.Equal(got.RawData(), leafOf(data)) {
+		if got, err := n.ops.open.read(ctx, leaf); err == nil && !bytes.Equal(got.RawData(), leafOf(data)) {
 			t.Fatal("a leaf is read as another")
 		}
 		if _, _, err := n.Complete(ctx, pin); err != nil { // reads all others
@@ -217,7 +217,7 @@ func TestDamageIsMended(t *testing.T) {
 			damage.spoil(t, c.Dir, data)
 			n := start(t, c)
 			acquaint(n, other)
-			n.connectHolder(ctx, n.open, info(other))
+			n.peers.connectHolder(ctx, n.ops.open, info(other))
 			if code, body := rpc(t, n, "cat?arg="+pin.Cid.String()); code != http.StatusOK || body != string(data) {
 				t.Errorf("cat: %d with %d bytes of %d", code, len(body), len(data))
 			}
@@ -227,7 +227,7 @@ func TestDamageIsMended(t *testing.T) {
 			if complete, missing, err := n.Complete(ctx, pin); err != nil || !complete {
 				t.Errorf("%s is missing still, %v", missing, err)
 			}
-			if left := n.Damaged(); len(left) > 0 || len(n.open.corrupt.Conditions(time.Now().Add(time.Minute))) > 0 {
+			if left := n.Damaged(); len(left) > 0 || len(n.ops.open.corrupt.Conditions(time.Now().Add(time.Minute))) > 0 {
 				t.Errorf("still damaged: %v", left)
 			}
 			if err := n.GC(ctx, nil); err != nil {

@@ -63,7 +63,7 @@ func (n *Node) withDenylists(r repo.Repo) repo.Repo {
 		return r
 	}
 	return deniedRepo{r, func(id peer.ID, c cid.Cid) bool {
-		_, member := n.memberSet()[id]
+		_, member := n.peers.memberSet()[id]
 		return member || n.config.Denied.Block(c) == nil
 	}}
 }
@@ -71,7 +71,8 @@ func (n *Node) withDenylists(r repo.Repo) repo.Repo {
 // checkPaths wraps the resolvers of a node. It is called before the node's APIs are built.
 func checkPaths(kubo *core.IpfsNode) {
 	kubo.Namesys = checkedNames{kubo.Namesys}
-	for _, r := range []*resolver.Resolver{&kubo.IPLDPathResolver, &kubo.UnixFSPathResolver, &kubo.OfflineIPLDPathResolver, &kubo.OfflineUnixFSPathResolver} {
+	for _, r := range []*resolver.Resolver{&kubo.IPLDPathResolver, &kubo.UnixFSPathResolver,
+		&kubo.OfflineIPLDPathResolver, &kubo.OfflineUnixFSPathResolver} {
 		*r = checkedPaths{*r}
 	}
 }
@@ -129,8 +130,10 @@ func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...n
 }
 
 // readsContent is the set of RPC commands that denylists apply to.
-var readsContent = map[string]bool{"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
-	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true}
+var readsContent = map[string]bool{
+	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
+	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
+}
 
 // serveChecked runs an RPC command with denylists applied.
 func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
@@ -192,7 +195,6 @@ func (a *checkedResponse) Write(data []byte) (int, error) {
 	return a.ResponseWriter.Write(data)
 }
 
-// Flush implements http.Flusher.
 func (a *checkedResponse) Flush() {
 	if a.WriteHeader(http.StatusOK); a.begun {
 		_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects ends the context

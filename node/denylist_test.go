@@ -124,10 +124,10 @@ func TestBitswapDenies(t *testing.T) {
 	c.StallLimit, c.StallTimeout = 1, time.Second
 	outside := start(t, c)
 	outside.Peer([]peer.AddrInfo{info(n)})
-	if err := outside.current().core.PeerHost.Connect(ctx, info(n)); err != nil {
+	if err := outside.ops.current().core.PeerHost.Connect(ctx, info(n)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := outside.current().core.Blocks.GetBlock(ctx, open.Cid()); err != nil {
+	if _, err := outside.ops.current().core.Blocks.GetBlock(ctx, open.Cid()); err != nil {
 		t.Fatal(err)
 	}
 	if err := outside.Fetch(ctx, dataPin(secret.Cid()), nil, nil, nil); err == nil {

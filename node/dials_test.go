@@ -25,10 +25,10 @@ func TestSimultaneousDials(t *testing.T) {
 	for round := range 200 {
 		var both sync.WaitGroup
 		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
-			_ = pair[0].open.core.PeerHost.Network().ClosePeer(pair[1].ID())
+			_ = pair[0].ops.open.core.PeerHost.Network().ClosePeer(pair[1].ID())
 		}
 		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
-			both.Go(func() { _ = pair[0].open.core.PeerHost.Connect(t.Context(), info(pair[1])) })
+			both.Go(func() { _ = pair[0].ops.open.core.PeerHost.Connect(t.Context(), info(pair[1])) })
 		}
 		both.Wait()
 		for i, pair := range [][2]*Node{{a, b}, {b, a}} {
@@ -59,7 +59,7 @@ func TestFetchesDialAtOnce(t *testing.T) {
 	acquaint(a, b)
 	var all sync.WaitGroup
 	for _, pair := range [][2]*Node{{a, b}, {b, a}} {
-		_ = pair[0].open.core.PeerHost.Network().ClosePeer(pair[1].ID()) // it may not have dialled yet
+		_ = pair[0].ops.open.core.PeerHost.Network().ClosePeer(pair[1].ID()) // it may not have dialled yet
 		for i := range 100 {
 			all.Go(func() {
 				file := rawBlock(t, fmt.Append(nil, pair[0].ID(), i))

@@ -116,7 +116,7 @@ func TestDialsOnlyPeers(t *testing.T) {
 	c := start(t, testConfig(t))
 	b := start(t, testConfig(t))
 	dials := func(n *Node) (out []string) {
-		for _, conn := range n.open.core.PeerHost.Network().Conns() {
+		for _, conn := range n.ops.open.core.PeerHost.Network().Conns() {
 			if !manet.IsIPLoopback(conn.RemoteMultiaddr()) {
 				t.Errorf("a connection with %s, which is not the loopback", conn.RemoteMultiaddr())
 			}
@@ -164,9 +164,9 @@ func waitConnected(t *testing.T, ctx context.Context, n *Node, id peer.ID) {
 	defer cancel()
 	received := make(chan struct{}, 8)
 	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { received <- struct{}{} }}
-	n.open.core.PeerHost.Network().Notify(notify)
-	defer n.open.core.PeerHost.Network().StopNotify(notify)
-	for !connected(n.open, id) {
+	n.ops.open.core.PeerHost.Network().Notify(notify)
+	defer n.ops.open.core.PeerHost.Network().StopNotify(notify)
+	for !connected(n.ops.open, id) {
 		select {
 		case <-received:
 		case <-ctx.Done():

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -39,57 +38,39 @@ const (
 // A session that receives no block for StallTimeout is restarted. After StallLimit stalls in a row
 // the error code is unavailable. Other codes are no_space, invalid (a block cannot be decoded) and
 // too_large (see Config.PinMost and the pin's MaxSize).
-func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
-	return fetchPin(ctx, n, pin, nil, holders, progress, more)
-}
-
-// FetchUpdate is Fetch for a recursive pin derived from pin.PinUpdate, which the caller knows to be
-// complete on this node with the size was. Subtrees that the two pins share are skipped. progress
-// reports only the visited blocks at first, and the pin's total at the end.
-func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
-	requested := false
-	once := func(ctx context.Context) error {
-		if requested || more == nil {
-			return nil
-		}
-		requested = true
-		return more(ctx)
-	}
-	err := fetchPin(ctx, n, pin, &was, holders, progress, once)
-	if errors.Is(err, dag.ErrFormer) {
-		n.logger.Info("cannot reuse the previous pin of an update; checking all blocks", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
-		return fetchPin(ctx, n, pin, nil, holders, progress, once)
-	}
-	return err
+func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	return n.fetchPin(ctx, pin, nil, holders, progress, more)
 }
 
 // fetchPin implements FetchUpdate, or Fetch if was is nil.
-func fetchPin(ctx context.Context, n *Node, pin api.Pin, was *api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
+func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
 	if err != nil {
 		return err
 	}
-	o, ctx, done, err := n.begin(ctx, "fetch "+c.String())
+	o, ctx, done, err := n.ops.begin(ctx, "fetch "+c.String())
 	if err != nil {
 		return err
 	}
 	defer done()
-	unprotect, err := n.protect(ctx, gcRootCid(c, pin.Mode != api.ModeDirect))
+	unprotect, err := n.fetchRoots.protect(ctx, gcRootCid(c, pin.Mode != api.ModeDirect))
 	if err != nil {
 		return withCause(ctx, err)
 	}
 	if progress == nil {
 		progress = func(uint64, uint64) {}
 	}
-	sizeLimit, own, err := o.sizeLimits(ctx, n.config.PinMost, &pin)
-	if err != nil {
+	f := &fetch{node: n, open: o, walk: w, root: c, holders: holders, progress: progress, permit: more,
+		tokens: n.limiter.NewReservation(isBackground(pin)), buffered: n.counters.newBufferGauge()}
+	defer f.tokens.Close()
+	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
 	}
-	f := &fetch{node: n, open: o, walk: w, root: c, sizeLimit: sizeLimit, maxSize: own, holders: holders, progress: progress, permit: more, tokens: n.limiter.NewReservation(isBackground(pin)), buffered: n.counters.newBufferGauge()}
-	defer f.tokens.Close()
-	if was != nil && sizeLimit == 0 { // a size limit needs the full traversal
+	if was != nil && f.sizeLimit == 0 { // a size limit needs the full traversal
 		release, err := f.useBase(ctx, pin.PinUpdate.Cid, *was)
 		if err != nil {
 			unprotect(false)
@@ -122,7 +103,7 @@ func isBackground(pin api.Pin) bool {
 // sizeLimits returns the size at which fetching pin stops, given the peer's limit, and the pin's
 // own MaxSize. Zero means no limit. A pin that is already pinned here has no limits, so that it can
 // always be repaired.
-func (o *openNode) sizeLimits(ctx context.Context, limit uint64, pin *api.Pin) (sizeLimit, own uint64, err error) {
+func (o *openNode) sizeLimits(ctx context.Context, limit uint64, pin *api.Pin) (sizeLimit, maxSize uint64, err error) {
 	if sizeLimit = pin.Most(limit); sizeLimit == 0 {
 		return 0, 0, nil
 	}
@@ -154,86 +135,14 @@ type fetch struct {
 	repeats     map[string]int     // additional links to pending raw leaves, by multihash
 }
 
-// basePin is the pin that an updated pin was derived from.
-type basePin struct {
-	dag          *dag.Former
-	size         api.Amount
-	corruptFound uint64 // count of corrupt blocks found when the fetch began
-}
-
-// useBase makes the fetch skip subtrees shared with the pin from, provided that it is pinned and no
-// local block is corrupt. Until release is called, that pin's blocks are protected from GC even if
-// it is unpinned, because the new pin's links to them may not have arrived yet.
-func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (release func(), err error) {
-	unprotect, err := f.node.protect(ctx, from)
-	if err != nil {
-		return nil, err
-	}
-	release = func() { unprotect(false) }
-	_, corruptFound, damaged := f.open.corrupt.Counts()
-	pinned, err := f.node.Pinned(ctx, from)
-	if err == nil && pinned {
-		pinned, err = f.open.hasRecord(ctx, from, api.ModeRecursive)
-	}
-	if err != nil {
-		release()
-		return nil, err
-	}
-	if pinned && damaged == 0 {
-		f.base = &basePin{size: was, corruptFound: corruptFound, dag: dag.NewFormer(from, func(c cid.Cid) (blocks.Block, error) { return f.open.read(ctx, c) })}
-		f.walk.Beside(f.base.dag)
-	}
-	return release, nil
-}
-
-// maxRemovedBlocks, plus four per new block, limits how many blocks dropped by an update are
-// visited to compute the new size. It is about a second of work; beyond it a full traversal is
-// likely to be cheaper.
-const maxRemovedBlocks = 1 << 16
-
-// reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
-// the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
-func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
-	gone, err := o.dag.Gone()
-	if err != nil || gone == nil { // nothing was skipped
-		return err
-	}
-	blocks, bytes := f.walk.Progress()
-	for n := uint64(0); ; n++ {
-		if n > maxRemovedBlocks+4*blocks {
-			return fmt.Errorf("%w: the update drops more than %d blocks", dag.ErrFormer, n)
-		}
-		if n%256 == 255 {
-			if err := f.checkpoint(ctx); err != nil {
-				return err
-			}
-		}
-		c, more := gone.Next()
-		if !more {
-			break
-		}
-		if there, err := f.open.visitLocal(ctx, gone, c); err != nil {
-			return err
-		} else if !there {
-			return fmt.Errorf("%w: block %s is missing", dag.ErrFormer, c)
-		}
-	}
-	if _, corruptFound, _ := f.open.corrupt.Counts(); corruptFound != o.corruptFound {
-		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrFormer)
-	}
-	lessBlocks, lessBytes := gone.Progress()
-	f.progress(blocks+o.size.Blocks-min(lessBlocks, o.size.Blocks), bytes+o.size.Bytes-min(lessBytes, o.size.Bytes))
-	return nil
-}
-
 func (f *fetch) run(ctx context.Context) error {
 	defer func() { f.progress(f.walk.Progress()) }()
 	f.pending, f.repeats = map[string]cid.Cid{}, map[string]int{}
 	if err := f.advance(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}
-	defer f.node.dialOrigins(ctx, f.open, f.holders)()
-	f.node.connect(ctx, f.open, f.holders)
+	defer f.node.peers.dialOrigins(ctx, f.open, f.holders)()
+	f.node.peers.connect(ctx, f.open, f.holders)
 	// Most pins are a single small block, so the roots of concurrent fetches are requested in batches.
 	if f.atRoot() {
 		if b, ok := f.node.roots.get(ctx, f.root, f.holders); ok {
@@ -264,13 +173,14 @@ func (f *fetch) run(ctx context.Context) error {
 		if after > before {
 			stalls = 0
 		}
-		f.open.bitswapPeers.restore(append(idsOf(f.holders), f.node.memberIDs()...))
+		f.open.bitswapPeers.restore(append(idsOf(f.holders), f.node.peers.memberIDs()...))
 		if stalls >= f.node.config.StallLimit {
 			return api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
-				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout, f.node.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))
+				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout,
+				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))
 		}
 		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
-		f.node.connect(ctx, f.open, f.holders)
+		f.node.peers.connect(ctx, f.open, f.holders)
 		if err := f.recheck(ctx); err != nil {
 			return err
 		}
@@ -297,7 +207,7 @@ func (f *fetch) awaitPermit(ctx context.Context) error {
 	if err := more(ctx); err != nil {
 		return err
 	}
-	f.node.connect(ctx, f.open, f.holders) // the wait may have taken hours
+	f.node.peers.connect(ctx, f.open, f.holders) // the wait may have taken hours
 	return nil
 }
 

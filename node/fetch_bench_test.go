@@ -53,7 +53,7 @@ func BenchmarkAddAndFetch(b *testing.B) {
 func BenchmarkFetch(b *testing.B) {
 	const size = 256 << 20
 	source := start(b, testConfig(b))
-	added, err := source.current().api.Unixfs().Add(b.Context(), files.NewReaderFile(io.LimitReader(rand.NewChaCha8([32]byte{}), size)), options.Unixfs.CidVersion(1))
+	added, err := source.ops.current().api.Unixfs().Add(b.Context(), files.NewReaderFile(io.LimitReader(rand.NewChaCha8([32]byte{}), size)), options.Unixfs.CidVersion(1))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func BenchmarkFetch(b *testing.B) {
 		sink := start(b, testConfig(b))
 		acquaint(source, sink)
 		const copying = "/copying"
-		source.current().core.PeerHost.SetStreamHandler(copying, func(s network.Stream) {
+		source.ops.current().core.PeerHost.SetStreamHandler(copying, func(s network.Stream) {
 			data := make([]byte, 1<<20)
 			for range size / len(data) {
 				if _, err := s.Write(data); err != nil {
@@ -71,7 +71,7 @@ func BenchmarkFetch(b *testing.B) {
 			}
 			_ = s.Close()
 		})
-		host := sink.current().core.PeerHost
+		host := sink.ops.current().core.PeerHost
 		ctx := testContext(b)
 		for err := host.Connect(ctx, info(source)); err != nil; err = host.Connect(ctx, info(source)) {
 			if !backoff.Sleep(ctx, 100*time.Millisecond) { // both may have dialled at the same instant

@@ -35,7 +35,7 @@ func TestArrivalsAreHeld(t *testing.T) {
 			t.Errorf("%d bytes are held, want 3003", got)
 		}
 		cancel()
-		requests.wait()
+		requests.running.Wait()
 		if buffered.reset(); c.buffered.Load() != 0 {
 			t.Errorf("%d bytes are held at the end", c.buffered.Load())
 		}
@@ -58,7 +58,7 @@ func TestNothingIsHeldAfterFetches(t *testing.T) {
 		data := random(t, end.size)
 		pin := dataPin(add(t, a, data, "pin=false"))
 		if end.after > 0 { // it never comes to its end
-			if err := a.open.store.Delete(ctx, blockrepo.Key(rawBlock(t, data[:256<<10]).Cid())); err != nil {
+			if err := a.ops.open.store.Delete(ctx, blockrepo.Key(rawBlock(t, data[:256<<10]).Cid())); err != nil {
 				t.Fatal(err)
 			}
 		}

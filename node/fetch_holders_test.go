@@ -13,7 +13,7 @@ import (
 // everyBlock is what a node has in its store.
 func everyBlock(t *testing.T, n *Node) (all []blocks.Block) {
 	t.Helper()
-	for c, err := range n.open.blocks(t.Context()) {
+	for c, err := range n.ops.open.blocks(t.Context()) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -58,7 +58,7 @@ func TestLargePinsAreMended(t *testing.T) {
 		if err := b.Pin(ctx, []api.Pin{was.pin}); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.open.store.Delete(ctx, blockrepo.Key(leaf)); err != nil {
+		if err := b.ops.open.store.Delete(ctx, blockrepo.Key(leaf)); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.Fetch(ctx, pin, []peer.AddrInfo{info(a)}, nil, nil); err == nil != (was.want == "") || err != nil && api.CodeOf(err) != was.want {

@@ -45,6 +45,9 @@ type sharedSession struct {
 	retired bool // end the session when its last user leaves
 }
 
+// rootWants is a batch of requests, keyed by multihash.
+type rootWants map[string][]rootWant
+
 type rootWant struct {
 	cid     cid.Cid
 	holders []peer.AddrInfo
@@ -94,9 +97,9 @@ func (r *rootBatcher) run(ctx context.Context, n *Node, o *openNode) {
 	}
 }
 
-// nextBatch waits for a request and returns it with those that follow shortly, keyed by multihash.
-func (r *rootBatcher) nextBatch(ctx context.Context) (map[string][]rootWant, bool) {
-	wants := map[string][]rootWant{}
+// nextBatch waits for a request and returns it with those that follow shortly.
+func (r *rootBatcher) nextBatch(ctx context.Context) (rootWants, bool) {
+	wants := rootWants{}
 	select {
 	case w := <-r.wants:
 		wants[dag.Key(w.cid)] = []rootWant{w}
@@ -107,13 +110,12 @@ func (r *rootBatcher) nextBatch(ctx context.Context) (map[string][]rootWant, boo
 	if r.busy && time.Since(r.lastBatch) < busyPeriod {
 		timeout = busyBatchDelay
 	}
-	enough := time.NewTimer(timeout)
-	defer enough.Stop()
+	deadline := time.After(timeout)
 	for len(wants) < maxRootBatch {
 		select {
 		case w := <-r.wants:
 			wants[dag.Key(w.cid)] = append(wants[dag.Key(w.cid)], w)
-		case <-enough.C:
+		case <-deadline:
 			return wants, true
 		}
 	}
@@ -121,7 +123,7 @@ func (r *rootBatcher) nextBatch(ctx context.Context) (map[string][]rootWant, boo
 }
 
 // fetch fetches one batch, first from members and then over bitswap.
-func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants map[string][]rootWant) {
+func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants rootWants) {
 	defer func() {
 		for _, ws := range wants { // the roots that did not arrive
 			for _, w := range ws {
@@ -139,7 +141,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 	arrivals, buffered := make(chan blocks.Block, arrivalBuffer), n.counters.newBufferGauge()
 	defer buffered.reset()
 	requests := newRequestGroup(session, arrivals, nil, buffered)
-	defer requests.wait()
+	defer requests.running.Wait()
 	defer cancel()
 	cids := make([]cid.Cid, 0, len(wants))
 	for _, ws := range wants {
@@ -172,7 +174,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 
 // fetchFromMembers requests the roots from members, with one request per set of holders. Roots that
 // do not arrive promptly stay in wants.
-func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openNode, wants map[string][]rootWant) error {
+func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openNode, wants rootWants) error {
 	groups := map[string][]rootWant{} // keyed by the IDs of their holders
 	for _, ws := range wants {
 		var key string
@@ -186,12 +188,12 @@ func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openN
 	defer buffered.reset()
 	requested := 0
 	for _, group := range groups {
-		source := n.members.Source(idsOf(group[0].holders), n.memberIDs())
+		source := n.members.Source(idsOf(group[0].holders), n.peers.memberIDs())
 		if source == nil {
 			continue
 		}
 		requests := newRequestGroup(source, arrivals, rest, buffered)
-		defer requests.wait()
+		defer requests.running.Wait()
 		cids := make([]cid.Cid, len(group))
 		for i, w := range group {
 			cids[i] = w.cid
@@ -202,8 +204,7 @@ func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openN
 		requested++
 	}
 	defer cancel()
-	timeout := time.NewTimer(rootTimeout)
-	defer timeout.Stop()
+	deadline := time.After(rootTimeout)
 	for len(wants) > 0 && (requested > 0 || len(arrivals) > 0) {
 		select {
 		case b := <-arrivals:
@@ -212,7 +213,7 @@ func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openN
 			}
 		case <-rest:
 			requested--
-		case <-timeout.C:
+		case <-deadline:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -223,7 +224,7 @@ func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openN
 
 // store writes blocks and delivers them to the waiting fetches. After an error each fetch retries
 // alone and reports the error itself.
-func (r *rootBatcher) store(ctx context.Context, n *Node, o *openNode, buffered *bufferGauge, wants map[string][]rootWant, batch []blocks.Block) error {
+func (r *rootBatcher) store(ctx context.Context, n *Node, o *openNode, buffered *bufferGauge, wants rootWants, batch []blocks.Block) error {
 	err := o.write(ctx, batch)
 	buffered.add(-totalSize(batch))
 	if err != nil {
@@ -237,7 +238,7 @@ func (r *rootBatcher) store(ctx context.Context, n *Node, o *openNode, buffered 
 	return nil
 }
 
-func (r *rootBatcher) deliver(wants map[string][]rootWant, b blocks.Block) {
+func (r *rootBatcher) deliver(wants rootWants, b blocks.Block) {
 	for _, w := range wants[dag.Key(b.Cid())] {
 		own, err := blocks.NewBlockWithCid(b.RawData(), w.cid)
 		if err != nil {

@@ -64,7 +64,7 @@ func TestSmallPinsShareRequest(t *testing.T) {
 			t.Fatalf("%d of %d fetches have waited for a batch: %v", len(wants), count, err)
 		}
 	}
-	batcher.fetch(ctx, sink, sink.current(), wants)
+	batcher.fetch(ctx, sink, sink.ops.current(), wants)
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}

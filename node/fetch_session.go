@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -29,9 +31,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	defer cancel()
 	var again <-chan time.Time
 	if f.node.members != nil {
-		timer := time.NewTimer(memberRetryInterval)
-		defer timer.Stop()
-		again = timer.C
+		again = time.After(memberRetryInterval)
 	}
 	return f.session(ctx, f.open.core.Bitswap.NewSession(sessionCtx), nil, again)
 }
@@ -42,7 +42,7 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 	if f.stalled {
 		from = f.node.members.LastResort
 	}
-	source := from(idsOf(f.holders), f.node.memberIDs())
+	source := from(idsOf(f.holders), f.node.peers.memberIDs())
 	if source == nil {
 		return nil
 	}
@@ -65,7 +65,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	arrivals := make(chan blocks.Block, arrivalBuffer)
 	defer f.buffered.reset()
 	requests := newRequestGroup(source, arrivals, rest, f.buffered)
-	defer requests.wait()
+	defer requests.running.Wait()
 	defer cancel()
 	defer f.requeue()
 	stall := time.NewTimer(f.node.config.StallTimeout)
@@ -265,4 +265,52 @@ func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
 		return nil
 	}
 	return requests.request(ctx, cids)
+}
+
+// fetcher is the subset of boxo's exchange.Fetcher that a fetch uses.
+type fetcher interface {
+	GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error)
+}
+
+// requestGroup merges the blocks of one session's concurrent requests into one channel.
+type requestGroup struct {
+	session  fetcher
+	out      chan<- blocks.Block
+	rest     chan<- []cid.Cid
+	buffered *bufferGauge   // incremented on receipt; the consumer decrements it after writing
+	running  sync.WaitGroup // cancel the requests' contexts before waiting
+}
+
+// newRequestGroup returns a group that sends blocks to out. If rest is not nil, each request sends
+// the CIDs it did not get to rest, after its blocks.
+func newRequestGroup(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, buffered *bufferGauge) *requestGroup {
+	return &requestGroup{session: session, out: out, rest: rest, buffered: buffered}
+}
+
+// request starts a request that runs until it is complete or ctx ends. It takes ownership of cids.
+func (f *requestGroup) request(ctx context.Context, cids []cid.Cid) error {
+	in, err := f.session.GetBlocks(ctx, cids)
+	if err != nil {
+		return fmt.Errorf("request %d blocks: %w", len(cids), err)
+	}
+	f.running.Go(func() {
+		received := make(map[string]bool, len(cids))
+		for b := range in {
+			f.buffered.add(len(b.RawData()))
+			select {
+			case f.out <- b:
+				received[dag.Key(b.Cid())] = true
+			case <-ctx.Done():
+				return
+			}
+		}
+		if f.rest == nil {
+			return
+		}
+		select {
+		case f.rest <- slices.DeleteFunc(cids, func(c cid.Cid) bool { return received[dag.Key(c)] }):
+		case <-ctx.Done():
+		}
+	})
+	return nil
 }

@@ -100,7 +100,7 @@ func TestUpdate(t *testing.T) {
 func TestUpdateOfHurt(t *testing.T) {
 	const leaves = 174 * 3
 	leaf := merkledag.NewRawNode(make([]byte, 64)).Cid() // both have it
-	remove := func(n *Node) error { return n.current().core.Blockstore.DeleteBlock(t.Context(), leaf) }
+	remove := func(n *Node) error { return n.ops.current().core.Blockstore.DeleteBlock(t.Context(), leaf) }
 	lose := func(n *Node, pinned cid.Cid) error {
 		if err := remove(n); err != nil {
 			return err
@@ -126,7 +126,7 @@ func TestUpdateOfHurt(t *testing.T) {
 			return errors.Join(n.Unpin(t.Context(), []cid.Cid{before}), remove(n))
 		},
 		"damaged": func(n *Node, _, _ cid.Cid) error {
-			_ = n.current().corrupt.Add(t.Context(), blockrepo.Key(leaf), "a test")
+			_ = n.ops.current().corrupt.Add(t.Context(), blockrepo.Key(leaf), "a test")
 			return nil
 		},
 		"missing": func(n *Node, before, _ cid.Cid) error { return lose(n, before) },

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net"
 	"slices"
 
 	kubop2p "github.com/ipfs/kubo/core/node/libp2p"
@@ -12,6 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/p2p/net/upgrader"
+	"github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
@@ -23,14 +26,14 @@ func (c Config) membersOnly() bool { return !c.Public && !c.Private }
 
 // admits reports whether a connection with id is allowed. The direction does not matter: any
 // connected peer can request any block by its CID.
-func (n *neighbours) admits(id peer.ID) bool {
-	if !n.config.membersOnly() || slices.Contains(n.config.Admit, id) {
+func (p *peerManager) admits(id peer.ID) bool {
+	if !p.config.membersOnly() || slices.Contains(p.config.Admit, id) {
 		return true
 	}
-	if _, ok := n.memberSet()[id]; ok {
+	if _, ok := p.memberSet()[id]; ok {
 		return true
 	}
-	return slices.ContainsFunc(n.config.Bootstrap, func(addr string) bool {
+	return slices.ContainsFunc(p.config.Bootstrap, func(addr string) bool {
 		info, err := peer.AddrInfoFromString(addr)
 		return err == nil && info.ID == id
 	})
@@ -44,14 +47,14 @@ func errNotAdmitted(id peer.ID) error {
 
 // buildHost builds Kubo's libp2p host with the connection gater and with a stream muxer that
 // tolerates busy peers.
-func (n *neighbours) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
+func (p *peerManager) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
 	options = append(options, func(c *libp2p.Config) error {
 		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
 		return nil
 	})
-	if n.config.membersOnly() {
+	if p.config.membersOnly() {
 		options = append(options, func(c *libp2p.Config) error {
-			c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: n.admits}
+			c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: p.admits}
 			return nil
 		})
 	}
@@ -83,23 +86,42 @@ func (d *connGater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectR
 }
 
 // closeUnadmitted closes the connections to peers that are no longer admitted.
-func (n *neighbours) closeUnadmitted(o *openNode) {
+func (p *peerManager) closeUnadmitted(o *openNode) {
 	for _, id := range o.core.PeerHost.Network().Peers() {
-		if n.admits(id) {
+		if p.admits(id) {
 			continue
 		}
-		n.logger.Info("disconnecting from an IPFS node that is no longer in the cluster", "id", id)
+		p.logger.Info("disconnecting from an IPFS node that is no longer in the cluster", "id", id)
 		_ = o.core.PeerHost.Network().ClosePeer(id) // the connection is closed even on error
 	}
 }
 
 // unadmittedHint returns an error suffix that names a holder the fetch could not contact because it
 // is outside this private cluster, or "" if there is none.
-func (n *neighbours) unadmittedHint(holders []peer.AddrInfo) string {
+func (p *peerManager) unadmittedHint(holders []peer.AddrInfo) string {
 	for _, h := range holders {
-		if h.ID != "" && h.ID != n.selfID() && !n.admits(h.ID) {
+		if h.ID != "" && h.ID != p.selfID() && !p.admits(h.ID) {
 			return "; " + errNotAdmitted(h.ID).Error()
 		}
 	}
 	return ""
+}
+
+// exemptFromFilters exempts a peer's addresses from the repository's address filters. Kubo's
+// "server" profile filters all private networks.
+func exemptFromFilters(filters *multiaddr.Filters, info peer.AddrInfo) {
+	if filters == nil {
+		return
+	}
+	for _, addr := range info.Addrs {
+		ip, err := manet.ToIP(addr)
+		if err != nil || !filters.AddrBlocked(addr) {
+			continue
+		}
+		bits := 8 * net.IPv6len
+		if four := ip.To4(); four != nil {
+			ip, bits = four, 8*net.IPv4len
+		}
+		filters.AddFilter(net.IPNet{IP: ip, Mask: net.CIDRMask(bits, bits)}, multiaddr.ActionAccept)
+	}
 }

@@ -52,15 +52,15 @@ func TestForeignNodeIsRefused(t *testing.T) {
 			}
 			for range 3 {
 				// The one that dials may take itself to be connected for a moment.
-				_ = other.open.core.PeerHost.Connect(ctx, info(n))
+				_ = other.ops.open.core.PeerHost.Connect(ctx, info(n))
 			}
 			if err := other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil); !errors.Is(err, api.ErrUnavailable) {
 				t.Errorf("a foreign node fetches: %v", err)
 			}
-			if err := n.open.core.PeerHost.Connect(ctx, info(other)); err == nil {
+			if err := n.ops.open.core.PeerHost.Connect(ctx, info(other)); err == nil {
 				t.Error("a private node dials a foreign one")
 			}
-			if got := events.seen(other.ID()); got != 0 || connected(n.open, other.ID()) {
+			if got := events.seen(other.ID()); got != 0 || connected(n.ops.open, other.ID()) {
 				t.Errorf("%d connections came to be", got)
 			}
 
@@ -92,9 +92,9 @@ func TestNewMemberComesInSoon(t *testing.T) {
 	if b.ID() < a.ID() {
 		lower, higher = b, a
 	}
-	_ = lower.open.core.PeerHost.Connect(ctx, info(higher)) // refused on this side
+	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused on this side
 	lower.Peer([]peer.AddrInfo{info(higher)})
-	_ = lower.open.core.PeerHost.Connect(ctx, info(higher)) // refused on the other
+	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused on the other
 	higher.Peer([]peer.AddrInfo{info(lower)})
 	waitConnected(t, ctx, higher, lower.ID())
 }
@@ -116,11 +116,11 @@ func TestAdmittedNodes(t *testing.T) {
 		t.Errorf("from a node that is admitted: %v", err)
 	}
 	for _, c := range []Config{{Public: true}, {Private: true}} {
-		if (&neighbours{config: c}).admits("anybody") != true {
+		if (&peerManager{config: c}).admits("anybody") != true {
 			t.Errorf("%+v refuses", c)
 		}
 	}
-	bootstrap := (&neighbours{config: Config{Bootstrap: []string{info(friend).Addrs[0].String() + "/p2p/" + friend.ID().String()}}})
+	bootstrap := (&peerManager{config: Config{Bootstrap: []string{info(friend).Addrs[0].String() + "/p2p/" + friend.ID().String()}}})
 	if !bootstrap.admits(friend.ID()) || bootstrap.admits(n.ID()) {
 		t.Error("bootstrap peers are admitted, and no others")
 	}
@@ -149,7 +149,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 	if !errors.Is(err, api.ErrUnavailable) || !strings.Contains(err.Error(), "ipfs.admit") || !strings.Contains(err.Error(), other.ID().String()) {
 		t.Errorf("fetch from an origin: %v", err)
 	}
-	if connected(n.open, other.ID()) {
+	if connected(n.ops.open, other.ID()) {
 		t.Error("connected")
 	}
 }
@@ -161,7 +161,7 @@ type connections struct {
 }
 
 func watchConnections(n *Node) *connections {
-	c := &connections{network: n.open.core.PeerHost.Network(), opened: make(chan peer.ID, 256)}
+	c := &connections{network: n.ops.open.core.PeerHost.Network(), opened: make(chan peer.ID, 256)}
 	c.network.Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, conn network.Conn) { c.opened <- conn.RemotePeer() }})
 	return c
 }

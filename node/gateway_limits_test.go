@@ -235,7 +235,7 @@ func TestGatewayPathInOneBlock(t *testing.T) {
 	r := httptest.NewRequest(http.MethodPost, "/api/v0/dag/put?store-codec=dag-cbor&input-codec=dag-json", block)
 	r.Header.Set("Content-Type", kind)
 	w := httptest.NewRecorder()
-	rpcHandler{n}.serveCommand(w, r, kuborpc.Call{Name: "dag/put"})
+	n.serveCommand(w, r, kuborpc.Call{Name: "dag/put"})
 	var put struct{ Cid map[string]string }
 	if err := json.Unmarshal(w.Body.Bytes(), &put); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%d %s %v", w.Code, w.Body, err)

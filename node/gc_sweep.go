@@ -32,20 +32,6 @@ type gcMarks struct {
 	partial *mark.Set // DAGs that may be incomplete: MFS, fetches and Config.Wanted
 }
 
-// rootSource lists one kind of GC roots.
-type rootSource struct {
-	what string
-	list func(context.Context, *openNode, func(mark.Root) bool) error
-}
-
-func (g *gcRun) pinnedSources() []rootSource {
-	return []rootSource{{"list pins", g.kuboPinRoots}, {"list pins", unbackedRoots}}
-}
-
-func (g *gcRun) partialSources() []rootSource {
-	return []rootSource{{"read MFS root", mfsRoots}, {"list wanted pins", g.wantedRoots}}
-}
-
 // markStore adapts an open node to mark.Store.
 type markStore struct{ *openNode }
 
@@ -106,16 +92,6 @@ func (g *gcRun) markError(ctx context.Context, err error) error {
 	return nil
 }
 
-// kuboPinRoots adds the Kubo pins that this run has not listed yet.
-func (g *gcRun) kuboPinRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
-	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
-		if !recursive {
-			c = cid.NewCidV1(cid.Raw, c.Hash())
-		}
-		return add(mark.Root{Cid: c, Complete: true})
-	})
-}
-
 // sweep marks, removes the unmarked blocks, and returns how many it removed out of how many. It
 // removes them in batches under the GC lock, and after each batch lets writers run for as long as
 // the batch took. It removes nothing unless marking succeeded.
@@ -123,7 +99,7 @@ func (g *gcRun) sweep(ctx context.Context) (removed, total int, err error) {
 	found, err := g.markAll(ctx)
 	defer g.pins.Close()
 	if err == nil {
-		err = g.node.written.AwaitExpiry(ctx)
+		err = g.node.recentWrites.AwaitExpiry(ctx)
 	}
 	if err != nil {
 		return 0, 0, err
@@ -173,7 +149,7 @@ func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Ci
 	defer o.core.Blockstore.GCLock(ctx).Unlock(ctx)
 	// Check recent writes before listing the pins: a block expires from recentWrites only after its pin
 	// has arrived.
-	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.written.Has(dag.Key(c)) })
+	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.recentWrites.Has(dag.Key(c)) })
 	if err := g.mark(ctx, found.pinned, g.pinnedSources()); err != nil { // pins added since the last listing
 		return 0, g.markError(ctx, err)
 	}
@@ -199,7 +175,7 @@ func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Ci
 		gone = append(gone, api.RepoGCKey{Key: api.NewCid(c), Size: uint64(max(size, 0))})
 	}
 	for _, c := range o.corrupt.List() { // includes lost blocks, which the store does not list
-		if !kept.Has(c) && !g.node.written.Has(dag.Key(c)) {
+		if !kept.Has(c) && !g.node.recentWrites.Has(dag.Key(c)) {
 			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
 		}
 	}
@@ -210,14 +186,8 @@ func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Ci
 // reports an error that ends the list early.
 func (o *openNode) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
-		found, err := o.store.Query(ctx, query.Query{Prefix: blockstore.BlockPrefix.String(), KeysOnly: true})
-		if err != nil {
-			yield(cid.Undef, fmt.Errorf("list blocks: %w", err))
-			return
-		}
-		defer found.Close()
-		for r, more := found.NextSync(); more; r, more = found.NextSync() {
-			if err := errors.Join(r.Error, ctx.Err()); err != nil {
+		for r, err := range blockrepo.Scan(ctx, o.store, query.Query{Prefix: blockstore.BlockPrefix.String(), KeysOnly: true}) {
+			if err := errors.Join(err, ctx.Err()); err != nil {
 				yield(cid.Undef, fmt.Errorf("list blocks: %w", err))
 				return
 			}

@@ -58,7 +58,7 @@ func TestCollectionFollowsCodecs(t *testing.T) {
 		if err := n.PutBlocks(ctx, all); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.open.core.Pinning.PinWithMode(ctx, test.top.Cid(), pinner.Recursive, "mine"); err != nil {
+		if err := n.ops.open.core.Pinning.PinWithMode(ctx, test.top.Cid(), pinner.Recursive, "mine"); err != nil {
 			t.Fatal(err)
 		}
 		for _, b := range all {
@@ -69,7 +69,7 @@ func TestCollectionFollowsCodecs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range kept {
-		if _, err := n.open.read(ctx, c); err != nil {
+		if _, err := n.ops.open.read(ctx, c); err != nil {
 			t.Errorf("%s of codec %s: %v", c, multicodec.Code(c.Type()), err)
 		}
 	}
@@ -99,7 +99,7 @@ func TestCollectionOfUnknownCodec(t *testing.T) {
 		if err := n.Fetch(ctx, dataPin(root.Cid()), nil, nil, nil); !errors.Is(err, api.ErrInvalid) {
 			t.Errorf("a pin of it: %v", err)
 		}
-		if err := n.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Recursive, "mine"); err != nil {
+		if err := n.ops.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Recursive, "mine"); err != nil {
 			t.Fatal(err)
 		}
 		removed := 0
@@ -107,14 +107,14 @@ func TestCollectionOfUnknownCodec(t *testing.T) {
 		if err == nil || removed > 0 || !strings.Contains(err.Error(), unknown.Cid().String()) || !strings.Contains(err.Error(), "eth-block") {
 			t.Errorf("collection removed %d blocks and ended with %v", removed, err)
 		}
-		if err := n.open.core.Pinning.Unpin(ctx, root.Cid(), true); err != nil {
+		if err := n.ops.open.core.Pinning.Unpin(ctx, root.Cid(), true); err != nil {
 			t.Fatal(err)
 		}
 		for _, wanted = range []bool{true, false} {
 			if err := n.GC(ctx, nil); err != nil {
 				t.Errorf("wanted %v: %v", wanted, err)
 			}
-			if _, err := n.open.read(ctx, unknown.Cid()); (err == nil) != wanted {
+			if _, err := n.ops.open.read(ctx, unknown.Cid()); (err == nil) != wanted {
 				t.Errorf("wanted %v: %v", wanted, err)
 			}
 		}
@@ -135,10 +135,10 @@ func TestStrictRootsFirst(t *testing.T) {
 	if err := n.PutBlocks(ctx, []blocks.Block{leaf, top}); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.open.core.Repo.Datastore().Put(ctx, unbackedKey(top.Cid()), []byte{recordRecursive}); err != nil {
+	if err := n.ops.open.core.Repo.Datastore().Put(ctx, unbackedKey(top.Cid()), []byte{recordRecursive}); err != nil {
 		t.Fatal(err)
 	}
-	unprotect, err := n.protect(ctx, hole.Cid())
+	unprotect, err := n.fetchRoots.protect(ctx, hole.Cid())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestCollectionReadsStartsOfLeaves(t *testing.T) {
 		t.Errorf("%d blocks were read whole; %d of those that are kept link to nothing", read, leaves)
 	}
 	for _, c := range links {
-		if _, err := n.open.read(ctx, c); err != nil {
+		if _, err := n.ops.open.read(ctx, c); err != nil {
 			t.Error(err)
 		}
 	}
@@ -190,7 +190,7 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	c.Wanted = always(func(context.Context, func(api.Pin) bool) error {
 		if requested++; requested == 2 { // everybody waits
 			end()
-			if err := n.written.AwaitExpiry(ctx); err != nil || n.written.Has(dag.Key(added.Cid())) {
+			if err := n.recentWrites.AwaitExpiry(ctx); err != nil || n.recentWrites.Has(dag.Key(added.Cid())) {
 				t.Errorf("what was added is not forgotten yet, %v", err)
 			}
 		}
@@ -211,7 +211,7 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	if err := n.GC(ctx, func(api.RepoGCKey) { removed++ }); err != nil || removed != 1 || requested != 2 {
 		t.Errorf("a collection removed %d blocks, %v; the pins were asked for %d times", removed, err, requested)
 	}
-	if _, err := n.open.read(ctx, added.Cid()); err != nil {
+	if _, err := n.ops.open.read(ctx, added.Cid()); err != nil {
 		t.Error(err)
 	}
 }
@@ -239,7 +239,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 				return nil
 			}
 			first = false // the pins were marked by now
-			return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
+			return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.ops.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
 		}
 	}
 	n = start(t, c)
@@ -252,7 +252,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 	}
 	for name, leaf := range leaves {
 		// A block in some hundreds is kept by chance, so only one of the others has to be gone.
-		if _, err := n.open.read(ctx, leaf.Cid()); err != nil && !strings.Contains(name, "garbage") {
+		if _, err := n.ops.open.read(ctx, leaf.Cid()); err != nil && !strings.Contains(name, "garbage") {
 			t.Errorf("%s: %v", name, err)
 		} else if err != nil {
 			delete(leaves, name)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -48,7 +49,8 @@ func (o *openNode) makeHandlers(c Config) error {
 	if o.rpc, err = corehttp.MakeHandler(o.core, noListener{}, corehttp.CommandsOption(command)); err != nil {
 		return fmt.Errorf("create RPC handler: %w", err)
 	}
-	o.gateway, err = gateway.New(gateway.Config{Blocks: o.core.Blocks, Network: c.GatewayFetch, Names: o.core.Namesys, Records: o.core.Routing, Domains: c.GatewayDomains, Denied: c.Denied})
+	o.gateway, err = gateway.New(gateway.Config{Blocks: o.core.Blocks, Network: c.GatewayFetch, Names: o.core.Namesys,
+		Records: o.core.Routing, Domains: c.GatewayDomains, Denied: c.Denied})
 	if err != nil {
 		return fmt.Errorf("create gateway handler: %w", err)
 	}
@@ -62,11 +64,9 @@ func (o *openNode) makeHandlers(c Config) error {
 // The handler refuses commands that belong to the cluster or that would stop, expose or rebuild the
 // node. Kubo sees only the canonical form of a request, so an unusual path cannot bypass this.
 // repo/gc runs Node.GC, because Kubo's GC does not protect running fetches.
-func (n *Node) RPC() http.Handler { return rpcHandler{n} }
+func (n *Node) RPC() http.Handler { return http.HandlerFunc(n.serveRPC) }
 
-type rpcHandler struct{ *Node }
-
-func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (n *Node) serveRPC(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
 		n.serveCommand(w, kuborpc.Harmless(r), kuborpc.Call{Name: r.Method})
 		return
@@ -89,8 +89,8 @@ func (n rpcHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveCommand passes a request in canonical form to Kubo.
-func (n rpcHandler) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc.Call) {
-	o, ctx, done, err := n.begin(r.Context(), "RPC "+call.Name)
+func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc.Call) {
+	o, ctx, done, err := n.ops.begin(r.Context(), "RPC "+call.Name)
 	if err != nil {
 		rpcError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		return
@@ -117,7 +117,7 @@ func (n rpcHandler) serveCommand(w http.ResponseWriter, r *http.Request, call ku
 		defer o.space.AllowCleanup()()
 	}
 	if call.Locks && strings.HasPrefix(call.Name, "files/") {
-		defer n.touched()
+		defer notify(n.mfsChanged)
 	}
 	if bulkCommands[call.Name] {
 		w = noFlushWriter{w}
@@ -146,13 +146,7 @@ type noFlushWriter struct{ http.ResponseWriter }
 // local come from the IPFS network. Otherwise they come from elsewhere, which is called once per
 // request and may be nil.
 func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		o, ctx, done, err := n.begin(r.Context(), "gateway "+r.URL.Path)
-		if err != nil {
-			http.Error(w, err.Error(), api.CodeOf(err).HTTPStatus())
-			return
-		}
-		defer done()
+	return n.whileOpen("gateway ", func(ctx context.Context, o *openNode, w http.ResponseWriter, r *http.Request) {
 		var read gateway.Reading
 		if n.config.GatewayFetch {
 			watched, end := o.store.Watch(ctx, n.config.StallTimeout)
@@ -168,25 +162,32 @@ func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 // WebUI returns a handler that serves Kubo's web UI at /webui, if this node or a connected one has
 // it. The UI uses the RPC API at the same address.
 func (n *Node) WebUI() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		o, ctx, done, err := n.begin(r.Context(), "web UI "+r.URL.Path)
-		if err != nil {
-			http.Error(w, err.Error(), api.CodeOf(err).HTTPStatus())
-			return
-		}
-		defer done()
+	return n.whileOpen("web UI ", func(ctx context.Context, o *openNode, w http.ResponseWriter, r *http.Request) {
 		ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 		defer end()
 		gateway.Serve(o.webui, nil, w, r.WithContext(ctx))
 	})
 }
 
+// whileOpen returns a handler that runs serve as an operation on the open node.
+func (n *Node) whileOpen(label string, serve func(context.Context, *openNode, http.ResponseWriter, *http.Request)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		o, ctx, done, err := n.ops.begin(r.Context(), label+r.URL.Path)
+		if err != nil {
+			http.Error(w, err.Error(), api.CodeOf(err).HTTPStatus())
+			return
+		}
+		defer done()
+		serve(ctx, o, w, r)
+	})
+}
+
 // refuseConnect rejects a swarm/connect to a peer that is not admitted, and reports whether it did.
 // Kubo's own error would not give the reason.
-func (n rpcHandler) refuseConnect(w http.ResponseWriter, r *http.Request) bool {
+func (n *Node) refuseConnect(w http.ResponseWriter, r *http.Request) bool {
 	for _, arg := range r.URL.Query()["arg"] {
 		info, err := peer.AddrInfoFromString(arg)
-		if err == nil && !n.admits(info.ID) {
+		if err == nil && !n.peers.admits(info.ID) {
 			rpcError(w, http.StatusForbidden, "swarm/connect: "+errNotAdmitted(info.ID).Error())
 			return true
 		}
@@ -203,7 +204,7 @@ func rpcError(w http.ResponseWriter, status int, message string) {
 
 // serveGC implements repo/gc in Kubo's format, with one line per removed block. With stream-errors,
 // each failed removal gets a line too; otherwise only the final error is reported.
-func (n rpcHandler) serveGC(w http.ResponseWriter, r *http.Request) {
+func (n *Node) serveGC(w http.ResponseWriter, r *http.Request) {
 	type link struct {
 		Cid string `json:"/"`
 	}

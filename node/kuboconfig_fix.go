@@ -13,9 +13,6 @@ import (
 	kubo "github.com/ipfs/kubo/config"
 	serialize "github.com/ipfs/kubo/config/serialize"
 	"github.com/ipfs/kubo/repo/fsrepo"
-	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
 )
 
 // Files in the repository directory.
@@ -125,24 +122,5 @@ func sanitize(k *kubo.Config) {
 	}
 	if _, err := time.ParseDuration(k.Ipns.RecordLifetime); err != nil {
 		k.Ipns.RecordLifetime = ""
-	}
-}
-
-// exemptFromFilters exempts a peer's addresses from the repository's address filters. Kubo's
-// "server" profile filters all private networks.
-func exemptFromFilters(filters *multiaddr.Filters, info peer.AddrInfo) {
-	if filters == nil {
-		return
-	}
-	for _, addr := range info.Addrs {
-		ip, err := manet.ToIP(addr)
-		if err != nil || !filters.AddrBlocked(addr) {
-			continue
-		}
-		bits := 8 * net.IPv6len
-		if four := ip.To4(); four != nil {
-			ip, bits = four, 8*net.IPv4len
-		}
-		filters.AddFilter(net.IPNet{IP: ip, Mask: net.CIDRMask(bits, bits)}, multiaddr.ActionAccept)
 	}
 }

@@ -67,7 +67,7 @@ func TestBrokenConfigStarts(t *testing.T) {
 			if has, _, err := n.Complete(t.Context(), dataPin(root)); err != nil || !has {
 				t.Errorf("%s, %s: the block is not there: %v", store, name, err)
 			}
-			if k, err := n.open.core.Repo.Config(); err != nil || k.Experimental.Libp2pStreamMounting {
+			if k, err := n.ops.open.core.Repo.Config(); err != nil || k.Experimental.Libp2pStreamMounting {
 				t.Errorf("%s, %s: streams may be mounted: %v", store, name, err)
 			}
 			stop()
@@ -103,7 +103,7 @@ func TestAddressFilters(t *testing.T) {
 	nodes[0].Peer([]peer.AddrInfo{info(nodes[1])})
 	nodes[1].Peer([]peer.AddrInfo{info(nodes[0])})
 	for range 20 { // each waits for a connection, for a while
-		if nodes[0].awaitConnection(t.Context(), nodes[0].open, nodes[1].ID()) {
+		if nodes[0].peers.awaitConnection(t.Context(), nodes[0].ops.open, nodes[1].ID()) {
 			return
 		}
 	}

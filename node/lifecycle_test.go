@@ -123,7 +123,7 @@ func TestCloseNamesWhatHangs(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
 	<-n.Ready()
-	o, _, done, err := n.begin(ctx, "a test that hangs")
+	o, _, done, err := n.ops.begin(ctx, "a test that hangs")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -116,7 +116,7 @@ func TestSpoiltTable(t *testing.T) {
 	n = start(t, c)
 	unread := 0
 	for _, b := range all {
-		got, err := n.open.read(ctx, b.Cid())
+		got, err := n.ops.open.read(ctx, b.Cid())
 		switch {
 		case err != nil:
 			unread++
@@ -151,7 +151,7 @@ func TestSpoiltLog(t *testing.T) {
 	readAll := func(n *Node) (unread int) {
 		t.Helper()
 		for _, b := range all {
-			got, err := n.open.read(ctx, b.Cid())
+			got, err := n.ops.open.read(ctx, b.Cid())
 			if err != nil {
 				unread++
 			} else if !bytes.Equal(got.RawData(), b.RawData()) {

@@ -9,40 +9,17 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
-type fileTree struct {
-	*operations
-	gate    *gclock.Gate
-	changed chan struct{} // capacity 1
-}
-
-func newFileTree(at *operations, between *gclock.Gate) fileTree {
-	return fileTree{operations: at, gate: between, changed: make(chan struct{}, 1)}
-}
-
 // FilesChanged returns a channel that receives after MFS changes. Notifications are coalesced.
-func (t *fileTree) FilesChanged() <-chan struct{} { return t.changed }
-
-func (t *fileTree) touched() {
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
-}
-
-type mounting struct {
-	running *operations
-	folder  string
-}
+func (n *Node) FilesChanged() <-chan struct{} { return n.mfsChanged }
 
 // Mount mounts three FUSE file systems in folder: ipfs (content by CID), ipns (content by name) and
 // the writable mfs. An empty folder means Config.Mount, or "/" if that is empty too.
-func (m *mounting) Mount(ctx context.Context, folder string) (api.Mounts, error) {
-	folder = cmp.Or(folder, m.folder, "/")
-	o, _, done, err := m.running.begin(ctx, "mount in "+folder)
+func (n *Node) Mount(ctx context.Context, folder string) (api.Mounts, error) {
+	folder = cmp.Or(folder, n.config.Mount, "/")
+	o, _, done, err := n.ops.begin(ctx, "mount in "+folder)
 	if err != nil {
 		return api.Mounts{}, err
 	}
@@ -54,8 +31,8 @@ func (m *mounting) Mount(ctx context.Context, folder string) (api.Mounts, error)
 }
 
 // Unmount removes the mounts, even if they are in use.
-func (m *mounting) Unmount(ctx context.Context) error {
-	o, _, done, err := m.running.begin(ctx, "unmount")
+func (n *Node) Unmount(ctx context.Context) error {
+	o, _, done, err := n.ops.begin(ctx, "unmount")
 	if err != nil {
 		return err
 	}
@@ -66,10 +43,16 @@ func (m *mounting) Unmount(ctx context.Context) error {
 
 // newMounts returns the FUSE mounts of an open node, not yet mounted.
 func (n *Node) newMounts(o *openNode) *fusemount.Mounts {
-	const little = 4 << 20 // with less free space, a failed write is reported as ENOSPC
-	return fusemount.New(fusemount.Host{Core: o.core, API: o.api, AllowOther: n.config.MountAllowOther, Logger: n.logger, Changed: n.touched, AllowCleanup: func() func() { return o.space.AllowCleanup() },
+	const minFree = 4 << 20 // with less free space, a failed write is reported as ENOSPC
+	return fusemount.New(fusemount.Host{
+		Core:         o.core,
+		API:          o.api,
+		AllowOther:   n.config.MountAllowOther,
+		Logger:       n.logger,
+		Changed:      func() { notify(n.mfsChanged) },
+		AllowCleanup: o.space.AllowCleanup,
 		Begin: func() (context.Context, func(), error) {
-			_, ctx, done, err := n.begin(context.Background(), "FUSE request")
+			_, ctx, done, err := n.ops.begin(context.Background(), "FUSE request")
 			return ctx, done, err
 		},
 		Lease: func(ctx context.Context) (func(), error) {
@@ -77,15 +60,16 @@ func (n *Node) newMounts(o *openNode) *fusemount.Mounts {
 		},
 		Full: func() bool {
 			free, err := o.space.Free(context.Background())
-			return err == nil && free < little
-		}})
+			return err == nil && free < minFree
+		},
+	})
 }
 
 // Files returns a root CID that covers all of MFS, or cid.Undef if MFS is empty. The root is a
 // directory that holds the MFS root under the node's ID, so no other node or user pins the same
 // CID. It is an identity CID and needs no block, so it works on a full disk.
-func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
-	o, ctx, done, err := t.begin(ctx, "read MFS root")
+func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "read MFS root")
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -93,7 +77,7 @@ func (t *fileTree) Files(ctx context.Context) (cid.Cid, error) {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return cid.Undef, err
 	}
-	release, err := t.gate.Touch(ctx) // Kubo flushes its cached directories
+	release, err := n.gcLock.Touch(ctx) // Kubo flushes its cached directories
 	if err != nil {
 		return cid.Undef, withCause(ctx, err)
 	}

@@ -114,7 +114,7 @@ func (n *Node) restoreMFSRoot(ctx context.Context, o *openNode) bool {
 		}
 	}
 	close(m.restored)
-	n.touched()
+	notify(n.mfsChanged)
 	n.logger.Info("restored the root block of MFS", "cid", m.cid)
 	return true
 }

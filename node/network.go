@@ -78,7 +78,8 @@ func (l *offlineDetector) conditions(connected []peer.ID, members map[peer.ID]pe
 	if time.Since(l.since) < offlineAfter {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertNoPublicPeers, Message: "this peer is public, but its IPFS node has no connection outside the cluster: " +
-		"the public network cannot find its content, and it cannot fetch from there. Allow outgoing connections and DNS, " +
-		"set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false"}}
+	return []api.Condition{{Name: api.AlertNoPublicPeers,
+		Message: "this peer is public, but its IPFS node has no connection outside the cluster: " +
+			"the public network cannot find its content, and it cannot fetch from there. Allow outgoing connections and DNS, " +
+			"set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false"}}
 }

@@ -33,28 +33,33 @@ import (
 // Node is an embedded IPFS node. It is safe for concurrent use. Before Ready is closed and after
 // Run has returned, methods that need the repository fail with unavailable.
 type Node struct {
-	operations
-	neighbours
-	keeping
-	reads
-	looking
-	fileTree
+	blockReader
 	userPins
-	mounting
+
 	config          Config
 	logger          *slog.Logger
-	gcLock          *gclock.Gate
-	roots           *rootBatcher
-	members         *peerfetch.Members
-	limiter         *ratelimit.Limiter
-	gc              *gcScheduler
 	detachCallbacks func() // see Config.withDetachableCallbacks
-	ready           chan struct{}
-	pinMu           sync.Mutex // serializes pin batches
-	counters        counters
+	ops             opTracker
+	peers           peerManager
 	offline         offlineDetector
+	counters        counters
+	pinMu           sync.Mutex    // serializes pin batches
+	descents        chan struct{} // semaphore of maxDescents
 
+	// Fetching.
+	roots   *rootBatcher
+	members *peerfetch.Members
+	limiter *ratelimit.Limiter
+
+	// Garbage collection.
+	gc           *gcScheduler
+	gcLock       *gclock.Gate
+	recentWrites *gclock.RecentWrites
+	fetchRoots   fetchRoots
+
+	ready       chan struct{}
 	damageFound chan struct{} // capacity 1
+	mfsChanged  chan struct{} // capacity 1
 }
 
 // openNode holds everything that exists only while the repository is open.
@@ -74,12 +79,9 @@ type openNode struct {
 	gateway         http.Handler
 	webui           http.Handler
 	mounts          *fusemount.Mounts
-
-	missingRoot *missingRoot // nil if the MFS root was present
-
-	bitswapPeers *bitswapPeers
-
-	sections map[string]json.RawMessage // overridden sections of Kubo's config
+	missingRoot     *missingRoot // nil if the MFS root was present
+	bitswapPeers    *bitswapPeers
+	sections        map[string]json.RawMessage // overridden sections of Kubo's config
 }
 
 // New returns a node. It opens nothing until Run is called. logger may be nil.
@@ -94,14 +96,26 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, release := c.withDefaults().withDetachableCallbacks()
-	between := gclock.New()
-	n := &Node{config: c, logger: logger, gcLock: between, roots: newRootBatcher(), members: peerfetch.NewMembers(c.Lend), limiter: ratelimit.New(c.FetchRate), detachCallbacks: release, ready: make(chan struct{}), damageFound: make(chan struct{}, 1),
-		operations: operations{running: map[uint64]operation{}},
-		neighbours: neighbours{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
-		keeping:    keeping{gate: between, written: gclock.NewRecentWrites(c.LeaseLinger), linger: c.LeaseLinger, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}}}
-	n.looking, n.fileTree = newLooking(&n.operations), newFileTree(&n.operations, between)
-	n.gc, n.userPins.node, n.reads.running, n.keeping.running, n.mounting = newGCScheduler(n), n, &n.operations, &n.operations, mounting{&n.operations, c.Mount}
+	c, detach := c.withDefaults().withDetachableCallbacks()
+	gcLock := gclock.New()
+	n := &Node{
+		config:          c,
+		logger:          logger,
+		detachCallbacks: detach,
+		ops:             opTracker{running: map[uint64]operation{}},
+		peers:           peerManager{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
+		descents:        make(chan struct{}, maxDescents),
+		roots:           newRootBatcher(),
+		members:         peerfetch.NewMembers(c.Lend),
+		limiter:         ratelimit.New(c.FetchRate),
+		gcLock:          gcLock,
+		recentWrites:    gclock.NewRecentWrites(c.LeaseLinger),
+		fetchRoots:      fetchRoots{gcLock: gcLock, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}},
+		ready:           make(chan struct{}),
+		damageFound:     make(chan struct{}, 1),
+		mfsChanged:      make(chan struct{}, 1),
+	}
+	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	return n, nil
 }
 
@@ -109,11 +123,11 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 // ID returns the node's peer ID, or "" if the repository does not exist yet.
-func (n *Node) ID() peer.ID { return n.selfID() }
+func (n *Node) ID() peer.ID { return n.peers.selfID() }
 
 // Addresses returns the node's dialable addresses, each ending in /p2p/<id>, or nil if it is not open.
 func (n *Node) Addresses() []multiaddr.Multiaddr {
-	o := n.current()
+	o := n.ops.current()
 	if o == nil {
 		return nil
 	}
@@ -153,10 +167,10 @@ func (n *Node) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { n.roots.run(closing, n, o) })
 	loops.Go(func() { n.gc.run(closing) })
-	loops.Go(func() { n.run(closing, o) })
+	loops.Go(func() { n.peers.run(closing, o) })
 	loops.Go(func() { refreshPinFilter(closing, o.store, n.logger) })
-	n.setSelfID(o.core.Identity)
-	n.start(o)
+	n.peers.setSelfID(o.core.Identity)
+	n.ops.start(o)
 	loops.Go(func() {
 		if n.restoreMFSRoot(closing, o) {
 			o.mounts.Run(closing, n.config.Mount)
@@ -166,10 +180,10 @@ func (n *Node) Run(ctx context.Context) error {
 	n.logger.Info("IPFS node is open", "id", o.core.Identity, "addresses", o.core.PeerHost.Addrs())
 
 	<-ctx.Done()
-	n.stop()
+	n.ops.stop()
 	stop(errClosing)
 	o.mounts.Stop()
-	return n.operations.close(o, &loops, n.config.ShutdownTimeout, n.logger)
+	return n.ops.close(o, &loops, n.config.ShutdownTimeout, n.logger)
 }
 
 func (n *Node) openCore(closing context.Context) (*openNode, error) {
@@ -194,7 +208,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	// When NewNode fails, it leaves a goroutine waiting for this context.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.buildHost,
+		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
@@ -206,11 +220,12 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
-	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(), repoID: id, marker: marker, missingRoot: missing}
+	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
+		repoID: id, marker: marker, missingRoot: missing}
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself
-	o.corrupt.SetOnline(n.onlineFunc(kubo.PeerHost.Network()))
+	o.corrupt.SetOnline(n.peers.onlineFunc(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {
 		err = o.makeHandlers(n.config)
 	}
@@ -261,4 +276,12 @@ func withCause(ctx context.Context, err error) error {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return err
+}
+
+// notify signals a channel of capacity 1 without blocking.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

@@ -141,7 +141,7 @@ func add(t testing.TB, n *Node, data []byte, query string) cid.Cid {
 	r := httptest.NewRequest(http.MethodPost, "/api/v0/add?cid-version=1&"+query, body)
 	r.Header.Set("Content-Type", kind)
 	w := httptest.NewRecorder()
-	rpcHandler{n}.serveCommand(w, r, kuborpc.Call{Name: "add", Locks: true})
+	n.serveCommand(w, r, kuborpc.Call{Name: "add", Locks: true})
 	if w.Code != http.StatusOK {
 		t.Fatalf("add: %d %s", w.Code, w.Body)
 	}
@@ -173,7 +173,7 @@ func rpc(t testing.TB, n *Node, path string) (int, string) {
 func kuboRPC(t testing.TB, n *Node, path string) (int, string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	rpcHandler{n}.serveCommand(w, httptest.NewRequest(http.MethodPost, "/api/v0/"+path, nil), kuborpc.Call{Name: path, Locks: true})
+	n.serveCommand(w, httptest.NewRequest(http.MethodPost, "/api/v0/"+path, nil), kuborpc.Call{Name: path, Locks: true})
 	return w.Code, w.Body.String()
 }
 
@@ -276,7 +276,7 @@ func TestLeavesAreReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var missing cid.Cid
-	for c, err := range b.open.blocks(ctx) {
+	for c, err := range b.ops.open.blocks(ctx) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -284,7 +284,7 @@ func TestLeavesAreReadOnce(t *testing.T) {
 			missing = c
 		}
 	}
-	if err := b.open.remove(ctx, missing); err != nil {
+	if err := b.ops.open.remove(ctx, missing); err != nil {
 		t.Fatal(err)
 	}
 	if fetch(); b.Stats().FetchedCount != 22 {

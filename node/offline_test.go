@@ -113,7 +113,7 @@ func TestFilesRootMissing(t *testing.T) {
 	}
 	must("files/mkdir?arg=/site")
 	before := must("files/stat?arg=/")
-	top, err := n.open.core.FilesRoot.GetDirectory().GetNode()
+	top, err := n.ops.open.core.FilesRoot.GetDirectory().GetNode()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ const (
 
 // peerManager keeps the node connected to the cluster's other IPFS nodes and decides which peers
 // may connect.
-type neighbours struct {
+type peerManager struct {
 	config  Config
 	logger  *slog.Logger
 	changed chan struct{} // capacity 1
@@ -44,46 +44,43 @@ type neighbours struct {
 // Peer replaces the set of nodes to stay connected to. A node that is neither Public nor Private
 // disconnects from peers that are no longer admitted. In each pair only the node with the lower ID
 // dials, because simultaneous dials can both fail. Peer may be called before Run.
-func (n *Node) Peer(infos []peer.AddrInfo) { n.neighbours.setMembers(infos) }
+func (n *Node) Peer(infos []peer.AddrInfo) { n.peers.setMembers(infos) }
 
 // Reaches reports whether the node is connected to id. It returns false if the node is not open.
 func (n *Node) Reaches(id peer.ID) bool {
-	o := n.current()
+	o := n.ops.current()
 	return o != nil && connected(o, id)
 }
 
-func (n *neighbours) setMembers(infos []peer.AddrInfo) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.members = map[peer.ID]peer.AddrInfo{}
+func (p *peerManager) setMembers(infos []peer.AddrInfo) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.members = map[peer.ID]peer.AddrInfo{}
 	for _, info := range infos {
-		if info.ID != "" && info.ID != n.self {
-			n.members[info.ID] = info
+		if info.ID != "" && info.ID != p.self {
+			p.members[info.ID] = info
 		}
 	}
-	select {
-	case n.changed <- struct{}{}:
-	default:
-	}
+	notify(p.changed)
 }
 
-func (n *neighbours) memberSet() map[peer.ID]peer.AddrInfo {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.members
+func (p *peerManager) memberSet() map[peer.ID]peer.AddrInfo {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.members
 }
 
 // onlineFunc returns a function that reports whether a block could be fetched from another node:
 // one is connected, or the node has just started and members are about to connect.
-func (n *neighbours) onlineFunc(peers network.Network) func() bool {
+func (p *peerManager) onlineFunc(peers network.Network) func() bool {
 	opened := time.Now()
 	return func() bool {
-		return len(peers.Peers()) > 0 || time.Since(opened) < startupGrace && len(n.memberSet()) > 0
+		return len(peers.Peers()) > 0 || time.Since(opened) < startupGrace && len(p.memberSet()) > 0
 	}
 }
 
 // memberIDs returns the IDs of the cluster's other nodes.
-func (n *neighbours) memberIDs() []peer.ID { return slices.Collect(maps.Keys(n.memberSet())) }
+func (p *peerManager) memberIDs() []peer.ID { return slices.Collect(maps.Keys(p.memberSet())) }
 
 func idsOf(infos []peer.AddrInfo) []peer.ID {
 	ids := make([]peer.ID, 0, len(infos))
@@ -94,33 +91,32 @@ func idsOf(infos []peer.AddrInfo) []peer.ID {
 }
 
 // selfID returns this node's ID.
-func (n *neighbours) selfID() peer.ID {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.self
+func (p *peerManager) selfID() peer.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.self
 }
 
-func (n *neighbours) setSelfID(id peer.ID) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.self = id
+func (p *peerManager) setSelfID(id peer.ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.self = id
 }
 
 // run keeps Kubo's peering service in sync with the member set until ctx ends. It also dials
 // members directly, because the service waits several seconds before its first dial.
-func (n *neighbours) run(ctx context.Context, o *openNode) {
+func (p *peerManager) run(ctx context.Context, o *openNode) {
 	have := map[peer.ID]peer.AddrInfo{}
 	var dials sync.WaitGroup
 	defer dials.Wait()
-	again := time.NewTicker(redialInterval)
-	defer again.Stop()
-	configured, _ := n.config.peeringPeers() // validated by New
+	redial := time.Tick(redialInterval)
+	configured, _ := p.config.peeringPeers() // validated by New
 	for _, info := range configured {
 		exemptFromFilters(o.core.Filters, info)
-		dials.Go(func() { n.dial(ctx, o, info) })
+		dials.Go(func() { p.dial(ctx, o, info) })
 	}
 	for {
-		want := n.memberSet()
+		want := p.memberSet()
 		for id := range have {
 			if _, ok := want[id]; !ok && !slices.Contains(idsOf(configured), id) {
 				o.core.Peering.RemovePeer(id)
@@ -129,7 +125,7 @@ func (n *neighbours) run(ctx context.Context, o *openNode) {
 		}
 		for id, info := range want {
 			old, known := have[id]
-			if known && slices.EqualFunc(old.Addrs, info.Addrs, sameAddr) {
+			if known && slices.EqualFunc(old.Addrs, info.Addrs, multiaddr.Multiaddr.Equal) {
 				continue
 			}
 			exemptFromFilters(o.core.Filters, info)
@@ -138,16 +134,16 @@ func (n *neighbours) run(ctx context.Context, o *openNode) {
 				continue
 			}
 			o.core.Peering.AddPeer(info)
-			dials.Go(func() { n.redial(ctx, o, info) })
+			dials.Go(func() { p.redial(ctx, o, info) })
 		}
 		have = want
-		n.closeUnadmitted(o)
+		p.closeUnadmitted(o)
 		select {
-		case <-n.changed:
-		case <-again.C:
+		case <-p.changed:
+		case <-redial:
 			for id, info := range want {
 				if shouldDial(o, id) && !connected(o, id) {
-					dials.Go(func() { n.redial(ctx, o, info) })
+					dials.Go(func() { p.redial(ctx, o, info) })
 				}
 			}
 		case <-ctx.Done():
@@ -155,8 +151,6 @@ func (n *neighbours) run(ctx context.Context, o *openNode) {
 		}
 	}
 }
-
-func sameAddr(a, b multiaddr.Multiaddr) bool { return a.Equal(b) }
 
 // shouldDial reports whether this node, rather than id, is responsible for dialling.
 func shouldDial(o *openNode, id peer.ID) bool { return o.core.Identity < id }
@@ -168,26 +162,26 @@ func connected(o *openNode, id peer.ID) bool {
 // redial dials a member, ignoring the swarm's backoff of 5 seconds to 5 minutes, which would stall
 // fetches. A simultaneous dial is enough to trigger the backoff: over TCP it yields one connection
 // on which both sides act as the client.
-func (n *neighbours) redial(ctx context.Context, o *openNode, info peer.AddrInfo) {
+func (p *peerManager) redial(ctx context.Context, o *openNode, info peer.AddrInfo) {
 	if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(info.ID)
 	}
-	n.dial(ctx, o, info)
+	p.dial(ctx, o, info)
 }
 
-func (n *neighbours) dial(ctx context.Context, o *openNode, info peer.AddrInfo) {
+func (p *peerManager) dial(ctx context.Context, o *openNode, info peer.AddrInfo) {
 	if connected(o, info.ID) || len(info.Addrs) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err := o.core.PeerHost.Connect(ctx, info); err != nil {
-		n.logger.Debug("could not connect", "peer", info.ID, "error", err)
+		p.logger.Debug("could not connect", "peer", info.ID, "error", err)
 	}
 }
 
 // connect tries to establish a connection to at least one holder, and returns as soon as there is one.
-func (n *neighbours) connect(ctx context.Context, o *openNode, holders []peer.AddrInfo) {
+func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.AddrInfo) {
 	var others []peer.AddrInfo
 	for _, h := range holders {
 		if h.ID == o.core.Identity || h.ID == "" {
@@ -210,7 +204,7 @@ func (n *neighbours) connect(ctx context.Context, o *openNode, holders []peer.Ad
 	for _, h := range others {
 		dials.Go(func() {
 			defer func() { one <- struct{}{} }()
-			n.connectHolder(ctx, o, h)
+			p.connectHolder(ctx, o, h)
 		})
 	}
 	for range others {
@@ -231,11 +225,11 @@ const (
 
 // dialOrigins repeatedly dials the holders that are not members, a few at a time, until end is
 // called. The connected members may not have the content yet, and then only the origins do.
-func (n *neighbours) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo) (end func()) {
-	members := n.memberSet()
+func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo) (end func()) {
+	members := p.memberSet()
 	origins := slices.DeleteFunc(slices.Clone(holders), func(h peer.AddrInfo) bool {
 		_, is := members[h.ID]
-		return is || h.ID == "" || h.ID == o.core.Identity || !n.admits(h.ID)
+		return is || h.ID == "" || h.ID == o.core.Identity || !p.admits(h.ID)
 	})
 	if len(origins) == 0 {
 		return func() {}
@@ -253,7 +247,7 @@ func (n *neighbours) dialOrigins(ctx context.Context, o *openNode, holders []pee
 			}
 			some := min(len(origins), maxHolderDials)
 			for _, h := range origins[:some] {
-				dials.Go(func() { n.dial(ctx, o, h) })
+				dials.Go(func() { p.dial(ctx, o, h) })
 			}
 			origins = slices.Concat(origins[some:], origins[:some])
 			next.Reset(rest)
@@ -264,34 +258,29 @@ func (n *neighbours) dialOrigins(ctx context.Context, o *openNode, holders []pee
 
 // connectHolder connects to a holder. If the holder is a member that is responsible for dialling,
 // it first waits for that member's dial.
-func (n *neighbours) connectHolder(ctx context.Context, o *openNode, h peer.AddrInfo) {
-	if _, peered := n.memberSet()[h.ID]; peered && !shouldDial(o, h.ID) && n.awaitConnection(ctx, o, h.ID) {
+func (p *peerManager) connectHolder(ctx context.Context, o *openNode, h peer.AddrInfo) {
+	if _, peered := p.memberSet()[h.ID]; peered && !shouldDial(o, h.ID) && p.awaitConnection(ctx, o, h.ID) {
 		return
 	}
-	n.dial(ctx, o, h)
+	p.dial(ctx, o, h)
 }
 
-func (n *neighbours) awaitConnection(ctx context.Context, o *openNode, id peer.ID) bool {
+func (p *peerManager) awaitConnection(ctx context.Context, o *openNode, id peer.ID) bool {
 	received := make(chan struct{}, 1)
-	notify := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
+	notifiee := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == id {
-			select {
-			case received <- struct{}{}:
-			default:
-			}
+			notify(received)
 		}
 	}}
-	o.core.PeerHost.Network().Notify(notify)
-	defer o.core.PeerHost.Network().StopNotify(notify)
-	timer := time.NewTimer(dialWait)
-	defer timer.Stop()
+	o.core.PeerHost.Network().Notify(notifiee)
+	defer o.core.PeerHost.Network().StopNotify(notifiee)
 	if connected(o, id) {
 		return true
 	}
 	select {
 	case <-received:
 		return true
-	case <-timer.C:
+	case <-time.After(dialWait):
 	case <-ctx.Done():
 	}
 	return connected(o, id)
@@ -300,10 +289,10 @@ func (n *neighbours) awaitConnection(ctx context.Context, o *openNode, id peer.I
 // ipnsCluster returns the view of the cluster that the IPNS router needs.
 func (n *Node) ipnsCluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
-		_, ok := n.memberSet()[id]
+		_, ok := n.peers.memberSet()[id]
 		return ok
 	}, Begin: func() (context.Context, func(), error) {
-		_, ctx, done, err := n.begin(context.Background(), "IPNS request from another node")
+		_, ctx, done, err := n.ops.begin(context.Background(), "IPNS request from another node")
 		return ctx, done, err
 	}}
 }

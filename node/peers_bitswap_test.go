@@ -28,9 +28,9 @@ func TestFetchFromDroppedPeer(t *testing.T) {
 	fetch("before the drop", info(holder))
 	// Bitswap's connection event manager makes this call for a late disconnect event and for an
 	// unresponsive peer.
-	n.open.core.Bitswap.PeerDisconnected(holder.ID())
+	n.ops.open.core.Bitswap.PeerDisconnected(holder.ID())
 	fetch("from a holder", info(holder))
-	n.open.core.Bitswap.PeerDisconnected(holder.ID())
+	n.ops.open.core.Bitswap.PeerDisconnected(holder.ID())
 	fetch("from a cluster node that is not listed as a holder")
 }
 

@@ -9,74 +9,14 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/datastore/dshelp"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
-
-// clusterPinName is the name of the Kubo pins that the cluster owns. A pin with any other name is
-// the user's, even if the cluster has a record for it: the user has since pinned the same CID and
-// replaced it.
-const clusterPinName = "holdfast"
-
-// recordPrefix holds a record for every cluster pin. unbackedPrefix holds a second record for those
-// without a Kubo pin of their own, which GC treats as roots: depth-limited pins, and pins whose
-// Kubo pin belongs to the user, who may remove it.
-var (
-	recordPrefix   = ds.NewKey("/holdfast/pins")
-	unbackedPrefix = ds.NewKey("/holdfast/lent")
-)
-
-// The first byte of a record is the pin's mode, or its number of levels. Any further bytes describe
-// the user's direct pin that the cluster's recursive pin displaced.
-const (
-	recordRecursive = 'r'
-	recordDirect    = 'd'
-	recordDisplaced = 'u' // followed by the name of the user's pin
-)
-
-func recordOf(mode api.PinMode) []byte {
-	switch depth := mode.MaxDepth(); {
-	case depth < 0:
-		return []byte{recordRecursive}
-	case depth == 0:
-		return []byte{recordDirect}
-	default:
-		return []byte{dag.LevelsOf(depth)}
-	}
-}
-
-// modeOf decodes the pin mode of a record.
-func modeOf(record []byte) api.PinMode {
-	if len(record) == 0 || record[0] == recordDirect {
-		return api.ModeDirect
-	}
-	if mode, err := api.ModeOfDepth(int(record[0]) - 1); err == nil {
-		return mode
-	}
-	return api.ModeRecursive
-}
-
-// hasRecord reports whether the cluster has a pin record for c that covers mode.
-func (o *openNode) hasRecord(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, error) {
-	record, err := o.core.Repo.Datastore().Get(ctx, recordKey(c))
-	if errors.Is(err, ds.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("look up pin %s: %w", c, err)
-	}
-	return modeOf(record).Covers(mode), nil
-}
-
-func recordKey(c cid.Cid) ds.Key   { return recordPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
-func unbackedKey(c cid.Cid) ds.Key { return unbackedPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
 
 // pinBatch is one batch of pin changes. Its records are committed together, and Kubo's pinner is
 // flushed once at the end.
@@ -89,8 +29,8 @@ type pinBatch struct {
 }
 
 // updatePins runs change as one batch and makes the result durable.
-func updatePins(ctx context.Context, n *Node, what string, change func(context.Context, *pinBatch) error) error {
-	o, ctx, done, err := n.begin(ctx, what)
+func (n *Node) updatePins(ctx context.Context, what string, change func(context.Context, *pinBatch) error) error {
+	o, ctx, done, err := n.ops.begin(ctx, what)
 	if err != nil {
 		return err
 	}
@@ -102,7 +42,7 @@ func updatePins(ctx context.Context, n *Node, what string, change func(context.C
 	defer release()
 	n.pinMu.Lock()
 	defer n.pinMu.Unlock()
-	store := o.core.Repo.Datastore()
+	store := o.store
 	records, err := store.Batch(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: begin batch: %w", what, err)
@@ -116,7 +56,7 @@ func updatePins(ctx context.Context, n *Node, what string, change func(context.C
 		return fmt.Errorf("%s: %w", what, errors.Join(withCause(ctx, err), b.pinner.Flush(ctx)))
 	}
 	// Sync a separate block store first, because the pinner's flush does not.
-	if g, ok := store.(*blockrepo.Store); !ok || !g.SharedLog() {
+	if !store.SharedLog() {
 		if err := store.Sync(ctx, blockstore.BlockPrefix); err != nil {
 			return fmt.Errorf("%s: sync blocks: %w", what, withCause(ctx, err))
 		}
@@ -139,22 +79,21 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	if len(pins) == 0 {
 		return nil
 	}
-	for _, p := range pins {
+	cids, count := make([]cid.Cid, len(pins)), make(map[api.Cid]int, len(pins))
+	for i, p := range pins {
 		if !p.Cid.Defined() {
 			return errUndefined
 		}
+		cids[i] = p.Cid.Cid
+		count[p.Cid]++
 	}
-	err := updatePins(ctx, n, "pin", func(ctx context.Context, b *pinBatch) error {
-		present, err := b.present(ctx, pins)
+	err := n.updatePins(ctx, "pin", func(ctx context.Context, b *pinBatch) error {
+		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
 		}
-		times := make(map[api.Cid]int, len(pins))
 		for _, p := range pins {
-			times[p.Cid]++
-		}
-		for _, p := range pins {
-			if err := b.pin(ctx, p, present, times[p.Cid] == 1); err != nil {
+			if err := b.pin(ctx, p, present, count[p.Cid] == 1); err != nil {
 				return fmt.Errorf("%s: %w", p.Cid, err)
 			}
 		}
@@ -163,27 +102,19 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	if err != nil {
 		return err
 	}
-	if o := n.current(); o != nil {
+	if o := n.ops.current(); o != nil {
 		if err := o.announce(pins, n.config.Provide); err != nil {
 			n.logger.Warn("cannot announce new pins", "count", len(pins), "err", err)
 		}
 	}
 	for _, p := range pins {
-		n.forget(p.Cid.Cid)
+		n.fetchRoots.forget(p.Cid.Cid)
 	}
 	return nil
 }
 
 // kuboPins maps CIDs to their Kubo pins. A CID has at most one.
 type kuboPins map[cid.Cid]map[pinner.Mode]string // the values are pin names
-
-func (b *pinBatch) present(ctx context.Context, pins []api.Pin) (kuboPins, error) {
-	cids := make([]cid.Cid, 0, len(pins))
-	for _, p := range pins {
-		cids = append(cids, p.Cid.Cid)
-	}
-	return lookupKuboPins(ctx, b.pinner, cids...)
-}
 
 func lookupKuboPins(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kuboPins, error) {
 	out := kuboPins{}
@@ -195,13 +126,9 @@ func lookupKuboPins(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kubo
 			return nil, fmt.Errorf("look up pins: %w", err)
 		}
 		for _, f := range found {
-			if !f.Pinned() {
-				continue
+			if f.Pinned() {
+				out[f.Key] = map[pinner.Mode]string{mode: f.Name}
 			}
-			if out[f.Key] == nil {
-				out[f.Key] = map[pinner.Mode]string{}
-			}
-			out[f.Key][mode] = f.Name
 		}
 	}
 	return out, nil
@@ -209,7 +136,7 @@ func lookupKuboPins(ctx context.Context, p pinner.Pinner, cids ...cid.Cid) (kubo
 
 // pin adds one pin. unique is true if its CID occurs only once in the batch. Only then may it
 // bypass the pinner, which cannot see uncommitted pins.
-func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bool) error {
+func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, unique bool) error {
 	c, record := p.Cid.Cid, recordOf(p.Mode)
 	if p.Mode.MaxDepth() > 0 {
 		return b.pinDepthLimited(ctx, c, record, present)
@@ -229,10 +156,7 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 			record = append(record, old[1:]...)
 		}
 		// A change from a depth-limited pin may have been interrupted after Kubo got its pin.
-		if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
-			return err
-		}
-		return b.records.Put(ctx, recordKey(c), record)
+		return b.putBacked(ctx, c, record)
 	case record[0] == recordDirect && hasRecursive: // the cluster changed the mode of its own pin
 		if err := b.release(ctx, c); err != nil {
 			return err
@@ -245,12 +169,9 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 	case hasDirect && direct != clusterPinName:
 		record = append(append(record, recordDisplaced), direct...)
 	}
-	mode := pinner.Recursive
-	if record[0] == recordDirect {
-		mode = pinner.Direct
-	}
+	mode := kuboMode(record)
 	var err error
-	if once && len(present[c]) == 0 {
+	if unique && len(present[c]) == 0 {
 		err = b.writer.Add(ctx, c, mode)
 	} else {
 		err = b.pinner.PinWithMode(ctx, c, mode, clusterPinName)
@@ -258,12 +179,9 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, once bo
 	if err != nil {
 		return err
 	}
-	if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
-		return err
-	}
 	// Update present in case the CID occurs again in this batch.
 	present[c] = map[pinner.Mode]string{mode: clusterPinName}
-	return b.records.Put(ctx, recordKey(c), record)
+	return b.putBacked(ctx, c, record)
 }
 
 // pinDepthLimited records a depth-limited pin. Kubo has no such pins, so only Node.GC honours it.
@@ -281,12 +199,19 @@ func (b *pinBatch) pinDepthLimited(ctx context.Context, c cid.Cid, record []byte
 	return b.putUnbacked(ctx, c, record)
 }
 
+// deleteRecords deletes both records of a cluster pin.
+func (b *pinBatch) deleteRecords(ctx context.Context, c cid.Cid) error {
+	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Delete(ctx, recordKey(c)))
+}
+
+// putBacked records a cluster pin that has its own Kubo pin.
+func (b *pinBatch) putBacked(ctx context.Context, c cid.Cid, record []byte) error {
+	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Put(ctx, recordKey(c), record))
+}
+
 // putUnbacked records a cluster pin that has no Kubo pin of its own.
 func (b *pinBatch) putUnbacked(ctx context.Context, c cid.Cid, record []byte) error {
-	if err := b.records.Put(ctx, unbackedKey(c), record); err != nil {
-		return err
-	}
-	return b.records.Put(ctx, recordKey(c), record)
+	return errors.Join(b.records.Put(ctx, unbackedKey(c), record), b.records.Put(ctx, recordKey(c), record))
 }
 
 func (b *pinBatch) record(ctx context.Context, c cid.Cid) ([]byte, error) {
@@ -331,15 +256,12 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if slices.Contains(cids, cid.Undef) {
 		return errUndefined
 	}
-	err := updatePins(ctx, n, "unpin", func(ctx context.Context, b *pinBatch) error {
+	err := n.updatePins(ctx, "unpin", func(ctx context.Context, b *pinBatch) error {
 		for _, c := range cids {
 			if err := b.release(ctx, c); err != nil {
 				return fmt.Errorf("%s: %w", c, err)
 			}
-			if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
-				return err
-			}
-			if err := b.records.Delete(ctx, recordKey(c)); err != nil {
+			if err := b.deleteRecords(ctx, c); err != nil {
 				return err
 			}
 		}
@@ -350,41 +272,9 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	}
 	n.gc.unpinned.Store(true)
 	for _, c := range cids {
-		n.forget(c)
+		n.fetchRoots.forget(c)
 	}
 	return nil
-}
-
-// Pinned reports whether the cluster has pinned c and, unless the pin is depth-limited, Kubo still
-// has a pin that covers it. It returns false if a user removed the Kubo pin.
-func (n *looking) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
-	if !c.Defined() {
-		return false, errUndefined
-	}
-	o, ctx, done, err := n.begin(ctx, "look up pin")
-	if err != nil {
-		return false, err
-	}
-	defer done()
-	record, err := o.core.Repo.Datastore().Get(ctx, recordKey(c))
-	if errors.Is(err, ds.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("look up pin %s: %w", c, withCause(ctx, err))
-	}
-	if modeOf(record).MaxDepth() > 0 {
-		return true, nil
-	}
-	present, err := lookupKuboPins(ctx, o.core.Pinning, c)
-	if err != nil {
-		return false, withCause(ctx, err)
-	}
-	if _, ok := present[c][pinner.Recursive]; ok {
-		return true, nil
-	}
-	_, ok := present[c][pinner.Direct]
-	return ok && len(record) > 0 && record[0] == recordDirect, nil
 }
 
 // refreshPinFilter builds the store's filter of pinned CIDs, and rebuilds it daily to drop the

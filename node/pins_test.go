@@ -29,7 +29,7 @@ func TestFewerLevelsAfterACrash(t *testing.T) {
 	if err := n.Pin(ctx, []api.Pin{pin}); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Direct, clusterPinName); err != nil {
+	if err := n.ops.open.core.Pinning.PinWithMode(ctx, root.Cid(), pinner.Direct, clusterPinName); err != nil {
 		t.Fatal(err)
 	}
 	pin.Mode = api.ModeDirect
@@ -39,10 +39,10 @@ func TestFewerLevelsAfterACrash(t *testing.T) {
 	if err := n.GC(ctx, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.open.read(ctx, root.Cid()); err != nil {
+	if _, err := n.ops.open.read(ctx, root.Cid()); err != nil {
 		t.Errorf("the root: %v", err)
 	}
-	if _, err := n.open.read(ctx, leaf.Cid()); err == nil {
+	if _, err := n.ops.open.read(ctx, leaf.Cid()); err == nil {
 		t.Error("what is below the root is kept")
 	}
 }
@@ -60,7 +60,7 @@ func TestPinnedTwiceAtOnce(t *testing.T) {
 			if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{b}), n.Pin(ctx, pins)); err != nil {
 				t.Fatal(err)
 			}
-			present, err := lookupKuboPins(ctx, n.open.core.Pinning, b.Cid())
+			present, err := lookupKuboPins(ctx, n.ops.open.core.Pinning, b.Cid())
 			if err != nil || present[b.Cid()][want] != clusterPinName {
 				t.Errorf("%s, then %s: Kubo has %v, %v", first, last, present, err)
 			}

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore/query"
@@ -16,13 +19,15 @@ import (
 // formerClusterPinName is the name given to pins that the cluster has handed over to the user.
 const formerClusterPinName = "left by a cluster"
 
+// userPins holds the methods of Node that move pins between the user and the cluster. It is a
+// separate type for the same reason as blockReader.
 type userPins struct{ node *Node }
 
 // UserPins yields the node's pins that the cluster did not make: those of an adopted Kubo
 // repository, and those made with Kubo while the peer was stopped. An error ends the sequence.
 func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
-		o, ctx, done, err := u.node.begin(ctx, "list user pins")
+		o, ctx, done, err := u.node.ops.begin(ctx, "list user pins")
 		if err != nil {
 			yield(api.NodePin{}, err)
 			return
@@ -39,7 +44,8 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 					yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, pin.Err)))
 					return
 				}
-				if pin.Pin.Name != clusterPinName && !yield(api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}, nil) {
+				found := api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}
+				if found.Name != clusterPinName && !yield(found, nil) {
 					return
 				}
 			}
@@ -55,27 +61,12 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 
 // displacedPins yields the users' direct pins that recursive cluster pins have displaced.
 func (o *openNode) displacedPins(ctx context.Context, yield func(api.NodePin, error) bool) error {
-	records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: recordPrefix.String()})
-	if err != nil {
-		return err
-	}
-	defer records.Close()
-	for r := range records.Next() {
-		if r.Error != nil {
-			return r.Error
+	return eachRecord(ctx, o.store, query.Query{Prefix: recordPrefix.String()}, func(c cid.Cid, record []byte) bool {
+		if len(record) < 2 || record[1] != recordDisplaced {
+			return true
 		}
-		if len(r.Value) < 2 || r.Value[1] != recordDisplaced {
-			continue
-		}
-		c, err := cidOfKey(r.Key)
-		if err != nil {
-			return err
-		}
-		if !yield(api.NodePin{Cid: api.NewCid(c), Mode: api.ModeDirect, Name: string(r.Value[2:])}, nil) {
-			return nil
-		}
-	}
-	return nil
+		return yield(api.NodePin{Cid: api.NewCid(c), Mode: api.ModeDirect, Name: string(record[2:])}, nil)
+	})
 }
 
 // DropUserPins durably removes the users' pins for cids and returns how many there were. It ignores
@@ -84,7 +75,7 @@ func (u userPins) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int
 	if len(cids) == 0 {
 		return 0, nil
 	}
-	err = updatePins(ctx, u.node, "drop user pins", func(ctx context.Context, b *pinBatch) error {
+	err = u.node.updatePins(ctx, "drop user pins", func(ctx context.Context, b *pinBatch) error {
 		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
@@ -113,22 +104,17 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 			continue
 		}
 		was = true
-		if len(record) == 0 || modeOf(record).MaxDepth() > 0 {
+		relied := len(record) > 0 && modeOf(record).MaxDepth() <= 0 // the cluster's pin relied on the user's
+		if !relied || record[0] == recordDirect {
 			if err := b.pinner.Unpin(ctx, c, mode == pinner.Recursive); err != nil && !errors.Is(err, pinner.ErrNotPinned) {
 				return was, err
 			}
+		}
+		if !relied {
 			continue
 		}
-		// The cluster's pin relied on the user's. Its unbacked record protects the blocks until it has its
-		// own Kubo pin.
-		ours := pinner.Recursive
-		if record[0] == recordDirect {
-			ours = pinner.Direct
-			if err := b.pinner.Unpin(ctx, c, mode == pinner.Recursive); err != nil && !errors.Is(err, pinner.ErrNotPinned) {
-				return was, err
-			}
-		}
-		if err := b.pinner.PinWithMode(ctx, c, ours, clusterPinName); err != nil {
+		// The unbacked record protects the blocks until the cluster has its own Kubo pin.
+		if err := b.pinner.PinWithMode(ctx, c, kuboMode(record), clusterPinName); err != nil {
 			return was, err
 		}
 		if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
@@ -144,29 +130,15 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 // ClusterPins yields the CIDs that the cluster has pinned on this node. An error ends the sequence.
 func (u userPins) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
-		o, ctx, done, err := u.node.begin(ctx, "list cluster pins")
+		o, ctx, done, err := u.node.ops.begin(ctx, "list cluster pins")
 		if err != nil {
 			yield(cid.Undef, err)
 			return
 		}
 		defer done()
-		records, err := o.core.Repo.Datastore().Query(ctx, query.Query{Prefix: recordPrefix.String(), KeysOnly: true})
-		if err != nil {
+		q := query.Query{Prefix: recordPrefix.String(), KeysOnly: true}
+		if err := eachRecord(ctx, o.store, q, func(c cid.Cid, _ []byte) bool { return yield(c, nil) }); err != nil {
 			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", withCause(ctx, err)))
-			return
-		}
-		defer records.Close()
-		for r := range records.Next() {
-			c, err := cidOfKey(r.Key)
-			if r.Error != nil {
-				err = fmt.Errorf("list cluster pins: %w", withCause(ctx, r.Error))
-			}
-			if !yield(c, err) || err != nil {
-				return
-			}
-		}
-		if ctx.Err() != nil { // cancellation ends the query without an error
-			yield(cid.Undef, fmt.Errorf("list cluster pins: %w", withCause(ctx, ctx.Err())))
 		}
 	}
 }
@@ -176,7 +148,7 @@ func (u userPins) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
 	}
-	return updatePins(ctx, u.node, "leave pins to the user", func(ctx context.Context, b *pinBatch) error {
+	return u.node.updatePins(ctx, "leave pins to the user", func(ctx context.Context, b *pinBatch) error {
 		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
@@ -209,8 +181,28 @@ func (b *pinBatch) leave(ctx context.Context, c cid.Cid, present map[pinner.Mode
 			return err
 		}
 	}
-	if err := b.records.Delete(ctx, unbackedKey(c)); err != nil {
-		return err
+	return b.deleteRecords(ctx, c)
+}
+
+// NameKeys returns the names of the node's IPNS keys, sorted. The node's own key, "self", is
+// among them only if a name was published with it.
+func (u userPins) NameKeys(ctx context.Context) ([]string, error) {
+	o, ctx, done, err := u.node.ops.begin(ctx, "list the IPNS keys")
+	if err != nil {
+		return nil, err
 	}
-	return b.records.Delete(ctx, recordKey(c))
+	defer done()
+	names, err := o.core.Repo.Keystore().List()
+	if err != nil {
+		return nil, fmt.Errorf("list the IPNS keys: %w", err)
+	}
+	published, err := o.core.Repo.Datastore().Has(ctx, namesys.IpnsDsKey(ipns.NameFromPeer(o.core.Identity)))
+	if err != nil {
+		return nil, fmt.Errorf("look up the node's IPNS record: %w", withCause(ctx, err))
+	}
+	if published {
+		names = append(names, "self")
+	}
+	slices.Sort(names)
+	return names, nil
 }

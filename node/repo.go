@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
 	lockfile "github.com/ipfs/go-fs-lock"
 	kubo "github.com/ipfs/kubo/config"
@@ -206,4 +207,67 @@ func readPeerID(dir string) (peer.ID, error) {
 		return "", fmt.Errorf("peer ID in config of %s: %w; %s", dir, err, restoreRepoHint)
 	}
 	return id, nil
+}
+
+// RepoSize returns the size of the repository in bytes.
+func (n *Node) RepoSize(ctx context.Context) (uint64, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "read repository size")
+	if err != nil {
+		return 0, err
+	}
+	defer done()
+	return o.core.Repo.GetStorageUsage(ctx)
+}
+
+// RepoStat returns the repository's size, limit and block count. Counting takes about a second per
+// million blocks; RepoSize and Free do not count.
+func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "read repository statistics")
+	if err != nil {
+		return api.RepoStat{}, err
+	}
+	defer done()
+	size, err := o.core.Repo.GetStorageUsage(ctx)
+	if err != nil {
+		return api.RepoStat{}, fmt.Errorf("read repository size: %w", withCause(ctx, err))
+	}
+	stat := api.RepoStat{RepoSize: size, StorageMax: n.config.StorageMax}
+	if stat.StorageMax == 0 {
+		free, err := o.space.Free(ctx)
+		if err != nil {
+			return api.RepoStat{}, err
+		}
+		stat.StorageMax = size + free
+	}
+	for _, err := range o.blocks(ctx) {
+		if err != nil {
+			return api.RepoStat{}, withCause(ctx, err)
+		}
+		stat.NumObjects++
+	}
+	return stat, nil
+}
+
+// Free returns how many bytes of blocks may still be written, given the disk's reserve and
+// StorageMax. The value is at most a second old. It fails in the same cases as RepoID.
+func (n *Node) Free(ctx context.Context) (uint64, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "read free space")
+	if err != nil {
+		return 0, err
+	}
+	defer done()
+	if err := o.dir.check(); err != nil {
+		return 0, err
+	}
+	return o.space.Free(ctx)
+}
+
+// AllowPacks sets whether the repository in dir may start to store large blocks in pack files,
+// which is the default. Without them writes are slower, but the first release can read every block.
+// A repository that has pack files keeps using them. The node may be running.
+func AllowPacks(dir string, allow bool) error {
+	if err := blockrepo.AllowPacks(vfs.Default, dir, allow); err != nil {
+		return fmt.Errorf("set the block format of the IPFS repository %s: %w", dir, err)
+	}
+	return nil
 }

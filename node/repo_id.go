@@ -26,7 +26,7 @@ import (
 // was emptied, deleted or replaced has a new ID, so callers know that its earlier content is gone.
 // The error wraps api.ErrNodeAway while the directory of the open repository is missing or replaced.
 func (n *Node) RepoID(ctx context.Context) (string, error) {
-	o, _, done, err := n.begin(ctx, "read repository ID")
+	o, _, done, err := n.ops.begin(ctx, "read repository ID")
 	if err != nil {
 		return "", err
 	}
@@ -94,8 +94,9 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 	case err != nil:
 		return "", cid.Undef, fmt.Errorf("read the repository's ID: %w", err)
 	case !repoIDPattern.Match(raw):
-		return "", cid.Undef, api.Errorf(api.CodeInternal, "the repository's ID is corrupt on this peer's disk: it reads %.40q; check the disk, "+
-			"then restore the repository from a backup or move it away: the peer then creates a new one and fetches its pins again", raw)
+		return "", cid.Undef, api.Errorf(api.CodeInternal,
+			"the repository's ID is corrupt on this peer's disk: it reads %.40q; check the disk, "+
+				"then restore the repository from a backup or move it away: the peer then creates a new one and fetches its pins again", raw)
 	}
 	id = string(raw)
 	if store.SharedLog() {

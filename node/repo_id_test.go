@@ -52,7 +52,7 @@ func TestRepoIDOfDamage(t *testing.T) {
 			c := testConfig(t)
 			c.BlockStore = BlocksFlatfs
 			n, stop := startStoppable(t, c)
-			was := n.open.repoID
+			was := n.ops.open.repoID
 			stop()
 			path := markerFile(t, c.Dir, was)
 			good, err := os.ReadFile(path)
@@ -67,7 +67,7 @@ func TestRepoIDOfDamage(t *testing.T) {
 				return
 			}
 			n = start(t, c)
-			if same := n.open.repoID == was; same != test.same {
+			if same := n.ops.open.repoID == was; same != test.same {
 				t.Errorf("the same repository: %v", same)
 			}
 			if now, err := os.ReadFile(path); test.same && (err != nil || !bytes.Equal(now, good)) {
@@ -86,14 +86,14 @@ func TestRepoIDGoneAfterDamage(t *testing.T) {
 	c := testConfig(t)
 	c.BlockStore = BlocksFlatfs
 	n, stop := startStoppable(t, c)
-	was := n.open.repoID
+	was := n.ops.open.repoID
 	path := markerFile(t, c.Dir, was)
-	_ = n.open.corrupt.Add(t.Context(), blockrepo.Key(n.open.marker), "it is said to be")
+	_ = n.ops.open.corrupt.Add(t.Context(), blockrepo.Key(n.ops.open.marker), "it is said to be")
 	stop()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if n := start(t, c); n.open.repoID == was {
+	if n := start(t, c); n.ops.open.repoID == was {
 		t.Error("the same repository")
 	}
 }
@@ -131,7 +131,7 @@ func mustNotOpen(t *testing.T, c Config, why string) {
 func TestRepoIDOfDamagedList(t *testing.T) {
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
-	was := n.open.repoID
+	was := n.ops.open.repoID
 	stop()
 	dir := filepath.Join(c.Dir, "pebbleds")
 	at, err := pebble.Peek(dir, vfs.Default)
@@ -147,12 +147,12 @@ func TestRepoIDOfDamagedList(t *testing.T) {
 		t.Fatal(err)
 	}
 	n, stop = startStoppable(t, c)
-	now := n.open.repoID
+	now := n.ops.open.repoID
 	if now == was {
 		t.Error("the same repository")
 	}
 	stop()
-	if n = start(t, c); n.open.repoID != now {
+	if n = start(t, c); n.ops.open.repoID != now {
 		t.Error("another one at each start")
 	}
 }
@@ -199,7 +199,7 @@ func TestRepositoryTakenAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("it is whole again", false)
-	o := n.current()
+	o := n.ops.current()
 	o.dir.statMu.Lock() // one look gets no answer
 	expect("the disk hangs", false)
 	o.dir.statMu.Unlock()

@@ -284,9 +284,9 @@ func TestFullDiskIsMended(t *testing.T) {
 						}
 						return nil
 					},
-					"put": func(b blocks.Block) error { return n.open.store.Put(ctx, blockrepo.Key(b.Cid()), b.RawData()) },
+					"put": func(b blocks.Block) error { return n.ops.open.store.Put(ctx, blockrepo.Key(b.Cid()), b.RawData()) },
 				} {
-					_ = n.open.corrupt.Add(ctx, blockrepo.Key(leaf), "it is said to be")
+					_ = n.ops.open.corrupt.Add(ctx, blockrepo.Key(leaf), "it is said to be")
 					if err := put(rawBlock(t, leafOf(data))); err != nil || len(n.Damaged()) > 0 {
 						t.Errorf("%s: %v, damaged are %v", name, err, n.Damaged())
 					}
@@ -304,7 +304,7 @@ func TestMendingKeepsTheReserve(t *testing.T) {
 	c.Reserve = 1 << 60
 	n := start(t, c)
 	b := rawBlock(t, []byte("damaged"))
-	_ = n.open.corrupt.Add(ctx, blockrepo.Key(b.Cid()), "it is said to be")
+	_ = n.ops.open.corrupt.Add(ctx, blockrepo.Key(b.Cid()), "it is said to be")
 	if err := n.PutBlocks(ctx, []blocks.Block{b}); api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "replace damaged") {
 		t.Errorf("got %v", err)
 	}

@@ -1,26 +1,23 @@
 package node
 
 import (
-	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	ds "github.com/ipfs/go-datastore"
-	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
 // counters holds the values reported by Stats.
 type counters struct {
-	fetchedBlocks, fetchedBytes                                               atomic.Uint64
-	buffered                                                                  atomic.Int64 // bytes received by fetches and not yet written
-	collections, collectionsFailed, collectionTime, removedBlocks, freedBytes atomic.Uint64
+	fetchedBlocks, fetchedBytes    atomic.Uint64
+	buffered                       atomic.Int64 // bytes received by fetches and not yet written
+	collections, collectionsFailed atomic.Uint64
+	collectionTime                 atomic.Uint64 // nanoseconds
+	removedBlocks, freedBytes      atomic.Uint64
 }
 
 // addFetched counts blocks received from other nodes.
@@ -75,10 +72,14 @@ func (c *counters) addGCRun(took time.Duration, err error) {
 // figures are zero while the node is not open.
 func (n *Node) Stats() contract.Stats {
 	c := &n.counters
-	out := contract.Stats{FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(), FetchWaited: n.limiter.Waited(), FetchHeld: c.buffered.Load(),
+	out := contract.Stats{
+		FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(),
+		FetchWaited: n.limiter.Waited(), FetchHeld: c.buffered.Load(),
 		Collections: c.collections.Load(), CollectionsFailed: c.collectionsFailed.Load(),
-		CollectionTime: time.Duration(c.collectionTime.Load()), CollectedBlocks: c.removedBlocks.Load(), CollectedBytes: c.freedBytes.Load()}
-	o := n.current()
+		CollectionTime:  time.Duration(c.collectionTime.Load()),
+		CollectedBlocks: c.removedBlocks.Load(), CollectedBytes: c.freedBytes.Load(),
+	}
+	o := n.ops.current()
 	if o == nil {
 		return out
 	}
@@ -87,45 +88,9 @@ func (n *Node) Stats() contract.Stats {
 	return out
 }
 
-// Announcing returns Kubo's progress in announcing CIDs to the public network, or nil if it is unknown.
-func (w *operations) Announcing(ctx context.Context) *contract.Announcing {
-	if o := w.current(); o != nil {
-		return announce.Status(ctx, o.core.Provider)
-	}
-	return nil
-}
-
-// announce announces the roots of new pins, which Kubo would miss: it has no depth-limited pins,
-// and new pins bypass its pinner. With ProvideAll, Kubo has announced new blocks as they were written.
-func (o *openNode) announce(pins []api.Pin, what Provide) error {
-	var roots []multihash.Multihash
-	for _, p := range pins {
-		if announce.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
-			roots = append(roots, p.Cid.Hash())
-		}
-	}
-	if len(roots) == 0 {
-		return nil
-	}
-	return o.core.Provider.StartProviding(false, roots...)
-}
-
-func init() { announce.RegisterReprovider(depthLimitedRoots) }
-
-// depthLimitedRoots returns the roots of depth-limited pins, for which Kubo has no pin.
-func depthLimitedRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {
-	err = eachUnbacked(ctx, store, func(c cid.Cid, mode api.PinMode) bool {
-		if mode.MaxDepth() > 0 {
-			roots = append(roots, c)
-		}
-		return true
-	})
-	return roots, errors.Join(err, ctx.Err()) // cancellation ends the query without an error
-}
-
 // Conditions returns the node's active alerts.
 func (n *Node) Conditions() []api.Condition {
-	o := n.current()
+	o := n.ops.current()
 	if o == nil {
 		return nil
 	}
@@ -133,7 +98,7 @@ func (n *Node) Conditions() []api.Condition {
 	out = append(out, o.missingRoot.conditions()...)
 	out = append(out, o.mounts.Conditions()...)
 	if n.config.Public {
-		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.memberSet())...)
+		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.peers.memberSet())...)
 	}
 	return append(out, n.gc.conditions()...)
 }
@@ -143,7 +108,7 @@ func (n *Node) Conditions() []api.Condition {
 // These blocks count as missing: Complete is false for a pin that needs one, and Fetch downloads it
 // again. The list is empty while the node is not open.
 func (n *Node) Damaged() []cid.Cid {
-	o := n.current()
+	o := n.ops.current()
 	if o == nil {
 		return nil
 	}

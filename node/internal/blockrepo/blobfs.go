@@ -17,7 +17,6 @@ import (
 // when the database is opened.
 type blobFS struct{ vfs.FS }
 
-// Unwrap returns the underlying file system.
 func (f blobFS) Unwrap() vfs.FS { return f.FS }
 
 // Open opens a file and, if it is a blob file, checks its footer.

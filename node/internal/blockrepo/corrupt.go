@@ -95,7 +95,6 @@ func (e *CorruptError) Is(target error) bool {
 	return notFound && e.Online
 }
 
-// Unwrap returns api.ErrUnavailable.
 func (e *CorruptError) Unwrap() error { return api.ErrUnavailable }
 
 // IsMissing reports whether err means that a block is absent or corrupt and has to be fetched.
@@ -110,14 +109,9 @@ func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan str
 	d := &CorruptBlocks{store: store, changed: changed, logger: logger, reasons: map[ds.Key]string{}}
 	offline := func() bool { return false }
 	d.online.Store(&offline)
-	found, err := store.Query(ctx, query.Query{Prefix: corruptPrefix.String()})
-	if err != nil {
-		return nil, fmt.Errorf("list corrupt blocks: %w", err)
-	}
-	defer found.Close()
-	for r := range found.Next() {
-		if r.Error != nil {
-			return nil, fmt.Errorf("list corrupt blocks: %w", r.Error)
+	for r, err := range Scan(ctx, store, query.Query{Prefix: corruptPrefix.String()}) {
+		if err != nil {
+			return nil, fmt.Errorf("list corrupt blocks: %w", err)
 		}
 		d.reasons[ds.NewKey("/blocks/"+ds.RawKey(r.Key).BaseNamespace())] = string(r.Value)
 	}

@@ -34,7 +34,6 @@ func newDiskFullFS(fs vfs.FS) diskFullFS {
 	return diskFullFS{FS: fs, lastFailure: new(atomic.Int64), failed: make(chan struct{}, 1)}
 }
 
-// Unwrap returns the underlying file system.
 func (f diskFullFS) Unwrap() vfs.FS { return f.FS }
 
 // Create creates a file. It delays a table after a recent failure, and retries a write-ahead log
@@ -66,10 +65,7 @@ func (f diskFullFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 func (f diskFullFS) noteError(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		f.lastFailure.Store(time.Now().UnixNano())
-		select {
-		case f.failed <- struct{}{}:
-		default:
-		}
+		signal(f.failed)
 	}
 	return err
 }
@@ -148,13 +144,10 @@ func (t tableFile) afterFlush(do func() error) error {
 	return t.noteError(err)
 }
 
-// Sync implements vfs.File.
 func (t tableFile) Sync() error { return t.afterFlush(t.File.Sync) }
 
-// SyncData implements vfs.File.
 func (t tableFile) SyncData() error { return t.afterFlush(t.File.SyncData) }
 
-// SyncTo implements vfs.File.
 func (t tableFile) SyncTo(length int64) (all bool, err error) {
 	err = t.afterFlush(func() error {
 		all, err = t.File.SyncTo(length)
@@ -163,7 +156,6 @@ func (t tableFile) SyncTo(length int64) (all bool, err error) {
 	return all, err
 }
 
-// Close flushes and closes the file.
 func (t tableFile) Close() error {
 	return errors.Join(t.afterFlush(func() error { return nil }), t.File.Close())
 }

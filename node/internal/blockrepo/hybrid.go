@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
@@ -153,7 +154,8 @@ func (s *hybridStore) setID(packs *pack.Store, id []byte) error {
 	if s.legacy != nil {
 		beside = errors.Join(s.legacy.DB.Set(RepoIDKey.Bytes(), id, pebble.Sync), b.Set(hasLegacyKey.Bytes(), nil, nil))
 	}
-	err := errors.Join(beside, b.Set(packedIDKey.Bytes(), id, nil), b.Delete(RepoIDKey.Bytes(), nil), b.Delete(legacyIDKey.Bytes(), nil), b.Commit(pebble.Sync))
+	err := errors.Join(beside, b.Set(packedIDKey.Bytes(), id, nil),
+		b.Delete(RepoIDKey.Bytes(), nil), b.Delete(legacyIDKey.Bytes(), nil), b.Commit(pebble.Sync))
 	if err != nil {
 		return fmt.Errorf("write the repository's ID: %w", err)
 	}
@@ -194,7 +196,6 @@ func (s *hybridStore) repoID() ([]byte, error) {
 	return id, err
 }
 
-// Get implements ds.Datastore.
 func (s *hybridStore) Get(ctx context.Context, key ds.Key) (value []byte, err error) {
 	packs := s.packs.Load()
 	if packs != nil && key == RepoIDKey {
@@ -237,7 +238,6 @@ func (s *hybridStore) headAndSize(key ds.Key) (head []byte, size int, err error)
 	return packs.Head(key, dag.HeadBytes)
 }
 
-// GetSize implements ds.Datastore.
 func (s *hybridStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
 	if head, wanted := ctx.Value(headKey{}).(*[]byte); wanted {
 		*head, size, err = s.headAndSize(key)
@@ -274,7 +274,6 @@ func readFromDatabases[V any](s *hybridStore, key ds.Key, packs error, read func
 	return value, err
 }
 
-// Has implements ds.Datastore.
 func (s *hybridStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, ds.ErrNotFound) {
@@ -283,7 +282,6 @@ func (s *hybridStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put implements ds.Datastore.
 func (s *hybridStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if packs := s.packs.Load(); packs != nil && key == RepoIDKey {
 		return s.setID(packs, value)
@@ -292,7 +290,6 @@ func (s *hybridStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	return errors.Join(b.Put(ctx, key, value), b.Commit(ctx))
 }
 
-// Delete implements ds.Datastore.
 func (s *hybridStore) Delete(ctx context.Context, key ds.Key) error {
 	b := hybridBatch{store: s}
 	return errors.Join(b.Delete(ctx, key), b.Commit(ctx))
@@ -371,4 +368,32 @@ func (s *hybridStore) Close() error {
 		err = errors.Join(err, s.legacy.Close())
 	}
 	return errors.Join(err, s.db.Close())
+}
+
+// noPacksFile, in a repository that has no packs yet, keeps large blocks in the database.
+const noPacksFile = "holdfast-no-packs"
+
+// AllowPacks sets whether the repository in dir may start to use packs. The choice is stored in the
+// repository and takes effect at once, even if it is open.
+func AllowPacks(fs vfs.FS, dir string, allow bool) error {
+	path := fs.PathJoin(dir, noPacksFile)
+	if _, err := fs.Stat(path); allow == (err != nil) {
+		return nil // nothing is written, so a full disk does not prevent a start
+	}
+	if allow {
+		return fs.Remove(path)
+	}
+	if err := atomicfile.MakeDir(fs, dir); err != nil {
+		return err
+	}
+	return atomicfile.Replace(fs, path, nil)
+}
+
+// usesPacks reports whether large blocks go to packs.
+func (s *hybridStore) usesPacks() bool {
+	if s.packs.Load() != nil {
+		return true
+	}
+	_, err := s.fs.Stat(s.fs.PathJoin(s.fs.PathDir(s.path), noPacksFile))
+	return oserror.IsNotExist(err)
 }

@@ -28,7 +28,6 @@ func ParseLevelDB(parse fsrepo.ConfigFromMap) fsrepo.ConfigFromMap {
 
 type levelConfig struct{ fsrepo.DatastoreConfig }
 
-// Create opens the database.
 func (c levelConfig) Create(repoPath string) (repo.Datastore, error) {
 	inner, err := c.DatastoreConfig.Create(repoPath)
 	if err != nil {
@@ -93,7 +92,6 @@ func (s *levelStore) Query(_ context.Context, q query.Query) (query.Results, err
 	return query.NaiveQueryApply(rest, query.ResultsFromIterator(q, query.Iterator{Next: next, Close: release})), nil
 }
 
-// Close closes the database.
 func (s *levelStore) Close() error {
 	s.closeMu.Lock()
 	defer s.closeMu.Unlock()

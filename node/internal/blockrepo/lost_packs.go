@@ -51,14 +51,9 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 
 // countOtherRecords counts the corruption records that are not in exclude.
 func (s *hybridStore) countOtherRecords(ctx context.Context, exclude map[ds.Key]bool) (n int, err error) {
-	found, err := s.Query(ctx, query.Query{Prefix: corruptPrefix.String(), KeysOnly: true})
-	if err != nil {
-		return 0, fmt.Errorf("list corrupt blocks: %w", err)
-	}
-	defer found.Close()
-	for r := range found.Next() {
-		if r.Error != nil {
-			return 0, fmt.Errorf("list corrupt blocks: %w", r.Error)
+	for r, err := range Scan(ctx, s, query.Query{Prefix: corruptPrefix.String(), KeysOnly: true}) {
+		if err != nil {
+			return 0, fmt.Errorf("list corrupt blocks: %w", err)
 		}
 		if !exclude[ds.RawKey(r.Key)] {
 			n++

@@ -41,7 +41,6 @@ func newPebbleStore(store *pebbleds.Datastore, blobMissing *atomic.Bool) *pebble
 // DiskUsage returns the size of the database in bytes.
 func (s *pebbleStore) DiskUsage(context.Context) (uint64, error) { return pebbledb.Bytes(s.DB), nil }
 
-// Get implements ds.Datastore.
 func (s *pebbleStore) Get(_ context.Context, key ds.Key) ([]byte, error) {
 	if s.blobMissing.Load() {
 		return s.getWithIter(key)

@@ -81,11 +81,11 @@ func (p *pinFilter) reset() {
 
 // LoadPinFilter builds the filter that lets Query skip lookups of unpinned CIDs. Call it again to
 // drop CIDs that were unpinned. Until it succeeds, all queries read the disk.
-func (g *Store) LoadPinFilter(ctx context.Context) error {
-	if !g.sharedLog { // other datastores do not guarantee snapshot queries
+func (s *Store) LoadPinFilter(ctx context.Context) error {
+	if !s.sharedLog { // other datastores do not guarantee snapshot queries
 		return nil
 	}
-	entries, err := g.snapshotPins(ctx)
+	entries, err := s.snapshotPins(ctx)
 	for _, exclude := range entries {
 		for err == nil {
 			next, more := exclude.NextSync()
@@ -93,30 +93,30 @@ func (g *Store) LoadPinFilter(ctx context.Context) error {
 				break
 			}
 			if err = errors.Join(next.Error, ctx.Err()); err == nil {
-				g.pinFilter.add(path.Dir(next.Key))
+				s.pinFilter.add(path.Dir(next.Key))
 			}
 		}
 		err = errors.Join(err, exclude.Close())
 	}
 	if err != nil {
-		g.pinFilter.reset()
+		s.pinFilter.reset()
 		return fmt.Errorf("list pinned CIDs: %w", err)
 	}
-	g.pinFilter.mu.Lock()
-	defer g.pinFilter.mu.Unlock()
-	g.pinFilter.prefixes.Complete()
+	s.pinFilter.mu.Lock()
+	defer s.pinFilter.mu.Unlock()
+	s.pinFilter.prefixes.Complete()
 	return nil
 }
 
 // snapshotPins returns a snapshot of all index entries and makes the filter track later ones.
-func (g *Store) snapshotPins(ctx context.Context) (entries []query.Results, err error) {
-	g.pinFilter.writing.Lock()
-	defer g.pinFilter.writing.Unlock()
-	g.pinFilter.mu.Lock()
-	g.pinFilter.prefixes.Begin(0)
-	g.pinFilter.mu.Unlock()
+func (s *Store) snapshotPins(ctx context.Context) (entries []query.Results, err error) {
+	s.pinFilter.writing.Lock()
+	defer s.pinFilter.writing.Unlock()
+	s.pinFilter.mu.Lock()
+	s.pinFilter.prefixes.Begin(0)
+	s.pinFilter.mu.Unlock()
 	for _, index := range pinIndexes {
-		exclude, err := g.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
+		exclude, err := s.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
 		if err != nil {
 			return entries, err
 		}
@@ -126,9 +126,9 @@ func (g *Store) snapshotPins(ctx context.Context) (entries []query.Results, err 
 }
 
 // Query implements ds.Datastore. It skips the disk for a CID that is known not to be pinned.
-func (g *Store) Query(ctx context.Context, q query.Query) (query.Results, error) {
-	if g.pinFilter.isEmpty(ds.NewKey(q.Prefix).String()) {
+func (s *Store) Query(ctx context.Context, q query.Query) (query.Results, error) {
+	if s.pinFilter.isEmpty(ds.NewKey(q.Prefix).String()) {
 		return query.ResultsWithEntries(q, nil), nil
 	}
-	return g.Datastore.Query(ctx, q)
+	return s.Datastore.Query(ctx, q)
 }

@@ -32,11 +32,11 @@ type PinList struct {
 }
 
 // ListPins starts a list, which must be closed.
-func (g *Store) ListPins() *PinList {
-	l := &PinList{store: g, limit: maxAddedPins}
-	g.pinFilter.mu.Lock()
-	defer g.pinFilter.mu.Unlock()
-	g.pinFilter.list = l
+func (s *Store) ListPins() *PinList {
+	l := &PinList{store: s, limit: maxAddedPins}
+	s.pinFilter.mu.Lock()
+	defer s.pinFilter.mu.Unlock()
+	s.pinFilter.list = l
 	return l
 }
 
@@ -91,9 +91,9 @@ func (l *PinList) Next(ctx context.Context, each func(c cid.Cid, recursive bool)
 }
 
 // allPins yields the entries of both indexes.
-func (g *Store) allPins(ctx context.Context, yield func(entry string) error) error {
+func (s *Store) allPins(ctx context.Context, yield func(entry string) error) error {
 	for _, index := range pinIndexes {
-		entries, err := g.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
+		entries, err := s.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
 		if err != nil {
 			return err
 		}
@@ -114,9 +114,9 @@ func (g *Store) allPins(ctx context.Context, yield func(entry string) error) err
 }
 
 // existingPins yields those of the entries that still exist.
-func (g *Store) existingPins(ctx context.Context, entries []string, yield func(entry string) error) error {
+func (s *Store) existingPins(ctx context.Context, entries []string, yield func(entry string) error) error {
 	for _, entry := range entries {
-		has, err := g.Datastore.Has(ctx, ds.RawKey(entry))
+		has, err := s.Datastore.Has(ctx, ds.RawKey(entry))
 		if err == nil && has {
 			err = yield(entry)
 		}

@@ -33,7 +33,8 @@ type kuboPin struct {
 // NewPinWriter returns a writer of pins with the given name, which must not be empty.
 func NewPinWriter(to ds.Batch, name string) *PinWriter {
 	const random = 24 // of the 32 hex digits in a pin ID
-	return &PinWriter{batch: to, name: name, idPrefix: ds.RandomKey().Name()[:random], encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
+	return &PinWriter{batch: to, name: name, idPrefix: ds.RandomKey().Name()[:random],
+		encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
 }
 
 // Add writes a recursive or direct pin. c must not have a pin yet, in the store or in the batch.

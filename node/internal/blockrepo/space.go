@@ -72,7 +72,8 @@ type Space struct {
 // aside, if not nil, returns further free bytes reserved for other uses. No write is refused until
 // Enforce is called.
 func NewSpace(dir string, max, keepFree uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
-	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.Room, max: max, reserve: keepFree, aside: aside, usage: usage, outOfInodes: reserve.NoFiles}
+	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.Room, max: max, reserve: keepFree, aside: aside, usage: usage,
+		outOfInodes: reserve.NoFiles}
 }
 
 // measure queries the disks and the repository's size. The caller holds mu.
@@ -125,7 +126,8 @@ func (s *Space) measureDisk(dir string) (diskSpace, error) {
 	if s.aside != nil {
 		keepFree += s.aside(dir) // repairs and cleanup may still use it
 	}
-	out.available, out.limit = free-min(free, keepFree), "above the "+humanize.IBytes(keepFree)+" of the disk that must stay free; free some space on the disk of "+dir
+	out.available = free - min(free, keepFree)
+	out.limit = "above the " + humanize.IBytes(keepFree) + " of the disk that must stay free; free some space on the disk of " + dir
 	if s.outOfInodes(dir) {
 		out.available, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of "+dir
 	}
@@ -170,9 +172,11 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 	if free < d.disk || free == 0 {
 		twice := ""
 		if d.disk > d.blocks {
-			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice", humanize.IBytes(d.disk), humanize.IBytes(largeBlockSize))
+			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice",
+				humanize.IBytes(d.disk), humanize.IBytes(largeBlockSize))
 		}
-		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s", humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)
+		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s",
+			humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)
 	}
 	s.free -= min(s.free, d.disk)
 	s.repairFree -= min(s.repairFree, d.disk)
@@ -187,7 +191,8 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 // available returns the bytes that a write may use and a description of the limit. The caller holds mu.
 func (s *Space) available(repair bool) (free uint64, limit string) {
 	if repair {
-		return s.repairFree, "above the " + humanize.IBytes(s.floor) + " of the disk that even repairs and cleanup must leave free; free some space on the disk"
+		return s.repairFree, "above the " + humanize.IBytes(s.floor) +
+			" of the disk that even repairs and cleanup must leave free; free some space on the disk"
 	}
 	return s.free, s.limit
 }

@@ -3,12 +3,17 @@ package blockrepo
 import (
 	"context"
 	"errors"
+	"iter"
 	"strings"
 	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
 	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
@@ -34,13 +39,10 @@ func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, shared
 
 // SharedLog reports whether blocks and metadata share a write-ahead log, so that one sync makes
 // both durable.
-func (g *Store) SharedLog() bool { return g.sharedLog }
-
-// Space returns the store's space accounting.
-func (g *Store) Space() *Space { return g.space }
+func (s *Store) SharedLog() bool { return s.sharedLog }
 
 // Corrupt returns the store's set of corrupt blocks.
-func (g *Store) Corrupt() *CorruptBlocks { return g.corrupt }
+func (s *Store) Corrupt() *CorruptBlocks { return s.corrupt }
 
 // dirtyKey is the flag that Kubo's pinner sets before a change and clears after a flush, each time
 // with a sync.
@@ -48,75 +50,75 @@ var dirtyKey = ds.NewKey("/pins/state/dirty")
 
 // Sync implements ds.Datastore. With a shared log it skips the syncs of dirtyKey: the log preserves
 // the order of writes, so the pinner's flush is enough.
-func (g *Store) Sync(ctx context.Context, key ds.Key) error {
-	if g.sharedLog && key == dirtyKey {
+func (s *Store) Sync(ctx context.Context, key ds.Key) error {
+	if s.sharedLog && key == dirtyKey {
 		return nil
 	}
-	return WrapDiskFull(g.Datastore.Sync(ctx, key))
+	return WrapDiskFull(s.Datastore.Sync(ctx, key))
 }
 
 func isBlock(key ds.Key) bool { return strings.HasPrefix(key.String(), "/blocks/") }
 
-func (g *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
+func (s *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if isBlock(key) {
 		var needs writeSize
 		needs.add(len(value))
-		written, err := g.space.admit(ctx, needs, g.corrupt.Check(key) != nil)
+		written, err := s.space.admit(ctx, needs, s.corrupt.Check(key) != nil)
 		if err != nil {
 			// Kubo rewrites existing blocks, such as the MFS root when it closes. That needs no space.
-			if has, _ := g.Has(ctx, key); has {
+			if has, _ := s.Has(ctx, key); has {
 				return nil
 			}
 			return err
 		}
 		defer written()
 	} else if _, ok := pinPrefix(key.String()); ok {
-		defer g.pinFilter.beginWrite(key.String())()
+		defer s.pinFilter.beginWrite(key.String())()
 	}
-	if err := g.Datastore.Put(ctx, key, value); err != nil || !isBlock(key) {
+	if err := s.Datastore.Put(ctx, key, value); err != nil || !isBlock(key) {
 		return WrapDiskFull(err)
 	}
-	return g.corrupt.markRepaired(ctx, key)
+	return s.corrupt.markRepaired(ctx, key)
 }
 
-func (g *Store) Delete(ctx context.Context, key ds.Key) error {
-	if err := g.Datastore.Delete(ctx, key); err != nil || !isBlock(key) {
+func (s *Store) Delete(ctx context.Context, key ds.Key) error {
+	if err := s.Datastore.Delete(ctx, key); err != nil || !isBlock(key) {
 		return WrapDiskFull(err)
 	}
-	return g.corrupt.markRepaired(ctx, key)
+	return s.corrupt.markRepaired(ctx, key)
 }
 
 // Hide makes Get report one metadata key as not found until reveal is called. The value stays on disk.
-func (g *Store) Hide(key ds.Key) (reveal func()) {
-	g.hidden.Store(&key)
-	return func() { g.hidden.Store(nil) }
+func (s *Store) Hide(key ds.Key) (reveal func()) {
+	s.hidden.Store(&key)
+	return func() { s.hidden.Store(nil) }
 }
 
 // Get implements ds.Datastore. It verifies blocks against their keys.
-func (g *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
+func (s *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	if !isBlock(key) {
-		if hidden := g.hidden.Load(); hidden != nil && *hidden == key {
+		if hidden := s.hidden.Load(); hidden != nil && *hidden == key {
 			return nil, ds.ErrNotFound
 		}
-		return g.Datastore.Get(ctx, key)
+		return s.Datastore.Get(ctx, key)
 	}
-	value, err := g.getBlock(ctx, key, pack.Verify)
+	value, err := s.getBlock(ctx, key, pack.Verify)
 	if err == nil {
-		g.corrupt.verified.Add(1)
+		s.corrupt.verified.Add(1)
 	}
 	return value, err
 }
 
 // GetUnverified reads a block without hashing it. The receiver must verify it.
-func (g *Store) GetUnverified(ctx context.Context, block ds.Key) ([]byte, error) {
-	return g.getBlock(ctx, block, func(ds.Key, []byte) error { return nil })
+func (s *Store) GetUnverified(ctx context.Context, block ds.Key) ([]byte, error) {
+	return s.getBlock(ctx, block, func(ds.Key, []byte) error { return nil })
 }
 
 // getBlock reads a block and validates it with check.
-func (g *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
+func (s *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
 	var value []byte
-	err := g.readBlock(ctx, key, func() (err error) {
-		if value, err = g.Datastore.Get(ctx, key); err == nil {
+	err := s.readBlock(ctx, key, func() (err error) {
+		if value, err = s.Datastore.Get(ctx, key); err == nil {
 			err = check(key, value)
 		}
 		return err
@@ -132,23 +134,23 @@ func (g *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []b
 
 // IsLeaf reports whether the first bytes of a stored dag-pb block show that it has no links. The
 // bytes are not verified. False means unknown.
-func (g *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
-	if !g.sharedLog {
+func (s *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
+	if !s.sharedLog {
 		return false // only hybridStore supports headKey
 	}
 	var head []byte
-	size, err := g.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
-	return err == nil && dag.DataAlone(head, size) && g.corrupt.Check(block) == nil
+	size, err := s.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
+	return err == nil && dag.DataAlone(head, size) && s.corrupt.Check(block) == nil
 }
 
 // GetSize implements ds.Datastore. It does not verify blocks.
-func (g *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
+func (s *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
 	if !isBlock(key) {
-		return g.Datastore.GetSize(ctx, key)
+		return s.Datastore.GetSize(ctx, key)
 	}
 	size := -1
-	err := g.readBlock(ctx, key, func() (err error) {
-		size, err = g.Datastore.GetSize(ctx, key)
+	err := s.readBlock(ctx, key, func() (err error) {
+		size, err = s.Datastore.GetSize(ctx, key)
 		return err
 	})
 	if err != nil {
@@ -158,13 +160,13 @@ func (g *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
 }
 
 // Has implements ds.Datastore. Corrupt blocks count as absent, and the empty block as present.
-func (g *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
+func (s *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 	if !isBlock(key) {
-		return g.Datastore.Has(ctx, key)
+		return s.Datastore.Has(ctx, key)
 	}
 	has := false
-	err := g.readBlock(ctx, key, func() (err error) {
-		has, err = g.Datastore.Has(ctx, key)
+	err := s.readBlock(ctx, key, func() (err error) {
+		has, err = s.Datastore.Has(ctx, key)
 		return err
 	})
 	if err == nil && !has {
@@ -196,9 +198,9 @@ func isEmptyBlock(block ds.Key) bool {
 
 // readBlock calls read and records corruption. It retries once first, because the disk error may be
 // transient or the block may just have been repaired.
-func (g *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (err error) {
+func (s *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (err error) {
 	defer recoverClosed(&err)
-	if err = g.corrupt.Check(key); err == nil {
+	if err = s.corrupt.Check(key); err == nil {
 		err = read()
 		if errors.Is(err, ds.ErrNotFound) && isEmptyBlock(key) {
 			return nil // the empty block is always present
@@ -210,13 +212,13 @@ func (g *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (e
 			err = read()
 		}
 		if err != nil && !errors.Is(err, ds.ErrNotFound) {
-			err = g.corrupt.recordReadError(ctx, key, err)
+			err = s.corrupt.recordReadError(ctx, key, err)
 		}
 	}
 	if err == nil || errors.Is(err, ds.ErrNotFound) {
 		return err
 	}
-	notifyReadWatch(ctx, key, err, (*g.corrupt.online.Load())())
+	notifyReadWatch(ctx, key, err, (*s.corrupt.online.Load())())
 	return err
 }
 
@@ -234,17 +236,17 @@ func recoverClosed(err *error) {
 	*err = errStoreClosed
 }
 
-func (g *Store) Batch(ctx context.Context) (ds.Batch, error) {
-	b, err := g.Datastore.Batch(ctx)
+func (s *Store) Batch(ctx context.Context) (ds.Batch, error) {
+	b, err := s.Datastore.Batch(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &guardedBatch{Batch: b, store: g}, nil
+	return &guardedBatch{Batch: b, store: s}, nil
 }
 
-// DiskUsage implements ds.PersistentDatastore.
-func (g *Store) DiskUsage(ctx context.Context) (uint64, error) {
-	return ds.DiskUsage(ctx, g.Datastore)
+// DiskUsage forwards the optional ds.PersistentDatastore method.
+func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
+	return ds.DiskUsage(ctx, s.Datastore)
 }
 
 type guardedBatch struct {
@@ -325,4 +327,37 @@ func (b *guardedBatch) commit(ctx context.Context, part ds.Batch, needs writeSiz
 		return WrapDiskFull(err)
 	}
 	return b.store.corrupt.markRepaired(ctx, blocks...)
+}
+
+// RepoIDKey holds the repository ID. The ID is lost together with the blocks.
+var RepoIDKey = ds.NewKey("/holdfast/repository")
+
+// Key returns the datastore key of a block.
+func Key(c cid.Cid) ds.Key {
+	return blockstore.BlockPrefix.Child(dshelp.MultihashToDsKey(c.Hash()))
+}
+
+// WriteSynced writes a value durably.
+func WriteSynced(ctx context.Context, store ds.Datastore, key ds.Key, value []byte) error {
+	if err := store.Put(ctx, key, value); err != nil {
+		return err
+	}
+	return store.Sync(ctx, key)
+}
+
+// Scan yields the results of a query. An error ends the sequence.
+func Scan(ctx context.Context, store ds.Read, q query.Query) iter.Seq2[query.Entry, error] {
+	return func(yield func(query.Entry, error) bool) {
+		results, err := store.Query(ctx, q)
+		if err != nil {
+			yield(query.Entry{}, err)
+			return
+		}
+		defer results.Close()
+		for r, more := results.NextSync(); more; r, more = results.NextSync() {
+			if !yield(r.Entry, r.Error) || r.Error != nil {
+				return
+			}
+		}
+	}
 }

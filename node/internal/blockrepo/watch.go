@@ -23,10 +23,10 @@ type readWatchKey struct{}
 
 // Watch returns a context that is cancelled, with the read error as its cause, if a block cannot be
 // read from disk and no other node supplies it within wait. Call end to release it.
-func (g *Store) Watch(ctx context.Context, wait time.Duration) (watched context.Context, end func()) {
+func (s *Store) Watch(ctx context.Context, wait time.Duration) (watched context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	w := &readWatch{cancel: cancel, wait: wait, timers: map[ds.Key]*time.Timer{}, has: func(block ds.Key) bool {
-		has, err := g.Has(ctx, block)
+		has, err := s.Has(ctx, block)
 		return err == nil && has
 	}}
 	return context.WithValue(ctx, readWatchKey{}, w), func() {

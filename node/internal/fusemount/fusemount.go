@@ -190,7 +190,8 @@ func (m *Mounts) mount(dir string) (api.Mounts, error) {
 // options returns the mount options, which follow Kubo's. The kernel limits other users to reading.
 func (m *Mounts) options(kind string, cached time.Duration) *fs.Options {
 	o := &fs.Options{NullPermissions: true, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), EntryTimeout: &cached, AttrTimeout: &cached,
-		MountOptions: fuse.MountOptions{AllowOther: m.host.AllowOther, DirectMount: true, Name: "holdfast", FsName: m.source(kind), MaxReadAhead: kubomount.MaxReadAhead,
+		MountOptions: fuse.MountOptions{AllowOther: m.host.AllowOther, DirectMount: true, Name: "holdfast",
+			FsName: m.source(kind), MaxReadAhead: kubomount.MaxReadAhead,
 			Logger: slog.NewLogLogger(m.host.Logger.Handler(), slog.LevelDebug)}}
 	if m.host.AllowOther {
 		o.Options = []string{"default_permissions"}
@@ -221,11 +222,13 @@ func serve(path string, files fuse.RawFileSystem, options fuse.MountOptions) (*f
 // content, which might be a peer's repository.
 func prepareMountPoint(path string) error {
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		return api.Errorf(api.CodeForbidden, "create mount point: %w; create it yourself and give it to the peer's user, for example with 'sudo install -d -o %d %s'", err, os.Getuid(), path)
+		return api.Errorf(api.CodeForbidden, "create mount point: %w; create it yourself and give it to the peer's user, "+
+			"for example with 'sudo install -d -o %d %s'", err, os.Getuid(), path)
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return api.Errorf(api.CodeConflict, "read %s: %w; another program may have it mounted, or may have left a stale mount ('umount %s')", path, err, path)
+		return api.Errorf(api.CodeConflict, "read %s: %w; another program may have it mounted, "+
+			"or may have left a stale mount ('umount %s')", path, err, path)
 	}
 	if len(entries) > 0 {
 		return api.Errorf(api.CodeConflict, "%s is not empty, and a mount would hide its content; choose another directory", path)

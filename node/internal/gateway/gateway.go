@@ -54,7 +54,8 @@ func New(c Config) (http.Handler, error) {
 		MaxConcurrentRequests: boxo.DefaultMaxConcurrentRequests,
 	}
 	for _, domain := range append([]string{"localhost"}, c.Domains...) {
-		config.PublicGateways[domain] = &boxo.PublicGateway{Paths: []string{"/ipfs", "/ipns"}, UseSubdomains: true, InlineDNSLink: true, DeserializedResponses: true}
+		config.PublicGateways[domain] = &boxo.PublicGateway{Paths: []string{"/ipfs", "/ipns"},
+			UseSubdomains: true, InlineDNSLink: true, DeserializedResponses: true}
 	}
 	paths, handler := http.NewServeMux(), backend.checkRequestPath(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)

@@ -65,7 +65,8 @@ func (r *request) countRead(c cid.Cid, size int) error {
 	}
 	r.seen[c] = true
 	if r.reread > maxRereadBytes {
-		return boxo.NewErrorStatusCode(errors.New("the path has too many segments inside large blocks; request a CID further down the path"), http.StatusBadRequest)
+		return boxo.NewErrorStatusCode(errors.New("the path has too many segments inside large blocks; "+
+			"request a CID further down the path"), http.StatusBadRequest)
 	}
 	return nil
 }

@@ -75,7 +75,8 @@ func Option(cluster Cluster) libp2p.RoutingOption {
 			return nil, err
 		}
 		r := &Router{Routing: null, records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(args.Datastore), args.Validator),
-			published: args.Datastore, validator: args.Validator, host: args.Host, cluster: cluster, writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
+			published: args.Datastore, validator: args.Validator, host: args.Host, cluster: cluster,
+			writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
 		r.host.SetStreamHandler(protocol, r.serve)
 		return r, nil
 	}
@@ -205,11 +206,12 @@ func (r *Router) send(ctx context.Context, to peer.ID, m message) (response mess
 
 // serve handles one incoming stream.
 func (r *Router) serve(s network.Stream) {
+	if !r.cluster.Has(s.Conn().RemotePeer()) {
+		_ = s.Reset()
+		return
+	}
 	ctx, done, err := r.cluster.Begin()
-	if err != nil || !r.cluster.Has(s.Conn().RemotePeer()) {
-		if err == nil {
-			done()
-		}
+	if err != nil {
 		_ = s.Reset()
 		return
 	}

@@ -44,9 +44,8 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	if err := s.Sync(ctx); err != nil {
 		return err
 	}
-	c := collection{s}
-	files := c.compactableFiles()
-	if err := c.scanUsage(ctx, files, false); err != nil {
+	files := s.compactableFiles()
+	if err := s.scanUsage(ctx, files, false); err != nil {
 		return err
 	}
 	// A file shorter than its indexed blocks is truncated. Copying them reports the loss.
@@ -59,7 +58,7 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	var failed error
 	for some := range slices.Chunk(files, filesPerScan) {
 		if some[len(some)-1].used > 0 {
-			if err := c.scanUsage(ctx, some, true); err != nil {
+			if err := s.scanUsage(ctx, some, true); err != nil {
 				return err
 			}
 		}
@@ -67,16 +66,14 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			failed = errors.Join(failed, c.compactFile(ctx, u))
+			failed = errors.Join(failed, s.compactFile(ctx, u))
 		}
 	}
 	return failed
 }
 
-type collection struct{ *Store }
-
 // compactableFiles lists the sealed files, whose live blocks are all in the index.
-func (s collection) compactableFiles() []*usage {
+func (s *Store) compactableFiles() []*usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var files []*usage
@@ -89,7 +86,7 @@ func (s collection) compactableFiles() []*usage {
 }
 
 // scanUsage reads the live bytes of files from the index, and their block keys if withBlocks is set.
-func (s collection) scanUsage(ctx context.Context, files []*usage, blocks bool) error {
+func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) error {
 	of := map[uint64]*usage{}
 	for _, u := range files {
 		u.used, u.blocks = 0, nil
@@ -108,7 +105,8 @@ func (s collection) scanUsage(ctx context.Context, files []*usage, blocks bool) 
 
 // scanIndex calls yield for each index entry until it returns false.
 func scanIndex(ctx context.Context, index *pebble.DB, yield func(ds.Key, location) (more bool)) error {
-	iter, err := index.NewIterWithContext(ctx, &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")})
+	bounds := &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")}
+	iter, err := index.NewIterWithContext(ctx, bounds)
 	if err != nil {
 		return fmt.Errorf("read pack index: %w", err)
 	}
@@ -128,7 +126,7 @@ func scanIndex(ctx context.Context, index *pebble.DB, yield func(ds.Key, locatio
 }
 
 // compactFile copies the live blocks out of a file and removes it.
-func (s collection) compactFile(ctx context.Context, u *usage) error {
+func (s *Store) compactFile(ctx context.Context, u *usage) error {
 	if err := s.moveBlocks(ctx, u.file, u.blocks); err != nil {
 		return err
 	}

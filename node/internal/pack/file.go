@@ -102,13 +102,13 @@ func (s *Store) evictOldFiles() {
 	go func() {
 		defer func() { <-s.syncLock }()
 		for _, number := range old {
-			evictFile(s, number)
+			s.evictFile(number)
 		}
 	}()
 }
 
 // evictFile syncs a finished pack and drops it from the page cache. The caller holds syncLock.
-func evictFile(s *Store, number uint64) {
+func (s *Store) evictFile(number uint64) {
 	s.mu.RLock()
 	i := slices.IndexFunc(s.unsynced, func(f *file) bool { return f.number == number })
 	var f *file

@@ -18,11 +18,9 @@ import (
 // index was rebuilt. They may hold blocks that are not indexed, so they are never removed.
 const unparsedPrefix = IndexPrefix + "!"
 
-type rebuilding struct{ *Store }
-
 // rebuildIndex indexes the blocks of all packs after the database, or part of it, was lost. Deleted
 // blocks reappear as garbage. The store must not be in use yet.
-func (s rebuilding) rebuildIndex() error {
+func (s *Store) rebuildIndex() error {
 	for number := range s.sealed {
 		if err := s.indexFile(number); err != nil {
 			return fmt.Errorf("index %s: %w", s.path(number), err)
@@ -34,7 +32,7 @@ func (s rebuilding) rebuildIndex() error {
 	return s.loadUnparsed()
 }
 
-func (s rebuilding) indexFile(number uint64) error {
+func (s *Store) indexFile(number uint64) error {
 	batch := s.index.NewBatch()
 	defer batch.Close()
 	ended, err := s.scanFile(number, func(key ds.Key, at location) error {
@@ -57,14 +55,14 @@ func (s rebuilding) indexFile(number uint64) error {
 }
 
 // isIntact reports whether a block verifies. One of two copies may be corrupt.
-func (s rebuilding) isIntact(key ds.Key, at location) bool {
+func (s *Store) isIntact(key ds.Key, at location) bool {
 	data, err := s.read(at)
 	return err == nil && Verify(key, data) == nil
 }
 
 // scanFile calls yield with the location of each block in a file, without reading the data, and
 // reports whether it reached the end.
-func (s rebuilding) scanFile(number uint64, yield func(ds.Key, location) error) (ended bool, err error) {
+func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (ended bool, err error) {
 	file, err := s.fs.Open(s.path(number))
 	if err != nil {
 		return false, err
@@ -89,7 +87,7 @@ func (s rebuilding) scanFile(number uint64, yield func(ds.Key, location) error) 
 }
 
 // loadUnparsed loads the files listed under unparsedPrefix.
-func (s rebuilding) loadUnparsed() error {
+func (s *Store) loadUnparsed() error {
 	iter, err := s.index.NewIter(&pebble.IterOptions{LowerBound: []byte(unparsedPrefix), UpperBound: []byte(IndexPrefix + "/")})
 	if err != nil {
 		return fmt.Errorf("read pack index: %w", err)

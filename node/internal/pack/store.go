@@ -111,7 +111,8 @@ func indexKey(block ds.Key) []byte { return append([]byte(IndexPrefix), block.St
 // other data. A pack is finished at fileBytes. If the database has no complete index, Open rebuilds
 // it by scanning all packs.
 func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, error) {
-	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes, pending: map[ds.Key]location{}, sealed: map[uint64]int64{}, unparsed: map[uint64]bool{},
+	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes,
+		pending: map[ds.Key]location{}, sealed: map[uint64]int64{}, unparsed: map[uint64]bool{},
 		syncLock: make(chan struct{}, 1), compactLock: make(chan struct{}, 1)}
 	names, err := fs.List(dir)
 	if err != nil {
@@ -134,12 +135,12 @@ func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, err
 	}
 	_, closer, err := index.Get([]byte(IndexPrefix))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return s, rebuilding{s}.rebuildIndex()
+		return s, s.rebuildIndex()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read pack index: %w", err)
 	}
-	return s, errors.Join(closer.Close(), rebuilding{s}.loadUnparsed())
+	return s, errors.Join(closer.Close(), s.loadUnparsed())
 }
 
 // Bytes returns the total size of the packs.

@@ -232,15 +232,13 @@ func (s *Source) pick(tried map[*candidate]bool) (best *candidate) {
 // fetchFrom sends the blocks that one member has to out and returns the rest.
 func (s *Source) fetchFrom(ctx context.Context, l *candidate, wanted []cid.Cid, out chan<- blocks.Block) (missing []cid.Cid) {
 	received, failed := map[cid.Cid]bool{}, false
-	timer := time.NewTimer(slotTimeout)
-	defer timer.Stop()
 	at := s.members.linkTo(l.node)
 	select {
 	case at.slots <- struct{}{}:
 		received, failed = s.request(ctx, l.node, at, wanted, out)
 		<-at.slots
 		s.members.recordResult(l.node, len(received) > 0, failed)
-	case <-timer.C:
+	case <-time.After(slotTimeout):
 	case <-ctx.Done():
 	}
 	s.mu.Lock()
@@ -261,7 +259,8 @@ func (s *Source) exclude(node peer.ID) {
 
 // request makes one request and returns the blocks received and whether the member failed. It is
 // not the member's fault if this node read too slowly or cancelled early.
-func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid, out chan<- blocks.Block) (received map[cid.Cid]bool, failed bool) {
+func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid,
+	out chan<- blocks.Block) (received map[cid.Cid]bool, failed bool) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	slow := time.AfterFunc(blockTimeout, cancel)

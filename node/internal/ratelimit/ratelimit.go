@@ -74,11 +74,10 @@ func (b *Limiter) wait(ctx context.Context, lane, bytes int, heartbeat func()) e
 }
 
 func runHeartbeat(done <-chan struct{}, heartbeat func()) {
-	beats := time.NewTicker(heartbeatInterval)
-	defer beats.Stop()
+	beats := time.Tick(heartbeatInterval)
 	for {
 		select {
-		case <-beats.C:
+		case <-beats:
 			heartbeat()
 		case <-done:
 			return

@@ -230,10 +230,8 @@ func (g *Gate) busyError() error {
 
 // Sleep waits for d, or returns the context's error if it ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -49,5 +49,4 @@ func (e *MissingBlockError) Error() string {
 	return fmt.Sprintf("block %s of a pin is missing, so its links are unknown", e.Cid)
 }
 
-// Unwrap returns api.ErrUnavailable.
 func (e *MissingBlockError) Unwrap() error { return api.ErrUnavailable }

@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+)
+
+// FetchUpdate is Fetch for a recursive pin derived from pin.PinUpdate, which the caller knows to be
+// complete on this node with the size was. Subtrees that the two pins share are skipped. progress
+// reports only the visited blocks at first, and the pin's total at the end.
+func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	requested := false
+	once := func(ctx context.Context) error {
+		if requested || more == nil {
+			return nil
+		}
+		requested = true
+		return more(ctx)
+	}
+	err := n.fetchPin(ctx, pin, &was, holders, progress, once)
+	if errors.Is(err, dag.ErrFormer) {
+		n.logger.Info("cannot reuse the previous pin of an update; checking all blocks", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
+		return n.fetchPin(ctx, pin, nil, holders, progress, once)
+	}
+	return err
+}
+
+// basePin is the pin that an updated pin was derived from.
+type basePin struct {
+	dag          *dag.Former
+	size         api.Amount
+	corruptFound uint64 // count of corrupt blocks found when the fetch began
+}
+
+// useBase makes the fetch skip subtrees shared with the pin from, provided that it is pinned and no
+// local block is corrupt. Until release is called, that pin's blocks are protected from GC even if
+// it is unpinned, because the new pin's links to them may not have arrived yet.
+func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (release func(), err error) {
+	unprotect, err := f.node.fetchRoots.protect(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	release = func() { unprotect(false) }
+	_, corruptFound, damaged := f.open.corrupt.Counts()
+	pinned, err := f.node.Pinned(ctx, from)
+	if err == nil && pinned {
+		pinned, err = f.open.hasRecord(ctx, from, api.ModeRecursive)
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	if pinned && damaged == 0 {
+		read := func(c cid.Cid) (blocks.Block, error) { return f.open.read(ctx, c) }
+		f.base = &basePin{size: was, corruptFound: corruptFound, dag: dag.NewFormer(from, read)}
+		f.walk.Beside(f.base.dag)
+	}
+	return release, nil
+}
+
+// maxRemovedBlocks, plus four per new block, limits how many blocks dropped by an update are
+// visited to compute the new size. It is about a second of work; beyond it a full traversal is
+// likely to be cheaper.
+const maxRemovedBlocks = 1 << 16
+
+// reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
+// the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
+func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
+	gone, err := o.dag.Gone()
+	if err != nil || gone == nil { // nothing was skipped
+		return err
+	}
+	blocks, bytes := f.walk.Progress()
+	for n := uint64(0); ; n++ {
+		if n > maxRemovedBlocks+4*blocks {
+			return fmt.Errorf("%w: the update drops more than %d blocks", dag.ErrFormer, n)
+		}
+		if n%256 == 255 {
+			if err := f.checkpoint(ctx); err != nil {
+				return err
+			}
+		}
+		c, more := gone.Next()
+		if !more {
+			break
+		}
+		if there, err := f.open.visitLocal(ctx, gone, c); err != nil {
+			return err
+		} else if !there {
+			return fmt.Errorf("%w: block %s is missing", dag.ErrFormer, c)
+		}
+	}
+	if _, corruptFound, _ := f.open.corrupt.Counts(); corruptFound != o.corruptFound {
+		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrFormer)
+	}
+	lessBlocks, lessBytes := gone.Progress()
+	f.progress(blocks+o.size.Blocks-min(lessBlocks, o.size.Blocks), bytes+o.size.Bytes-min(lessBytes, o.size.Bytes))
+	return nil
+}

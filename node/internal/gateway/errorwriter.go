@@ -1,0 +1,81 @@
+package gateway
+
+import (
+	"io"
+	"net/http"
+	"strings"
+
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// errorWriter replaces a response with an error if a denial or a missing block occurred before its
+// header was written.
+type errorWriter struct {
+	http.ResponseWriter
+	req             *request
+	begun, replaced bool
+}
+
+func (a *errorWriter) WriteHeader(status int) {
+	if a.begun || status < http.StatusOK {
+		a.ResponseWriter.WriteHeader(status)
+		return
+	}
+	a.begun = true
+	a.req.stopCountingReads()
+	denial, missed, text := a.req.denial.Load(), a.req.missing(), ""
+	switch {
+	case denial != nil:
+		text, status = denial.Error(), denial.Status
+	case missed != nil && status == http.StatusInternalServerError:
+		// boxo loses the cause when it reads ahead.
+		text, status = missed.Error(), api.CodeOf(missed).HTTPStatus()
+		if ipld.IsNotFound(missed) {
+			status = http.StatusNotFound
+		}
+	default:
+		a.ResponseWriter.WriteHeader(status)
+		return
+	}
+	a.replaced = true
+	for name := range a.Header() { // they describe the content, or allow caching it forever
+		if !strings.HasPrefix(name, "Access-Control-") {
+			a.Header().Del(name)
+		}
+	}
+	a.Header().Set("Cache-Control", "no-store") // denylists change, and peers come back
+	http.Error(a.ResponseWriter, text, status)
+}
+
+func (a *errorWriter) Write(data []byte) (int, error) {
+	if !a.begun {
+		a.WriteHeader(http.StatusOK)
+	}
+	if a.replaced {
+		return len(data), nil
+	}
+	return a.ResponseWriter.Write(data)
+}
+
+func (a *errorWriter) Flush() {
+	if !a.begun {
+		a.WriteHeader(http.StatusOK)
+	}
+	_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that disconnects cancels the context
+}
+
+// ReadFrom preserves the io.ReaderFrom fast path of the underlying writer.
+func (a *errorWriter) ReadFrom(r io.Reader) (int64, error) {
+	if !a.begun {
+		a.WriteHeader(http.StatusOK)
+	}
+	if a.replaced {
+		return io.Copy(io.Discard, r)
+	}
+	return io.Copy(a.ResponseWriter, r)
+}
+
+// Unwrap supports http.ResponseController.
+func (a *errorWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
