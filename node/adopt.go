@@ -106,8 +106,8 @@ func rejectFilestore(ctx context.Context, repo *overlaidRepo) error {
 
 // customAddresses returns the swarm addresses in k that are not Kubo's defaults.
 func customAddresses(k *kubo.Config) (listen, announce []string) {
-	defaultChunkSize, err := kubo.InitWithIdentity(k.Identity)
-	if err != nil || !slices.Equal(k.Addresses.Swarm, defaultChunkSize.Addresses.Swarm) {
+	defaults, err := kubo.InitWithIdentity(k.Identity)
+	if err != nil || !slices.Equal(k.Addresses.Swarm, defaults.Addresses.Swarm) {
 		listen = k.Addresses.Swarm
 	}
 	return listen, k.Addresses.Announce

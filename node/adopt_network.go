@@ -89,7 +89,6 @@ type note struct {
 	text    string
 }
 
-// matchingTexts returns the texts of the notes that apply.
 func matchingTexts(all []note) []string {
 	var out []string
 	for _, s := range all {

@@ -213,7 +213,7 @@ func TestCannotAdopt(t *testing.T) {
 			if err := os.Remove(filepath.Join(dir, "config")); err != nil {
 				t.Fatal(err)
 			}
-		}, api.CodeNotFound, "no IPFS repository"},
+		}, api.CodeNotFound, "not an IPFS repository"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			dir := kuboRepo(t, "")

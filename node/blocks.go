@@ -171,7 +171,7 @@ func (o *openNode) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool
 			return false, nil
 		}
 		if err != nil {
-			return false, fmt.Errorf("look for block %s: %w", c, err)
+			return false, fmt.Errorf("look up block %s: %w", c, err)
 		}
 		w.Leaf(c, size)
 		return true, nil

@@ -140,7 +140,7 @@ func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missin
 
 // Has reports for each CID whether its block is in the local store. It does not read the blocks.
 func (n *Node) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
-	o, ctx, done, err := n.ops.begin(ctx, "look for blocks")
+	o, ctx, done, err := n.ops.begin(ctx, "look up blocks")
 	if err != nil {
 		return nil, err
 	}

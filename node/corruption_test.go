@@ -341,26 +341,26 @@ func TestUnreadableTable(t *testing.T) {
 	bad := bytes.Clone(garbage[len(garbage)/2].RawData())
 	flip(t, c.Dir, "sst", bad)
 	n = start(t, c)
-	pacer := func(want bool) {
+	expectAlert := func(want bool) {
 		t.Helper()
 		found := n.Conditions()
-		if is := len(found) == 1 && found[0].Name == api.AlertGC && strings.Contains(found[0].Message, "When garbage stays"); is != want || !want && len(found) > 0 {
+		if is := len(found) == 1 && found[0].Name == api.AlertGC && strings.Contains(found[0].Message, "docs/operations/recovery.md"); is != want || !want && len(found) > 0 {
 			t.Errorf("conditions are %+v", found)
 		}
 	}
-	pacer(false)
+	expectAlert(false)
 	if err := n.GC(ctx, nil); err == nil {
 		t.Error("a collection ended well")
 	}
-	pacer(true)
+	expectAlert(true)
 	n.gc.setLastErr(nil) // by the clock nothing is due
-	pacer(true)
+	expectAlert(true)
 	bad[len(bad)/2] ^= 4
 	flip(t, c.Dir, "sst", bad)
 	if err := n.GC(ctx, nil); err != nil {
 		t.Error(err)
 	}
-	pacer(false)
+	expectAlert(false)
 }
 
 // TestDamageDoesNotServe has a node with damage asked by another, over bitswap alone and as

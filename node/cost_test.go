@@ -90,7 +90,7 @@ func BenchmarkCollect(b *testing.B) {
 		}
 		runtime.GC()
 		before := heapInUse()
-		done, longest, sizeLimit := make(chan struct{}), time.Duration(0), before
+		done, longest, peak := make(chan struct{}), time.Duration(0), before
 		var writing sync.WaitGroup
 		writing.Go(func() {
 			for {
@@ -103,7 +103,7 @@ func BenchmarkCollect(b *testing.B) {
 				if err := n.PutBlocks(ctx, []blocks.Block{leafBlock(b, r, 100)}); err != nil {
 					b.Error(err)
 				}
-				longest, sizeLimit = max(longest, time.Since(begun)), max(sizeLimit, heapInUse())
+				longest, peak = max(longest, time.Since(begun)), max(peak, heapInUse())
 			}
 		})
 		removed := 0
@@ -116,7 +116,7 @@ func BenchmarkCollect(b *testing.B) {
 		writing.Wait()
 		b.ReportMetric(longest.Seconds(), "s-waited")
 		b.ReportMetric(float64(removed), "removed")
-		b.ReportMetric(float64(sizeLimit-before)/(1<<20), "MiB-held")
+		b.ReportMetric(float64(peak-before)/(1<<20), "MiB-held")
 		b.StartTimer()
 	}
 }

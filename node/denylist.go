@@ -129,7 +129,6 @@ func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...n
 	return n.NameSystem.Resolve(ctx, p, options...)
 }
 
-// readsContent is the set of RPC commands that denylists apply to.
 var readsContent = map[string]bool{
 	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
 	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
@@ -140,18 +139,18 @@ func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command 
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	check := readCheck{lists, cancel}
-	answer := &checkedResponse{ResponseWriter: w, denial: func() *denylist.Denial {
+	response := &checkedResponse{ResponseWriter: w, denial: func() *denylist.Denial {
 		var denial *denylist.Denial
 		errors.As(context.Cause(ctx), &denial)
 		return denial
 	}}
-	defer answer.finish()
+	defer response.finish()
 	for _, arg := range r.URL.Query()["arg"] {
 		if check.path(o.contentPath(command, arg)) != nil {
 			return
 		}
 	}
-	o.rpc.ServeHTTP(answer, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)))
+	o.rpc.ServeHTTP(response, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)))
 }
 
 // contentPath returns the content path that an argument of a command names. MFS caches

@@ -22,10 +22,10 @@ func TestLargestPin(t *testing.T) {
 	const size = 8 << 20
 	root := add(t, a, random(t, size), "pin=false")
 	for range 2 {
-		before, pacer := b.Stats().FetchedBytes, uint64(0)
-		err := b.Fetch(ctx, dataPin(root), []peer.AddrInfo{info(a)}, func(_, bytes uint64) { pacer = bytes }, nil)
-		if api.CodeOf(err) != api.CodeTooLarge || !strings.Contains(err.Error(), "2.0 MiB") || pacer < c.PinMost {
-			t.Errorf("after %d bytes: %v", pacer, err)
+		before, reported := b.Stats().FetchedBytes, uint64(0)
+		err := b.Fetch(ctx, dataPin(root), []peer.AddrInfo{info(a)}, func(_, bytes uint64) { reported = bytes }, nil)
+		if api.CodeOf(err) != api.CodeTooLarge || !strings.Contains(err.Error(), "2.0 MiB") || reported < c.PinMost {
+			t.Errorf("after %d bytes: %v", reported, err)
 		}
 		if received := b.Stats().FetchedBytes - before; before > 0 && received > 0 {
 			t.Errorf("the second attempt fetched %d bytes", received)

@@ -24,7 +24,7 @@ import (
 
 // lending is a way to ask a node that this one has no other connection with. It breaks off after
 // so many blocks; below 0 never.
-func lending(from *Node, sizeLimit int64) (func(context.Context, peer.ID, []cid.Cid) iter.Seq2[blocks.Block, error], *atomic.Int64) {
+func lending(from *Node, limit int64) (func(context.Context, peer.ID, []cid.Cid) iter.Seq2[blocks.Block, error], *atomic.Int64) {
 	var given atomic.Int64
 	return func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
@@ -41,7 +41,7 @@ func lending(from *Node, sizeLimit int64) (func(context.Context, peer.ID, []cid.
 				if sum, failed := c.Prefix().Sum(data); err == nil && (failed != nil || !sum.Equals(c)) {
 					err = errors.New("other bytes")
 				}
-				if given.Load() == sizeLimit {
+				if given.Load() == limit {
 					err = errors.New("broke off")
 				}
 				var b blocks.Block

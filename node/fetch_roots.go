@@ -240,11 +240,11 @@ func (r *rootBatcher) store(ctx context.Context, n *Node, o *openNode, buffered 
 
 func (r *rootBatcher) deliver(wants rootWants, b blocks.Block) {
 	for _, w := range wants[dag.Key(b.Cid())] {
-		own, err := blocks.NewBlockWithCid(b.RawData(), w.cid)
+		block, err := blocks.NewBlockWithCid(b.RawData(), w.cid)
 		if err != nil {
-			own = nil
+			block = nil
 		}
-		w.done <- own
+		w.done <- block
 	}
 	delete(wants, dag.Key(b.Cid()))
 }

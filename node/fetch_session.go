@@ -89,8 +89,8 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout)
-		case lacking := <-rest:
-			f.markUnavailable(lacking)
+		case unsent := <-rest:
+			f.markUnavailable(unsent)
 		case <-stall.C:
 			return errStalled
 		case <-again:
@@ -101,7 +101,6 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	}
 }
 
-// waitRateLimit waits until the rate limit allows a request for the given number of blocks.
 func (f *fetch) waitRateLimit(ctx context.Context, blocks int) error {
 	had, size := f.walk.Progress()
 	return f.tokens.Wait(ctx, blocks, func() { f.progress(had, size) })
@@ -117,7 +116,6 @@ func (f *fetch) markUnavailable(rest []cid.Cid) {
 	}
 }
 
-// requeue moves the pending blocks back to missing.
 func (f *fetch) requeue() {
 	for k, c := range f.pending {
 		f.missing = append(f.missing, c)
@@ -195,7 +193,7 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 	delete(f.repeats, dag.Key(c))
 	size, err := f.open.store.GetSize(ctx, blockrepo.Key(c))
 	if err != nil {
-		return fmt.Errorf("look for block %s: %w", c, err)
+		return fmt.Errorf("look up block %s: %w", c, err)
 	}
 	leaf := cid.NewCidV1(cid.Raw, c.Hash())
 	for range times {
@@ -242,8 +240,8 @@ func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
 	if err != nil {
 		return err
 	}
-	some := min(f.tokens.BatchSize(len(f.missing), len(f.pending)), quota)
-	if err := f.waitRateLimit(ctx, some); err != nil {
+	n := min(f.tokens.BatchSize(len(f.missing), len(f.pending)), quota)
+	if err := f.waitRateLimit(ctx, n); err != nil {
 		return err
 	}
 	var cids, later []cid.Cid
@@ -253,7 +251,7 @@ func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
 			f.noteRepeat(c)
 			continue
 		}
-		if requested || i >= some {
+		if requested || i >= n {
 			later = append(later, c)
 			continue
 		}

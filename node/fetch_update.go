@@ -50,7 +50,7 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 		return nil, err
 	}
 	release = func() { unprotect(false) }
-	_, corruptFound, damaged := f.open.corrupt.Counts()
+	_, corruptFound, corrupt := f.open.corrupt.Counts()
 	pinned, err := f.node.Pinned(ctx, from)
 	if err == nil && pinned {
 		pinned, err = f.open.hasRecord(ctx, from, api.ModeRecursive)
@@ -59,7 +59,7 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 		release()
 		return nil, err
 	}
-	if pinned && damaged == 0 {
+	if pinned && corrupt == 0 {
 		read := func(c cid.Cid) (blocks.Block, error) { return f.open.read(ctx, c) }
 		f.base = &basePin{size: was, corruptFound: corruptFound, dag: dag.NewFormer(from, read)}
 		f.walk.Beside(f.base.dag)
@@ -75,8 +75,8 @@ const maxRemovedBlocks = 1 << 16
 // reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
 // the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
 func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
-	gone, err := o.dag.Gone()
-	if err != nil || gone == nil { // nothing was skipped
+	dropped, err := o.dag.Gone()
+	if err != nil || dropped == nil { // nothing was skipped
 		return err
 	}
 	blocks, bytes := f.walk.Progress()
@@ -89,20 +89,20 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 				return err
 			}
 		}
-		c, more := gone.Next()
+		c, more := dropped.Next()
 		if !more {
 			break
 		}
-		if there, err := f.open.visitLocal(ctx, gone, c); err != nil {
+		if local, err := f.open.visitLocal(ctx, dropped, c); err != nil {
 			return err
-		} else if !there {
+		} else if !local {
 			return fmt.Errorf("%w: block %s is missing", dag.ErrFormer, c)
 		}
 	}
 	if _, corruptFound, _ := f.open.corrupt.Counts(); corruptFound != o.corruptFound {
 		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrFormer)
 	}
-	lessBlocks, lessBytes := gone.Progress()
-	f.progress(blocks+o.size.Blocks-min(lessBlocks, o.size.Blocks), bytes+o.size.Bytes-min(lessBytes, o.size.Bytes))
+	droppedBlocks, droppedBytes := dropped.Progress()
+	f.progress(blocks+o.size.Blocks-min(droppedBlocks, o.size.Blocks), bytes+o.size.Bytes-min(droppedBytes, o.size.Bytes))
 	return nil
 }

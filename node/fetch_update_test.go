@@ -121,7 +121,7 @@ func TestUpdateOfHurt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, corruptFound := range map[string]func(n *Node, before, after cid.Cid) error{
+	for name, corrupt := range map[string]func(n *Node, before, after cid.Cid) error{
 		"unpinned": func(n *Node, before, _ cid.Cid) error {
 			return errors.Join(n.Unpin(t.Context(), []cid.Cid{before}), remove(n))
 		},
@@ -145,7 +145,7 @@ func TestUpdateOfHurt(t *testing.T) {
 			if err := errors.Join(b.Fetch(ctx, dataPin(before), holders, nil, nil), b.Pin(ctx, []api.Pin{dataPin(before)})); err != nil {
 				t.Fatal(err)
 			}
-			if err := corruptFound(b, before, after); err != nil {
+			if err := corrupt(b, before, after); err != nil {
 				t.Fatal(err)
 			}
 			if err := b.FetchUpdate(ctx, updatePin(before, after), api.Amount{}, holders, nil, nil); err != nil {
@@ -201,27 +201,27 @@ func TestUpdateToLess(t *testing.T) {
 	if err := n.Pin(ctx, []api.Pin{dataPin(before)}); err != nil {
 		t.Fatal(err)
 	}
-	pacer, turns := 0, 0
+	reports, turns := 0, 0
 	is := fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return n.FetchUpdate(ctx, updatePin(before, after), was, nil, func(blocks, bytes uint64) {
-			pacer++ // each 256 blocks
+			reports++ // each 256 blocks
 			progress(blocks, bytes)
 		}, func(context.Context) error {
 			turns++
 			return nil
 		})
 	})
-	if is.Blocks != 4 || turns != 1 || pacer > maxRemovedBlocks/256+10 {
-		t.Errorf("%d blocks, %d turns, told %d times", is.Blocks, turns, pacer)
+	if is.Blocks != 4 || turns != 1 || reports > maxRemovedBlocks/256+10 {
+		t.Errorf("%d blocks, %d turns, told %d times", is.Blocks, turns, reports)
 	}
 	ended, end := context.WithCancel(ctx)
-	pacer = 0
-	err := n.FetchUpdate(ended, updatePin(before, after), was, nil, func(uint64, uint64) { pacer++ }, func(context.Context) error {
+	reports = 0
+	err := n.FetchUpdate(ended, updatePin(before, after), was, nil, func(uint64, uint64) { reports++ }, func(context.Context) error {
 		end()
 		return nil
 	})
-	if !errors.Is(err, context.Canceled) || pacer > 10 {
-		t.Errorf("%v, after it was told %d times", err, pacer)
+	if !errors.Is(err, context.Canceled) || reports > 10 {
+		t.Errorf("%v, after it was told %d times", err, reports)
 	}
 }
 

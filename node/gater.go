@@ -39,7 +39,6 @@ func (p *peerManager) admits(id peer.ID) bool {
 	})
 }
 
-// errNotAdmitted explains why a connection with id is refused.
 func errNotAdmitted(id peer.ID) error {
 	return api.Errorf(api.CodeForbidden, "%s is not an IPFS node of this cluster, and this peer is private (ipfs.public is false): "+
 		"it connects only to the cluster's nodes and to those in ipfs.admit", id)

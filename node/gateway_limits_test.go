@@ -245,10 +245,10 @@ func TestGatewayPathInOneBlock(t *testing.T) {
 		n.Gateway(nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/ipfs/"+put.Cid["/"]+strings.Repeat("/a", names)+"?format=dag-cbor", nil))
 		return w.Code, w.Body.String()
 	}
-	if code, body := ask(depth); code != http.StatusBadRequest || !strings.Contains(body, "too many names") {
+	if code, body := ask(depth); code != http.StatusBadRequest || !strings.Contains(body, "too many segments") {
 		t.Errorf("%d names: %d %.200s", depth, code, body)
 	}
-	if code, body := ask(3); strings.Contains(body, "too many names") {
+	if code, body := ask(3); strings.Contains(body, "too many segments") {
 		t.Errorf("3 names: %d %.200s", code, body)
 	}
 }

@@ -2,14 +2,25 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
+	"github.com/ipfs/boxo/blockstore"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
 const (
@@ -78,4 +89,188 @@ func (o *openNode) compact(ctx context.Context, many bool) error {
 		ctx = blockrepo.WithFullCompaction(ctx)
 	}
 	return o.corrupt.RecordUnreadable(ctx, c.CollectGarbage(ctx))
+}
+
+// gcBatchSize is how many blocks GC removes while holding the GC lock. A batch takes a few seconds,
+// and its CIDs take 7 MB.
+const gcBatchSize = 1 << 16
+
+// gcMarks are the results of the mark phase.
+type gcMarks struct {
+	pinned  *mark.Set
+	partial *mark.Set // DAGs that may be incomplete: MFS, fetches and Config.Wanted
+}
+
+type markStore struct{ *openNode }
+
+func (s markStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	return s.read(ctx, c)
+}
+
+func (s markStore) IsLeaf(ctx context.Context, c cid.Cid) bool {
+	return s.store.IsLeaf(ctx, blockrepo.Key(c))
+}
+
+// mark adds everything reachable from the roots of sources to m.
+func (g *gcRun) mark(ctx context.Context, m *mark.Set, sources []rootSource) error {
+	for _, roots := range sources {
+		err := m.Run(ctx, func(add func(mark.Root) bool) error {
+			if err := roots.list(ctx, g.open, add); err != nil {
+				return fmt.Errorf("%s: %w", roots.what, err)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// markAll runs the mark phase concurrently with writers. A concurrent unpin can make a block appear
+// to be missing, so a missing block is an error only on the second attempt.
+func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
+	if g.node.config.Wanted != nil {
+		g.wanted = g.node.config.Wanted()
+	}
+	for range 2 {
+		g.pins = g.open.store.ListPins()
+		f.pinned = mark.New(markStore{g.open}, nil)
+		f.partial = mark.New(markStore{g.open}, f.pinned)
+		var missing *mark.MissingBlockError
+		if err = g.mark(ctx, f.pinned, g.pinnedSources()); err == nil {
+			return f, g.markError(ctx, g.mark(ctx, f.partial, g.partialSources()))
+		} else if !errors.As(err, &missing) {
+			break
+		}
+	}
+	return f, g.markError(ctx, err)
+}
+
+// markError wraps an error of the mark phase. If a block is missing, it records the block for
+// repair, which works even on a full disk. GC cannot proceed until then.
+func (g *gcRun) markError(ctx context.Context, err error) error {
+	var missing *mark.MissingBlockError
+	if errors.As(err, &missing) {
+		err = errors.Join(err, g.open.corrupt.RecordMissing(ctx, blockrepo.Key(missing.Cid)))
+	}
+	if err != nil {
+		return fmt.Errorf("stopped because the blocks in use cannot be determined: %w", err)
+	}
+	return nil
+}
+
+// sweep marks, removes the unmarked blocks, and returns how many it removed out of how many. It
+// removes them in batches under the GC lock, and after each batch lets writers run for as long as
+// the batch took. It removes nothing unless marking succeeded.
+func (g *gcRun) sweep(ctx context.Context) (removed, total int, err error) {
+	found, err := g.markAll(ctx)
+	defer g.pins.Close()
+	if err == nil {
+		err = g.node.recentWrites.AwaitExpiry(ctx)
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	var garbage []cid.Cid
+	for c, err := range g.open.blocks(ctx) {
+		if err != nil {
+			return removed, total, err
+		}
+		total++
+		if found.partial.Has(c) {
+			continue
+		}
+		if garbage = append(garbage, c); len(garbage) < g.node.gc.batchSize {
+			continue
+		}
+		begun := time.Now()
+		n, err := g.removeBatch(ctx, found, garbage)
+		removed, garbage = removed+n, nil
+		if err = errors.Join(err, gclock.Sleep(ctx, time.Since(begun))); err != nil {
+			return removed, total, err
+		}
+	}
+	if len(garbage) == 0 && len(g.open.corrupt.List()) == 0 {
+		return removed, total, ctx.Err()
+	}
+	n, err := g.removeBatch(ctx, found, garbage)
+	return removed + n, total, err
+}
+
+// removeBatch takes the GC lock, marks the roots added since markAll, and removes the blocks in
+// garbage that are still unmarked.
+func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Cid) (removed int, err error) {
+	var results []api.RepoGCKey
+	defer func() { // after unlocking, because report may be slow
+		for _, key := range results {
+			g.report(key)
+		}
+	}()
+	o := g.open
+	reopen, err := g.node.gcLock.Exclude(ctx, gcLockAttempt, gcLockTimeout)
+	if err != nil {
+		return 0, err
+	}
+	defer reopen()
+	// MFS and Kubo's commands use Kubo's lock, not gcLock.
+	defer o.core.Blockstore.GCLock(ctx).Unlock(ctx)
+	// Check recent writes before listing the pins: a block expires from recentWrites only after its pin
+	// has arrived.
+	garbage = slices.DeleteFunc(garbage, func(c cid.Cid) bool { return g.node.recentWrites.Has(dag.Key(c)) })
+	if err := g.mark(ctx, found.pinned, g.pinnedSources()); err != nil { // pins added since the last listing
+		return 0, g.markError(ctx, err)
+	}
+	kept := mark.New(markStore{o}, found.partial)
+	if err := g.mark(ctx, kept, g.partialSources()); err != nil {
+		return 0, g.markError(ctx, err)
+	}
+	for _, c := range garbage {
+		if kept.Has(c) {
+			continue
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		size, _ := o.store.Datastore.GetSize(ctx, blockrepo.Key(c)) // may fail for a corrupt block
+		if failed := o.remove(ctx, c); failed != nil {
+			err = fmt.Errorf("remove block %s: %w", c, failed)
+			results = append(results, api.RepoGCKey{Key: api.NewCid(c), Error: failed.Error()})
+			continue
+		}
+		removed++
+		g.node.counters.addRemoved(size)
+		results = append(results, api.RepoGCKey{Key: api.NewCid(c), Size: uint64(max(size, 0))})
+	}
+	for _, c := range o.corrupt.List() { // includes lost blocks, which the store does not list
+		if !kept.Has(c) && !g.node.recentWrites.Has(dag.Key(c)) {
+			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
+		}
+	}
+	return removed, errors.Join(err, ctx.Err())
+}
+
+// blocks yields the CIDs of all stored blocks, with the raw codec. Unlike Kubo's listing, it
+// reports an error that ends the list early.
+func (o *openNode) blocks(ctx context.Context) iter.Seq2[cid.Cid, error] {
+	return func(yield func(cid.Cid, error) bool) {
+		for r, err := range blockrepo.Scan(ctx, o.store, query.Query{Prefix: blockstore.BlockPrefix.String(), KeysOnly: true}) {
+			if err := errors.Join(err, ctx.Err()); err != nil {
+				yield(cid.Undef, fmt.Errorf("list blocks: %w", err))
+				return
+			}
+			if c, ok := pack.CidOf(ds.RawKey(r.Key)); ok && !yield(c, nil) {
+				return
+			}
+		}
+	}
+}
+
+// remove deletes a block, even one that Kubo cannot see because it is recorded as corrupt.
+func (o *openNode) remove(ctx context.Context, c cid.Cid) error {
+	err := o.core.Blockstore.DeleteBlock(ctx, c)
+	if err == nil && o.corrupt.Check(blockrepo.Key(c)) != nil {
+		err = o.store.Delete(ctx, blockrepo.Key(c))
+	}
+	return err
 }

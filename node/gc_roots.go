@@ -79,7 +79,6 @@ func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root
 	return errors.Join(err, ctx.Err())
 }
 
-// rootOf returns the GC root for a pin.
 func rootOf(c cid.Cid, mode api.PinMode) mark.Root {
 	return mark.Root{Cid: gcRootCid(c, mode != api.ModeDirect), Levels: dag.LevelsOf(mode.MaxDepth())}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 const (
@@ -122,7 +122,7 @@ func (c *gcScheduler) run(ctx context.Context) {
 	}
 	var last lastGC
 	ended, pause := time.Now(), min(gcPollInterval, period)
-	for gclock.Sleep(ctx, pause+c.jitter(pause)) == nil {
+	for backoff.Sleep(ctx, pause+c.jitter(pause)) {
 		now, err := c.usage(ctx)
 		switch {
 		case err != nil:

@@ -14,7 +14,7 @@ import (
 
 func TestWhenGarbageIsDue(t *testing.T) {
 	const gib = 1 << 30
-	half, sizeLimit, whole := repoUsage{50 * gib, 50 * gib}, repoUsage{91 * gib, 9 * gib}, repoUsage{100 * gib, 0}
+	half, nearlyFull, whole := repoUsage{50 * gib, 50 * gib}, repoUsage{91 * gib, 9 * gib}, repoUsage{100 * gib, 0}
 	before := lastGC{sizeAfter: 99*gib + gib/2}
 	for _, tc := range []struct {
 		name     string
@@ -25,10 +25,10 @@ func TestWhenGarbageIsDue(t *testing.T) {
 		want     bool
 	}{
 		{"there is room", lastGC{}, half, 24 * time.Hour, true, false},
-		{"little room, and the time has not come", lastGC{}, sizeLimit, 59 * time.Minute, true, false},
-		{"little room", lastGC{}, sizeLimit, time.Hour, false, true},
-		{"little room, and all was needed a little ago", lastGC{sizeAfter: 90*gib + gib/2}, sizeLimit, 24 * time.Hour, true, false},
-		{"little room, and it has grown since", lastGC{sizeAfter: 90 * gib}, sizeLimit, time.Hour, false, true},
+		{"little room, and the time has not come", lastGC{}, nearlyFull, 59 * time.Minute, true, false},
+		{"little room", lastGC{}, nearlyFull, time.Hour, false, true},
+		{"little room, and all was needed a little ago", lastGC{sizeAfter: 90*gib + gib/2}, nearlyFull, 24 * time.Hour, true, false},
+		{"little room, and it has grown since", lastGC{sizeAfter: 90 * gib}, nearlyFull, time.Hour, false, true},
 		{"no room, just started", lastGC{}, whole, time.Minute, false, true},
 		{"no room, all was needed, nothing has changed", before, whole, 24 * time.Hour, false, false},
 		{"no room, all was needed, something was unpinned", before, whole, time.Minute, true, true},

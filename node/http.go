@@ -28,7 +28,6 @@ func (noListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
 func (noListener) Close() error              { return nil }
 func (noListener) Addr() net.Addr            { return &net.UnixAddr{Name: "in-process", Net: "unix"} }
 
-// makeHandlers builds the RPC, gateway and web UI handlers.
 func (o *openNode) makeHandlers(c Config) error {
 	command := oldcmds.Context{
 		ConfigRoot:    c.Dir,

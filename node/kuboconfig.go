@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/ipfs/boxo/autoconf"
 	kubo "github.com/ipfs/kubo/config"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 )
@@ -124,7 +126,6 @@ func (c Config) onLoopback() bool {
 	})
 }
 
-// newKuboConfig returns the config file for a new repository.
 func (c Config) newKuboConfig(identity kubo.Identity) (*kubo.Config, error) {
 	k, err := kubo.InitWithIdentity(identity)
 	if err != nil {
@@ -197,9 +198,9 @@ func (s *configResponse) Write(data []byte) (int, error) { return s.body.Write(d
 // finish rewrites the buffered response and sends it.
 func (s *configResponse) finish() {
 	body := s.body.Bytes()
-	var answer map[string]json.RawMessage
-	if json.Unmarshal(body, &answer) == nil && s.patch(answer) {
-		if corrected, err := json.Marshal(answer); err == nil {
+	var response map[string]json.RawMessage
+	if json.Unmarshal(body, &response) == nil && s.patch(response) {
+		if corrected, err := json.Marshal(response); err == nil {
 			body = append(corrected, '\n')
 		}
 	}
@@ -212,17 +213,17 @@ func (s *configResponse) finish() {
 
 // patch puts the overridden sections into a response, which is the full config, one key, or the
 // bootstrap list. It reports whether it changed anything.
-func (s *configResponse) patch(answer map[string]json.RawMessage) bool {
-	if _, whole := answer["Addresses"]; whole {
-		maps.Copy(answer, s.sections)
+func (s *configResponse) patch(response map[string]json.RawMessage) bool {
+	if _, full := response["Addresses"]; full {
+		maps.Copy(response, s.sections)
 		return true
 	}
-	if _, list := answer["Peers"]; list {
-		answer["Peers"] = s.sections["Bootstrap"]
+	if _, list := response["Peers"]; list {
+		response["Peers"] = s.sections["Bootstrap"]
 		return true
 	}
 	var key string
-	if json.Unmarshal(answer["Key"], &key) != nil {
+	if json.Unmarshal(response["Key"], &key) != nil {
 		return false
 	}
 	section, field, part := strings.Cut(key, ".")
@@ -237,6 +238,45 @@ func (s *configResponse) patch(answer map[string]json.RawMessage) bool {
 		}
 		value = fields[field] // nil, and so null, for a field that only the file has
 	}
-	answer["Value"] = value
+	response["Value"] = value
 	return true
+}
+
+// bootstrapPeers returns the node's bootstrap addresses. Only a public node uses the built-in ones.
+func (c Config) bootstrapPeers() []string {
+	listed := c.Bootstrap
+	if len(listed) == 0 && !c.NoDefaultBootstrap {
+		listed = []string{kubo.AutoPlaceholder}
+	}
+	out := []string{}
+	for _, addr := range listed {
+		switch {
+		case addr != kubo.AutoPlaceholder:
+			out = append(out, addr)
+		case c.Public:
+			out = append(out, autoconf.FallbackBootstrapPeers...)
+		}
+	}
+	return out
+}
+
+// peeringPeers parses Peering, merging the addresses of each node.
+func (c Config) peeringPeers() ([]peer.AddrInfo, error) {
+	infos, err := kubo.ParseBootstrapPeers(c.Peering)
+	if err != nil {
+		return nil, fmt.Errorf("the addresses in Peering must be multiaddrs that end in a peer ID: %w", err)
+	}
+	return infos, nil
+}
+
+func (c Config) overlayServices(k *kubo.Config) {
+	for _, router := range c.DelegatedRouters {
+		k.Routing.DelegatedRouters = append(k.Routing.DelegatedRouters, strings.TrimSuffix(router, "/"))
+	}
+	if c.HTTPRetrieval {
+		k.HTTPRetrieval.Enabled = kubo.True
+	}
+	for domain, resolver := range c.DNSResolvers {
+		k.DNS.Resolvers[strings.TrimSuffix(domain, ".")+"."] = resolver
+	}
 }

@@ -35,9 +35,9 @@ func (c Config) correctedConfig() (string, error) {
 	if err != nil {
 		return "", nil
 	}
-	var there map[string]any
-	if err := json.Unmarshal(onDisk, &there); err == nil {
-		if err := checkDatastore(c.Dir, there); err != nil {
+	var diskSpec map[string]any
+	if err := json.Unmarshal(onDisk, &diskSpec); err == nil {
+		if err := checkDatastore(c.Dir, diskSpec); err != nil {
 			return "", err
 		}
 	}
@@ -47,7 +47,7 @@ func (c Config) correctedConfig() (string, error) {
 			return "", nil
 		}
 	} else {
-		spec = there
+		spec = diskSpec
 		if completeSpec(spec); !sameSpec(spec, onDisk) {
 			return "", nil
 		}
@@ -59,7 +59,6 @@ func (c Config) correctedConfig() (string, error) {
 	return path, nil
 }
 
-// sameSpec reports whether spec describes the datastore on disk.
 func sameSpec(spec map[string]any, onDisk []byte) bool {
 	if spec == nil {
 		return false

@@ -31,11 +31,11 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	}
 	// Kubo v0.43.1 never closes the provider query manager of a node.
 	const kubos = 3
-	sizeLimit, last := first+more*kubos+5, settle()
-	for end := time.Now().Add(20 * time.Second); last > sizeLimit && time.Now().Before(end); {
+	limit, last := first+more*kubos+5, settle()
+	for end := time.Now().Add(20 * time.Second); last > limit && time.Now().Before(end); {
 		last = settle() // a busy machine takes its time to end them
 	}
-	if last > sizeLimit {
+	if last > limit {
 		buf := make([]byte, 1<<20)
 		t.Errorf("%d goroutines after two runs, %d after twenty:\n%s", first, last, buf[:runtime.Stack(buf, true)])
 	}

@@ -47,7 +47,7 @@ func TestFilesGone(t *testing.T) {
 			select {
 			case err := <-ended:
 				cancel()
-				if kind == "blob" || !strings.Contains(err.Error(), "put them back") {
+				if kind == "blob" || !strings.Contains(err.Error(), "restore them") {
 					t.Errorf("the node does not open: %v", err)
 				}
 				return

@@ -3,11 +3,21 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
+	kubonode "github.com/ipfs/kubo/core/node"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
@@ -15,11 +25,11 @@ import (
 // FilesChanged returns a channel that receives after MFS changes. Notifications are coalesced.
 func (n *Node) FilesChanged() <-chan struct{} { return n.mfsChanged }
 
-// Mount mounts three FUSE file systems in folder: ipfs (content by CID), ipns (content by name) and
-// the writable mfs. An empty folder means Config.Mount, or "/" if that is empty too.
-func (n *Node) Mount(ctx context.Context, folder string) (api.Mounts, error) {
-	folder = cmp.Or(folder, n.config.Mount, "/")
-	o, _, done, err := n.ops.begin(ctx, "mount in "+folder)
+// Mount mounts three FUSE file systems in dir: ipfs (content by CID), ipns (content by name) and
+// the writable mfs. An empty dir means Config.Mount, or "/" if that is empty too.
+func (n *Node) Mount(ctx context.Context, dir string) (api.Mounts, error) {
+	dir = cmp.Or(dir, n.config.Mount, "/")
+	o, _, done, err := n.ops.begin(ctx, "mount in "+dir)
 	if err != nil {
 		return api.Mounts{}, err
 	}
@@ -27,7 +37,7 @@ func (n *Node) Mount(ctx context.Context, folder string) (api.Mounts, error) {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return api.Mounts{}, err
 	}
-	return o.mounts.Mount(folder)
+	return o.mounts.Mount(dir)
 }
 
 // Unmount removes the mounts, even if they are in use.
@@ -95,4 +105,142 @@ func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
 		return cid.Undef, fmt.Errorf("read MFS size: %w", err)
 	}
 	return inlinecid.Folder(o.core.Identity.String(), top.Cid(), size)
+}
+
+// mfsRootRetry is the delay between attempts to fetch the root block of MFS.
+const mfsRootRetry = time.Second
+
+// missingRoot represents an MFS root block that was missing or corrupt when the node opened. Kubo
+// cannot start without one, so it starts with an empty placeholder while the stored root CID stays
+// unchanged. Nothing may use the placeholder: see await. A nil missingRoot means that MFS is usable.
+type missingRoot struct {
+	cid      cid.Cid
+	timeout  time.Duration // for await
+	reveal   func()        // stops hiding the root CID from Kubo
+	restored chan struct{} // closed when the real root has replaced the placeholder
+}
+
+// hideMissingRoot checks the root block of MFS before Kubo starts. If the block is missing, it
+// records the loss and hides the root CID from Kubo.
+func hideMissingRoot(ctx context.Context, store *blockrepo.Store, timeout time.Duration) (*missingRoot, error) {
+	value, err := store.Get(ctx, kubonode.FilesRootDatastoreKey)
+	if errors.Is(err, ds.ErrNotFound) {
+		return nil, nil
+	}
+	root := cid.Undef
+	if err == nil {
+		root, err = cid.Cast(value)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the root CID of MFS: %w", err)
+	}
+	if _, inline := dag.Identity(root); inline {
+		return nil, nil
+	}
+	if _, err = store.Get(ctx, blockrepo.Key(root)); err == nil {
+		return nil, nil
+	}
+	if blockrepo.IsMissing(err) {
+		err = store.Corrupt().RecordMissing(ctx, blockrepo.Key(root))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the root block %s of MFS: %w", root, err)
+	}
+	return &missingRoot{cid: root, timeout: timeout, reveal: store.Hide(kubonode.FilesRootDatastoreKey), restored: make(chan struct{})}, nil
+}
+
+// err returns the reason why MFS is unusable, or nil.
+func (m *missingRoot) err() error {
+	if m == nil {
+		return nil
+	}
+	select {
+	case <-m.restored:
+		return nil
+	default:
+	}
+	return api.Errorf(api.CodeUnavailable, "the root block %s of MFS is missing on this peer and is being fetched; "+
+		"until it arrives, 'ipfs files' commands, mounts and garbage collection are refused. "+
+		"If no peer has it, add it with 'ipfs block put', "+
+		"or stop the peer and set another root with Kubo's 'ipfs --repo-dir REPOSITORY files chroot'", m.cid)
+}
+
+// await waits briefly for the root block and then returns m.err(). Call it before any use of MFS.
+func (m *missingRoot) await(ctx context.Context) error {
+	if m.err() == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
+	defer cancel()
+	select {
+	case <-m.restored:
+	case <-ctx.Done():
+	}
+	return m.err()
+}
+
+func (m *missingRoot) conditions() []api.Condition {
+	if err := m.err(); err != nil {
+		return []api.Condition{{Name: api.AlertDamage, Subject: "mfs", Message: err.Error()}}
+	}
+	return nil
+}
+
+// restoreMFSRoot fetches a missing MFS root. It returns true once MFS is usable, and false if ctx ends
+// first.
+func (n *Node) restoreMFSRoot(ctx context.Context, o *openNode) bool {
+	m := o.missingRoot
+	if m == nil {
+		return true
+	}
+	m.reveal()
+	n.logger.Error("the root block of MFS is missing; fetching it from other peers", "cid", m.cid)
+	for err := o.loadMFSRoot(ctx, m.cid); err != nil; err = o.loadMFSRoot(ctx, m.cid) {
+		n.logger.Debug("cannot fetch the root block of MFS", "cid", m.cid, "err", err)
+		if !backoff.Sleep(ctx, mfsRootRetry) {
+			return false
+		}
+	}
+	close(m.restored)
+	notify(n.mfsChanged)
+	n.logger.Info("restored the root block of MFS", "cid", m.cid)
+	return true
+}
+
+// loadMFSRoot fetches the root block and replaces Kubo's placeholder with it.
+func (o *openNode) loadMFSRoot(ctx context.Context, c cid.Cid) error {
+	fetch, cancel := context.WithTimeout(ctx, blockTimeout)
+	defer cancel()
+	found, err := o.core.DAG.Get(fetch, c)
+	if err != nil {
+		return err
+	}
+	top, ok := found.(*merkledag.ProtoNode)
+	if !ok {
+		return merkledag.ErrNotProtobuf
+	}
+	config, err := o.core.Repo.Config()
+	if err != nil {
+		return err
+	}
+	options, err := config.Import.MFSRootOptions()
+	if err != nil {
+		return err
+	}
+	publish := func(ctx context.Context, root cid.Cid) error {
+		if err := o.store.Sync(ctx, blockstore.BlockPrefix); err != nil {
+			return err
+		}
+		return blockrepo.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
+	}
+	defer o.space.AllowCleanup()() // both roots write their block
+	root, err := mfs.NewRoot(o.core.Context(), o.core.DAG, top, publish, nil, options...)
+	if err != nil {
+		return err
+	}
+	// Kubo keeps the pointer in several places, and closes what it points to at shutdown.
+	placeholder := *o.core.FilesRoot
+	*o.core.FilesRoot = *root
+	_ = placeholder.Close() // it has not changed, so it stores nothing
+	return nil
 }

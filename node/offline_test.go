@@ -90,8 +90,8 @@ func TestPackTruncated(t *testing.T) {
 		t.Errorf("%s is still missing, %v, and %d blocks are damaged", missing, err, len(n.Damaged()))
 	}
 	// The repair may be faster than the next report to the leader.
-	if pacer := n.Conditions(); len(pacer) != 1 || pacer[0].Name != api.AlertDamage || !strings.Contains(pacer[0].Message, "3 damaged blocks") {
-		t.Errorf("after the repair the conditions are %+v", pacer)
+	if alerts := n.Conditions(); len(alerts) != 1 || alerts[0].Name != api.AlertDamage || !strings.Contains(alerts[0].Message, "3 corrupt blocks") {
+		t.Errorf("after the repair the conditions are %+v", alerts)
 	}
 }
 
@@ -140,8 +140,8 @@ func TestFilesRootMissing(t *testing.T) {
 	if err := n.GC(ctx, nil); err == nil {
 		t.Error("garbage is collected although the content of MFS is unknown")
 	}
-	if pacer := n.Conditions(); !slices.ContainsFunc(pacer, func(c api.Condition) bool { return c.Name == api.AlertDamage && strings.Contains(c.Message, "MFS") }) {
-		t.Errorf("the conditions are %+v", pacer)
+	if alerts := n.Conditions(); !slices.ContainsFunc(alerts, func(c api.Condition) bool { return c.Name == api.AlertDamage && strings.Contains(c.Message, "MFS") }) {
+		t.Errorf("the conditions are %+v", alerts)
 	}
 	stop()
 

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
 
@@ -79,7 +80,6 @@ func (p *peerManager) onlineFunc(peers network.Network) func() bool {
 	}
 }
 
-// memberIDs returns the IDs of the cluster's other nodes.
 func (p *peerManager) memberIDs() []peer.ID { return slices.Collect(maps.Keys(p.memberSet())) }
 
 func idsOf(infos []peer.AddrInfo) []peer.ID {
@@ -90,7 +90,6 @@ func idsOf(infos []peer.AddrInfo) []peer.ID {
 	return ids
 }
 
-// selfID returns this node's ID.
 func (p *peerManager) selfID() peer.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -239,18 +238,18 @@ func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []pe
 	dials.Go(func() {
 		next := time.NewTimer(originDialDelay)
 		defer next.Stop()
-		for rest := dialTimeout; ; rest = min(rest+dialTimeout, maxOriginBackoff) {
+		for delay := dialTimeout; ; delay = min(delay+dialTimeout, maxOriginBackoff) {
 			select {
 			case <-next.C:
 			case <-ctx.Done():
 				return
 			}
-			some := min(len(origins), maxHolderDials)
-			for _, h := range origins[:some] {
+			n := min(len(origins), maxHolderDials)
+			for _, h := range origins[:n] {
 				dials.Go(func() { p.dial(ctx, o, h) })
 			}
-			origins = slices.Concat(origins[some:], origins[:some])
-			next.Reset(rest)
+			origins = slices.Concat(origins[n:], origins[:n])
+			next.Reset(delay)
 		}
 	})
 	return func() { cancel(); dials.Wait() }
@@ -266,10 +265,10 @@ func (p *peerManager) connectHolder(ctx context.Context, o *openNode, h peer.Add
 }
 
 func (p *peerManager) awaitConnection(ctx context.Context, o *openNode, id peer.ID) bool {
-	received := make(chan struct{}, 1)
+	connectedNow := make(chan struct{}, 1)
 	notifiee := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == id {
-			notify(received)
+			notify(connectedNow)
 		}
 	}}
 	o.core.PeerHost.Network().Notify(notifiee)
@@ -278,7 +277,7 @@ func (p *peerManager) awaitConnection(ctx context.Context, o *openNode, id peer.
 		return true
 	}
 	select {
-	case <-received:
+	case <-connectedNow:
 		return true
 	case <-time.After(dialWait):
 	case <-ctx.Done():
@@ -286,7 +285,6 @@ func (p *peerManager) awaitConnection(ctx context.Context, o *openNode, id peer.
 	return connected(o, id)
 }
 
-// ipnsCluster returns the view of the cluster that the IPNS router needs.
 func (n *Node) ipnsCluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
 		_, ok := n.peers.memberSet()[id]
@@ -295,4 +293,34 @@ func (n *Node) ipnsCluster() ipnssync.Cluster {
 		_, ctx, done, err := n.ops.begin(context.Background(), "IPNS request from another node")
 		return ctx, done, err
 	}}
+}
+
+// offlineAfter is how long a public node may have no connection outside its cluster before it
+// raises an alert. Kubo dials its bootstrap peers every 30 seconds.
+const offlineAfter = time.Minute
+
+// offlineDetector detects that a public node is not connected to the public network.
+type offlineDetector struct {
+	mu    sync.Mutex
+	since time.Time // first check that found no outside connection; zero while connected
+}
+
+// conditions returns the alert, if any, given the connected nodes and the cluster's nodes.
+func (l *offlineDetector) conditions(connected []peer.ID, members map[peer.ID]peer.AddrInfo) []api.Condition {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case slices.ContainsFunc(connected, func(id peer.ID) bool { _, member := members[id]; return !member }):
+		l.since = time.Time{}
+		return nil
+	case l.since.IsZero():
+		l.since = time.Now()
+	}
+	if time.Since(l.since) < offlineAfter {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertNoPublicPeers,
+		Message: "this peer is public, but its IPFS node has no connection outside the cluster: " +
+			"the public network cannot find its content, and it cannot fetch from there. Allow outgoing connections and DNS, " +
+			"set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false"}}
 }

@@ -14,8 +14,8 @@ import (
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
-	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // pinBatch is one batch of pin changes. Its records are committed together, and Kubo's pinner is
@@ -199,7 +199,6 @@ func (b *pinBatch) pinDepthLimited(ctx context.Context, c cid.Cid, record []byte
 	return b.putUnbacked(ctx, c, record)
 }
 
-// deleteRecords deletes both records of a cluster pin.
 func (b *pinBatch) deleteRecords(ctx context.Context, c cid.Cid) error {
 	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Delete(ctx, recordKey(c)))
 }
@@ -284,7 +283,7 @@ func refreshPinFilter(ctx context.Context, store *blockrepo.Store, logger *slog.
 		if err := store.LoadPinFilter(ctx); err != nil && ctx.Err() == nil {
 			logger.Warn("cannot load the filter of pinned CIDs; pinning will be slower", "error", err)
 		}
-		if gclock.Sleep(ctx, 24*time.Hour) != nil {
+		if !backoff.Sleep(ctx, 24*time.Hour) {
 			return
 		}
 	}

@@ -48,7 +48,6 @@ func recordOf(mode api.PinMode) []byte {
 	}
 }
 
-// modeOf decodes the pin mode of a record.
 func modeOf(record []byte) api.PinMode {
 	if len(record) == 0 || record[0] == recordDirect {
 		return api.ModeDirect

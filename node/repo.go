@@ -166,11 +166,11 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	}
 	c.overlay(k)
 	sp := blockrepo.NewSpace(c.Dir, c.StorageMax, c.Reserve, c.Aside, r.GetStorageUsage)
-	damage, err := blockrepo.OpenCorruptBlocks(ctx, r.Datastore(), damageFound, logger)
+	corrupt, err := blockrepo.OpenCorruptBlocks(ctx, r.Datastore(), damageFound, logger)
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepoHint), r.Close())
 	}
-	store := blockrepo.NewStore(r.Datastore(), sp, damage, isSinglePebble(k.Datastore.Spec))
+	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
 }
 

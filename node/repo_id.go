@@ -45,35 +45,35 @@ type repoDir struct {
 }
 
 func newRepoDir(dir string) (*repoDir, error) {
-	folder, err := os.Stat(dir)
+	info, err := os.Stat(dir)
 	if err != nil {
 		return nil, fmt.Errorf("stat IPFS repository: %w", err)
 	}
-	return &repoDir{dir: dir, info: folder}, nil
+	return &repoDir{dir: dir, info: info}, nil
 }
 
 // check returns an error if the directory is not the one that the node opened. Only one caller
 // stats it at a time and the others get the previous result, because a stat on a dead network disk
 // can block its thread forever.
-func (g *repoDir) check() error {
-	if g.statMu.TryLock() {
-		g.last.Store(g.stat())
-		g.statMu.Unlock()
+func (d *repoDir) check() error {
+	if d.statMu.TryLock() {
+		d.last.Store(d.stat())
+		d.statMu.Unlock()
 	}
-	if err := g.last.Load(); err != nil {
+	if err := d.last.Load(); err != nil {
 		return err
 	}
 	return nil
 }
 
-func (g *repoDir) stat() *api.Error {
-	folder, err := os.Stat(g.dir)
-	if err == nil && !os.SameFile(folder, g.info) {
+func (d *repoDir) stat() *api.Error {
+	info, err := os.Stat(d.dir)
+	if err == nil && !os.SameFile(info, d.info) {
 		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: the repository %s was replaced while in use, or its disk is not mounted; "+
-			"restore it, or restart the peer", api.ErrNodeAway, g.dir)
+			"restore it, or restart the peer", api.ErrNodeAway, d.dir)
 	}
 	if err == nil { // detect an emptied directory; unlike a lock file, this file is never removed on its own
-		_, err = os.Stat(filepath.Join(g.dir, "version"))
+		_, err = os.Stat(filepath.Join(d.dir, "version"))
 	}
 	if err != nil {
 		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: its repository is gone: %s; is its disk mounted? "+
@@ -161,7 +161,6 @@ func writeMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block)
 	return nil
 }
 
-// repoMarker returns the marker block for a repository ID.
 func repoMarker(id string) (blocks.Block, error) {
 	data := []byte("holdfast repository " + id)
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum(data)

@@ -63,7 +63,7 @@ func TestRepoIDOfDamage(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !test.opens {
-				mustNotOpen(t, c, "ID among the blocks")
+				mustNotOpen(t, c, "marker block")
 				return
 			}
 			n = start(t, c)
@@ -111,7 +111,7 @@ func TestRepoIDOfOtherBytes(t *testing.T) {
 		if err := errors.Join(blockrepo.WriteSynced(t.Context(), store, blockrepo.RepoIDKey, []byte(data)), store.Close()); err != nil {
 			t.Fatal(err)
 		}
-		mustNotOpen(t, c, "ID is damaged")
+		mustNotOpen(t, c, "ID is corrupt")
 	}
 }
 

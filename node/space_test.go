@@ -305,7 +305,7 @@ func TestMendingKeepsTheReserve(t *testing.T) {
 	n := start(t, c)
 	b := rawBlock(t, []byte("damaged"))
 	_ = n.ops.open.corrupt.Add(ctx, blockrepo.Key(b.Cid()), "it is said to be")
-	if err := n.PutBlocks(ctx, []blocks.Block{b}); api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "replace damaged") {
+	if err := n.PutBlocks(ctx, []blocks.Block{b}); api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "even repairs") {
 		t.Errorf("got %v", err)
 	}
 }

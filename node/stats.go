@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// counters holds the values reported by Stats.
 type counters struct {
 	fetchedBlocks, fetchedBytes    atomic.Uint64
 	buffered                       atomic.Int64 // bytes received by fetches and not yet written
@@ -20,13 +19,11 @@ type counters struct {
 	removedBlocks, freedBytes      atomic.Uint64
 }
 
-// addFetched counts blocks received from other nodes.
 func (c *counters) addFetched(batch []blocks.Block) {
 	c.fetchedBlocks.Add(uint64(len(batch)))
 	c.fetchedBytes.Add(uint64(totalSize(batch)))
 }
 
-// totalSize returns the combined size of blocks in bytes.
 func totalSize(batch []blocks.Block) (bytes int) {
 	for _, b := range batch {
 		bytes += len(b.RawData())
@@ -34,7 +31,6 @@ func totalSize(batch []blocks.Block) (bytes int) {
 	return bytes
 }
 
-// newBufferGauge returns the gauge for one session.
 func (c *counters) newBufferGauge() *bufferGauge { return &bufferGauge{total: &c.buffered} }
 
 // bufferGauge counts the bytes that one session has received and not yet written. Stats reports the
@@ -53,13 +49,11 @@ func (h *bufferGauge) add(bytes int) {
 // reset removes the session's remaining bytes from the sum. Call it once no more blocks can arrive.
 func (h *bufferGauge) reset() { h.total.Add(-h.own.Swap(0)) }
 
-// addRemoved counts a block removed by GC.
 func (c *counters) addRemoved(size int) {
 	c.removedBlocks.Add(1)
 	c.freedBytes.Add(uint64(max(size, 0)))
 }
 
-// addGCRun counts a GC run.
 func (c *counters) addGCRun(took time.Duration, err error) {
 	c.collections.Add(1)
 	if err != nil {

@@ -29,7 +29,6 @@ func RegisterReprovider(find Finder) {
 	})
 }
 
-// providerDeps are the injected components of a Kubo node.
 type providerDeps struct {
 	fx.In
 	Repo  repo.Repo

@@ -97,7 +97,7 @@ func TestReadErrors(t *testing.T) {
 			store = open()
 			fault.On()
 			// What is cached may be read; nothing may be read wrong.
-			incremental := map[ds.Key][]byte{record: []byte("r"), Key(blk.Cid()): blk.RawData()}
+			want := map[ds.Key][]byte{record: []byte("r"), Key(blk.Cid()): blk.RawData()}
 			failed := 0
 			wrong := func(what string, key ds.Key, err error, right bool) {
 				t.Helper()
@@ -107,7 +107,7 @@ func TestReadErrors(t *testing.T) {
 					t.Errorf("%s of %s read what is not there", what, key)
 				}
 			}
-			for key, value := range incremental {
+			for key, value := range want {
 				got, err := store.Get(ctx, key)
 				wrong("Get", key, err, bytes.Equal(got, value))
 				size, err := store.Datastore.GetSize(ctx, key)

@@ -99,8 +99,8 @@ func (e *CorruptError) Unwrap() error { return api.ErrUnavailable }
 
 // IsMissing reports whether err means that a block is absent or corrupt and has to be fetched.
 func IsMissing(err error) bool {
-	var damaged *CorruptError
-	return errors.Is(err, ds.ErrNotFound) || ipld.IsNotFound(err) || errors.As(err, &damaged)
+	var corrupt *CorruptError
+	return errors.Is(err, ds.ErrNotFound) || ipld.IsNotFound(err) || errors.As(err, &corrupt)
 }
 
 // OpenCorruptBlocks loads the records of earlier runs. changed is signalled whenever blocks are

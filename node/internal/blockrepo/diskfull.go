@@ -135,7 +135,6 @@ func (t tableFile) Write(p []byte) (int, error) {
 	return n, t.noteError(err)
 }
 
-// afterFlush flushes the buffer and then calls do.
 func (t tableFile) afterFlush(do func() error) error {
 	err := t.out.Flush()
 	if err == nil {

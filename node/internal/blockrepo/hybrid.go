@@ -59,11 +59,11 @@ func openHybrid(fs vfs.FS, path string, cacheSize, packBytes int64) (*hybridStor
 	if legacy && err == nil {
 		s.legacy, err = openStore(fs, path+legacySuffix, 0)
 	}
-	packs, there := legacy, error(nil)
+	packs, statErr := legacy, error(nil)
 	if !packs {
-		packs, there = s.exists(packsSuffix)
+		packs, statErr = s.exists(packsSuffix)
 	}
-	if err = errors.Join(err, there); packs && err == nil {
+	if err = errors.Join(err, statErr); packs && err == nil {
 		if _, err = s.ensurePacks(); err == nil {
 			err = s.recordLostBlocks(context.Background())
 		}
@@ -134,7 +134,7 @@ func (s *hybridStore) previousID() ([]byte, error) {
 	if id, err = s.db.get(legacyIDKey); err != nil {
 		return nil, err
 	}
-	if beside, err := s.legacy.get(RepoIDKey); err != nil || !bytes.Equal(id, beside) {
+	if other, err := s.legacy.get(RepoIDKey); err != nil || !bytes.Equal(id, other) {
 		return nil, errors.Join(err, ds.ErrNotFound)
 	}
 	return id, nil
@@ -150,11 +150,11 @@ func (s *hybridStore) setID(packs *pack.Store, id []byte) error {
 	}
 	b := s.db.DB.NewBatch()
 	defer b.Close()
-	beside := b.Delete(hasLegacyKey.Bytes(), nil)
+	legacyErr := b.Delete(hasLegacyKey.Bytes(), nil)
 	if s.legacy != nil {
-		beside = errors.Join(s.legacy.DB.Set(RepoIDKey.Bytes(), id, pebble.Sync), b.Set(hasLegacyKey.Bytes(), nil, nil))
+		legacyErr = errors.Join(s.legacy.DB.Set(RepoIDKey.Bytes(), id, pebble.Sync), b.Set(hasLegacyKey.Bytes(), nil, nil))
 	}
-	err := errors.Join(beside, b.Set(packedIDKey.Bytes(), id, nil),
+	err := errors.Join(legacyErr, b.Set(packedIDKey.Bytes(), id, nil),
 		b.Delete(RepoIDKey.Bytes(), nil), b.Delete(legacyIDKey.Bytes(), nil), b.Commit(pebble.Sync))
 	if err != nil {
 		return fmt.Errorf("write the repository's ID: %w", err)
@@ -176,11 +176,11 @@ func (s *hybridStore) repoID() ([]byte, error) {
 		return nil, fmt.Errorf("read the repository's ID: %w", err)
 	}
 	defer file.Close()
-	beside, err := io.ReadAll(file)
+	other, err := io.ReadAll(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the repository's ID: %w", err)
 	}
-	if !bytes.Equal(id, beside) {
+	if !bytes.Equal(id, other) {
 		return nil, ds.ErrNotFound
 	}
 	_, err = s.db.get(hasLegacyKey)
@@ -190,7 +190,7 @@ func (s *hybridStore) repoID() ([]byte, error) {
 	if err != nil || s.legacy == nil {
 		return nil, errors.Join(err, ds.ErrNotFound) // the legacy database disappeared or reappeared
 	}
-	if beside, err = s.legacy.get(RepoIDKey); err == nil && !bytes.Equal(id, beside) {
+	if other, err = s.legacy.get(RepoIDKey); err == nil && !bytes.Equal(id, other) {
 		err = ds.ErrNotFound
 	}
 	return id, err
@@ -309,7 +309,6 @@ func (s *hybridStore) Sync(ctx context.Context, key ds.Key) error {
 	return s.db.Sync(ctx, key)
 }
 
-// syncPacks makes all blocks written to packs durable.
 func (s *hybridStore) syncPacks(ctx context.Context) error {
 	if p := s.packs.Load(); p != nil {
 		return p.Sync(ctx)

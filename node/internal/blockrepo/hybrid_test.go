@@ -153,8 +153,8 @@ func TestPairAfterCrashes(t *testing.T) {
 				}
 			}
 		}
-		if blobMissing, err := crashed.countOtherRecords(ctx, nil); err != nil || blobMissing > 0 {
-			t.Fatalf("%d blocks are said to have been in packs that are away, %v", blobMissing, err)
+		if lost, err := crashed.countOtherRecords(ctx, nil); err != nil || lost > 0 {
+			t.Fatalf("%d blocks are said to have been in packs that are away, %v", lost, err)
 		}
 		if p := crashed.packs.Load(); p != nil && p.Bytes() > 0 {
 			packed++

@@ -125,7 +125,6 @@ func (c pebbleConfig) Create(repoPath string) (repo.Datastore, error) {
 	return openHybrid(vfs.Default, path, c.cacheSize, pack.FileBytes)
 }
 
-// openStore opens or creates a database.
 func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	if err := atomicfile.MakeDir(fs, path); err != nil {
 		return nil, err
@@ -136,8 +135,8 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	}
 	blobMissing := new(atomic.Bool)
 	options := pebbleOptions(blobMissing)
-	room := newDiskFullFS(blobFS{fs})
-	options.FS = room
+	fullFS := newDiskFullFS(blobFS{fs})
+	options.FS = fullFS
 	store, err := openWith(path, cacheSize, options)
 	if err != nil {
 		return nil, fmt.Errorf("%w; if files in %s are missing or corrupt, restore them, or move the repository away: "+
@@ -150,12 +149,12 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	}
 	// Detect missing blob files now, because reading from one panics.
 	if files, err := fs.List(path); err == nil {
-		there := slices.DeleteFunc(files, func(name string) bool { return !strings.HasSuffix(name, ".blob") })
-		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(there)))
+		blobs := slices.DeleteFunc(files, func(name string) bool { return !strings.HasSuffix(name, ".blob") })
+		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(blobs)))
 	}
-	made := newPebbleStore(store, blobMissing)
-	made.fs = room
-	return made, nil
+	s := newPebbleStore(store, blobMissing)
+	s.fs = fullFS
+	return s, nil
 }
 
 // OpenPebble opens the database at path with this package's options. While blobMissing is set, blob

@@ -77,8 +77,8 @@ func (s *pebbleStore) getWithIter(key ds.Key) ([]byte, error) {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
 	var value []byte
-	there := iter.SeekPrefixGE(key.Bytes())
-	if there {
+	found := iter.SeekPrefixGE(key.Bytes())
+	if found {
 		if value, err = valueOf(iter); err == nil {
 			value = append([]byte{}, value...)
 		}
@@ -86,7 +86,7 @@ func (s *pebbleStore) getWithIter(key ds.Key) ([]byte, error) {
 	if err = errors.Join(err, iter.Close()); err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	if !there {
+	if !found {
 		return nil, ds.ErrNotFound
 	}
 	return value, nil
@@ -108,13 +108,11 @@ func recoverMissingBlob(err *error) {
 	*err = errBlobMissing
 }
 
-// valueOf returns the iterator's current value.
 func valueOf(iter *pebble.Iterator) (value []byte, err error) {
 	defer recoverMissingBlob(&err)
 	return iter.ValueAndErr()
 }
 
-// singleKey returns options that limit an iterator to key.
 func singleKey(key ds.Key) *pebble.IterOptions {
 	raw := key.Bytes()
 	return &pebble.IterOptions{LowerBound: raw, UpperBound: append(raw[:len(raw):len(raw)], 0), UseL6Filters: true}
@@ -138,17 +136,17 @@ func (s *pebbleStore) GetSize(ctx context.Context, key ds.Key) (size int, err er
 func (s *pebbleStore) sizeOf(key ds.Key) (size int, err error) {
 	iter, err := s.DB.NewIter(singleKey(key))
 	if err != nil {
-		return -1, fmt.Errorf("look for %s: %w", key, err)
+		return -1, fmt.Errorf("look up %s: %w", key, err)
 	}
-	there := iter.SeekPrefixGE(key.Bytes())
-	if there {
+	found := iter.SeekPrefixGE(key.Bytes())
+	if found {
 		value := iter.LazyValue()
 		size = value.Len()
 	}
 	if err := iter.Close(); err != nil {
-		return -1, fmt.Errorf("look for %s: %w", key, err)
+		return -1, fmt.Errorf("look up %s: %w", key, err)
 	}
-	if !there {
+	if !found {
 		return -1, ds.ErrNotFound
 	}
 	return size, nil
@@ -237,7 +235,6 @@ func (e *TableError) Error() string {
 
 func (e *TableError) Unwrap() error { return e.err }
 
-// asTableError wraps corruption and I/O errors in a TableError.
 func asTableError(err error) error {
 	if pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) {
 		return &TableError{err}
@@ -245,7 +242,6 @@ func asTableError(err error) error {
 	return err
 }
 
-// pebbleQuery is an open query.
 type pebbleQuery struct {
 	store           *pebbleStore
 	namespaceLen    int // bytes to remove from the start of each key

@@ -31,7 +31,7 @@ type pinFilter struct {
 }
 
 // pinPrefix returns the CID prefix of a key in a pin index.
-func pinPrefix(key string) (folder string, ok bool) {
+func pinPrefix(key string) (prefix string, ok bool) {
 	for _, index := range pinIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
 			cid, _, _ := strings.Cut(rest, "/")
@@ -43,21 +43,21 @@ func pinPrefix(key string) (folder string, ok bool) {
 
 // isEmpty reports whether prefix certainly has no entries.
 func (p *pinFilter) isEmpty(prefix string) bool {
-	folder, ok := pinPrefix(prefix)
+	prefix, ok := pinPrefix(prefix)
 	if !ok {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.prefixes.May(folder)
+	return !p.prefixes.May(prefix)
 }
 
 // beginWrite adds the prefixes of entries to the filter. Call done after writing the entries.
 func (p *pinFilter) beginWrite(entries ...string) (done func()) {
 	p.writing.RLock()
 	for _, entry := range entries {
-		folder, _ := pinPrefix(entry)
-		p.add(folder)
+		prefix, _ := pinPrefix(entry)
+		p.add(prefix)
 	}
 	return func() {
 		defer p.writing.RUnlock()
@@ -67,10 +67,10 @@ func (p *pinFilter) beginWrite(entries ...string) (done func()) {
 	}
 }
 
-func (p *pinFilter) add(folder string) {
+func (p *pinFilter) add(prefix string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.prefixes.Add(folder)
+	p.prefixes.Add(prefix)
 }
 
 func (p *pinFilter) reset() {
@@ -86,9 +86,9 @@ func (s *Store) LoadPinFilter(ctx context.Context) error {
 		return nil
 	}
 	entries, err := s.snapshotPins(ctx)
-	for _, exclude := range entries {
+	for _, results := range entries {
 		for err == nil {
-			next, more := exclude.NextSync()
+			next, more := results.NextSync()
 			if !more {
 				break
 			}
@@ -96,7 +96,7 @@ func (s *Store) LoadPinFilter(ctx context.Context) error {
 				s.pinFilter.add(path.Dir(next.Key))
 			}
 		}
-		err = errors.Join(err, exclude.Close())
+		err = errors.Join(err, results.Close())
 	}
 	if err != nil {
 		s.pinFilter.reset()
@@ -116,11 +116,11 @@ func (s *Store) snapshotPins(ctx context.Context) (entries []query.Results, err 
 	s.pinFilter.prefixes.Begin(0)
 	s.pinFilter.mu.Unlock()
 	for _, index := range pinIndexes {
-		exclude, err := s.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
+		results, err := s.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
 		if err != nil {
 			return entries, err
 		}
-		entries = append(entries, exclude)
+		entries = append(entries, results)
 	}
 	return entries, nil
 }

@@ -67,47 +67,38 @@ func (p *pinFilter) notifyList(entry string) {
 // After that, or after an error, the list is invalid.
 func (l *PinList) Next(ctx context.Context, each func(c cid.Cid, recursive bool) bool) error {
 	l.store.pinFilter.mu.Lock()
-	made, incremental := l.added, l.incremental
+	added, incremental := l.added, l.incremental
 	l.added, l.incremental = nil, true
 	l.store.pinFilter.mu.Unlock()
 	entries := l.store.allPins
 	if incremental {
 		entries = func(ctx context.Context, yield func(string) error) error {
-			return l.store.existingPins(ctx, made, yield)
+			return l.store.existingPins(ctx, added, yield)
 		}
 	}
-	enough := errors.New("enough")
+	errStop := errors.New("enough")
 	err := entries(ctx, func(entry string) error {
 		c, err := pinCid(entry)
 		if err == nil && !each(c, strings.HasPrefix(entry, recursiveIndex)) {
-			return enough
+			return errStop
 		}
 		return errors.Join(err, ctx.Err())
 	})
-	if errors.Is(err, enough) {
+	if errors.Is(err, errStop) {
 		return nil
 	}
 	return errors.Join(err, ctx.Err()) // cancellation ends a query without an error
 }
 
-// allPins yields the entries of both indexes.
 func (s *Store) allPins(ctx context.Context, yield func(entry string) error) error {
 	for _, index := range pinIndexes {
-		entries, err := s.Datastore.Query(ctx, query.Query{Prefix: index, KeysOnly: true})
-		if err != nil {
-			return err
-		}
-		for err == nil {
-			next, more := entries.NextSync()
-			if !more {
-				break
+		for entry, err := range Scan(ctx, s.Datastore, query.Query{Prefix: index, KeysOnly: true}) {
+			if err == nil {
+				err = yield(entry.Key)
 			}
-			if err = next.Error; err == nil {
-				err = yield(next.Key)
+			if err != nil {
+				return err
 			}
-		}
-		if err := errors.Join(err, entries.Close()); err != nil {
-			return err
 		}
 	}
 	return nil
@@ -127,7 +118,6 @@ func (s *Store) existingPins(ctx context.Context, entries []string, yield func(e
 	return nil
 }
 
-// pinCid decodes the CID of an index entry.
 func pinCid(entry string) (cid.Cid, error) {
 	_, data, err := multibase.Decode(path.Base(path.Dir(entry)))
 	c := cid.Undef

@@ -119,7 +119,7 @@ func (o *outage) look(after vfs.FS) error {
 		for _, name := range blocks {
 			key, want := sized(name)
 			got, err := s.Get(ctx, key)
-			if blobMissing := errors.Is(err, ds.ErrNotFound); blobMissing && !is {
+			if lost := errors.Is(err, ds.ErrNotFound); lost && !is {
 				continue // there is no record of it
 			}
 			if err != nil || !bytes.Equal(got, want) {
@@ -127,8 +127,8 @@ func (o *outage) look(after vfs.FS) error {
 			}
 		}
 	}
-	if blobMissing, err := s.countOtherRecords(ctx, nil); err != nil || blobMissing > 0 {
-		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", blobMissing, err)
+	if lost, err := s.countOtherRecords(ctx, nil); err != nil || lost > 0 {
+		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", lost, err)
 	}
 	key, value := blockOf("written afterwards", largeBlockSize)
 	err = errors.Join(s.Put(ctx, key, value), s.Sync(ctx, ds.NewKey("/")))

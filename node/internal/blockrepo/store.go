@@ -241,7 +241,7 @@ func (s *Store) Batch(ctx context.Context) (ds.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &guardedBatch{Batch: b, store: s}, nil
+	return &guardedBatch{blockBatch: blockBatch{Batch: b}, store: s}, nil
 }
 
 // DiskUsage forwards the optional ds.PersistentDatastore method.
@@ -249,22 +249,21 @@ func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
 	return ds.DiskUsage(ctx, s.Datastore)
 }
 
+// guardedBatch applies the space limits to a batch. Puts that overwrite corrupt blocks go to a
+// batch of their own.
 type guardedBatch struct {
-	ds.Batch
+	blockBatch
 	store   *Store
-	needs   writeSize
-	blocks  []ds.Key     // written or deleted
-	pins    []string     // entries of the pinner's indexes
-	repairs *repairBatch // nil unless a corrupt block is overwritten
-
-	deletes bool // deletes a block, so later puts must not be reordered
+	pins    []string    // entries of the pinner's indexes
+	repairs *blockBatch // nil unless a corrupt block is overwritten
+	deletes bool        // deletes a block, so later puts must not be reordered
 }
 
-// repairBatch is the part of a batch that overwrites corrupt blocks.
-type repairBatch struct {
+// blockBatch is a batch that counts its blocks.
+type blockBatch struct {
 	ds.Batch
 	needs  writeSize
-	blocks []ds.Key
+	blocks []ds.Key // written or deleted
 }
 
 func (b *guardedBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
@@ -274,25 +273,20 @@ func (b *guardedBatch) Put(ctx context.Context, key ds.Key, value []byte) error 
 		}
 		return b.Batch.Put(ctx, key, value)
 	}
+	to := &b.blockBatch
 	if !b.deletes && b.store.corrupt.Check(key) != nil {
-		return b.putRepair(ctx, key, value)
-	}
-	b.needs.add(len(value))
-	b.blocks = append(b.blocks, key)
-	return b.Batch.Put(ctx, key, value)
-}
-
-func (b *guardedBatch) putRepair(ctx context.Context, key ds.Key, value []byte) error {
-	if b.repairs == nil {
-		inner, err := b.store.Datastore.Batch(ctx)
-		if err != nil {
-			return err
+		if b.repairs == nil {
+			inner, err := b.store.Datastore.Batch(ctx)
+			if err != nil {
+				return err
+			}
+			b.repairs = &blockBatch{Batch: inner}
 		}
-		b.repairs = &repairBatch{Batch: inner}
+		to = b.repairs
 	}
-	b.repairs.needs.add(len(value))
-	b.repairs.blocks = append(b.repairs.blocks, key)
-	return b.repairs.Put(ctx, key, value)
+	to.needs.add(len(value))
+	to.blocks = append(to.blocks, key)
+	return to.Put(ctx, key, value)
 }
 
 func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
@@ -307,17 +301,17 @@ func (b *guardedBatch) Commit(ctx context.Context) error {
 	if len(b.pins) > 0 {
 		defer b.store.pinFilter.beginWrite(b.pins...)()
 	}
-	if m := b.repairs; m != nil {
-		if err := b.commit(ctx, m.Batch, m.needs, true, m.blocks); err != nil {
+	if b.repairs != nil {
+		if err := b.commit(ctx, b.repairs, true); err != nil {
 			return err
 		}
 	}
-	return b.commit(ctx, b.Batch, b.needs, false, b.blocks)
+	return b.commit(ctx, &b.blockBatch, false)
 }
 
-func (b *guardedBatch) commit(ctx context.Context, part ds.Batch, needs writeSize, repair bool, blocks []ds.Key) error {
-	if needs.blocks > 0 {
-		written, err := b.store.space.admit(ctx, needs, repair)
+func (b *guardedBatch) commit(ctx context.Context, part *blockBatch, repair bool) error {
+	if part.needs.blocks > 0 {
+		written, err := b.store.space.admit(ctx, part.needs, repair)
 		if err != nil {
 			return err
 		}
@@ -326,7 +320,7 @@ func (b *guardedBatch) commit(ctx context.Context, part ds.Batch, needs writeSiz
 	if err := part.Commit(ctx); err != nil {
 		return WrapDiskFull(err)
 	}
-	return b.store.corrupt.markRepaired(ctx, blocks...)
+	return b.store.corrupt.markRepaired(ctx, part.blocks...)
 }
 
 // RepoIDKey holds the repository ID. The ID is lost together with the blocks.

@@ -140,9 +140,9 @@ func TestRequestsEnd(t *testing.T) {
 // go on without asking.
 func TestErrorsAreErrors(t *testing.T) {
 	h := &host{}
-	handle := fuse.ENOSYS
+	status := fuse.ENOSYS
 	lookup := func() fuse.Status {
-		g := &guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return handle }}, h.host()}
+		g := &guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()}
 		return g.Lookup(nil, &fuse.InHeader{}, "name", &fuse.EntryOut{})
 	}
 	if got := lookup(); got != fuse.EIO {
@@ -151,7 +151,7 @@ func TestErrorsAreErrors(t *testing.T) {
 	if h.full = true; lookup() != fuse.Status(syscall.ENOSPC) {
 		t.Errorf("a full disk: %v", lookup())
 	}
-	if handle = fuse.ENOENT; lookup() != fuse.ENOENT {
+	if status = fuse.ENOENT; lookup() != fuse.ENOENT {
 		t.Errorf("what is not there: %v", lookup())
 	}
 	if h.closed = true; lookup() != fuse.EIO {

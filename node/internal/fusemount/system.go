@@ -43,5 +43,4 @@ func findMounts(table io.Reader, source string) (paths []string) {
 	return paths
 }
 
-// unescape decodes the escapes in mountinfo paths.
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

@@ -22,7 +22,6 @@ func newWritableFS(files *guardedFS) *writableFS {
 	return &writableFS{guardedFS: files, leases: map[uint64]func(){}}
 }
 
-// mutate runs a request that changes MFS.
 func (w *writableFS) mutate(c <-chan struct{}, handle func(cancel <-chan struct{}) fuse.Status) fuse.Status {
 	status := w.do(c, handle)
 	if status.Ok() {
@@ -110,7 +109,6 @@ func (w *writableFS) Release(c <-chan struct{}, in *fuse.ReleaseIn) {
 	w.releaseLease(in.Fh, fuse.OK)
 }
 
-// sync flushes MFS to disk.
 func (w *writableFS) sync(ctx context.Context) fuse.Status {
 	node := w.host.Core
 	defer node.Blockstore.PinLock(ctx).Unlock(ctx)

@@ -17,7 +17,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
-// filter applies the denylists.
 type filter struct{ denied *denylist.Lists }
 
 // checkRequestPath is middleware that checks the URL path before anything is read. Responses such

@@ -19,13 +19,11 @@ import (
 // Reading supplies a request with the blocks that the node does not have.
 type Reading = contract.Reading
 
-// requestFrom returns the request state in ctx.
 func requestFrom(ctx context.Context) *request {
 	r, _ := ctx.Value(requestKey{}).(*request) // always set, because only Serve calls the handler
 	return r
 }
 
-// readRemote reads blocks from the request's Reading.
 func (r *request) readRemote(ctx context.Context, cids []cid.Cid) iter.Seq2[blocks.Block, error] {
 	if r.read != nil {
 		return r.read(ctx, cids)
@@ -79,7 +77,6 @@ func (r *request) stopCountingReads() {
 	r.seen = nil
 }
 
-// setMissing records why a block was unavailable.
 func (r *request) setMissing(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

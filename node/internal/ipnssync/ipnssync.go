@@ -95,9 +95,9 @@ func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...r
 // GetValue returns the newest record on this node or any connected member.
 func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Option) ([]byte, error) {
 	var records [][]byte
-	own, err := r.records.GetValue(ctx, key, options...)
+	local, err := r.records.GetValue(ctx, key, options...)
 	if err == nil {
-		records = append(records, own)
+		records = append(records, local)
 	}
 	for _, record := range r.broadcast(ctx, message{Key: []byte(key)}) {
 		if r.validator.Validate(key, record) == nil {
@@ -111,7 +111,7 @@ func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Op
 	if err != nil {
 		return nil, err
 	}
-	if own == nil || newest > 0 {
+	if local == nil || newest > 0 {
 		// Store it, because the other nodes may be offline at the next lookup.
 		if err := r.put(ctx, key, records[newest]); err != nil {
 			r.cluster.Logger.Debug("cannot store a resolved IPNS record", "err", err)
@@ -204,7 +204,6 @@ func (r *Router) send(ctx context.Context, to peer.ID, m message) (response mess
 	return response, s.Close()
 }
 
-// serve handles one incoming stream.
 func (r *Router) serve(s network.Stream) {
 	if !r.cluster.Has(s.Conn().RemotePeer()) {
 		_ = s.Reset()
@@ -235,8 +234,8 @@ func (r *Router) handle(ctx context.Context, s network.Stream) error {
 		if err := r.put(ctx, string(m.Key), m.Record); err != nil {
 			return err
 		}
-	} else if own, err := r.records.GetValue(ctx, string(m.Key)); err == nil {
-		response.Record = own
+	} else if local, err := r.records.GetValue(ctx, string(m.Key)); err == nil {
+		response.Record = local
 	}
 	return errors.Join(json.NewEncoder(s).Encode(response), s.Close())
 }

@@ -39,7 +39,6 @@ func (r *Router) prune(ctx context.Context) {
 	}
 }
 
-// unwrapDHTRecord returns the IPNS record inside a DHT record.
 func unwrapDHTRecord(value []byte) []byte {
 	var stored recordpb.Record
 	if proto.Unmarshal(value, &stored) != nil {

@@ -56,13 +56,13 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	}
 	slices.SortFunc(files, func(a, b *usage) int { return cmp.Compare(a.used, b.used) })
 	var failed error
-	for some := range slices.Chunk(files, filesPerScan) {
-		if some[len(some)-1].used > 0 {
-			if err := s.scanUsage(ctx, some, true); err != nil {
+	for chunk := range slices.Chunk(files, filesPerScan) {
+		if chunk[len(chunk)-1].used > 0 {
+			if err := s.scanUsage(ctx, chunk, true); err != nil {
 				return err
 			}
 		}
-		for _, u := range some {
+		for _, u := range chunk {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}

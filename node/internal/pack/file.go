@@ -2,11 +2,12 @@ package pack
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -56,14 +57,9 @@ func (s *Store) path(number uint64) string {
 }
 
 func numberOf(name string) (uint64, bool) {
-	if len(name) != 16+len(suffix) || name[16:] != suffix {
-		return 0, false
-	}
-	raw, err := hex.DecodeString(name[:16])
-	if err != nil {
-		return 0, false
-	}
-	return binary.BigEndian.Uint64(raw), true
+	digits, ok := strings.CutSuffix(name, suffix)
+	number, err := strconv.ParseUint(digits, 16, 64)
+	return number, ok && len(digits) == 16 && err == nil
 }
 
 // createFile starts a new active file. The caller holds appendMu.

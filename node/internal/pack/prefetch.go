@@ -66,7 +66,7 @@ func (r *Prefetcher) prefetch(s *Store) {
 	if r.ahead > prefetchBytes-prefetchStep {
 		return
 	}
-	for enough := r.ahead + prefetchStep; r.next < r.blocks && r.ahead < enough; r.next++ {
+	for target := r.ahead + prefetchStep; r.next < r.blocks && r.ahead < target; r.next++ {
 		at, err := s.find(r.key(r.next))
 		if err != nil {
 			continue
@@ -93,7 +93,6 @@ type handle struct {
 	file   vfs.File // may be nil
 }
 
-// open switches the handle to the given pack.
 func (h *handle) open(s *Store, number uint64) error {
 	if h.file != nil && h.number == number {
 		return nil
@@ -107,7 +106,6 @@ func (h *handle) open(s *Store, number uint64) error {
 	return nil
 }
 
-// read fills data from the given location and returns it.
 func (h *handle) read(s *Store, at location, data []byte) ([]byte, error) {
 	if err := h.open(s, at.file); err != nil {
 		return nil, err

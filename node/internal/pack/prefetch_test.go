@@ -78,12 +78,12 @@ func TestSeriesDuringCollection(t *testing.T) {
 	put(t, s, 0, blocks-5)
 	series := NewPrefetcher(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
 	defer series.Close()
-	get := func(i int, onDisk bool) {
+	get := func(i int, present bool) {
 		t.Helper()
 		want := blockOf(t, i)
 		data, err := series.Get(s, want.Key)
-		if onDisk && (err != nil || !bytes.Equal(data, want.Data)) || !onDisk && !errors.Is(err, ds.ErrNotFound) {
-			t.Fatalf("block %d is there: %v, and reads %d bytes, %v", i, onDisk, len(data), err)
+		if present && (err != nil || !bytes.Equal(data, want.Data)) || !present && !errors.Is(err, ds.ErrNotFound) {
+			t.Fatalf("block %d is there: %v, and reads %d bytes, %v", i, present, len(data), err)
 		}
 	}
 	get(0, true)

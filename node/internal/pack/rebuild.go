@@ -86,7 +86,6 @@ func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (end
 	}
 }
 
-// loadUnparsed loads the files listed under unparsedPrefix.
 func (s *Store) loadUnparsed() error {
 	iter, err := s.index.NewIter(&pebble.IterOptions{LowerBound: []byte(unparsedPrefix), UpperBound: []byte(IndexPrefix + "/")})
 	if err != nil {

@@ -75,7 +75,6 @@ type location struct {
 	size   int
 }
 
-// end returns the offset just past the block.
 func (p location) end() int64 { return p.offset + int64(p.size) }
 
 func (p location) encode() []byte {
@@ -164,7 +163,7 @@ func (s *Store) findIndexed(key ds.Key) (location, error) {
 			return location{}, ds.ErrNotFound
 		}
 		if err != nil {
-			return location{}, fmt.Errorf("look for %s: %w", key, err)
+			return location{}, fmt.Errorf("look up %s: %w", key, err)
 		}
 		at, err := decodeLocation(value)
 		if err = errors.Join(err, closer.Close()); err != nil || s.exists(at.file) {
@@ -244,16 +243,16 @@ func (s *Store) read(at location) ([]byte, error) {
 // Apply applies changes in order. They are durable after the next Sync. After an error, some may
 // have been applied.
 func (s *Store) Apply(ctx context.Context, changes []Change) error {
-	var gone []ds.Key
+	var deleted []ds.Key
 	for _, c := range changes {
 		if c.Data == nil {
-			gone = append(gone, c.Key)
+			deleted = append(deleted, c.Key)
 			continue
 		}
-		if err := s.delete(gone); err != nil {
+		if err := s.delete(deleted); err != nil {
 			return err
 		}
-		gone = nil
+		deleted = nil
 		if s.has(c) {
 			continue
 		}
@@ -261,17 +260,17 @@ func (s *Store) Apply(ctx context.Context, changes []Change) error {
 			return err
 		}
 	}
-	if err := s.delete(gone); err != nil {
+	if err := s.delete(deleted); err != nil {
 		return err
 	}
 	s.mu.RLock()
 	many := len(s.pending) >= maxPendingBlocks
 	s.mu.RUnlock()
-	late := s.SyncTimer.expired()
-	if !many && !late {
+	overdue := s.SyncTimer.expired()
+	if !many && !overdue {
 		return nil
 	}
-	if err := s.Sync(ctx); err != nil || !late {
+	if err := s.Sync(ctx); err != nil || !overdue {
 		return err
 	}
 	if err := s.index.LogData(nil, pebble.Sync); err != nil {

@@ -361,13 +361,13 @@ func TestChangesInAnyOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	fs := vfs.NewMem()
 	s := open(t, fs)
-	onDisk := map[int]bool{}
+	present := map[int]bool{}
 	for range 200 {
 		var changes []Change
 		for range 1 + r.IntN(5) {
 			i := r.IntN(30)
 			c := blockOf(t, i)
-			if onDisk[i] = r.IntN(2) == 0; !onDisk[i] {
+			if present[i] = r.IntN(2) == 0; !present[i] {
 				c.Data = nil
 			}
 			changes = append(changes, c)
@@ -388,7 +388,7 @@ func TestChangesInAnyOrder(t *testing.T) {
 			shut(t, s)
 			s = open(t, fs)
 		}
-		has(t, s, 30, func(i int) bool { return onDisk[i] })
+		has(t, s, 30, func(i int) bool { return present[i] })
 	}
 	shut(t, s)
 }

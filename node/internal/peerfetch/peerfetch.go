@@ -157,7 +157,6 @@ func (m *Members) recordBlock(id peer.ID, l *link, size int) bool {
 	return true
 }
 
-// recordResult records the outcome of a request.
 func (m *Members) recordResult(id peer.ID, supplied, failed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -248,7 +247,6 @@ func (s *Source) fetchFrom(ctx context.Context, l *candidate, wanted []cid.Cid, 
 	return slices.DeleteFunc(wanted, func(c cid.Cid) bool { return received[c] })
 }
 
-// exclude stops this source from using a member.
 func (s *Source) exclude(node peer.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -50,7 +50,6 @@ func newHandler(blocks blockservice.BlockService, paths resolver.Resolver, versi
 	}), nil
 }
 
-// redirect redirects to the web UI, or explains how to install it.
 func redirect(w http.ResponseWriter, r *http.Request, blocks blockservice.BlockService, root cid.Cid) {
 	ctx, cancel := context.WithTimeout(r.Context(), fetchTimeout)
 	defer cancel()
@@ -63,7 +62,7 @@ To use it, either
 1. on a peer with access to the public network: ipfs pin add --progress --name ipfs-webui %[1]s
 2. download ipfs-webui.car from https://github.com/ipfs/ipfs-webui/releases and import it: ipfs dag import ipfs-webui.car
 
-and ask again. Both commands go to this address, with --api.`, root), http.StatusServiceUnavailable)
+and reload this page. Point both commands at this address with --api.`, root), http.StatusServiceUnavailable)
 		return
 	}
 	http.Redirect(w, r, "/ipfs/"+root.String()+"/", http.StatusFound)

@@ -133,8 +133,8 @@ func (g *Gate) Exclude(ctx context.Context, attemptTimeout, limit time.Duration)
 			}
 		}
 		try, cancel := context.WithTimeout(ctx, attemptTimeout)
-		entered, lingering := g.tryExclude(try, func(rest time.Duration) bool {
-			return late && rest < 3*attemptTimeout && Sleep(ctx, rest) == nil
+		entered, lingering := g.tryExclude(try, func(remaining time.Duration) bool {
+			return late && remaining < 3*attemptTimeout && Sleep(ctx, remaining) == nil
 		})
 		cancel()
 		if entered {

@@ -61,12 +61,12 @@ func (w *RecentWrites) Begin() (end func()) {
 func (w *RecentWrites) AwaitExpiry(ctx context.Context) error {
 	for latest := time.Now().Add(w.linger + time.Second); time.Now().Before(latest); {
 		w.mu.Lock()
-		rest, done := time.Until(w.ended.Add(w.linger)), w.active > 0 || w.older.adds+w.newer.adds == 0
+		remaining, done := time.Until(w.ended.Add(w.linger)), w.active > 0 || w.older.adds+w.newer.adds == 0
 		w.mu.Unlock()
 		if done {
 			return ctx.Err()
 		}
-		if err := Sleep(ctx, max(min(rest, time.Until(latest)), time.Millisecond)); err != nil {
+		if err := Sleep(ctx, max(min(remaining, time.Until(latest)), time.Millisecond)); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package mark
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -10,8 +11,10 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // maxQueued is the stack size at which adding a root blocks.
@@ -156,11 +159,11 @@ func (m *Set) work(ctx context.Context) {
 		if err != nil {
 			m.fail(err)
 		}
-		own := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
+		queued := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
 		m.mu.Lock()
 		for _, c := range links {
-			if !own[c] {
-				own[c] = true
+			if !queued[c] {
+				queued[c] = true
 				next := step{Root: s.Root}
 				if next.Cid = c; next.Levels != dag.AllLevels {
 					next.Levels--
@@ -216,3 +219,42 @@ func (m *Set) follow(ctx context.Context, s step) ([]cid.Cid, error) {
 	}
 	return links, err
 }
+
+// linksOf returns the links of a block. A corrupt or missing block is an error, because its links
+// are unknown. So is an unsupported codec, unless the root is only Wanted: that pin has failed, and
+// nothing below the block was fetched. A block that is invalid under its codec has no links.
+func linksOf(ctx context.Context, store Store, r Root) ([]cid.Cid, error) {
+	if err := dag.CheckCodec(r.Cid); err != nil {
+		if r.Wanted {
+			return nil, nil
+		}
+		return nil, fmt.Errorf("a pin or MFS entry on this node links to a block that cannot be decoded; "+
+			"remove it on the node itself ('ipfs pin ls' lists its pins): %w", err)
+	}
+	b, ok := dag.Identity(r.Cid)
+	if !ok {
+		var err error
+		b, err = store.Read(ctx, r.Cid)
+		var corrupt *blockrepo.CorruptError
+		switch {
+		case blockrepo.IsMissing(err) && !errors.As(err, &corrupt):
+			return nil, &MissingBlockError{r.Cid}
+		case err != nil:
+			return nil, fmt.Errorf("read block %s: %w", r.Cid, err)
+		}
+	}
+	links, err := dag.Links(b)
+	if err != nil && api.CodeOf(err) == api.CodeInvalid {
+		return nil, nil // the block is kept, and has no links
+	}
+	return links, err
+}
+
+// MissingBlockError reports that a block of a pin is missing.
+type MissingBlockError struct{ Cid cid.Cid }
+
+func (e *MissingBlockError) Error() string {
+	return fmt.Sprintf("block %s of a pin is missing, so its links are unknown", e.Cid)
+}
+
+func (e *MissingBlockError) Unwrap() error { return api.ErrUnavailable }

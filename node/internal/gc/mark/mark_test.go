@@ -137,7 +137,7 @@ func TestMoreRoots(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var all []blocks.Block
-		base := map[cid.Cid]map[cid.Cid]bool{}
+		below := map[cid.Cid]map[cid.Cid]bool{}
 		for i := range 60 {
 			var links []cid.Cid
 			reach := map[cid.Cid]bool{}
@@ -147,12 +147,12 @@ func TestMoreRoots(t *testing.T) {
 				}
 				link := all[r.IntN(len(all))].Cid()
 				links, reach[link] = append(links, link), true
-				for c := range base[link] {
+				for c := range below[link] {
 					reach[c] = true
 				}
 			}
 			b := blockOf(t, fmt.Sprint(seed, i), links...)
-			all, base[b.Cid()] = append(all, b), reach
+			all, below[b.Cid()] = append(all, b), reach
 		}
 		has := storeOf(all...)
 		has.heads = seed%2 == 0
@@ -166,7 +166,7 @@ func TestMoreRoots(t *testing.T) {
 			for range 1 + r.IntN(5) {
 				c := all[r.IntN(len(all))].Cid()
 				roots, want[c] = append(roots, Root{Cid: c, Complete: round < 3}), true
-				for c := range base[c] {
+				for c := range below[c] {
 					want[c] = true
 				}
 			}
