@@ -117,7 +117,7 @@ func TestAccess(t *testing.T) {
 		for i := range typ.NumMethod() {
 			method := typ.Method(i)
 			seen++
-			if _, known := access[name+"."+method.Name]; !known {
+			if _, known := accessRules[name+"."+method.Name]; !known {
 				t.Errorf("the table does not know %s.%s", name, method.Name)
 			}
 			for _, as := range []Role{Stranger, Learner, Voter, Leader} {
@@ -136,8 +136,8 @@ func TestAccess(t *testing.T) {
 			}
 		}
 	}
-	if seen != len(access) || open[Stranger] != 2 || open[Learner] != seen || open[Leader] != seen {
-		t.Errorf("%d methods, %d in the table, open to %v", seen, len(access), open)
+	if seen != len(accessRules) || open[Stranger] != 2 || open[Learner] != seen || open[Leader] != seen {
+		t.Errorf("%d methods, %d in the table, open to %v", seen, len(accessRules), open)
 	}
 }
 
@@ -189,8 +189,8 @@ func callAnything(t *testing.T, transport Transport, to peer.ID, service string,
 		}
 	}
 	if lent, ok := replies.Interface().(chan Frame[api.Block]); ok {
-		if answer := <-lent; answer.Err != nil {
-			return answer.Err
+		if frame := <-lent; frame.Err != nil {
+			return frame.Err
 		}
 	}
 	return nil
@@ -205,7 +205,7 @@ func TestMembersSpeakOfThemselves(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, to := NewClient(NewTransport(caller)), callee.ID()
-		for what, tell := range map[string]func(about peer.ID) error{
+		for event, tell := range map[string]func(about peer.ID) error{
 			"PutMember": func(about peer.ID) error { return c.PutMember(t.Context(), to, api.Member{ID: about}) },
 			"Decline":   func(about peer.ID) error { return c.Decline(t.Context(), to, api.DeclineRequest{Peer: about}) },
 			"Report": func(about peer.ID) error {
@@ -218,10 +218,10 @@ func TestMembersSpeakOfThemselves(t *testing.T) {
 			},
 		} {
 			if err := tell(caller.ID()); err != nil {
-				t.Errorf("%s of itself: %v", what, err)
+				t.Errorf("%s of itself: %v", event, err)
 			}
 			if err := tell(callee.ID()); api.CodeOf(err) != api.CodeForbidden {
-				t.Errorf("%s of another: %v", what, fmt.Sprint(err))
+				t.Errorf("%s of another: %v", event, fmt.Sprint(err))
 			}
 		}
 	}

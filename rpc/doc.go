@@ -1,7 +1,6 @@
-// Package rpc is what one peer may ask another.
+// Package rpc implements the calls between peers.
 //
-// Each service is a Go type whose methods gorpc can serve; Client has one typed
-// method for each. Errors travel as a field of the reply, because gorpc itself
-// keeps only their text. Who may call what is a table (see Allowed). The
-// Transport is go-libp2p-gorpc in production and Memory in simulation.
+// Client has one typed method for each service method, and Allowed says who may call it. Errors
+// travel in a field of the reply, because gorpc keeps only their text. The Transport is libp2p in
+// production and Memory in simulation.
 package rpc

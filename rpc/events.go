@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p-gorpc/stats"
@@ -10,14 +11,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Events are told what is asked between peers; each may be nil. They must be
-// quick. Methods are those of this page's table, "Cluster.Pin" for one, or "other".
+// Events are optional callbacks for metrics; they must not block. A method is a known name such as
+// "Cluster.Pin", or "other".
 type Events struct {
-	Calls   func() // this peer asks another
+	Calls   func() // an outgoing call starts
 	Called  func(method string, code api.Code, took time.Duration)
-	Serves  func() // a member asks this peer
+	Serves  func() // an incoming call starts
 	Served  func(method string, failed bool, took time.Duration)
-	Refused func() // a stranger was turned away
+	Refused func() // a non-member was refused
 }
 
 func (e Events) refused() {
@@ -26,7 +27,7 @@ func (e Events) refused() {
 	}
 }
 
-// Observed tells of what goes through a transport.
+// Observed returns a Transport that reports the calls of t to events.
 func Observed(t Transport, events Events) Transport {
 	if events.Calls == nil || events.Called == nil {
 		return t
@@ -41,21 +42,21 @@ type observed struct {
 
 func (o observed) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
 	o.events.Calls()
-	begun := time.Now()
+	start := time.Now()
 	err := o.transport.Call(ctx, to, service, method, in, out)
 	code := codeOf(err)
 	if reply, ok := out.(interface{ failure() *api.Error }); ok && err == nil && reply.failure() != nil {
 		code = reply.failure().Code
 	}
-	o.events.Called(nameOf(service+"."+method), code, time.Since(begun))
+	o.events.Called(methodLabel(service+"."+method), code, time.Since(start))
 	return err
 }
 
 func (o observed) Stream(ctx context.Context, to peer.ID, service, method string, in, out any) error {
 	o.events.Calls()
-	begun := time.Now()
+	start := time.Now()
 	err := o.transport.Stream(ctx, to, service, method, in, out)
-	o.events.Called(nameOf(service+"."+method), codeOf(err), time.Since(begun))
+	o.events.Called(methodLabel(service+"."+method), codeOf(err), time.Since(start))
 	return err
 }
 
@@ -68,35 +69,30 @@ func codeOf(err error) api.Code {
 
 func (r *Reply[T]) failure() *api.Error { return r.Err }
 
-// nameOf is a method of ours, and never what somebody else made up.
-func nameOf(method string) string {
-	if _, known := access[method]; known {
+// methodLabel maps unknown methods to "other", so that callers cannot create metric labels.
+func methodLabel(method string) string {
+	if _, known := accessRules[method]; known {
 		return method
 	}
 	return "other"
 }
 
-// served tells of what gorpc serves.
-type served struct{ events Events }
+// statsHandler reports the calls that gorpc serves.
+type statsHandler struct{ events Events }
 
-type servedMethod struct{}
+type methodKey struct{}
 
-// TagRPC keeps the method for the end.
-func (s served) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
-	name := info.FullMethodName
-	if len(name) > 0 && name[0] == '/' {
-		name = name[1:]
-	}
-	return context.WithValue(ctx, servedMethod{}, nameOf(name))
+// TagRPC stores the method name for HandleRPC.
+func (s statsHandler) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
+	return context.WithValue(ctx, methodKey{}, methodLabel(strings.TrimPrefix(info.FullMethodName, "/")))
 }
 
-// HandleRPC is told of the beginning and the end, and of parts between them.
-func (s served) HandleRPC(ctx context.Context, what stats.RPCStats) {
-	switch what := what.(type) {
+func (s statsHandler) HandleRPC(ctx context.Context, event stats.RPCStats) {
+	switch what := event.(type) {
 	case *stats.Begin:
 		s.events.Serves()
 	case *stats.End:
-		method, _ := ctx.Value(servedMethod{}).(string)
+		method, _ := ctx.Value(methodKey{}).(string)
 		s.events.Served(method, what.Error != nil, what.EndTime.Sub(what.BeginTime))
 	}
 }

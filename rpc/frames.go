@@ -11,35 +11,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Frame is one message of a stream of items. The last one says that it is, so
-// that a stream which was cut off is not taken for a whole one; and one without
-// items says that the peer is still at work.
+// Frame is one message of a stream. End marks the last one, so that a truncated stream is detected.
+// A frame without items is a keep-alive.
 type Frame[T any] struct {
 	Items []T        `codec:",omitempty"`
 	End   bool       `codec:",omitempty"`
-	Err   *api.Error `codec:",omitempty"` // of the last frame
+	Err   *api.Error `codec:",omitempty"` // only in the last frame
 }
 
 const (
-	// batchSize is how many items travel in one message of a stream.
+	// batchSize is the maximum number of items per frame.
 	batchSize = 256
-	// aliveEvery is how often a peer at work says so, and silence after how long
-	// without a word it is given up. A peer that is told to wait says nothing, so
-	// only the time that somebody waits for it counts.
-	aliveEvery = time.Second
-	// silence is for questions, and workSilence for what takes a machine's whole
-	// strength.
-	silence     = 5 * time.Second
-	workSilence = 30 * time.Second
+	// keepAliveInterval is how often a busy server sends a frame.
+	keepAliveInterval = time.Second
+	// A client gives up after waiting this long for a frame. Heavy operations get the longer timeout.
+	idleTimeout     = 5 * time.Second
+	longIdleTimeout = 30 * time.Second
 )
 
-// sendFrames answers the one request of a stream with a sequence.
+// sendFrames answers a stream's single request with a sequence of items.
 func sendFrames[In, T any](ctx context.Context, in <-chan In, out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
-	return sendFramesOf(ctx, func(T) int { return 1 }, batchSize, in, out, items)
+	return sendWeightedFrames(ctx, func(T) int { return 1 }, batchSize, in, out, items)
 }
 
-// sendFramesOf does it with frames that end with the item by which they weigh enough.
-func sendFramesOf[In, T any](ctx context.Context, weigh func(T) int, enough int, in <-chan In, out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
+// sendWeightedFrames is sendFrames with a frame sent whenever its items weigh at least limit.
+func sendWeightedFrames[In, T any](ctx context.Context, weigh func(T) int, limit int, in <-chan In, out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
 	defer close(out)
 	request, ok := <-in
 	defer drain(in)
@@ -51,9 +47,9 @@ func sendFramesOf[In, T any](ctx context.Context, weigh func(T) int, enough int,
 	batches := make(chan Frame[T])
 	go func() {
 		defer close(batches)
-		batch(ctx, weigh, enough, items(ctx, request), batches)
+		batch(ctx, weigh, limit, items(ctx, request), batches)
 	}()
-	alive := time.NewTicker(aliveEvery)
+	alive := time.NewTicker(keepAliveInterval)
 	defer alive.Stop()
 	for {
 		var frame Frame[T]
@@ -64,7 +60,7 @@ func sendFramesOf[In, T any](ctx context.Context, weigh func(T) int, enough int,
 			}
 		case <-alive.C:
 		case <-ctx.Done():
-			for range batches { // items ends, too, before its stream does
+			for range batches { // wait for items to return before the stream ends
 			}
 			return nil
 		}
@@ -81,8 +77,8 @@ func sendFramesOf[In, T any](ctx context.Context, weigh func(T) int, enough int,
 	}
 }
 
-// batch makes frames of items, until there are no more or ctx ends.
-func batch[T any](ctx context.Context, weigh func(T) int, enough int, items iter.Seq2[T, error], out chan<- Frame[T]) {
+// batch groups items into frames until they end or ctx is done.
+func batch[T any](ctx context.Context, weigh func(T) int, limit int, items iter.Seq2[T, error], out chan<- Frame[T]) {
 	next := Frame[T]{}
 	pass := func() bool {
 		select {
@@ -100,8 +96,8 @@ func batch[T any](ctx context.Context, weigh func(T) int, enough int, items iter
 		}
 		next.Items = append(next.Items, item)
 		weight += weigh(item)
-		// What comes slowly is told all the same.
-		if weight >= enough || time.Since(flushed) > aliveEvery {
+		// Slow items are flushed by time.
+		if weight >= limit || time.Since(flushed) > keepAliveInterval {
 			if !pass() {
 				return
 			}
@@ -112,8 +108,7 @@ func batch[T any](ctx context.Context, weigh func(T) int, enough int, items iter
 	pass()
 }
 
-// drain takes what a caller still sends: gorpc ends a stream when its requests
-// have been read to their end.
+// drain discards remaining requests, because gorpc ends a stream only after reading them all.
 func drain[T any](in <-chan T) {
 	go func() {
 		for range in {
@@ -121,9 +116,9 @@ func drain[T any](in <-chan T) {
 	}()
 }
 
-// ahead reads as much as a sender may have under way: gorpc notices that a caller
-// is gone while it reads. When ctx has ended it only drains.
-func ahead[T any](ctx context.Context, in <-chan T) <-chan T {
+// readAhead buffers a window of items, because gorpc notices a lost caller only while it reads.
+// Once ctx is done it discards them.
+func readAhead[T any](ctx context.Context, in <-chan T) <-chan T {
 	out := make(chan T, window)
 	go func() {
 		defer close(out)
@@ -137,53 +132,14 @@ func ahead[T any](ctx context.Context, in <-chan T) <-chan T {
 	return out
 }
 
-// sendBatches is what peers of an older version are sent; its error, if any, is
-// the last message.
-func sendBatches[In, T any](ctx context.Context, in <-chan In, out chan<- Reply[[]T], items func(context.Context, In) iter.Seq2[T, error]) error {
-	defer close(out)
-	request, ok := <-in
-	defer drain(in)
-	if !ok {
-		return nil
-	}
-	var batch []T
-	send := func(r Reply[[]T]) bool {
-		select {
-		case out <- r:
-			return true
-		case <-ctx.Done():
-			return false
-		}
-	}
-	for item, err := range items(ctx, request) {
-		if err != nil {
-			send(Reply[[]T]{Value: batch, Err: api.AsError(err)})
-			return nil
-		}
-		if batch = append(batch, item); len(batch) == batchSize {
-			if !send(Reply[[]T]{Value: batch}) {
-				return nil
-			}
-			batch = nil
-		}
-	}
-	if len(batch) > 0 {
-		send(Reply[[]T]{Value: batch})
-	}
-	return nil
-}
+var errUnknownMethod = errors.New("method not supported: the peer runs an older version")
 
-// errOlder says that a peer does not know a method.
-var errOlder = errors.New("the peer does not know the method: it is of an older version")
-
-// frames sends one request and yields the items that come back. A stream without
-// its end, and a peer that is silent, are errors with code unavailable. older
-// asks a peer of an older version, whose streams have no end that can be told
-// from a break.
-func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, silence time.Duration, older iter.Seq2[T, error]) iter.Seq2[T, error] {
+// frames sends one request and yields the items of the reply. A truncated or idle stream is a
+// CodeUnavailable error. If the peer lacks the method, fallback is used instead.
+func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, timeout time.Duration, fallback iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var zero T
-		err := receive(ctx, c, to, service, method, in, silence, func(f Frame[T]) bool {
+		err := receive(ctx, c, to, service, method, in, timeout, func(f Frame[T]) bool {
 			for _, item := range f.Items {
 				if !yield(item, nil) {
 					return false
@@ -192,16 +148,16 @@ func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, meth
 			return true
 		})
 		switch {
-		case errors.Is(err, errOlder):
-			older(yield)
+		case errors.Is(err, errUnknownMethod):
+			fallback(yield)
 		case err != nil:
 			yield(zero, err)
 		}
 	}
 }
 
-// receive hands the frames of a stream to take until it wants no more.
-func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, silence time.Duration, take func(Frame[T]) bool) error {
+// receive passes the frames of a stream to take until it returns false.
+func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, timeout time.Duration, take func(Frame[T]) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	requests := make(chan In, 1)
@@ -215,8 +171,8 @@ func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, met
 		}
 		<-done
 	}
-	quiet := time.NewTimer(silence)
-	defer quiet.Stop()
+	idle := time.NewTimer(timeout)
+	defer idle.Stop()
 	for {
 		select {
 		case f, open := <-replies:
@@ -224,27 +180,27 @@ func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, met
 				if err := <-done; err != nil {
 					return err
 				}
-				return api.Errorf(api.CodeUnavailable, "peer %s broke off its answer", to)
+				return api.Errorf(api.CodeUnavailable, "the reply from peer %s was cut off", to)
 			}
-			quiet.Stop()
+			idle.Stop()
 			if !take(f) {
 				cancel()
 				finish()
 				return nil
 			}
 			if f.End {
-				defer time.AfterFunc(time.Second, cancel).Stop() // it has nothing more to say
+				defer time.AfterFunc(time.Second, cancel).Stop() // no more frames are expected
 				finish()
 				if f.Err != nil {
 					return f.Err
 				}
 				return nil
 			}
-			quiet.Reset(silence)
-		case <-quiet.C:
+			idle.Reset(timeout)
+		case <-idle.C:
 			cancel()
 			finish()
-			return api.Errorf(api.CodeUnavailable, "peer %s has said nothing for %s", to, silence)
+			return api.Errorf(api.CodeUnavailable, "peer %s sent nothing for %s", to, timeout)
 		}
 	}
 }

@@ -46,11 +46,11 @@ func TestSilentSenderLosesItsLease(t *testing.T) {
 		c, to := l.open(t)
 		s := c.OpenBlocks(t.Context(), to)
 		begin := time.Now()
-		for time.Since(begin) < 3*blockSilence {
+		for time.Since(begin) < 3*blockIdleTimeout {
 			if err := s.Put(nil); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(blockSilence - time.Second)
+			time.Sleep(blockIdleTimeout - time.Second)
 			synctest.Wait()
 			if l.held.Load() != 1 {
 				t.Fatalf("the lease of a living sender ended after %s", time.Since(begin))
@@ -58,7 +58,7 @@ func TestSilentSenderLosesItsLease(t *testing.T) {
 		}
 		begin = time.Now()
 		<-l.ended
-		if took := time.Since(begin); took > blockSilence || l.held.Load() != 0 {
+		if took := time.Since(begin); took > blockIdleTimeout || l.held.Load() != 0 {
 			t.Errorf("the lease of a silent sender ended after %s", took)
 		}
 		err := s.Put([]api.Block{{}})
@@ -104,7 +104,7 @@ func TestLeaseOutlastsTheFlush(t *testing.T) {
 		if err := errors.Join(s.Put([]api.Block{{}}), s.Flush()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(blockSilence - time.Second)
+		time.Sleep(blockIdleTimeout - time.Second)
 		if l.held.Load() != 1 {
 			t.Error("the lease ended before the sender let go")
 		}
@@ -132,13 +132,13 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, to := (&lessor{ended: make(chan struct{}, 1)}).open(t)
 		s := flushed(t, c, to)
-		time.Sleep(blockSilence + time.Second)
+		time.Sleep(blockIdleTimeout + time.Second)
 		if err := s.Close(); err != nil || !s.Broke() {
 			t.Errorf("it has waited too long: %v, %v", err, s.Broke())
 		}
 	})
 	// older ends the stream after the flush, as peers of an earlier version do. They are believed.
-	older := func(s network.Stream) {
+	fallback := func(s network.Stream) {
 		defer s.Close()
 		if _, err := readBatch(t.Context(), s, nil); err == nil {
 			_ = writeMessage(s, Reply[uint64]{}, maxReply)
@@ -155,7 +155,7 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 			t.Fatal(err)
 		}
 		if how == "is older" {
-			callee.SetStreamHandler(api.BlocksProtocol, older)
+			callee.SetStreamHandler(api.BlocksProtocol, fallback)
 		}
 		s := flushed(t, NewClient(NewTransport(caller)), callee.ID())
 		if how == "is gone" {

@@ -15,13 +15,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Memory is a network of peers in one process, for simulation. Messages go
-// through the codec of the real transport, so that nothing is shared by
-// accident and what cannot travel fails here too.
+// Memory is an in-process network for simulation. Messages pass through the real codec, so that no
+// memory is shared and unencodable values fail here too.
 type Memory struct {
-	// Link decides the fate of a message: how long it takes, and whether it
-	// is lost (the caller then waits for its deadline, as with a dead link).
-	// nil: at once, never lost.
+	// Link returns a message's delay and whether it is lost, in which case the caller waits for its
+	// deadline. If Link is nil, messages arrive immediately.
 	Link func(from, to peer.ID) (delay time.Duration, lost bool)
 
 	mu    sync.Mutex
@@ -33,8 +31,7 @@ type memoryPeer struct {
 	roleOf  func(peer.ID) Role
 }
 
-// Serve adds a peer to the network, in place of an earlier one of the same ID,
-// and returns its transport.
+// Serve adds a peer to the network, replacing any with the same ID, and returns its transport.
 func (m *Memory) Serve(self peer.ID, services Services, roleOf func(peer.ID) Role) Transport {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -45,7 +42,7 @@ func (m *Memory) Serve(self peer.ID, services Services, roleOf func(peer.ID) Rol
 	return &memoryTransport{network: m, self: self}
 }
 
-// Remove takes a peer off the network, as when its process is killed.
+// Remove takes a peer off the network, as if its process were killed.
 func (m *Memory) Remove(id peer.ID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -57,7 +54,7 @@ type memoryTransport struct {
 	self    peer.ID
 }
 
-// travel lets time pass for a message, or waits for the deadline if it is lost.
+// travel waits for a message's delay, or for ctx if the message is lost.
 func (t *memoryTransport) travel(ctx context.Context, from, to peer.ID) error {
 	if t.network.Link == nil {
 		return ctx.Err()
@@ -92,7 +89,7 @@ func (t *memoryTransport) find(to peer.ID, service, method string) (reflect.Valu
 	}
 	function := reflect.ValueOf(p.objects[service]).MethodByName(method)
 	if !function.IsValid() {
-		return reflect.Value{}, api.Errorf(api.CodeUnsupported, "%s.%s of peer %s: %w", service, method, to, errOlder)
+		return reflect.Value{}, api.Errorf(api.CodeUnsupported, "%s.%s of peer %s: %w", service, method, to, errUnknownMethod)
 	}
 	return function, nil
 }
@@ -142,7 +139,7 @@ func (t *memoryTransport) Stream(ctx context.Context, to peer.ID, service, metho
 	pumps.Go(func() { pump(ctx, serverOut, replies) })
 	server := context.WithValue(ctx, rpc.ContextKeyRequestSender, t.self)
 	result := function.Call([]reflect.Value{reflect.ValueOf(server), serverIn, serverOut})
-	// The handler has closed its replies; what it has not read is dropped.
+	// The handler has closed its replies; unread requests are dropped.
 	if err, _ := result[0].Interface().(error); err != nil {
 		cancel()
 		pumps.Wait()
@@ -150,7 +147,7 @@ func (t *memoryTransport) Stream(ctx context.Context, to peer.ID, service, metho
 	}
 	lost := ctx.Err()
 	go func() {
-		// The caller may go on sending until it has seen the end of the replies.
+		// The caller may keep sending until it sees the end of the replies.
 		for {
 			if _, ok := serverIn.Recv(); !ok {
 				return
@@ -161,7 +158,7 @@ func (t *memoryTransport) Stream(ctx context.Context, to peer.ID, service, metho
 	return wireError(to, lost)
 }
 
-// pump moves messages from one channel to another until the first is closed.
+// pump copies messages between channels until from is closed.
 func pump(ctx context.Context, from, to reflect.Value) {
 	done := reflect.ValueOf(ctx.Done())
 	for {
@@ -182,10 +179,10 @@ func pump(ctx context.Context, from, to reflect.Value) {
 	}
 }
 
-// handle is gorpc's. It remembers what it learnt about each type.
+// handle is configured like gorpc's, and caches type information.
 var handle = new(codec.MsgpackHandle)
 
-// recode copies a message as the wire does.
+// recode copies a message by encoding and decoding it.
 func recode(from, to any) error {
 	var wire []byte
 	if err := codec.NewEncoderBytes(&wire, handle).Encode(from); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Cluster is what a peer asks of the leader, or of any member.
+// Cluster is the service of the leader and, for Directory, of every member.
 type Cluster interface {
 	Pins
 	Members
@@ -17,7 +17,7 @@ type Cluster interface {
 	Directory
 }
 
-// Pins is what the leader decides about pins.
+// Pins is the leader's service for pins.
 type Pins interface {
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
@@ -28,7 +28,7 @@ type Pins interface {
 	ReadIndex(context.Context) (uint64, error)
 }
 
-// Members is what the leader decides about members.
+// Members is the leader's service for membership.
 type Members interface {
 	RemovePeer(context.Context, api.RemoveRequest) error
 	SetRole(context.Context, api.RoleRequest) error
@@ -36,10 +36,10 @@ type Members interface {
 	Drain(context.Context, api.DrainRequest) (api.Drain, error)
 	CreateToken(context.Context, api.TokenRequest) error
 	PutMember(context.Context, api.Member) error
-	Join(context.Context, api.JoinRequest) (api.JoinReply, error) // that another member was asked for
+	Join(context.Context, api.JoinRequest) (api.JoinReply, error) // forwarded by another member
 }
 
-// Copies is what the leader knows and decides about how copies move.
+// Copies is the leader's service for moving replicas.
 type Copies interface {
 	Repair(context.Context) (api.Repair, error)
 	Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error)
@@ -47,55 +47,51 @@ type Copies interface {
 	Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error)
 }
 
-// Directory is what any member knows of itself and the others.
+// Directory is what any member knows about itself and the others.
 type Directory interface {
 	LocalID(context.Context) (api.ID, error)
 	IsMember(context.Context, peer.ID) (bool, error)
-	// Whereabouts tells where the peer reaches another member now; no addresses:
-	// it does not.
+	// Whereabouts returns the addresses of a connected member, or none.
 	Whereabouts(context.Context, peer.ID) (api.Member, error)
 }
 
-// Joiner is what a stranger may ask, and nothing else: to be admitted, and
-// whether it is a member.
+// Joiner is the only service open to non-members.
 type Joiner interface {
 	Join(context.Context, api.JoinRequest) (api.JoinReply, error)
 	Standing(context.Context, peer.ID) (api.Standing, error)
 }
 
-// Tracker is what a peer tells of its own pins.
+// Tracker is the service for a peer's local pin state.
 type Tracker interface {
 	LocalStatus(context.Context, api.Cid) (api.PinInfo, error)
 	LocalStatusAll(context.Context, api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	LocalRecover(context.Context, api.Cid) (api.PinInfo, error)
 	LocalRecoverAll(context.Context) iter.Seq2[api.PinInfo, error]
-	// LocalBelow streams what is kept here through pins above it.
+	// LocalBelow streams the blocks that are pinned indirectly on this peer.
 	LocalBelow(context.Context, api.BelowQuery) iter.Seq2[api.Below, error]
 	LocalScrub(context.Context, api.ScrubRequest) (api.Scrub, error)
 	LocalProve(context.Context, api.Challenge) (api.ChallengeAnswer, error)
 }
 
-// Monitor takes the reports of the peers; only the leader does.
+// Monitor receives peer reports on the leader.
 type Monitor interface {
 	Receive(ctx context.Context, from peer.ID, report api.PeerReport) (api.Digest, error)
 }
 
-// Node is what a peer lets others do with its IPFS node.
+// Node is the service for a peer's IPFS node.
 type Node interface {
 	LocalRepoStat(context.Context) (api.RepoStat, error)
 	LocalRepoGC(context.Context) (api.RepoGC, error)
-	// Connected are the IPFS nodes that it is connected with now.
+	// Connected returns the IPFS nodes that it is connected to.
 	Connected(context.Context) ([]peer.ID, error)
-	// CollectGarbage calls emit for what it removed, one call after the other.
+	// CollectGarbage calls emit for each removed block, never concurrently.
 	CollectGarbage(ctx context.Context, emit func(api.RepoGCKey)) error
-	// Blocks yields those that its node has, in the order of the request. Their bytes are
-	// written over when they have been sent.
+	// Blocks yields the locally stored blocks in request order. Their buffers are reused once sent.
 	Blocks(context.Context, []api.Cid) iter.Seq2[api.Block, error]
 	// PutBlocks verifies blocks and writes them; Sync makes them durable.
 	PutBlocks(context.Context, []api.Block) error
 	Sync(context.Context) error
-	// Lease holds off garbage collection until a moment after release, so
-	// that the pin of what was added can arrive.
+	// Lease blocks GC until shortly after release, so that the pin of added blocks can arrive.
 	Lease(context.Context) (release func(), err error)
 }
 
@@ -109,7 +105,7 @@ type Services struct {
 	Events  Events
 }
 
-// Reply carries a result, or the error with its code.
+// Reply carries a result or a coded error.
 type Reply[T any] struct {
 	Value T
 	Err   *api.Error
@@ -120,7 +116,7 @@ func (r *Reply[T]) set(value T, err error) error {
 	return nil
 }
 
-// Nothing is the value of a request or reply that has none.
+// Nothing is an empty request or reply.
 type Nothing struct{}
 
 type clusterService struct {
@@ -153,7 +149,7 @@ func (s *clusterService) ConfirmUnpins(ctx context.Context, in string, out *Repl
 }
 
 func (s *clusterService) Decline(ctx context.Context, in api.DeclineRequest, out *Reply[Nothing]) error {
-	if err := ownCall(ctx, "Cluster.Decline", in.Peer); err != nil {
+	if err := checkSelfOnly(ctx, "Cluster.Decline", in.Peer); err != nil {
 		return out.set(Nothing{}, err)
 	}
 	return out.set(Nothing{}, s.handler.Decline(ctx, in))
@@ -200,7 +196,7 @@ func (s *clusterService) CreateToken(ctx context.Context, in api.TokenRequest, o
 }
 
 func (s *clusterService) PutMember(ctx context.Context, in api.Member, out *Reply[Nothing]) error {
-	if err := ownCall(ctx, "Cluster.PutMember", in.ID); err != nil {
+	if err := checkSelfOnly(ctx, "Cluster.PutMember", in.ID); err != nil {
 		return out.set(Nothing{}, err)
 	}
 	return out.set(Nothing{}, s.handler.PutMember(ctx, in))
@@ -222,21 +218,16 @@ func (s *clusterService) Join(ctx context.Context, in api.JoinRequest, out *Repl
 	return out.set(s.handler.Join(ctx, in))
 }
 
-// Standing is what peers of an older version ask; newer ones ask the Joiner.
-func (s *clusterService) Standing(ctx context.Context, in Nothing, out *Reply[api.Standing]) error {
-	return (&joinerService{s.joiner}).Standing(ctx, in, out)
-}
-
 type joinerService struct{ joiner Joiner }
 
 func (s *joinerService) Join(ctx context.Context, in api.JoinRequest, out *Reply[api.JoinReply]) error {
-	if err := ownCall(ctx, "Joiner.Join", in.Member.ID); err != nil {
+	if err := checkSelfOnly(ctx, "Joiner.Join", in.Member.ID); err != nil {
 		return out.set(api.JoinReply{}, err)
 	}
 	return out.set(s.joiner.Join(ctx, in))
 }
 
-// Standing answers about who asks, and about nobody else.
+// Standing reports only on the caller.
 func (s *joinerService) Standing(ctx context.Context, _ Nothing, out *Reply[api.Standing]) error {
 	id, err := sender(ctx)
 	if err != nil {
@@ -251,35 +242,22 @@ func (s *trackerService) Status(ctx context.Context, in api.Cid, out *Reply[api.
 	return out.set(s.handler.LocalStatus(ctx, in))
 }
 
-// StatusEach streams statuses.
 func (s *trackerService) StatusEach(ctx context.Context, in <-chan api.StatusQuery, out chan<- Frame[api.PinInfo]) error {
 	return sendFrames(ctx, in, out, s.handler.LocalStatusAll)
-}
-
-// StatusAll is StatusEach for peers of an older version.
-func (s *trackerService) StatusAll(ctx context.Context, in <-chan api.StatusQuery, out chan<- Reply[[]api.PinInfo]) error {
-	return sendBatches(ctx, in, out, s.handler.LocalStatusAll)
 }
 
 func (s *trackerService) Recover(ctx context.Context, in api.Cid, out *Reply[api.PinInfo]) error {
 	return out.set(s.handler.LocalRecover(ctx, in))
 }
 
-// RecoverEach tries failed pins again and streams them.
 func (s *trackerService) RecoverEach(ctx context.Context, in <-chan Nothing, out chan<- Frame[api.PinInfo]) error {
 	return sendFrames(ctx, in, out, s.recoverAll)
-}
-
-// RecoverAll is RecoverEach for peers of an older version.
-func (s *trackerService) RecoverAll(ctx context.Context, in <-chan Nothing, out chan<- Reply[[]api.PinInfo]) error {
-	return sendBatches(ctx, in, out, s.recoverAll)
 }
 
 func (s *trackerService) recoverAll(ctx context.Context, _ Nothing) iter.Seq2[api.PinInfo, error] {
 	return s.handler.LocalRecoverAll(ctx)
 }
 
-// Below streams blocks that pins keep though they are not their roots.
 func (s *trackerService) Below(ctx context.Context, in <-chan api.BelowQuery, out chan<- Frame[api.Below]) error {
 	return sendFrames(ctx, in, out, s.handler.LocalBelow)
 }
@@ -287,7 +265,7 @@ func (s *trackerService) Below(ctx context.Context, in <-chan api.BelowQuery, ou
 type monitorService struct{ handler Monitor }
 
 func (s *monitorService) Report(ctx context.Context, in api.PeerReport, out *Reply[api.Digest]) error {
-	if err := ownCall(ctx, "Monitor.Report", in.Peer); err != nil {
+	if err := checkSelfOnly(ctx, "Monitor.Report", in.Peer); err != nil {
 		return out.set(api.Digest{}, err)
 	}
 	return out.set(s.handler.Receive(ctx, in.Peer, in))
@@ -303,12 +281,10 @@ func (s *nodeService) Connected(ctx context.Context, _ Nothing, out *Reply[[]pee
 	return out.set(s.handler.Connected(ctx))
 }
 
-// GetBlocks streams what the node has of the blocks that are asked for.
 func (s *nodeService) GetBlocks(ctx context.Context, in <-chan []api.Cid, out chan<- Frame[api.Block]) error {
-	return sendFramesOf(ctx, func(b api.Block) int { return len(b.Data) + lentBytes/batchSize }, lentBytes, in, out, s.handler.Blocks)
+	return sendWeightedFrames(ctx, func(b api.Block) int { return len(b.Data) + getFrameBytes/batchSize }, getFrameBytes, in, out, s.handler.Blocks)
 }
 
-// CollectGarbage streams what is removed.
 func (s *nodeService) CollectGarbage(ctx context.Context, in <-chan Nothing, out chan<- Frame[api.RepoGCKey]) error {
 	return sendFrames(ctx, in, out, func(ctx context.Context, _ Nothing) iter.Seq2[api.RepoGCKey, error] {
 		return func(yield func(api.RepoGCKey, error) bool) {
@@ -326,7 +302,22 @@ func (s *nodeService) CollectGarbage(ctx context.Context, in <-chan Nothing, out
 	})
 }
 
-// RepoGC is CollectGarbage for peers of an older version.
-func (s *nodeService) RepoGC(ctx context.Context, _ Nothing, out *Reply[api.RepoGC]) error {
-	return out.set(s.handler.LocalRepoGC(ctx))
+func (s *trackerService) Scrub(ctx context.Context, in api.ScrubRequest, out *Reply[api.Scrub]) error {
+	return out.set(s.handler.LocalScrub(ctx, in))
+}
+
+func (s *trackerService) Prove(ctx context.Context, in api.Challenge, out *Reply[api.ChallengeAnswer]) error {
+	return out.set(s.handler.LocalProve(ctx, in))
+}
+
+// DrainWarner is a Node that can list what a drain leaves behind on it.
+type DrainWarner interface {
+	DrainWarnings(context.Context) []string
+}
+
+func (s *nodeService) DrainWarnings(ctx context.Context, _ Nothing, out *Reply[[]string]) error {
+	if node, ok := s.handler.(DrainWarner); ok {
+		out.Value = node.DrainWarnings(ctx)
+	}
+	return nil
 }

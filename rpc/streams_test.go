@@ -87,17 +87,17 @@ var empty = api.NewCid(cid.NewCidV1(cid.Raw, []byte{0, 0}))
 // streams are all that there are, read to their end or until stop says so.
 func streams(ctx context.Context, c *Client, to peer.ID, stop func(items int) bool) map[string]func() (int, error) {
 	read := func(items iter.Seq2[api.PinInfo, error]) func() (int, error) { return reader(items, stop) }
-	older := func(method string) iter.Seq2[api.PinInfo, error] {
+	fallback := func(method string) iter.Seq2[api.PinInfo, error] {
 		if method == "StatusAll" {
-			return stream[api.StatusQuery, api.PinInfo](ctx, c, to, serviceTracker, method, api.StatusQuery{})
+			return legacyStream[api.StatusQuery, api.PinInfo](ctx, c, to, serviceTracker, method, api.StatusQuery{})
 		}
-		return stream[Nothing, api.PinInfo](ctx, c, to, serviceTracker, method, Nothing{})
+		return legacyStream[Nothing, api.PinInfo](ctx, c, to, serviceTracker, method, Nothing{})
 	}
 	return map[string]func() (int, error){
 		"StatusEach":  read(c.StatusAll(ctx, to, api.StatusQuery{})),
 		"RecoverEach": read(c.RecoverAll(ctx, to)),
-		"StatusAll":   read(older("StatusAll")),
-		"RecoverAll":  read(older("RecoverAll")),
+		"StatusAll":   read(fallback("StatusAll")),
+		"RecoverAll":  read(fallback("RecoverAll")),
 		"GetBlocks":   reader(c.Blocks(ctx, to, []api.Cid{empty}), stop),
 		"CollectGarbage": func() (int, error) {
 			n := 0
@@ -124,7 +124,7 @@ func streams(ctx context.Context, c *Client, to peer.ID, stop func(items int) bo
 
 // settled waits until no more goroutines run than before, and nothing is held
 // of the streams of either side.
-func settled(t *testing.T, what string, goroutines int, hosts ...host.Host) {
+func settled(t *testing.T, event string, goroutines int, hosts ...host.Host) {
 	t.Helper()
 	open := func() (n int) {
 		for _, h := range hosts {
@@ -151,7 +151,7 @@ func settled(t *testing.T, what string, goroutines int, hosts ...host.Host) {
 					t.Log(g)
 				}
 			}
-			t.Fatalf("%s: %d goroutines of %d, %d streams are left", what, runtime.NumGoroutine(), goroutines, open())
+			t.Fatalf("%s: %d goroutines of %d, %d streams are left", event, runtime.NumGoroutine(), goroutines, open())
 		}
 	}
 }
@@ -173,7 +173,7 @@ func TestStreamsEnd(t *testing.T) {
 	}
 	never := func(int) bool { return false }
 	var before int
-	settle := func(what string) { t.Helper(); settled(t, what, before, caller, callee) }
+	settle := func(event string) { t.Helper(); settled(t, event, before, caller, callee) }
 	before = runtime.NumGoroutine() + 2
 	for name, read := range streams(t.Context(), c, callee.ID(), never) {
 		if n, err := read(); err != nil || n != 600 {

@@ -1,2 +1,3 @@
-// Package blocktransfer reads blocks that this peer does not have from the cluster's other peers.
+// Package blocktransfer fetches blocks from other cluster members and serves blocks to them,
+// verifying each received block against its CID. Package rpc carries the bytes.
 package blocktransfer

@@ -97,11 +97,11 @@ func (d *Daemon) probeTargets() []peer.ID {
 }
 
 // blockSources returns the other peers as sources of blocks.
-func (d *Daemon) blockSources() blocktransfer.Lenders {
-	return blocktransfer.Lenders{
-		Ask:      d.remote.Blocks,
-		Up:       func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
-		WithNode: func(node peer.ID) peer.ID { return blocktransfer.PeerOfNode(d.monitor.View(), node) },
+func (d *Daemon) blockSources() blocktransfer.Peers {
+	return blocktransfer.Peers{
+		Fetch:  d.remote.Blocks,
+		Up:     func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
+		ByNode: func(node peer.ID) peer.ID { return blocktransfer.PeerOfNode(d.monitor.View(), node) },
 	}
 }
 

@@ -179,5 +179,5 @@ func (d *Daemon) openHandlers() {
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates}))
-	d.gateway.Ready(d.node.Gateway(d.blockSources().Reading))
+	d.gateway.Ready(d.node.Gateway(d.blockSources().NewSession))
 }

@@ -87,8 +87,8 @@ func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	others := func() blocktransfer.Lenders {
-		return blocktransfer.Lenders{Ask: h.ask, WithNode: func(node peer.ID) peer.ID { return node }}
+	others := func() blocktransfer.Peers {
+		return blocktransfer.Peers{Fetch: h.ask, ByNode: func(node peer.ID) peer.ID { return node }}
 	}
 	d := &Daemon{opts: Options{Folder: datadir.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}}
 	n, err := d.openEmbeddedNode(others)

@@ -35,12 +35,12 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Elsewhere = func() contract.Reading { return d.blockSources().Reading() }
+	c.Elsewhere = func() contract.Reading { return d.blockSources().NewSession() }
 	c.Current = d.gc.CheckExternal
 	return remote.New(c, d.opts.Logger.With("part", "node"))
 }
 
-func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Lenders) (Node, error) {
+func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, error) {
 	o, c := d.opts, d.opts.Config
 	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
 	for _, text := range c.IPFSAdmit {
@@ -76,7 +76,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Lenders) (Node, e
 		Wanted:          d.gc.Roots,
 		Turn:            func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) },
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-			return sources().OfNode(ctx, node, wanted)
+			return sources().FromNode(ctx, node, wanted)
 		},
 		FetchRate:          uint64(c.FetchBytes),
 		PinMost:            uint64(c.PinMost),

@@ -343,7 +343,7 @@ func (d *Daemon) initGC() {
 		Progress:  d.tracker,
 		External:  d.opts.Config.IPFSNode != "",
 		MayDelete: d.checker.MayDelete,
-		Retry:     d.noteGarbage,
+		OnKept:    d.noteGarbage,
 		Wall:      d.seams.Wall,
 	})
 	d.alertSources = append(d.alertSources, d.gc.Conditions)

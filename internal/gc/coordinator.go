@@ -35,7 +35,7 @@ type CoordinatorDeps struct {
 	Progress  UnpinTracker
 	External  bool                        // the node's GC keeps only the node's own pins
 	MayDelete func(context.Context) error // fails if the pinset may have diverged
-	Retry     func()                      // see Deps.Later
+	OnKept    func()                      // see Deps.OnKept
 	Wall      func() time.Time
 }
 
@@ -109,14 +109,14 @@ func (c *Coordinator) Needed(ctx context.Context, cids []cid.Cid) []bool {
 // deletes anything, if the pinset may have diverged.
 func (c *Coordinator) Roots() contract.Wanted {
 	d := c.deps
-	roots := New(Deps{
+	roots := NewRoots(Deps{
 		Self:    d.Self,
 		Pinset:  d.Pinset,
 		Tracker: d.Tracker,
 		Cluster: d.Cluster,
 		Node:    d.Node,
 		Unpins:  c.guard,
-		Later:   d.Retry,
+		OnKept:  d.OnKept,
 		Logger:  d.Logger,
 	})
 	return func(ctx context.Context, keep func(api.Pin) bool) error {
@@ -132,5 +132,5 @@ func (c *Coordinator) CheckExternal(ctx context.Context) error {
 	if err := c.deps.MayDelete(ctx); err != nil {
 		return err
 	}
-	return Reached(ctx, c.deps.Cluster, c.deps.Tracker, c.deps.Wall())
+	return CheckCaughtUp(ctx, c.deps.Cluster, c.deps.Tracker, c.deps.Wall())
 }

@@ -12,50 +12,49 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
-	// patience is how long a GC waits for pending pins before it is deferred.
-	patience = 20 * time.Second
-	// sampleEvery is how often Run notes which members are absent.
-	sampleEvery = 5 * time.Second
-	// refreshEvery is how often Run reads the change feed and polls the pending pins, during a GC
-	// and for activeFor after the last use. The feed holds only the latest 100,000 log entries.
-	refreshEvery = 30 * time.Second
-	activeFor    = time.Hour
-	// lag is how far Run keeps the horizon behind the log, and how often it polls while no GC runs.
-	// Content that is unpinned just before a pin that links to it is accepted is therefore kept, too.
+	// awaitTimeout is how long a GC waits for pending pins before it is deferred.
+	awaitTimeout = 20 * time.Second
+	// sampleInterval is how often Run records which members are down.
+	sampleInterval = 5 * time.Second
+	// refreshInterval is how often Run reads the change feed and polls pending pins, during a GC and
+	// for activeFor after the last use. The feed holds only the latest 100,000 log entries.
+	refreshInterval = 30 * time.Second
+	activeFor       = time.Hour
+	// lag is how far Run keeps the horizon behind the log, and how often it polls while idle. It
+	// protects content that is unpinned just before a pin that links to it is accepted.
 	lag = 10 * time.Minute
-	// alertAfter is how long periodic GC may be deferred before that raises an alert.
+	// alertAfter is how long periodic GC may be deferred before an alert is raised.
 	alertAfter = time.Hour
-	// retryWithin is longer than the pause between two attempts at a periodic GC.
+	// retryWithin exceeds the delay between two attempts at a periodic GC.
 	retryWithin = 10 * time.Minute
 )
 
-// GuardDeps are what a Guard works with.
+// GuardDeps are the dependencies of a Guard.
 type GuardDeps struct {
 	Pinset  Pinset
 	Tracker Tracker
 	Cluster Cluster
-	// Node is nil if its GC keeps only what it has pinned.
-	Node Node
-	// View is the leader's view of the members.
+	Node    Node // nil if the node's GC keeps only its own pins
+	// View returns the leader's view of the members.
 	View func() []api.PeerView
 	// Collecting reports whether a GC that began with Await is running on this peer.
 	Collecting func() bool
-	// Completed counts the GCs on this peer that ran to their end. If it is nil, all are taken to.
+	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
 	Completed func() uint64
 	Logger    *slog.Logger
 }
 
-// Guard keeps unpinned content for as long as an incomplete pin may link to it (INV-LINKED).
-// It maintains a horizon: a log index such that no pending pin can depend on content unpinned at
-// or before it. Its state is in memory only; without a horizon nothing is removed.
-// The proof is in docs/internals/decisions/garbage-collection.md.
+// Guard keeps unpinned content while an incomplete pin may link to it (INV-LINKED). It maintains a
+// horizon: a log index such that no pending pin can depend on content unpinned at or before it. The
+// state is in memory only; without a horizon nothing is removed.
 type Guard struct {
 	deps    GuardDeps
 	absence *absence
-	polling chan struct{} // held while the holders are polled, which mu is not
+	polling chan struct{} // held while polling holders, unlike mu
 
 	mu         sync.Mutex
 	incomplete incomplete
@@ -72,37 +71,37 @@ type deferral struct {
 	why         error
 }
 
-// NewGuard returns a Guard; it starts nothing.
+// NewGuard returns a Guard; Run starts it.
 func NewGuard(deps GuardDeps) *Guard {
 	return &Guard{deps: deps, absence: newAbsence(), polling: make(chan struct{}, 1), incomplete: incomplete{pinset: deps.Pinset}}
 }
 
-// Run watches the members, and keeps the horizon current while it is in use, until ctx ends.
+// Run tracks the members and, while the horizon is in use, keeps it current until ctx is done.
 func (g *Guard) Run(ctx context.Context) error {
 	var sampling sync.WaitGroup
 	defer sampling.Wait()
 	sampling.Go(func() {
-		for sleep(ctx, sampleEvery) {
+		for backoff.Sleep(ctx, sampleInterval) {
 			g.absence.sample(g.deps.View())
 		}
 	})
 	var lagging uint64 // an index that is at least lag old
-	recent, sampled, rested := g.deps.Pinset.Applied(), time.Now(), time.Now()
-	for sleep(ctx, refreshEvery) {
+	recent, sampled, nextIdlePoll := g.deps.Pinset.Applied(), time.Now(), time.Now()
+	for backoff.Sleep(ctx, refreshInterval) {
 		began, active := time.Now(), g.active()
 		due := began.Sub(sampled) >= lag
 		if due {
 			lagging, recent, sampled = recent, g.deps.Pinset.Applied(), began
 		}
-		if !active && (!due || began.Before(rested)) {
+		if !active && (!due || began.Before(nextIdlePoll)) {
 			continue
 		}
 		if _, err := g.refresh(ctx, lagging); err != nil {
-			g.deps.Logger.Debug("pending pins were not polled", "err", err)
+			g.deps.Logger.Debug("cannot poll pending pins", "err", err)
 		}
 		took := time.Since(began)
-		rested = began.Add(100 * took) // 1 % of the time while no GC runs, and otherwise 20 %
-		sleep(ctx, 4*took)
+		nextIdlePoll = began.Add(100 * took) // poll at most 1% of the time while idle, else 20%
+		backoff.Sleep(ctx, 4*took)
 	}
 	return nil
 }
@@ -114,15 +113,14 @@ func (g *Guard) active() bool {
 	return g.incomplete.seen > 0 && (collecting || time.Since(g.used) < activeFor)
 }
 
-// Await precedes a GC. It waits a short time for the pins accepted so far to complete or stall,
-// and returns true and nil if they do. Otherwise the error names a pin that is pending, and
-// proceed reports whether the GC should still run, to remove what an earlier one had to leave
-// or because the disk is full.
+// Await must precede a GC. It waits briefly for all accepted pins to complete or stall, and returns
+// true and nil if they do. Otherwise the error names a pending pin, and proceed reports whether the
+// GC should still run: to remove what an earlier run had to keep, or because the disk is full.
 func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
-	deadline := time.Now().Add(patience)
-	target, err := g.refresh(ctx, present)
+	deadline := time.Now().Add(awaitTimeout)
+	target, err := g.refresh(ctx, latest)
 	for wait := 10 * time.Millisecond; err == nil && !g.reached(target) && time.Now().Before(deadline); wait = min(2*wait, time.Second) {
-		if !sleep(ctx, wait) {
+		if !backoff.Sleep(ctx, wait) {
 			return false, ctx.Err()
 		}
 		_, err = g.refresh(ctx, target)
@@ -158,18 +156,18 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	return proceed, err
 }
 
-// urgent reports whether the disk is so full that blocks that were never pinned are worth a GC.
+// urgent reports whether the disk is so full that collecting never-pinned blocks is worthwhile.
 func (g *Guard) urgent(ctx context.Context) bool {
 	if g.deps.Node == nil {
 		return false
 	}
-	full, err := tight(ctx, g.deps.Node)
+	full, err := nearlyFull(ctx, g.deps.Node)
 	return full && err == nil
 }
 
-// Prepare calls Await for a GC that did not begin with it, or has lost the horizon since.
+// Prepare calls Await for a GC that did not start with it or has since lost the horizon.
 func (g *Guard) Prepare(ctx context.Context) error {
-	if _, _, err := g.Unpinned(present); err == nil && g.deps.Collecting() {
+	if _, _, err := g.Unpinned(latest); err == nil && g.deps.Collecting() {
 		return nil
 	}
 	if proceed, err := g.Await(ctx); !proceed {
@@ -184,7 +182,7 @@ func (g *Guard) reached(target uint64) bool {
 	return g.incomplete.horizon >= target
 }
 
-// Conditions reports a GC that has been deferred again and again for a long time.
+// Conditions returns an alert if GC has been deferred for longer than alertAfter.
 func (g *Guard) Conditions() []api.Condition {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -194,10 +192,10 @@ func (g *Guard) Conditions() []api.Condition {
 	return nil
 }
 
-// Needed reports which of some unpinned CIDs a pending pin may still depend on. It is for a node
-// whose GC respects only the node's own pins: these must stay pinned there.
+// Needed reports which unpinned CIDs a pending pin may still depend on. On a node whose GC respects
+// only its own pins, these must stay pinned.
 func (g *Guard) Needed(ctx context.Context, cids []cid.Cid) ([]bool, error) {
-	if _, err := g.refresh(ctx, present); err != nil {
+	if _, err := g.refresh(ctx, latest); err != nil {
 		return nil, err
 	}
 	g.mu.Lock()
@@ -210,8 +208,8 @@ func (g *Guard) Needed(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return needed, nil
 }
 
-// Unpinned returns the roots that were unpinned after both the horizon and the given index, up to
-// the index that it also returns. It reads only this peer's pinset.
+// Unpinned returns the roots unpinned after both the horizon and the given index, and the index
+// through which the result is complete. It reads only the local pinset.
 func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -220,7 +218,7 @@ func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err err
 		return nil, 0, err
 	}
 	if g.incomplete.horizon == 0 {
-		return nil, 0, api.Errorf(api.CodeUnavailable, "this peer does not know which unpinned content pending pins need, because the pinset changes too fast; run the GC again")
+		return nil, 0, api.Errorf(api.CodeUnavailable, "the pinset changes too fast to determine which unpinned content pending pins need; run the GC again")
 	}
 	for c, index := range g.incomplete.unpinned {
 		if index > after {
@@ -230,30 +228,29 @@ func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err err
 	return roots, g.incomplete.seen, nil
 }
 
-// present stands for the latest index of the pinset.
-const present = math.MaxUint64
+// latest stands for the pinset's current index.
+const latest = math.MaxUint64
 
-// refresh polls the holders of the pending pins, and advances the horizon as far towards an index as
-// these allow. It returns that index. Towards present it is thorough: it polls stalled pins too,
-// and looks for complete copies on this peer.
+// refresh polls the holders of pending pins and advances the horizon towards an index, which it
+// returns. For latest it also polls stalled pins and looks for complete local copies.
 func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err error) {
-	thorough := towards == present
+	thorough := towards == latest
 	select {
 	case g.polling <- struct{}{}:
 		defer func() { <-g.polling }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	if err := current(ctx, g.deps.Cluster); err != nil {
+	if err := checkCurrent(ctx, g.deps.Cluster); err != nil {
 		return 0, err
 	}
-	judge := newJudge(g.absence, g.deps.View(), g.deps.Tracker)
+	checker := newStallChecker(g.absence, g.deps.View(), g.deps.Tracker)
 	scanned := false
 	if err := g.update(func(in *incomplete) { scanned = in.seen > 0 }); err != nil {
 		return 0, err
 	}
 	if !scanned {
-		if err := g.scan(ctx, judge); err != nil {
+		if err := g.scan(ctx, checker); err != nil {
 			return 0, err
 		}
 	}
@@ -269,15 +266,15 @@ func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err
 		return 0, err
 	}
 	if !scanned {
-		return 0, api.Errorf(api.CodeUnavailable, "the pinset changes too fast to tell which pins are pending; try again later")
+		return 0, api.Errorf(api.CodeUnavailable, "the pinset changes too fast to determine which pins are pending; try again later")
 	}
-	if err := g.poll(ctx, judge, cids, thorough); err != nil {
+	if err := g.poll(ctx, checker, cids, thorough); err != nil {
 		return 0, err
 	}
 	return target, g.update((*incomplete).advance)
 }
 
-// update calls change once all changes of the pinset are accounted for.
+// update applies all pinset changes and then calls change, holding mu.
 func (g *Guard) update(change func(*incomplete)) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -289,19 +286,19 @@ func (g *Guard) update(change func(*incomplete)) error {
 }
 
 // scan finds the incomplete pins of the entire pinset.
-func (g *Guard) scan(ctx context.Context, judge *judge) error {
+func (g *Guard) scan(ctx context.Context, checker *stallChecker) error {
 	found := incomplete{pinset: g.deps.Pinset, seen: g.deps.Pinset.Applied(), pins: map[cid.Cid]*entry{}, unpinned: map[cid.Cid]uint64{}}
 	var batch []api.Pin
 	flush := func() error {
 		for _, pin := range batch {
 			found.pins[pin.Cid.Cid] = &entry{revision: pin.Revision}
 		}
-		err := found.record(judge, batch, g.statuses(ctx, batch))
+		err := found.record(checker, batch, g.statuses(ctx, batch))
 		batch = batch[:0]
 		return err
 	}
 	for pin, err := range g.deps.Pinset.Pins(api.PinFilter{}) {
-		if batch = append(batch, pin); err == nil && len(batch) == askAtOnce {
+		if batch = append(batch, pin); err == nil && len(batch) == batchSize {
 			err = flush()
 		}
 		if err != nil {
@@ -320,12 +317,12 @@ func (g *Guard) scan(ctx context.Context, judge *judge) error {
 	return nil
 }
 
-// poll asks the holders about some incomplete pins.
-func (g *Guard) poll(ctx context.Context, judge *judge, cids []cid.Cid, thorough bool) error {
+// poll queries the holders of some incomplete pins.
+func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid, thorough bool) error {
 	var tooMany error
-	for some := range slices.Chunk(cids, askAtOnce) {
+	for batch := range slices.Chunk(cids, batchSize) {
 		var pins []api.Pin
-		for _, c := range some {
+		for _, c := range batch {
 			pin, exists, err := g.deps.Pinset.Get(c)
 			if err != nil {
 				return fmt.Errorf("read the pinset: %w", err)
@@ -342,7 +339,7 @@ func (g *Guard) poll(ctx context.Context, judge *judge, cids []cid.Cid, thorough
 			return err
 		}
 		g.mu.Lock()
-		tooMany = g.incomplete.record(judge, pins, infos)
+		tooMany = g.incomplete.record(checker, pins, infos)
 		g.mu.Unlock()
 	}
 	if tooMany != nil {
@@ -353,9 +350,9 @@ func (g *Guard) poll(ctx context.Context, judge *judge, cids []cid.Cid, thorough
 	return tooMany
 }
 
-// statuses asks other peers only about the pins that are not complete on this one.
-// A pin of a single block counts as complete: List keeps the root of every pin (INV-SOURCE), so it
-// needs no unpinned content. That does not hold for a node that keeps only its own pins.
+// statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
+// complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
+// that keeps only its own pins.
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]api.GlobalPinInfo {
 	infos := map[cid.Cid]api.GlobalPinInfo{}
 	for _, pin := range pins {
@@ -372,8 +369,8 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]api.Gl
 	return infos
 }
 
-// addLocalCopies counts a pin as complete if all its blocks are on this peer, which need not hold
-// it. List keeps such a copy for the holders (INV-SOURCE), so the pin needs nothing else from here.
+// addLocalCopies marks a pin complete if all its blocks are on this peer, even if it is not a
+// holder. Roots keeps such a copy (INV-SOURCE), so the pin needs nothing else from here.
 func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) {
 	for _, pin := range pins {
 		if isComplete(infos[pin.Cid.Cid]) {
@@ -388,17 +385,7 @@ func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[ci
 	}
 }
 
-// asComplete is the status of a pin that needs no unpinned content from this peer.
+// asComplete returns the status of a pin that needs no unpinned content from this peer.
 func asComplete() api.GlobalPinInfo {
 	return api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"": {Status: api.StatusPinned}}}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

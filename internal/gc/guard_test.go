@@ -60,19 +60,19 @@ func (g *guarded) StatusOf(_ context.Context, pins []api.Pin, query api.StatusQu
 	for _, pin := range pins {
 		info := pin.GlobalInfo()
 		if info.PeerMap[self().String()] = (api.PinInfoShort{Status: api.StatusRemote}); !query.Local {
-			short := g.statuses[pin.Name]
-			short.PeerName = "other"
-			info.PeerMap[other().String()] = short
+			status := g.statuses[pin.Name]
+			status.PeerName = "other"
+			info.PeerMap[other().String()] = status
 		}
 		out = append(out, info)
 	}
 	return out
 }
 
-func (g *guarded) set(name string, short api.PinInfoShort) {
+func (g *guarded) set(name string, status api.PinInfoShort) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.statuses[name] = short
+	g.statuses[name] = status
 }
 
 func (g *guarded) setState(state api.PeerState) {
@@ -122,7 +122,7 @@ func (g *guarded) collect(want string, kept ...string) error {
 }
 
 // list asks about sources through the Guard's cluster.
-func (g *guarded) list() *List {
+func (g *guarded) list() *Roots {
 	list := g.world.list()
 	list.deps.Cluster = g
 	return list
@@ -165,7 +165,7 @@ func TestGuardDefersGCForAPendingPin(t *testing.T) {
 			if got := g.guard.Conditions(); len(got) != 1 || got[0].Name != api.AlertGC {
 				g.Errorf("conditions after hours without a GC: %v", got)
 			}
-			time.AfterFunc(patience/2, func() { g.set("new", api.PinInfoShort{Status: api.StatusPinned}) })
+			time.AfterFunc(awaitTimeout/2, func() { g.set("new", api.PinInfoShort{Status: api.StatusPinned}) })
 			if _ = g.collect(full); len(g.guard.Conditions()) > 0 {
 				g.Error("the condition outlasts a GC")
 			}
@@ -419,7 +419,7 @@ func TestGuardBoundsInheritanceThroughEmptyPins(t *testing.T) {
 				if proceed, _ := g.guard.Await(g.Context()); proceed && time.Since(began) < absentLimit {
 					g.Fatalf("INV-LINKED: %+v: a GC runs after %s", test, time.Since(began))
 				}
-				time.Sleep(time.Minute - patience)
+				time.Sleep(time.Minute - awaitTimeout)
 			}
 			roots, _, err := g.guard.Unpinned(0)
 			if kept := slices.Contains(roots, cidOf("old").Cid); err != nil || kept == test.ends {
@@ -470,13 +470,13 @@ func TestStalledOn(t *testing.T) {
 			"declined":                   {short: api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Timestamp: earlier}, stall: true},
 			"undecodable":                {short: api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeInvalid, AttemptCount: 1, NextAttempt: &now}, stall: true},
 			"disk error":                 {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: 1, NextAttempt: &now}},
-			"disk errors for hours":      {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: manyAttempts, NextAttempt: &now}, stall: true},
+			"disk errors for hours":      {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: stallAttempts, NextAttempt: &now}, stall: true},
 			"retry without a block":      {short: retry, stall: true},
 			"retry with blocks":          {short: walked},
 			"retry that got no further":  {short: walked, before: true, stall: true},
 			"retry that got further":     {short: resumed, before: true},
 		} {
-			j := &judge{allUp: time.Hour, lost: map[peer.ID]bool{}, full: func() bool { return test.full }}
+			j := &stallChecker{allUp: time.Hour, lost: map[peer.ID]bool{}, full: func() bool { return test.full }}
 			if got := j.stalledOn(api.PeerView{}, test.short, &entry{stalled: test.before, blocks: 7}); got != test.stall {
 				t.Errorf("%s: stalled is %v", name, got)
 			}

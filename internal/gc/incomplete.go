@@ -11,25 +11,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Limits on memory, at about 150 bytes for a pin and 100 for a root.
+// Memory limits, at about 150 bytes per pin and 100 per root.
 const (
-	maxPending  = 250_000   // with more, GC is deferred
-	maxStalled  = 65_536    // further ones are forgotten until they change
-	maxUnpinned = 1_000_000 // with more, the horizon is lost and computed again
+	maxPending  = 250_000   // above this, GC is deferred
+	maxStalled  = 65_536    // further stalled pins are forgotten until they change
+	maxUnpinned = 1_000_000 // above this, the horizon is dropped and recomputed
 )
 
-// incomplete tracks the pins of which no peer is known to have a complete copy, and the horizon
-// that follows from them. Index 0 stands for "unknown" throughout.
+// incomplete tracks the pins that no peer is known to have completely, and the resulting horizon.
+// Index 0 means unknown.
 type incomplete struct {
 	pinset Pinset
 
-	seen    uint64 // each pin that existed at this index is in pins, or was seen complete
+	seen    uint64 // every pin that existed at this index is in pins or was seen complete
 	target  uint64 // how far the horizon may advance; at most seen
 	horizon uint64
 
 	pins     map[cid.Cid]*entry
-	stalled  int                // how many of them are
-	unpinned map[cid.Cid]uint64 // roots that were unpinned after the horizon, with the index
+	stalled  int                // number of stalled entries in pins
+	unpinned map[cid.Cid]uint64 // roots unpinned after the horizon, with their log index
 }
 
 // entry is an incomplete pin. It is pending unless it has stalled.
@@ -37,21 +37,21 @@ type entry struct {
 	floors
 	revision uint64
 	stalled  bool
-	empty    bool      // a holder is fetching it while all members are up, and none has got a block
-	failed   bool      // it is pending only on holders where it waits for a retry
-	blocks   uint64    // the most that a holder had when the pin was last polled
-	unknown  time.Time // since when it is pending only because holders do not answer
-	why      string    // it is pending
+	empty    bool      // being fetched with all members up, but no holder has a block
+	failed   bool      // pending only on holders that wait to retry
+	blocks   uint64    // highest block count of any holder so far
+	unknown  time.Time // since when it is pending only because holders do not respond
+	why      string    // why it is pending
 }
 
 func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
 
-// follow accounts for the changes of the pinset since the last call. It resets the state if the
-// change feed no longer has them.
+// follow applies the pinset changes since the last call, or resets the state if the change feed no
+// longer has them.
 func (in *incomplete) follow() error {
 	inherited := floorsAt(math.MaxUint64)
-	// A pin that is found missing may have been unpinned after the changes that were read, so
-	// these are read again: the pins accepted in between inherit its floor, too.
+	// A missing pin may have been unpinned after the changes that were read. Read again, so that the
+	// pins accepted in between inherit its floor too.
 	for again := in.seen > 0; again; {
 		applied := in.pinset.Applied()
 		changes, known := in.pinset.Changes(in.seen)
@@ -81,8 +81,8 @@ func (in *incomplete) follow() error {
 	return nil
 }
 
-// apply accounts for one change. dropped reports that a pending pin was unpinned: later pins may
-// link through it to whatever it depended on, so they inherit its floor.
+// apply applies one change. dropped reports that a pending pin was unpinned; later pins may link
+// through it to whatever it depended on, so they inherit its floor.
 func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err error) {
 	c := change.Cid.Cid
 	pin, exists, err := in.pinset.Get(c)
@@ -100,7 +100,7 @@ func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err
 	if exists && pin.Mode.MaxDepth() < 0 {
 		return floors{}, false, nil
 	}
-	in.unpinned[c] = change.Index // a pin that is not recursive may have been before
+	in.unpinned[c] = change.Index // a non-recursive pin may have been recursive before
 	if before == nil || before.stalled {
 		return floors{}, false, nil
 	}
@@ -114,7 +114,7 @@ func (in *incomplete) forget(c cid.Cid) {
 	delete(in.pins, c)
 }
 
-// toPoll lists the pending pins, and the stalled ones if asked to.
+// toPoll lists the pending pins, and optionally the stalled ones.
 func (in *incomplete) toPoll(stalled bool) []cid.Cid {
 	cids := make([]cid.Cid, 0, len(in.pins))
 	for c, e := range in.pins {
@@ -125,19 +125,19 @@ func (in *incomplete) toPoll(stalled bool) []cid.Cid {
 	return cids
 }
 
-// record takes what the holders said about some pins. The error says that too many are pending.
-func (in *incomplete) record(judge *judge, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) error {
+// record applies the holders' statuses. It fails if too many pins are pending.
+func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) error {
 	for _, pin := range pins {
 		c := pin.Cid.Cid
 		e := in.pins[c]
-		if e == nil || e.revision != pin.Revision { // it has changed since the holders were asked
+		if e == nil || e.revision != pin.Revision { // changed since the poll
 			continue
 		}
 		in.forget(c)
 		if isComplete(infos[c]) {
 			continue
 		}
-		if judge.update(e, pin, infos[c]); e.stalled {
+		if checker.update(e, pin, infos[c]); e.stalled {
 			if in.stalled == maxStalled {
 				continue
 			}
@@ -146,7 +146,7 @@ func (in *incomplete) record(judge *judge, pins []api.Pin, infos map[cid.Cid]api
 		in.pins[c] = e
 	}
 	if len(in.pins)-in.stalled > maxPending {
-		return api.Errorf(api.CodeUnavailable, "more than %d pins are still being fetched and may need unpinned blocks; try again when fewer are", maxPending)
+		return api.Errorf(api.CodeUnavailable, "more than %d pins are still being fetched and may need unpinned blocks; try again later", maxPending)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (in *incomplete) advance() {
 	}
 }
 
-// explain tells a user why GC had an outcome, with the oldest pending pin as the example.
+// explain returns the reason for a GC outcome, naming the oldest pending pin.
 func (in *incomplete) explain(outcome string) error {
 	var example cid.Cid
 	var oldest *entry
@@ -185,7 +185,9 @@ func (in *incomplete) explain(outcome string) error {
 		which += fmt.Sprintf(" and %d more", others)
 	}
 	if oldest.failed {
-		return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks when it is retried; retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", outcome, which, example)
+		return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks when it is retried; "+
+			"retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", outcome, which, example)
 	}
-	return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks; run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
+	return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks; "+
+		"run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
 }

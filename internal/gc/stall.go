@@ -12,31 +12,30 @@ import (
 )
 
 const (
-	// absentLimit is how long a member that is down, or does not answer, is waited for.
+	// absentLimit is how long GC waits for a member that is down or unresponsive.
 	absentLimit = time.Hour
-	// fairAttempt is how long all members must have been up when an attempt failed for the failure
-	// to show that none of them has the blocks. It is longer than a fetch takes to ask them again.
+	// fairAttempt is how long all members must have been up for a failed attempt to show that none has
+	// the blocks. It exceeds the interval at which a fetch queries them again.
 	fairAttempt = 30 * time.Second
-	// briefly is how long a retry gets for its first block, and the leader for moving a pin that
-	// its holder declined.
-	briefly = 10 * time.Second
-	// manyAttempts is how many failures, of any kind, stall a pin. They take more than three hours.
-	manyAttempts = 12
-	// queuedOnFull is how long a pin waits on a full disk before it counts as lacking space.
+	// retryGrace is the time allowed for a retry's first block, and for the leader to move a declined pin.
+	retryGrace = 10 * time.Second
+	// stallAttempts failures of any kind, which take over three hours, stall a pin.
+	stallAttempts = 12
+	// queuedOnFull is how long a pin waits on a full disk before it counts as out of space.
 	queuedOnFull = 2 * time.Minute
 )
 
-// absence remembers when members were down.
+// absence records when members were down.
 type absence struct {
 	mu    sync.Mutex
-	since map[peer.ID]time.Time // of those that are down now
-	last  time.Time             // when one was last seen down, for less than absentLimit
+	since map[peer.ID]time.Time // for members that are down now
+	last  time.Time             // when a member was last seen down for less than absentLimit
 }
 
 func newAbsence() *absence { return &absence{since: map[peer.ID]time.Time{}, last: time.Now()} }
 
-// sample takes a view of the members. It returns those that are no longer waited for, and for how
-// long all others have been up.
+// sample records a view. It returns the members no longer waited for, and for how long all others
+// have been up.
 func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -52,7 +51,7 @@ func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp tim
 		if since[id] = a.since[id]; since[id].IsZero() {
 			since[id] = now.Add(-view.Silent)
 		}
-		// A state is unknown while this peer hears no leader: then this peer may be the absent one.
+		// PeerUnknown means that this peer has no leader, so it may itself be the absent one.
 		if lost[id] = view.State != api.PeerUnknown && now.Sub(since[id]) >= absentLimit; !lost[id] {
 			a.last = now
 		}
@@ -61,22 +60,22 @@ func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp tim
 	return lost, now.Sub(a.last)
 }
 
-// judge decides whether incomplete pins have stalled, by the state of the cluster at one moment.
-type judge struct {
-	views map[string]api.PeerView // by the keys of a PeerMap
+// stallChecker decides whether incomplete pins have stalled, from one snapshot of the cluster.
+type stallChecker struct {
+	views map[string]api.PeerView // keyed like a PeerMap
 	lost  map[peer.ID]bool
 	allUp time.Duration
-	full  func() bool // a pin on this peer waits for space, which only GC can free
+	full  func() bool // a local pin waits for space that only GC can free
 }
 
-func newJudge(absent *absence, views []api.PeerView, here Tracker) *judge {
-	j := &judge{views: map[string]api.PeerView{}}
+func newStallChecker(absent *absence, views []api.PeerView, tracker Tracker) *stallChecker {
+	j := &stallChecker{views: map[string]api.PeerView{}}
 	j.lost, j.allUp = absent.sample(views)
 	for _, view := range views {
 		j.views[view.Report.Peer.String()] = view
 	}
 	j.full = sync.OnceValue(func() bool {
-		for info, err := range here.StatusAll(api.StatusQuery{Filter: api.StatusPinError}) {
+		for info, err := range tracker.StatusAll(api.StatusQuery{Filter: api.StatusPinError}) {
 			if err == nil && info.ErrorCode == api.CodeNoSpace && info.NextAttempt != nil {
 				return true
 			}
@@ -88,39 +87,39 @@ func newJudge(absent *absence, views []api.PeerView, here Tracker) *judge {
 
 // isComplete reports whether some peer has every block of a pin.
 func isComplete(info api.GlobalPinInfo) bool {
-	for _, short := range info.PeerMap {
-		if short.Trusted() == api.StatusPinned {
+	for _, status := range info.PeerMap {
+		if status.Trusted() == api.StatusPinned {
 			return true
 		}
 	}
 	return false
 }
 
-// update sets whether an incomplete pin has stalled, which it has when it has on every holder.
-func (j *judge) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
+// update marks an incomplete pin as stalled if it has stalled on every holder.
+func (j *stallChecker) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
 	var working, unknown string
 	var blocks uint64
 	holders := 0
 	e.empty, e.failed = false, false
 	searching, active := false, false
 	for _, name := range slices.Sorted(maps.Keys(info.PeerMap)) {
-		short, view := info.PeerMap[name], j.views[name]
-		if short.Status.Match(api.StatusRemote | api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError | api.StatusUnpinned) {
+		status, view := info.PeerMap[name], j.views[name]
+		if status.Status.Match(api.StatusRemote | api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError | api.StatusUnpinned) {
 			continue
 		}
-		holders, blocks = holders+1, max(blocks, short.Blocks)
+		holders, blocks = holders+1, max(blocks, status.Blocks)
 		switch {
-		case short.ErrorCode == api.CodeTooLarge && isGivenUp(short) && pin.Exceeded(short.Bytes):
+		case status.ErrorCode == api.CodeTooLarge && isGivenUp(status) && pin.Exceeded(status.Bytes):
 			e.stalled = true // it exceeds its own max_size, so no peer will complete it
 			return
-		case short.Status == api.StatusClusterError:
+		case status.Status == api.StatusClusterError:
 			if !j.lost[view.Report.Peer] {
-				unknown = short.PeerName + " does not answer"
+				unknown = status.PeerName + " does not answer"
 			}
-		case !j.stalledOn(view, short, e):
-			working = short.Status.String() + " on " + short.PeerName
-			active = active || short.Status != api.StatusPinError
-			searching = searching || j.searching(view, short)
+		case !j.stalledOn(view, status, e):
+			working = status.Status.String() + " on " + status.PeerName
+			active = active || status.Status != api.StatusPinError
+			searching = searching || j.searching(view, status)
 		}
 	}
 	if holders == 0 {
@@ -138,40 +137,39 @@ func (j *judge) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
 	e.empty, e.failed = searching && unknown == "" && e.blocks == 0, working != "" && !active
 }
 
-// stalledOn reports whether a pin has stalled on one holder. It has not while it waits for its
-// first attempt or that attempt runs, however slowly, unless the disk is full.
-func (j *judge) stalledOn(holder api.PeerView, short api.PinInfoShort, before *entry) bool {
-	age := ageOf(holder, short)
-	failed := short.Status == api.StatusPinError
+// stalledOn reports whether a pin has stalled on one holder. A first attempt, however slow or long
+// queued, has not stalled unless the disk is full.
+func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, before *entry) bool {
+	age := ageOf(holder, status)
+	failed := status.Status == api.StatusPinError
 	switch {
-	case failed && short.NextAttempt == nil: // the holder has given up
-		return short.ErrorCode == api.CodeNoSpace || age.Abs() >= briefly
-	case failed && (short.ErrorCode == api.CodeInvalid || short.AttemptCount >= manyAttempts && short.ErrorCode != api.CodeNoSpace):
+	case failed && status.NextAttempt == nil: // the holder has given up
+		return status.ErrorCode == api.CodeNoSpace || age.Abs() >= retryGrace
+	case failed && (status.ErrorCode == api.CodeInvalid || status.AttemptCount >= stallAttempts && status.ErrorCode != api.CodeNoSpace):
 		return true
-	case short.ErrorCode == api.CodeNoSpace && short.Status != api.StatusPinning:
+	case status.ErrorCode == api.CodeNoSpace && status.Status != api.StatusPinning:
 		return j.full()
-	case short.AttemptCount == 0:
-		return short.Status == api.StatusPinQueued && holder.Report.FreeBytes < leastFree && age >= queuedOnFull && j.full()
-	case short.Reason != api.ReasonNoProviders && short.Reason != api.ReasonNoProgress && short.Reason != api.ReasonIncomplete:
+	case status.AttemptCount == 0:
+		return status.Status == api.StatusPinQueued && holder.Report.FreeBytes < minFree && age >= queuedOnFull && j.full()
+	case status.Reason != api.ReasonNoProviders && status.Reason != api.ReasonNoProgress && status.Reason != api.ReasonIncomplete:
 		return false // the holder is at fault, not the content
-	case before.stalled && short.Blocks <= before.blocks:
+	case before.stalled && status.Blocks <= before.blocks:
 		return true
 	case failed:
 		return max(age, 0)+fairAttempt <= j.allUp
 	}
-	return j.searching(holder, short)
+	return j.searching(holder, status)
 }
 
-// searching reports whether a running attempt has not got a block although all members are up.
-func (j *judge) searching(holder api.PeerView, short api.PinInfoShort) bool {
-	received := short.LastBlockAt != nil && !short.LastBlockAt.Before(short.Timestamp)
-	return short.Status == api.StatusPinning && !received && ageOf(holder, short) >= briefly && j.allUp >= fairAttempt
+// searching reports whether a running attempt has received no block although all members are up.
+func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) bool {
+	received := status.LastBlockAt != nil && !status.LastBlockAt.Before(status.Timestamp)
+	return status.Status == api.StatusPinning && !received && ageOf(holder, status) >= retryGrace && j.allUp >= fairAttempt
 }
 
-// ageOf is the age of a status.
-func ageOf(holder api.PeerView, short api.PinInfoShort) time.Duration {
+func ageOf(holder api.PeerView, status api.PinInfoShort) time.Duration {
 	if wall := holder.Report.Wall; !wall.IsZero() {
-		return wall.Add(holder.Silent).Sub(short.Timestamp) // both by the holder's clock
+		return wall.Add(holder.Silent).Sub(status.Timestamp) // both by the holder's clock
 	}
-	return time.Since(short.Timestamp)
+	return time.Since(status.Timestamp)
 }

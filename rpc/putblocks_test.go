@@ -82,8 +82,8 @@ func TestHostileBatches(t *testing.T) {
 		if !refused {
 			t.Errorf("%s: taken for whole", name)
 		}
-		if answer := say(t, caller, callee.ID(), api.BlocksProtocol, message); strings.Contains(string(answer), "Err\":{") {
-			t.Errorf("%s: reached the node: %s", name, answer)
+		if frame := say(t, caller, callee.ID(), api.BlocksProtocol, message); strings.Contains(string(frame), "Err\":{") {
+			t.Errorf("%s: reached the node: %s", name, frame)
 		}
 		s := NewClient(NewTransport(caller)).OpenBlocks(t.Context(), callee.ID())
 		if err := s.Close(); err != nil {
@@ -153,13 +153,13 @@ func (d slowDisk) PutBlocks(ctx context.Context, _ []api.Block) error {
 // Only so many batches of a member wait for a disk. Their places come back, also of adds that are
 // given up.
 func TestBacklog(t *testing.T) {
-	const adds = mostUnstored / window
+	const adds = maxUnstored / window
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	disk := slowDisk{begun: make(chan struct{}, adds), free: make(chan struct{})}
-	c := &carrier{gate: &gate{Host: callee, isMember: func(peer.ID) bool { return true }, turns: map[peer.ID]chan struct{}{}},
+	c := &blockServer{host: &guardedHost{Host: callee, isMember: func(peer.ID) bool { return true }, slots: map[peer.ID]chan struct{}{}},
 		roleOf: func(peer.ID) Role { return Voter }, node: &nodeService{handler: disk}}
-	c.open()
+	c.register()
 	client, places := NewClient(NewTransport(caller)), c.backlogOf(caller.ID()).all
 	taken := func(want int) {
 		t.Helper()
@@ -188,7 +188,7 @@ func TestBacklog(t *testing.T) {
 	for range adds {
 		<-disk.begun
 	}
-	taken(mostUnstored)
+	taken(maxUnstored)
 	late := begin(t.Context())
 	giveUp()
 	<-disk.begun // of the late one, in its places

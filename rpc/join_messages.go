@@ -10,13 +10,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// question is what a stranger asks; one of its fields is there.
-type question struct {
+// joinRequest is a request of the join protocol. Exactly one field is set.
+type joinRequest struct {
 	Join     *joinMessage `json:"join,omitempty"`
 	Standing *Nothing     `json:"standing,omitempty"`
 }
 
-type answer struct {
+type joinResponse struct {
 	Error    *api.Error       `json:"error,omitempty"`
 	Join     *admittedMessage `json:"join,omitempty"`
 	Standing *standingMessage `json:"standing,omitempty"`
@@ -29,7 +29,7 @@ type joinMessage struct {
 	Version    string        `json:"version"`
 	Protocol   string        `json:"protocol"`
 	Time       time.Time     `json:"time"`
-	IPFS       string        `json:"ipfs,omitempty"` // earlier versions refuse a message that has it
+	IPFS       string        `json:"ipfs,omitempty"` // older versions reject a message with this field
 }
 
 type memberMessage struct {
@@ -78,26 +78,26 @@ func (m memberMessage) member() (api.Member, error) {
 	for _, text := range m.Addresses {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
-			return out, api.Errorf(api.CodeInvalid, "an address of a peer is none: %w", err)
+			return out, api.Errorf(api.CodeInvalid, "invalid peer address: %w", err)
 		}
 		out.Addresses = append(out.Addresses, addr)
 	}
 	return out, nil
 }
 
-func newAnswer(r Reply[api.JoinReply]) answer {
+func newJoinResponse(r Reply[api.JoinReply]) joinResponse {
 	if r.Err != nil {
-		return answer{Error: r.Err}
+		return joinResponse{Error: r.Err}
 	}
 	out := &admittedMessage{ClusterID: r.Value.ClusterID, Members: []memberMessage{}}
 	for _, m := range r.Value.Members {
 		out.Members = append(out.Members, newMemberMessage(m))
 	}
-	return answer{Join: out}
+	return joinResponse{Join: out}
 }
 
-// into writes an answer where the caller expects it.
-func (a answer) into(out any) error {
+// into copies the response to the caller's Reply.
+func (a joinResponse) into(out any) error {
 	switch out := out.(type) {
 	case *Reply[api.JoinReply]:
 		out.Err = a.Error
@@ -105,7 +105,7 @@ func (a answer) into(out any) error {
 			return nil
 		}
 		if a.Join == nil {
-			return errors.New("it did not answer the question")
+			return errors.New("the response does not match the request")
 		}
 		out.Value.ClusterID = a.Join.ClusterID
 		for _, m := range a.Join.Members {
@@ -121,7 +121,7 @@ func (a answer) into(out any) error {
 			return nil
 		}
 		if a.Standing == nil {
-			return errors.New("it did not answer the question")
+			return errors.New("the response does not match the request")
 		}
 		out.Value = api.Standing(*a.Standing)
 	}

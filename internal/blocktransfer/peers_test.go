@@ -25,13 +25,13 @@ type town struct {
 	asked map[peer.ID]int
 }
 
-func (w *town) lenders() Lenders {
+func (w *town) lenders() Peers {
 	w.asked = map[peer.ID]int{}
-	return Lenders{
+	return Peers{
 		Up: func() (up []peer.ID, all bool) {
 			return slices.Collect(maps.Keys(w.has)), !w.down
 		},
-		Ask: func(ctx context.Context, from peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+		Fetch: func(ctx context.Context, from peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
 			return func(yield func(api.Block, error) bool) {
 				w.mu.Lock()
 				w.asked[from]++
@@ -74,7 +74,7 @@ func read(t *testing.T, from func(context.Context, []cid.Cid) iter.Seq2[blocks.B
 func TestBlocksOfSeveralPeers(t *testing.T) {
 	a, b, c := block("a"), block("b"), block("c")
 	w := &town{has: map[peer.ID][]blocks.Block{"one": {a}, "two": {b, c}, "three": {}, "dead": nil}}
-	reading := w.lenders().Reading()
+	reading := w.lenders().NewSession()
 	if got, err := read(t, reading, a, b, c); err != nil || !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -84,7 +84,7 @@ func TestBlocksOfSeveralPeers(t *testing.T) {
 func TestLenderIsKept(t *testing.T) {
 	a, b, c := block("a"), block("b"), block("c")
 	w := &town{has: map[peer.ID][]blocks.Block{"one": {}, "two": {a, b, c}}}
-	reading := w.lenders().Reading()
+	reading := w.lenders().NewSession()
 	for _, want := range []blocks.Block{a, b, c} {
 		if got, err := read(t, reading, want); err != nil || len(got) != 1 {
 			t.Errorf("got %q, %v", got, err)
@@ -99,18 +99,18 @@ func TestLenderIsKept(t *testing.T) {
 func TestMissing(t *testing.T) {
 	a := block("a")
 	all := &town{has: map[peer.ID][]blocks.Block{"one": {}, "two": {}}}
-	if _, err := read(t, all.lenders().Reading(), a); api.CodeOf(err) != api.CodeNotFound {
+	if _, err := read(t, all.lenders().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("all have said so: %v", err)
 	}
 	some := &town{has: map[peer.ID][]blocks.Block{"one": {}, "dead": nil}}
-	if _, err := read(t, some.lenders().Reading(), a); api.CodeOf(err) != api.CodeUnavailable {
+	if _, err := read(t, some.lenders().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("one has said nothing: %v", err)
 	}
 	down := &town{has: map[peer.ID][]blocks.Block{"one": {}}, down: true}
-	if _, err := read(t, down.lenders().Reading(), a); api.CodeOf(err) != api.CodeUnavailable {
+	if _, err := read(t, down.lenders().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("one cannot be asked: %v", err)
 	}
-	if _, err := read(t, (&town{}).lenders().Reading(), a); api.CodeOf(err) != api.CodeNotFound {
+	if _, err := read(t, (&town{}).lenders().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("there are no others: %v", err)
 	}
 }
@@ -123,11 +123,11 @@ func TestWrongBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := &town{has: map[peer.ID][]blocks.Block{"liar": {forged}}}
-	if got, err := read(t, w.lenders().Reading(), a); err == nil || len(got) > 0 {
+	if got, err := read(t, w.lenders().NewSession(), a); err == nil || len(got) > 0 {
 		t.Errorf("got %q, %v", got, err)
 	}
 	w.has["honest"] = []blocks.Block{a}
-	if got, err := read(t, w.lenders().Reading(), a); err != nil || !slices.Equal(got, []string{"a"}) {
+	if got, err := read(t, w.lenders().NewSession(), a); err != nil || !slices.Equal(got, []string{"a"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
@@ -136,9 +136,9 @@ func TestWrongBytes(t *testing.T) {
 func TestDamageIsTold(t *testing.T) {
 	a, b := block("a"), block("b")
 	told := false
-	l := Lenders{
-		WithNode: func(peer.ID) peer.ID { return "one" },
-		Ask: func(_ context.Context, _ peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+	l := Peers{
+		ByNode: func(peer.ID) peer.ID { return "one" },
+		Fetch: func(_ context.Context, _ peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
 			return func(yield func(api.Block, error) bool) {
 				if len(wanted) == 1 { // it compares the bytes now
 					told = wanted[0] == api.NewCid(a.Cid())
@@ -149,7 +149,7 @@ func TestDamageIsTold(t *testing.T) {
 		},
 	}
 	var got []string
-	for b, err := range l.OfNode(t.Context(), "node", []cid.Cid{a.Cid(), b.Cid()}) {
+	for b, err := range l.FromNode(t.Context(), "node", []cid.Cid{a.Cid(), b.Cid()}) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -99,8 +99,8 @@ func (noUnpins) Prepare(context.Context) error { return nil }
 
 func (noUnpins) Unpinned(uint64) ([]cid.Cid, uint64, error) { return nil, 0, nil }
 
-func (w *world) list() *List {
-	return New(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Unpins: w.unpins, Later: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
+func (w *world) list() *Roots {
+	return NewRoots(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Unpins: w.unpins, OnKept: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func (w *world) RepoSize(context.Context) (uint64, error) { return 100 << 30, nil }
@@ -112,8 +112,8 @@ func (w *world) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (
 	w.asked++
 	for _, pin := range pins {
 		info := pin.GlobalInfo()
-		for i, short := range w.holders[pin.Name] {
-			info.PeerMap[pin.Allocations[i].String()] = short
+		for i, status := range w.holders[pin.Name] {
+			info.PeerMap[pin.Allocations[i].String()] = status
 		}
 		out = append(out, info)
 	}
@@ -160,12 +160,12 @@ func (w *world) pinWith(options api.PinOptions, on ...peer.ID) {
 	w.apply(state.PinCommand{At: time.Now(), Expect: before.Revision, Pin: api.Pin{Cid: id, Type: api.TypeData, MaxDepth: -1, Allocations: on, PinOptions: options}}.Encode())
 }
 
-func (w *world) status(name string, short api.PinInfoShort) {
-	w.here.all = append(w.here.all, api.PinInfo{Cid: cidOf(name), PinInfoShort: short})
+func (w *world) status(name string, status api.PinInfoShort) {
+	w.here.all = append(w.here.all, api.PinInfo{Cid: cidOf(name), PinInfoShort: status})
 }
 
 // expect compares what a list keeps, in any order, with some names.
-func (w *world) expect(list *List, want ...string) {
+func (w *world) expect(list *Roots, want ...string) {
 	w.Helper()
 	var names []string
 	err := list.Each(w.Context(), func(pin api.Pin) bool {
@@ -262,7 +262,7 @@ func TestSources(t *testing.T) {
 func TestManySources(t *testing.T) {
 	w := newWorld(t)
 	var want []string
-	for i := range 5 * askAtOnce {
+	for i := range 5 * batchSize {
 		name := fmt.Sprint(i)
 		if w.pin(name, other()); i%2 == 0 {
 			w.whole[name], want = true, append(want, name)
@@ -331,7 +331,7 @@ func TestReached(t *testing.T) {
 	w, now := newWorld(t), time.Now()
 	reached := func(want bool) {
 		t.Helper()
-		if err := Reached(t.Context(), w, w.here, now); (err == nil) != want {
+		if err := CheckCaughtUp(t.Context(), w, w.here, now); (err == nil) != want {
 			t.Errorf("%v, want reached %v", err, want)
 		}
 	}

@@ -95,8 +95,8 @@ func say(t testing.TB, from host.Host, to peer.ID, id protocol.ID, data []byte) 
 		_, _ = s.Write(data) // it may be refused before its end
 		_ = s.CloseWrite()
 	}()
-	answer, _ := io.ReadAll(io.LimitReader(s, 1<<20))
-	return answer
+	frame, _ := io.ReadAll(io.LimitReader(s, 1<<20))
+	return frame
 }
 
 // Whatever a peer says, the other one lives and answers the next one; and what
@@ -112,9 +112,9 @@ func TestHostileRequests(t *testing.T) {
 	for name, message := range hostile(t) {
 		for _, as := range []Role{Stranger, Learner} {
 			role.Store(int32(as))
-			answer := say(t, caller, callee.ID(), api.RPCProtocol, message)
-			if as == Stranger && len(answer) > 200 {
-				t.Errorf("%s: a stranger is told %d bytes", name, len(answer))
+			frame := say(t, caller, callee.ID(), api.RPCProtocol, message)
+			if as == Stranger && len(frame) > 200 {
+				t.Errorf("%s: a stranger is told %d bytes", name, len(frame))
 			}
 			role.Store(int32(Learner))
 			if _, err := honest.ReadIndex(t.Context(), callee.ID()); err != nil {
@@ -150,18 +150,18 @@ func TestHostileAnswers(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	good := encoded(t, rpc.Response{})
-	answers := hostile(t)
+	replies := hostile(t)
 	for name, message := range hostile(t) {
-		answers["after a good header: "+name] = slices.Concat(good, message)
+		replies["after a good header: "+name] = slices.Concat(good, message)
 	}
-	answers["nothing"] = nil
-	answers["a header alone"] = good
-	answers["nothing after a header"] = slices.Concat(good, encoded(t, nil))
-	answers["text after a header"] = slices.Concat(good, encoded(t, "text"))
+	replies["nothing"] = nil
+	replies["a header alone"] = good
+	replies["nothing after a header"] = slices.Concat(good, encoded(t, nil))
+	replies["text after a header"] = slices.Concat(good, encoded(t, "text"))
 	broken := []string{"nothing", "a header alone", "deep name", "deep field beside the name", "endless name",
 		"after a good header: deep name", "after a good header: endless name", "after a good header: map of 4 billion"}
 	c := NewClient(NewTransport(caller))
-	for name, message := range answers {
+	for name, message := range replies {
 		callee.SetStreamHandler(api.RPCProtocol, func(s network.Stream) {
 			_, _ = s.Write(message) // who asked may not want all of it
 			_ = s.Close()
@@ -215,9 +215,9 @@ func TestDoor(t *testing.T) {
 		"a name of 60,000 letters": {frame(`{"join":{"member":{"id":"` + caller.ID().String() + `","name":"` + strings.Repeat("x", 60_000) + `"}}}`), "at most"},
 		"an honest question":       {frame(`{"standing":{}}`), `"standing"`},
 	} {
-		answer := say(t, caller, callee.ID(), api.JoinProtocol, test.message)
-		if len(answer) < 4 || !strings.Contains(string(answer), test.want) {
-			t.Errorf("%s: answered with %q, want %q", name, answer, test.want)
+		frame := say(t, caller, callee.ID(), api.JoinProtocol, test.message)
+		if len(frame) < 4 || !strings.Contains(string(frame), test.want) {
+			t.Errorf("%s: answered with %q, want %q", name, frame, test.want)
 		}
 	}
 	limited := 0
@@ -305,7 +305,7 @@ func TestDoorIsNotHeld(t *testing.T) {
 	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Stranger }); err != nil {
 		t.Fatal(err)
 	}
-	for range doorAtOnce { // of one address, and so no more than its share is kept
+	for range maxJoinCalls { // of one address, and so no more than its share is kept
 		stranger := newHost(t)
 		stranger.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 		s, err := stranger.NewStream(t.Context(), callee.ID(), api.JoinProtocol)

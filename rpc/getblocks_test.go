@@ -52,7 +52,7 @@ func TestLending(t *testing.T) {
 	c := NewClient(NewTransport(caller))
 	for _, failure := range []error{nil, api.Errorf(api.CodeNoSpace, "a reason")} {
 		node.err = failure
-		for _, wanted := range [][]api.Cid{{}, {empty}, {name, empty}, slices.Repeat([]api.Cid{empty}, mostWanted)} {
+		for _, wanted := range [][]api.Cid{{}, {empty}, {name, empty}, slices.Repeat([]api.Cid{empty}, maxWanted)} {
 			var got []api.Block
 			var ended error
 			for b, err := range c.Blocks(t.Context(), callee.ID(), wanted) {
@@ -89,8 +89,8 @@ func TestHostileLending(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, message := range hostileBatches(t) {
-		if answer := say(t, caller, callee.ID(), api.LendProtocol, message); len(answer) > 0 {
-			t.Errorf("%s: answered with %q", name, answer)
+		if frame := say(t, caller, callee.ID(), api.LendProtocol, message); len(frame) > 0 {
+			t.Errorf("%s: answered with %q", name, frame)
 		}
 		caller.SetStreamHandler(api.LendProtocol, func(s network.Stream) {
 			_, _ = s.Read(make([]byte, 100))
@@ -110,19 +110,19 @@ func TestHostileLending(t *testing.T) {
 // Over a slow link a block may take longer than a peer may be silent.
 func TestSlowBlock(t *testing.T) {
 	var wire bytes.Buffer
-	if err := writeAnswer(bufio.NewWriter(&wire), Frame[api.Block]{Items: []api.Block{{Cid: empty, Data: make([]byte, 100)}}, End: true}); err != nil {
+	if err := writeBlockFrame(bufio.NewWriter(&wire), Frame[api.Block]{Items: []api.Block{{Cid: empty, Data: make([]byte, 100)}}, End: true}); err != nil {
 		t.Fatal(err)
 	}
 	told := 0
 	long := time.Now().Add(-time.Hour)
-	slow := &coming{Reader: &wire, told: long}
-	slow.tell = func() error { told++; return nil }
-	answer, err := readAnswer(t.Context(), readerFunc(func(p []byte) (int, error) {
-		slow.told = long
+	slow := &progressReader{Reader: &wire, last: long}
+	slow.notify = func() error { told++; return nil }
+	frame, err := readBlockFrame(t.Context(), readerFunc(func(p []byte) (int, error) {
+		slow.last = long
 		return slow.Read(p[:min(len(p), 10)])
 	}), nil)
-	if err != nil || !answer.End || len(answer.Items) != 1 || told < 10 {
-		t.Errorf("got %d blocks, %v; told %d times that bytes came", len(answer.Items), err, told)
+	if err != nil || !frame.End || len(frame.Items) != 1 || told < 10 {
+		t.Errorf("got %d blocks, %v; told %d times that bytes came", len(frame.Items), err, told)
 	}
 }
 
@@ -138,12 +138,12 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, message []byte) {
 		from := bytes.NewReader(message)
 		for {
-			answer, err := readAnswer(t.Context(), from, make(chan struct{}, 1))
-			if err != nil || answer.End {
+			frame, err := readBlockFrame(t.Context(), from, make(chan struct{}, 1))
+			if err != nil || frame.End {
 				return
 			}
 			if from.Len() == 0 {
-				if _, err := readAnswer(t.Context(), from, make(chan struct{}, 1)); err == nil || err != io.EOF {
+				if _, err := readBlockFrame(t.Context(), from, make(chan struct{}, 1)); err == nil || err != io.EOF {
 					t.Errorf("the end of a broken answer is %v", err)
 				}
 				return

@@ -11,15 +11,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// BlockStream carries blocks to one peer, with back-pressure. It is used by
-// one goroutine at a time.
+// BlockStream sends blocks to one peer, with back-pressure. It is not safe for concurrent use.
 type BlockStream struct {
 	to      peer.ID
 	cancel  context.CancelFunc
 	batches chan api.BlockBatch
 	replies chan Reply[uint64]
 	done    chan struct{}
-	err     error // of the transport, once done is closed
+	err     error // transport error, valid once done is closed
 	waiting int   // batches sent and not yet acknowledged
 	sent    uint64
 	flushed bool
@@ -27,11 +26,10 @@ type BlockStream struct {
 	failed  error
 }
 
-// window is how many batches may be under way to a peer.
+// window is the maximum number of unacknowledged batches per stream.
 const window = 8
 
-// OpenBlocks starts a stream of blocks to a peer. It ends with Close, or when
-// ctx does.
+// OpenBlocks opens a block stream to a peer. It ends with Close or when ctx is done.
 func (c *Client) OpenBlocks(ctx context.Context, to peer.ID) *BlockStream {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &BlockStream{to: to, cancel: cancel, batches: make(chan api.BlockBatch),
@@ -43,15 +41,13 @@ func (c *Client) OpenBlocks(ctx context.Context, to peer.ID) *BlockStream {
 	return s
 }
 
-// Put sends a batch. An error may be that of an earlier batch; after one the
-// stream can only be closed.
+// Put sends a batch. The error may belong to an earlier batch; after one, only Close is allowed.
 func (s *BlockStream) Put(blocks []api.Block) error {
 	return s.send(api.BlockBatch{Blocks: blocks})
 }
 
-// Flush returns nil when the peer has every block on its disk. Nothing can be put after it. Until
-// Close the peer keeps the blocks from its collections, for five minutes at most; one of an older
-// version does so for ten seconds.
+// Flush returns nil once the peer has every block on disk. Put must not be called afterwards. The
+// peer protects the blocks from GC until Close, for at most five minutes (first release: ten seconds).
 func (s *BlockStream) Flush() error {
 	if s.failed != nil || s.flushed {
 		return s.failed
@@ -68,33 +64,33 @@ func (s *BlockStream) Flush() error {
 	return nil
 }
 
-// Close flushes, if that is still to be done, and ends the stream.
+// Close flushes, if necessary, and ends the stream.
 func (s *BlockStream) Close() error {
 	err := s.Flush()
 	if err != nil {
 		s.cancel()
 	}
 	defer s.cancel()
-	patience := time.AfterFunc(time.Second, s.cancel) // the peer has nothing more to say
+	timeout := time.AfterFunc(time.Second, s.cancel) // no more replies are expected
 	close(s.batches)
 	for reply := range s.replies {
 		s.broke = s.broke || reply.Err != nil
 	}
 	<-s.done
-	if patience.Stop() && s.err != nil {
+	if timeout.Stop() && s.err != nil {
 		s.broke = true
 	}
 	return err
 }
 
-// Broke says, after Close, that the peer is known not to have kept the blocks until then: it was
-// restarted or cut off, or has waited too long. Of one that is only slow nothing is known.
+// Broke reports, after Close, that the peer lost its GC protection of the blocks early: it
+// restarted, was disconnected or timed out. A peer that is merely slow does not count.
 func (s *BlockStream) Broke() bool { return s.broke }
 
-// Abort ends the stream; what was sent may or may not be stored.
+// Abort ends the stream. Blocks already sent may or may not be stored.
 func (s *BlockStream) Abort() {
 	if s.failed == nil {
-		s.failed = api.Errorf(api.CodeUnavailable, "the add was given up")
+		s.failed = api.Errorf(api.CodeUnavailable, "the add was aborted")
 	}
 	_ = s.Close()
 }
@@ -119,7 +115,7 @@ func (s *BlockStream) send(batch api.BlockBatch) error {
 				return err
 			}
 		case <-s.done:
-			for reply := range s.replies { // the last one says why
+			for reply := range s.replies { // the last reply carries the error
 				if err := s.acknowledge(reply, true); err != nil {
 					return err
 				}
@@ -135,7 +131,7 @@ func (s *BlockStream) receive() error {
 }
 
 func (s *BlockStream) acknowledge(reply Reply[uint64], ok bool) error {
-	if !ok { // the peer has ended the stream; ours has not ended by that
+	if !ok { // the peer closed its side; ours is still open
 		s.cancel()
 		<-s.done
 		if errors.Is(s.err, context.Canceled) {
@@ -162,11 +158,9 @@ func (s *BlockStream) fail(err error) error {
 	return err
 }
 
-// PutBlocks takes batches until one says End, and acknowledges each when it is
-// written, the last one when all are durable. A stream that ends without End
-// was cut off. The lease lasts until the sender closes it, when it has made the
-// pin (INV-KEPT). One that is silent for blockSilence is given up, so that a sender
-// that stands still does not hold off garbage collection here for good.
+// PutBlocks stores batches until one has End set. It acknowledges each once it is written, and the
+// last once all are durable. The GC lease lasts until the sender, having created the pin, closes
+// the stream (INV-KEPT), or until it is idle for blockIdleTimeout.
 func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out chan<- Reply[uint64]) error {
 	defer close(out)
 	release, err := s.handler.Lease(ctx)
@@ -181,13 +175,13 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var stored uint64
-	batches := ahead(ctx, in)
+	batches := readAhead(ctx, in)
 	for ended := false; ; {
 		batch, ok, err := nextBatch(ctx, batches)
 		if err != nil {
 			select {
 			case out <- Reply[uint64]{Value: stored, Err: api.AsError(err)}:
-			default: // the acknowledgements are not taken either
+			default: // the sender is not reading replies either
 			}
 			return nil
 		}
@@ -211,21 +205,20 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 	}
 }
 
-// blockSilence is how long a sender of blocks may say nothing. The adder sends
-// an empty batch every 30 s while it has none; peers of an older version send
-// none, and a batch of theirs takes long to fill when their client is slow.
-const blockSilence = 5 * time.Minute
+// blockIdleTimeout keeps a stalled sender from blocking GC forever. An idle adder sends an empty
+// batch every 30 s, but the first release does not, and a slow client fills a batch slowly.
+const blockIdleTimeout = 5 * time.Minute
 
-// nextBatch waits for a batch; false: there are no more.
+// nextBatch waits for a batch, and returns false if there are no more.
 func nextBatch(ctx context.Context, batches <-chan api.BlockBatch) (api.BlockBatch, bool, error) {
-	silence := time.NewTimer(blockSilence)
-	defer silence.Stop()
+	timeout := time.NewTimer(blockIdleTimeout)
+	defer timeout.Stop()
 	select {
 	case batch, ok := <-batches:
 		return batch, ok, nil
 	case <-ctx.Done():
 		return api.BlockBatch{}, false, nil
-	case <-silence.C:
-		return api.BlockBatch{}, false, api.Errorf(api.CodeUnavailable, "no block came for %s: the add was given up here", blockSilence)
+	case <-timeout.C:
+		return api.BlockBatch{}, false, api.Errorf(api.CodeUnavailable, "add aborted: no block received for %s", blockIdleTimeout)
 	}
 }

@@ -1,0 +1,213 @@
+package blocktransfer
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"sync"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Peers fetches blocks from the other members.
+type Peers struct {
+	// Up returns the members to query, and whether that is all of them.
+	Up func() (up []peer.ID, all bool)
+	// Fetch yields those of the requested blocks that a peer has.
+	Fetch func(context.Context, peer.ID, []api.Cid) iter.Seq2[api.Block, error]
+	// ByNode returns the available peer that runs an IPFS node, or "".
+	ByNode func(peer.ID) peer.ID
+}
+
+// FromNode yields the wanted blocks that the peer of an IPFS node has.
+func (p Peers) FromNode(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+	if from := p.ByNode(node); from != "" {
+		return p.fetch(ctx, from, wanted)
+	}
+	return func(yield func(blocks.Block, error) bool) {
+		yield(nil, api.Errorf(api.CodeUnavailable, "IPFS node %s belongs to no available peer", node))
+	}
+}
+
+// NewSession returns a function that fetches related blocks, such as those of one file, trying the
+// last successful peer first. Blocks arrive in any order, and an error ends the sequence. Its code
+// is CodeNotFound only if every peer confirmed that it lacks a block.
+func (p Peers) NewSession() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] {
+	r := &session{peers: p}
+	return r.read
+}
+
+type session struct {
+	peers Peers
+
+	mu     sync.Mutex
+	source peer.ID // the peer that had the last blocks, if any
+}
+
+func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+	return func(yield func(blocks.Block, error) bool) {
+		missing := slices.Clone(wanted)
+		emit := func(b blocks.Block) bool {
+			missing = slices.DeleteFunc(missing, b.Cid().Equals)
+			return yield(b, nil)
+		}
+		for len(missing) > 0 {
+			if source := r.last(); source != "" {
+				for b, err := range r.peers.fetch(ctx, source, slices.Clone(missing)) {
+					if err != nil {
+						break // other peers may have the rest
+					}
+					if !emit(b) {
+						return
+					}
+				}
+			}
+			if len(missing) == 0 {
+				return
+			}
+			b, source, err := r.peers.search(ctx, missing[0])
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			r.remember(source)
+			if !emit(b) {
+				return
+			}
+		}
+	}
+}
+
+func (r *session) last() peer.ID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.source
+}
+
+func (r *session) remember(source peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.source = source
+}
+
+// fetch yields verified blocks from one peer. A block that was not requested is an error.
+func (p Peers) fetch(ctx context.Context, from peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+	return func(yield func(blocks.Block, error) bool) {
+		list, asked := make([]api.Cid, 0, len(wanted)), make(map[api.Cid]bool, len(wanted))
+		for _, c := range wanted {
+			list = append(list, api.NewCid(c))
+			asked[api.NewCid(c)] = true
+		}
+		for sent, err := range p.Fetch(ctx, from, list) {
+			var b blocks.Block
+			if err == nil {
+				b, err = verify(from, sent, asked)
+				delete(asked, sent.Cid) // so that a peer cannot repeat a block forever
+			}
+			if errors.Is(err, errHashMismatch) && len(wanted) > 1 && p.confirmCorrupt(ctx, from, sent.Cid) {
+				continue
+			}
+			if !yield(b, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+var errHashMismatch = errors.New("content does not match the CID")
+
+// confirmCorrupt requests a corrupt block again on its own, which makes the peer verify it. If the
+// peer then no longer has it, the corruption was local and its other blocks may be good.
+func (p Peers) confirmCorrupt(ctx context.Context, from peer.ID, c api.Cid) bool {
+	for range p.Fetch(ctx, from, []api.Cid{c}) {
+		return false
+	}
+	return ctx.Err() == nil
+}
+
+func verify(from peer.ID, sent api.Block, asked map[api.Cid]bool) (blocks.Block, error) {
+	if !asked[sent.Cid] {
+		return nil, api.Errorf(api.CodeInternal, "peer %s sent block %s, which was not requested", from, sent.Cid)
+	}
+	sum, err := sent.Cid.Prefix().Sum(sent.Data)
+	if err != nil {
+		return nil, err
+	}
+	if !sum.Equals(sent.Cid.Cid) {
+		return nil, api.Errorf(api.CodeInternal, "peer %s sent block %s: %w", from, sent.Cid, errHashMismatch)
+	}
+	return blocks.NewBlockWithCid(sent.Data, sent.Cid.Cid)
+}
+
+// search queries all peers concurrently and returns the first copy of the block.
+func (p Peers) search(ctx context.Context, c cid.Cid) (blocks.Block, peer.ID, error) {
+	type answer struct {
+		from  peer.ID
+		block blocks.Block // nil if the peer lacks it
+		err   error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	peers, all := p.Up()
+	answers := make(chan answer, len(peers))
+	var asked sync.WaitGroup
+	defer asked.Wait()
+	defer cancel()
+	for _, from := range peers {
+		asked.Go(func() {
+			a := answer{from: from}
+			for a.block, a.err = range p.fetch(ctx, from, []cid.Cid{c}) {
+				break
+			}
+			answers <- a
+		})
+	}
+	var unknown error
+	if !all {
+		unknown = errors.New("some peers are down")
+	}
+	for range peers {
+		a := <-answers
+		if a.err == nil && a.block != nil {
+			return a.block, a.from, nil
+		}
+		if a.err != nil {
+			unknown = a.err
+		}
+	}
+	if unknown != nil {
+		return nil, "", api.Errorf(api.CodeUnavailable, "cannot determine whether the cluster has block %s: %w", c, unknown)
+	}
+	return nil, "", api.Errorf(api.CodeNotFound, "no peer of the cluster has block %s", c)
+}
+
+// Candidates returns the other members that are not known to be down, and whether that is all of
+// them. A member without a report yet is included.
+func Candidates(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.ID, all bool) {
+	all = len(members) > 0 // otherwise the membership is not known yet
+	for _, id := range members {
+		down := slices.ContainsFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id && v.State.Lost() })
+		switch {
+		case id == self:
+		case down:
+			all = false
+		default:
+			up = append(up, id)
+		}
+	}
+	return up, all
+}
+
+// PeerOfNode returns the peer that runs an IPFS node, or "" if it is unknown or lost.
+func PeerOfNode(views []api.PeerView, node peer.ID) peer.ID {
+	for _, v := range views {
+		if v.Report.IPFS == node && !v.State.Lost() {
+			return v.Report.Peer
+		}
+	}
+	return ""
+}
