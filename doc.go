@@ -1,10 +1,8 @@
-// Package holdfast runs a peer of a cluster inside a Go program.
+// Package holdfast runs a cluster peer inside a Go program.
 //
-// A peer is what `cluster-service daemon` runs: an IPFS node, the pinset that it
-// shares with the other peers, and the HTTP APIs. [New] checks its options,
-// [Peer.Run] runs it until a context ends, and [Peer.Client] asks it without a
-// network between. A program that only talks to a cluster which runs elsewhere
-// needs no peer, and uses package client alone.
+// A peer is what `cluster-service daemon` runs: an IPFS node, the pinset that it shares with the
+// other peers, and the HTTP APIs. [New] validates its options, [Peer.Run] runs it, and
+// [Peer.Client] calls it in-process. To talk to a cluster that runs elsewhere, use package client alone.
 //
 //	peer, err := holdfast.New(holdfast.Options{Dir: "/var/lib/my-program/peer"})
 //	if err != nil {
@@ -21,13 +19,13 @@
 //	}
 //	pinned, err := peer.Client().Pin(ctx, cid, api.PinOptions{Name: "important"})
 //
-// The peer's folder is its identity: keep it, and give no two peers the same.
-// The folder can be used with `cluster-service`, too, while no peer runs in it.
+// The data directory holds the peer's identity: keep it, and never share it between peers.
+// `cluster-service` can use it too, while no peer runs in it.
 //
 // # What is stable
 //
-// This package, client, and the types of api that they use keep their meaning
-// within a major version: fields, methods, error codes and settings may be added.
-// All other packages of the module are its inside and change without notice.
-// Folders, logs and exports of older versions can be read by newer ones.
+// The exported names of all importable packages keep working; fields, methods, error codes and
+// settings may be added. Newer versions read the data directories, logs and exports of older ones.
+// See docs/reference/stability.md. Prefer this package, client and api, which are designed for use
+// by other programs.
 package holdfast

@@ -17,42 +17,38 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
-// Options say which peer to run.
+// Options configure a Peer.
 type Options struct {
-	// Dir is the peer's folder. Where there is none, or it holds no peer, one is
-	// made at the first run.
+	// Dir is the peer's data directory. If it holds no peer, Run creates one.
 	Dir string
-	// Join is the token (Peer.CreateToken, or `cluster-service token create`) by
-	// which a new peer joins a cluster. Without one it begins a cluster of its
-	// own. A folder that has a cluster keeps it, whatever Join says.
+	// Join is a token from Peer.CreateToken or `cluster-service token create`. A new peer uses it to
+	// join a cluster, or bootstraps its own if it is empty. It is ignored if Dir already belongs to a cluster.
 	Join string
-	// Settings are those that differ from the defaults, by the names and in the
-	// words that `cluster-service config show` prints, such as
-	// "restapi.listen": "/ip4/127.0.0.1/tcp/9094". They go before those of
-	// service.json in the folder. The environment is not asked.
+	// Settings override service.json in Dir, with the names and syntax that `cluster-service config
+	// show` prints, such as "restapi.listen": "/ip4/127.0.0.1/tcp/9094". The environment is not read.
 	Settings map[string]string
-	// Logger gets the peer's log; nil: nothing is logged.
+	// Logger receives the peer's log. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// Peer is one peer of a cluster. Its methods may be called from any goroutine.
+// Peer is one peer of a cluster. It is safe for concurrent use.
 type Peer struct {
-	opts   Options
-	config config.Config
-	client *client.Client
-	calls  *calls // of the client
-	begun  atomic.Bool
+	opts     Options
+	config   config.Config
+	client   *client.Client
+	listener *pipeListener // serves client
+	started  atomic.Bool
 
-	ready chan struct{}  // closed when daemon is set and answers
+	ready chan struct{}  // closed once inner serves requests
 	ended chan struct{}  // closed when err is set
 	inner *daemon.Runner // valid once ready is closed
-	err   error          // of Run; valid once ended is closed
+	err   error          // result of Run; valid once ended is closed
 }
 
-// New checks the options. It starts nothing and writes nothing; Run does.
+// New validates opts. It starts nothing and writes nothing; Run does.
 func New(opts Options) (*Peer, error) {
 	if opts.Dir == "" {
-		return nil, api.Errorf(api.CodeInvalid, "a peer needs a folder: set Options.Dir")
+		return nil, api.Errorf(api.CodeInvalid, "a peer needs a data directory: set Options.Dir")
 	}
 	settings, err := datadir.LoadSettings(opts.Dir, func(string) (string, bool) { return "", false }, opts.Settings)
 	if err != nil {
@@ -61,25 +57,25 @@ func New(opts Options) (*Peer, error) {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
-	p := &Peer{opts: opts, config: settings.Config, calls: newCalls(), ready: make(chan struct{}), ended: make(chan struct{})}
-	p.client, err = p.calls.client()
+	p := &Peer{opts: opts, config: settings.Config, listener: newPipeListener(), ready: make(chan struct{}), ended: make(chan struct{})}
+	p.client, err = p.listener.client()
 	return p, err
 }
 
-// Run runs the peer until ctx ends and everything it started is gone. The error
-// is nil after a stop that ctx asked for. A Peer runs once.
+// Run runs the peer until ctx is done and all its goroutines have stopped. It returns nil after a
+// stop caused by ctx. Run may be called only once.
 func (p *Peer) Run(ctx context.Context) error {
-	if p.begun.Swap(true) {
-		return errors.New("this peer has run already; make another one with New")
+	if p.started.Swap(true) {
+		return errors.New("this peer has already run; create another with New")
 	}
 	p.err = p.run(ctx)
-	p.calls.end()
+	p.listener.end()
 	close(p.ended)
 	return p.err
 }
 
 func (p *Peer) run(ctx context.Context) error {
-	own, err := p.enter(ctx)
+	own, err := p.loadOrCreate(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +84,7 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The peer outlives ctx until the last call of this program has come back.
+	// The peer outlives ctx until the last in-process request has returned.
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	ended := make(chan error, 1)
@@ -102,26 +98,26 @@ func (p *Peer) run(ctx context.Context) error {
 		stop()
 		return <-ended
 	}
-	calls, cut := context.WithCancel(ctx)
-	defer cut()
+	calls, cancelCalls := context.WithCancel(ctx)
+	defer cancelCalls()
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
-		p.calls.answer(calls, p.inner.REST())
+		p.listener.serve(calls, p.inner.REST())
 	}()
 	select {
-	case <-answered: // ctx has ended
+	case <-answered: // ctx is done
 		stop()
 		return <-ended
 	case err := <-ended:
-		cut()
+		cancelCalls()
 		<-answered
 		return err
 	}
 }
 
-// enter returns the peer of the folder, and makes one if there is none.
-func (p *Peer) enter(ctx context.Context) (datadir.Folder, error) {
+// loadOrCreate loads the data directory, first creating a peer in it if there is none.
+func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Folder, error) {
 	own, err := datadir.Load(p.opts.Dir)
 	if api.CodeOf(err) != api.CodeNotFound {
 		return own, err
@@ -146,27 +142,25 @@ func (p *Peer) enter(ctx context.Context) (datadir.Folder, error) {
 	return datadir.Load(p.opts.Dir)
 }
 
-// Ready waits until the peer answers requests. The error says why it never will:
-// that of Run when Run has ended, or that of ctx.
+// Ready waits until the peer serves requests. It fails if Run returns first or ctx is done.
 func (p *Peer) Ready(ctx context.Context) error {
 	select {
 	case <-p.ready:
 		return nil
 	case <-p.ended:
-		return errors.Join(errors.New("the peer has ended"), p.err)
+		return errors.Join(errors.New("the peer has stopped"), p.err)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// Client asks this peer without a network and without credentials. What it is
-// asked before the peer is ready waits for that; what is under way when the
-// context of Run ends comes back with an error.
+// Client returns an in-process client that needs no credentials. Requests wait until the peer is
+// ready, and fail if Run's context ends while they are in progress.
 func (p *Peer) Client() *client.Client { return p.client }
 
-// Handler is the REST API of this peer, for a server of the program's own. It
-// asks for no credentials: who reaches it may do everything. Shut that server
-// down before the peer. Until the peer is ready the handler answers 503.
+// Handler returns the peer's REST API for use in the program's own server. It does not
+// authenticate: any caller has full access. Shut that server down before the peer. Until the peer
+// is ready, the handler responds with 503.
 func (p *Peer) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -179,8 +173,8 @@ func (p *Peer) Handler() http.Handler {
 	})
 }
 
-// Addresses are the multiaddrs at which the peer listens, by the name of the
-// setting that says so, such as "restapi.listen"; nil before it is ready.
+// Addresses returns the listen multiaddrs by setting name, such as "restapi.listen", or nil before
+// the peer is ready.
 func (p *Peer) Addresses() map[string][]string {
 	select {
 	case <-p.ready:
@@ -190,8 +184,7 @@ func (p *Peer) Addresses() map[string][]string {
 	}
 }
 
-// CreateToken makes a join token, by which one new peer can join this one's
-// cluster within ttl.
+// CreateToken creates a token with which one new peer can join the cluster within ttl.
 func (p *Peer) CreateToken(ctx context.Context, ttl time.Duration) (string, error) {
 	if err := p.Ready(ctx); err != nil {
 		return "", err

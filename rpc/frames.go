@@ -35,7 +35,8 @@ func sendFrames[In, T any](ctx context.Context, in <-chan In, out chan<- Frame[T
 }
 
 // sendWeightedFrames is sendFrames with a frame sent whenever its items weigh at least limit.
-func sendWeightedFrames[In, T any](ctx context.Context, weigh func(T) int, limit int, in <-chan In, out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
+func sendWeightedFrames[In, T any](ctx context.Context, weigh func(T) int, limit int, in <-chan In,
+	out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
 	defer close(out)
 	request, ok := <-in
 	defer drain(in)
@@ -136,7 +137,8 @@ var errUnknownMethod = errors.New("method not supported: the peer runs an older 
 
 // frames sends one request and yields the items of the reply. A truncated or idle stream is a
 // CodeUnavailable error. If the peer lacks the method, fallback is used instead.
-func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, timeout time.Duration, fallback iter.Seq2[T, error]) iter.Seq2[T, error] {
+func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In,
+	timeout time.Duration, fallback iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var zero T
 		err := receive(ctx, c, to, service, method, in, timeout, func(f Frame[T]) bool {
@@ -157,7 +159,8 @@ func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, meth
 }
 
 // receive passes the frames of a stream to take until it returns false.
-func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In, timeout time.Duration, take func(Frame[T]) bool) error {
+func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In,
+	timeout time.Duration, take func(Frame[T]) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	requests := make(chan In, 1)

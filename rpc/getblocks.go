@@ -180,7 +180,8 @@ func requestBlocks(ctx context.Context, s network.Stream, wanted []api.Cid, repl
 	if _, err := s.Write(request); err != nil {
 		return err
 	}
-	from := bufio.NewReaderSize(&progressReader{Reader: s, last: time.Now(), notify: func() error { return pass(Frame[api.Block]{}) }}, streamBufferSize)
+	keepAlive := func() error { return pass(Frame[api.Block]{}) }
+	from := bufio.NewReaderSize(&progressReader{Reader: s, last: time.Now(), notify: keepAlive}, streamBufferSize)
 	for {
 		frame, err := readBlockFrame(ctx, from, slots)
 		if errors.Is(err, io.EOF) {

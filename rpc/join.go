@@ -54,7 +54,7 @@ type joinServer struct {
 	joiner  *joinerService
 	refused func() // called for each rate-limited request
 	all     *rate.Limiter
-	reading *iplimit.Crowd[network.Stream]
+	reading *iplimit.Set[network.Stream]
 
 	mu        sync.Mutex
 	active    int

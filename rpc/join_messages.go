@@ -58,7 +58,8 @@ func newJoinMessage(r api.JoinRequest) *joinMessage {
 
 func (m *joinMessage) request() (api.JoinRequest, error) {
 	member, err := m.Member.member()
-	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member, Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS}
+	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member,
+		Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS}
 	if err == nil {
 		err = r.Validate()
 	}

@@ -47,7 +47,8 @@ func legacyStream[In, Out any](ctx context.Context, c *Client, to peer.ID, servi
 }
 
 // sendLegacyBatches is sendFrames for peers of the first release. An error is the last message.
-func sendLegacyBatches[In, T any](ctx context.Context, in <-chan In, out chan<- Reply[[]T], items func(context.Context, In) iter.Seq2[T, error]) error {
+func sendLegacyBatches[In, T any](ctx context.Context, in <-chan In, out chan<- Reply[[]T],
+	items func(context.Context, In) iter.Seq2[T, error]) error {
 	defer close(out)
 	request, ok := <-in
 	defer drain(in)

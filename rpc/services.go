@@ -282,7 +282,8 @@ func (s *nodeService) Connected(ctx context.Context, _ Nothing, out *Reply[[]pee
 }
 
 func (s *nodeService) GetBlocks(ctx context.Context, in <-chan []api.Cid, out chan<- Frame[api.Block]) error {
-	return sendWeightedFrames(ctx, func(b api.Block) int { return len(b.Data) + getFrameBytes/batchSize }, getFrameBytes, in, out, s.handler.Blocks)
+	weigh := func(b api.Block) int { return len(b.Data) + getFrameBytes/batchSize }
+	return sendWeightedFrames(ctx, weigh, getFrameBytes, in, out, s.handler.Blocks)
 }
 
 func (s *nodeService) CollectGarbage(ctx context.Context, in <-chan Nothing, out chan<- Frame[api.RepoGCKey]) error {

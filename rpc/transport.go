@@ -30,7 +30,8 @@ type libp2pTransport struct {
 // Serve serves this peer's services over libp2p and returns the transport to other peers.
 // Non-members reach only the Joiner, and their input never reaches gorpc.
 func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport, error) {
-	guarded := &guardedHost{Host: h, isMember: func(id peer.ID) bool { return roleOf(id) != Stranger }, slots: map[peer.ID]chan struct{}{}, refused: services.Events.refused}
+	isMember := func(id peer.ID) bool { return roleOf(id) != Stranger }
+	guarded := &guardedHost{Host: h, isMember: isMember, slots: map[peer.ID]chan struct{}{}, refused: services.Events.refused}
 	options := []rpc.ServerOption{rpc.WithAuthorizeFunc(func(id peer.ID, service, method string) bool {
 		return Allowed(roleOf(id), service, method)
 	})}
@@ -53,7 +54,8 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 
 // NewTransport returns a client-only libp2p transport.
 func NewTransport(h host.Host) Transport {
-	return &libp2pTransport{host: h, client: rpc.NewClient(&guardedHost{Host: h}, protocol.ID(api.RPCProtocol)), slots: make(chan struct{}, maxLargeMessages)}
+	client := rpc.NewClient(&guardedHost{Host: h}, protocol.ID(api.RPCProtocol))
+	return &libp2pTransport{host: h, client: client, slots: make(chan struct{}, maxLargeMessages)}
 }
 
 func (t *libp2pTransport) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
@@ -106,7 +108,8 @@ func (a dialError) Error() string {
 }
 
 func notMember(to peer.ID) error {
-	return api.Errorf(api.CodeForbidden, "peer %s does not accept this peer as a member of its cluster; join it with 'cluster-service join TOKEN'", to)
+	return api.Errorf(api.CodeForbidden,
+		"peer %s does not accept this peer as a member of its cluster; join it with 'cluster-service join TOKEN'", to)
 }
 
 // isUnknownMethod matches by text, because gorpc has no error code for an unknown method.

@@ -8,14 +8,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// changeAll does one thing with each pin, as a bulk write: what has a log index
-// above before is changed by it. The error is about all of them; some may have
-// been changed then.
+// changeAll submits one bulk line per pin. A result with a log index above before counts as
+// changed. After an error, some pins may already have been changed.
 func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *Lines, toLine func(api.Pin) api.BulkLine) (ImportAnswer, error) {
-	var answer ImportAnswer
+	var out ImportAnswer
 	var unread error
 	lines := func(yield func(api.BulkLine) bool) {
-		var line api.BulkLine // one for all: what checks it wants it on the heap
+		var line api.BulkLine // reused, because validation makes it escape
 		for pin, err := range pins.All() {
 			if err != nil {
 				unread = api.Errorf(api.CodeInvalid, "read the pins: %w", err)
@@ -33,25 +32,24 @@ func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *L
 	for result := range via.Bulk(ctx, lines) {
 		switch {
 		case result.Err != nil && result.Err.Code == api.CodeNotFound:
-			answer.Unchanged++ // it was to go, and somebody else took it away
+			out.Unchanged++ // already unpinned
 		case result.Err != nil:
-			answer.Failed = append(answer.Failed, ImportFailed{Cid: result.Cid, Error: result.Err})
+			out.Failed = append(out.Failed, ImportFailed{Cid: result.Cid, Error: result.Err})
 		case result.Index > before:
-			answer.Changed++
+			out.Changed++
 		default:
-			answer.Unchanged++
+			out.Unchanged++
 		}
 	}
-	return answer, errors.Join(unread, context.Cause(ctx)) // Bulk has left lines
+	return out, errors.Join(unread, context.Cause(ctx)) // Bulk skips lines after cancellation
 }
 
-// importLine stores a pin of an export.
 func importLine(pin api.Pin) api.BulkLine {
 	return api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations}}
 }
 
-// removeLine unpins what nobody has changed since it was looked at, also what is
-// protected: who asks has seen how many of them there are.
+// removeLine unpins a pin if its revision is unchanged, even a protected one: the user has already
+// seen how many of those there are.
 func removeLine(pin api.Pin) api.BulkLine {
 	return api.BulkLine{Cid: pin.Cid, Unpin: true, Revision: pin.Revision, Force: true}
 }

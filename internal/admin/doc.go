@@ -1,3 +1,3 @@
-// Package admin is what commands on a peer's own machine do: through its socket
-// while it runs, and on the files of its folder while it does not.
+// Package admin implements the local administration commands: through the admin socket while the
+// peer runs, and on its data directory while it is stopped.
 package admin

@@ -15,24 +15,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 )
 
-// leaveQuery asks a peer to leave its cluster.
-type leaveQuery struct {
-	Pod *kube.Pod `json:"pod,omitempty"` // it is to leave only if that was scaled down
+type leaveRequest struct {
+	Pod *kube.Pod `json:"pod,omitempty"` // leave only if this pod was scaled down
 }
 
-// leaveLine is what it answers, line by line: how far it is, and how it ended.
+// leaveLine is one line of the streamed response: progress or the final result.
 type leaveLine struct {
 	Drain *api.Drain `json:"drain,omitempty"`
 	End   bool       `json:"end,omitempty"`
-	Stays string     `json:"stays,omitempty"` // why
+	Stays string     `json:"stays,omitempty"` // the reason for staying
 	Error *api.Error `json:"error,omitempty"`
 }
 
-// AskLeave has the running peer of a folder leave its cluster: when others have all that
-// it holds. With a pod it leaves only if that was scaled down. tell is called with how far
-// it is. stays is why the peer stays; "": it has left.
-func AskLeave(ctx context.Context, dir string, in *kube.Pod, tell func(api.Drain)) (stays string, err error) {
-	body, err := json.Marshal(leaveQuery{Pod: in})
+// Leave drains the peer running in dir and removes it from its cluster. With a pod, it does so only
+// if the pod was scaled down. stays is the reason if the peer remains a member.
+func AskLeave(ctx context.Context, dir string, in *kube.Pod, report func(api.Drain)) (stays string, err error) {
+	body, err := json.Marshal(leaveRequest{Pod: in})
 	if err != nil {
 		return "", err
 	}
@@ -40,8 +38,8 @@ func AskLeave(ctx context.Context, dir string, in *kube.Pod, tell func(api.Drain
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel(nil)
-	watching.Go(func() { cancel(awaitSilence(ctx, func(ctx context.Context) error { return AskAlive(ctx, dir) })) })
-	response, err := sendAdmin(ctx, dir, http.MethodPost, "/leave", bytes.NewReader(body))
+	watching.Go(func() { cancel(awaitHang(ctx, func(ctx context.Context) error { return AskAlive(ctx, dir) })) })
+	response, err := send(ctx, dir, http.MethodPost, "/leave", bytes.NewReader(body))
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
@@ -56,39 +54,38 @@ func AskLeave(ctx context.Context, dir string, in *kube.Pod, tell func(api.Drain
 		case ctx.Err() != nil:
 			return "", context.Cause(ctx)
 		case err != nil:
-			return "", api.Errorf(api.CodeUnavailable, "the peer ended before it had left its cluster; start it and ask again: %w", err)
+			return "", api.Errorf(api.CodeUnavailable, "the peer stopped before it had left its cluster; start it and try again: %w", err)
 		case line.Error != nil:
 			return "", line.Error
 		case line.End:
 			return line.Stays, nil
 		case line.Drain != nil:
-			tell(*line.Drain)
+			report(*line.Drain)
 		}
 	}
 }
 
-// awaitSilence returns when a peer answers nothing any more. Whoever waits for it would do
-// so for ever, and a pod that hangs could not be restarted.
-func awaitSilence(ctx context.Context, alive func(context.Context) error) error {
+// awaitHang returns an error after three consecutive failed liveness checks, so that a hung peer
+// does not block its pod's restart forever.
+func awaitHang(ctx context.Context, alive func(context.Context) error) error {
 	for failed := 0; failed < 3; failed++ {
-		if !backoff.Sleep(ctx, silence) {
+		if !backoff.Sleep(ctx, livenessInterval) {
 			return nil
 		}
-		bounded, cancel := context.WithTimeout(ctx, silence)
+		bounded, cancel := context.WithTimeout(ctx, livenessInterval)
 		if alive(bounded) == nil {
 			failed = -1
 		}
 		cancel()
 	}
-	return api.Errorf(api.CodeUnavailable, "the peer does not answer any more")
+	return api.Errorf(api.CodeUnavailable, "the peer has stopped responding")
 }
 
-const silence = 10 * time.Second
+const livenessInterval = 10 * time.Second
 
-// serveLeave answers when the peer has left, or stays. Whoever hangs up stops waiting; the
-// drain goes on.
+// serveLeave streams progress until the peer has left or stays. The drain outlives a disconnect.
 func (s server) serveLeave(w http.ResponseWriter, r *http.Request) {
-	var query leaveQuery
+	var query leaveRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
 		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
 		return
@@ -96,11 +93,11 @@ func (s server) serveLeave(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	encoder, control := json.NewEncoder(w), http.NewResponseController(w)
-	tell := func(line leaveLine) {
+	report := func(line leaveLine) {
 		if err := errors.Join(encoder.Encode(line), control.Flush()); err != nil {
 			cancel(err)
 		}
 	}
-	stays, err := s.Leave(ctx, query.Pod, func(now api.Drain) { tell(leaveLine{Drain: &now}) })
-	tell(leaveLine{End: true, Stays: stays, Error: api.AsError(err)})
+	stays, err := s.Leave(ctx, query.Pod, func(now api.Drain) { report(leaveLine{Drain: &now}) })
+	report(leaveLine{End: true, Stays: stays, Error: api.AsError(err)})
 }

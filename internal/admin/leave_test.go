@@ -12,9 +12,9 @@ import (
 // Nobody waits for a peer that hangs, nor gives up on one that is slow now and then.
 func TestAwaitSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		begun, asked := time.Now(), 0
-		err := awaitSilence(t.Context(), func(ctx context.Context) error {
-			if asked++; asked%3 == 0 && time.Since(begun) < time.Hour {
+		begun, sockErr := time.Now(), 0
+		err := awaitHang(t.Context(), func(ctx context.Context) error {
+			if sockErr++; sockErr%3 == 0 && time.Since(begun) < time.Hour {
 				return nil
 			}
 			<-ctx.Done()
@@ -25,7 +25,7 @@ func TestAwaitSilence(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)
-		if err := awaitSilence(ctx, func(context.Context) error { return nil }); err != nil {
+		if err := awaitHang(ctx, func(context.Context) error { return nil }); err != nil {
 			t.Errorf("who has its answer waits for no other: %v", err)
 		}
 	})

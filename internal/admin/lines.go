@@ -9,24 +9,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// Lines are pins that a pinset is to store or to remove, a line of JSON each. So
-// those of an export go on as they stand there, and only the peer reads them.
+// Lines holds pins as JSON lines, so that lines of an export reach the peer without being decoded.
 type Lines struct {
 	text    []byte
 	pins    int
 	encoder *restapi.PinLines
 }
 
-// NewLines returns none yet, with room for as many bytes.
+// NewLines returns empty Lines with the given capacity.
 func NewLines(bytes int) *Lines { return &Lines{text: make([]byte, 0, bytes)} }
 
-// Pins is how many there are.
+// Pins returns the number of pins.
 func (l *Lines) Pins() int { return l.pins }
 
-// Bytes is what they take.
+// Bytes returns the encoded size.
 func (l *Lines) Bytes() int { return len(l.text) }
 
-// Add writes a pin.
+// Add appends a pin.
 func (l *Lines) Add(pin api.Pin) error {
 	if l.encoder == nil {
 		l.encoder = restapi.NewPinLines()
@@ -39,12 +38,12 @@ func (l *Lines) Add(pin api.Pin) error {
 	return nil
 }
 
-// AddText takes over the JSON of a pin that stands in one line.
+// AddText appends a pin that is already encoded on one line.
 func (l *Lines) AddText(text []byte) {
 	l.text, l.pins = append(append(l.text, text...), '\n'), l.pins+1
 }
 
-// Only are the pins with some CIDs.
+// Only returns the pins with the given CIDs.
 func (l *Lines) Only(cids map[api.Cid]bool) (*Lines, error) {
 	some := &Lines{}
 	for pin, err := range l.All() {
@@ -61,5 +60,5 @@ func (l *Lines) Only(cids map[api.Cid]bool) (*Lines, error) {
 	return some, nil
 }
 
-// All reads them. What cannot be read comes last.
-func (l *Lines) All() iter.Seq2[api.Pin, error] { return pinsOf(bytes.NewReader(l.text)) }
+// All yields the decoded pins, ending at the first error.
+func (l *Lines) All() iter.Seq2[api.Pin, error] { return readPins(bytes.NewReader(l.text)) }

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// peerUser is the user whose process is at the other end of a unix socket.
+// peerUser returns the user ID of the process at the other end of a Unix socket.
 func peerUser(c net.Conn) (uid uint32, known bool, err error) {
 	holder, ok := c.(syscall.Conn)
 	if !ok {
@@ -16,14 +16,14 @@ func peerUser(c net.Conn) (uid uint32, known bool, err error) {
 		return 0, false, err
 	}
 	var credentials *syscall.Ucred
-	var asked error
+	var sockErr error
 	if err := raw.Control(func(fd uintptr) {
-		credentials, asked = syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
+		credentials, sockErr = syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
 	}); err != nil {
 		return 0, false, err
 	}
-	if asked != nil {
-		return 0, false, asked
+	if sockErr != nil {
+		return 0, false, sockErr
 	}
 	return credentials.Uid, true, nil
 }

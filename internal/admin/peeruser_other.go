@@ -4,6 +4,5 @@ package admin
 
 import "net"
 
-// peerUser is not known here; the socket lies in a folder that only its owner
-// can write to.
+// peerUser is unavailable on this platform. Only its owner can write to the socket's directory.
 func peerUser(net.Conn) (uid uint32, known bool, err error) { return 0, false, nil }

@@ -77,11 +77,11 @@ func TestStoppedPeerTakesPinsIn(t *testing.T) {
 	}
 	want := importedPins(t, 50)
 	want[7].Protect, want[7].Priority = true, api.PriorityHigh // of a cluster that knew later commands
-	if answer, err := p.Import(t.Context(), linesOf(t, want...)); err != nil || answer.Changed != 50 || len(answer.Failed) > 0 {
-		t.Fatalf("%+v, %v", answer, err)
+	if out, err := p.Import(t.Context(), linesOf(t, want...)); err != nil || out.Changed != 50 || len(out.Failed) > 0 {
+		t.Fatalf("%+v, %v", out, err)
 	}
-	if answer, err := p.Import(t.Context(), linesOf(t, want...)); err != nil || answer.Unchanged != 50 {
-		t.Errorf("again: %+v, %v", answer, err)
+	if out, err := p.Import(t.Context(), linesOf(t, want...)); err != nil || out.Unchanged != 50 {
+		t.Errorf("again: %+v, %v", out, err)
 	}
 	before, err := p.Hash(t.Context())
 	if err != nil {
@@ -103,11 +103,11 @@ func TestStoppedPeerTakesPinsIn(t *testing.T) {
 	}
 	stale := pins[0]
 	stale.Revision++
-	if answer, err := p.Remove(t.Context(), linesOf(t, append(pins[1:], stale)...)); err != nil || answer.Changed != 49 || answer.Unchanged != 1 {
-		t.Errorf("removed %+v, %v", answer, err)
+	if out, err := p.Remove(t.Context(), linesOf(t, append(pins[1:], stale)...)); err != nil || out.Changed != 49 || out.Unchanged != 1 {
+		t.Errorf("removed %+v, %v", out, err)
 	}
-	if answer, err := p.Check(t.Context()); err != nil || answer.Checked != 1 || len(answer.Problems) > 0 {
-		t.Errorf("check: %+v, %v", answer, err)
+	if out, err := p.Check(t.Context()); err != nil || out.Checked != 1 || len(out.Problems) > 0 {
+		t.Errorf("check: %+v, %v", out, err)
 	}
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
@@ -158,9 +158,9 @@ func TestCheckOfStoppedPeerFindsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	p = openPinset(t, peer)
-	answer, err := p.Check(t.Context())
-	if err != nil || answer.Checked != 4 || len(answer.Problems) == 0 || !strings.Contains(strings.Join(answer.Problems, ";"), "index") {
-		t.Errorf("%+v, %v", answer, err)
+	out, err := p.Check(t.Context())
+	if err != nil || out.Checked != 4 || len(out.Problems) == 0 || !strings.Contains(strings.Join(out.Problems, ";"), "index") {
+		t.Errorf("%+v, %v", out, err)
 	}
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
@@ -168,12 +168,12 @@ func TestCheckOfStoppedPeerFindsDamage(t *testing.T) {
 }
 
 func TestLongReportsAreCutShort(t *testing.T) {
-	var answer CheckAnswer
+	var out CheckResult
 	for i := range maxProblems + 7 {
-		answer.report(fmt.Sprint(i))
+		out.report(fmt.Sprint(i))
 	}
-	if len(answer.Problems) != maxProblems || answer.More != 7 {
-		t.Errorf("%d problems and %d more", len(answer.Problems), answer.More)
+	if len(out.Problems) != maxProblems || out.More != 7 {
+		t.Errorf("%d problems and %d more", len(out.Problems), out.More)
 	}
 }
 
@@ -187,13 +187,13 @@ func TestEachPinCounts(t *testing.T) {
 	p := openPinset(t, peer)
 	defer p.Close()
 	pins := importedPins(t, 2500) // several chunks
-	if answer, err := p.Import(t.Context(), linesOf(t, pins[3])); err != nil || answer.Changed != 1 {
-		t.Fatalf("%+v, %v", answer, err)
+	if out, err := p.Import(t.Context(), linesOf(t, pins[3])); err != nil || out.Changed != 1 {
+		t.Fatalf("%+v, %v", out, err)
 	}
 	pins[5].ReplicationFactorMin = 4
-	answer, err := p.Import(t.Context(), linesOf(t, pins...))
-	if err != nil || answer.Changed != 2498 || answer.Unchanged != 1 || len(answer.Failed) != 1 || answer.Failed[0].Cid != pins[5].Cid || answer.Failed[0].Error.Code != api.CodeInvalid {
-		t.Errorf("%d changed, %d not, failed %+v, %v", answer.Changed, answer.Unchanged, answer.Failed, err)
+	out, err := p.Import(t.Context(), linesOf(t, pins...))
+	if err != nil || out.Changed != 2498 || out.Unchanged != 1 || len(out.Failed) != 1 || out.Failed[0].Cid != pins[5].Cid || out.Failed[0].Error.Code != api.CodeInvalid {
+		t.Errorf("%d changed, %d not, failed %+v, %v", out.Changed, out.Unchanged, out.Failed, err)
 	}
 	stored, _ := dump(t, p)
 	for _, pin := range stored {
@@ -203,12 +203,12 @@ func TestEachPinCounts(t *testing.T) {
 	}
 	changed := stored[:1]
 	changed[0].Name = "by somebody else"
-	if answer, err := p.Import(t.Context(), linesOf(t, changed...)); err != nil || answer.Changed != 1 {
-		t.Fatalf("%+v, %v", answer, err)
+	if out, err := p.Import(t.Context(), linesOf(t, changed...)); err != nil || out.Changed != 1 {
+		t.Fatalf("%+v, %v", out, err)
 	}
 	others := append(stored, api.Pin{Cid: pins[5].Cid, Revision: 1})
-	if answer, err := p.Remove(t.Context(), linesOf(t, others...)); err != nil || answer.Changed != 2498 || answer.Unchanged != 2 || len(answer.Failed) > 0 {
-		t.Errorf("removed %+v, %v", answer, err)
+	if out, err := p.Remove(t.Context(), linesOf(t, others...)); err != nil || out.Changed != 2498 || out.Unchanged != 2 || len(out.Failed) > 0 {
+		t.Errorf("removed %+v, %v", out, err)
 	}
 	if left, _ := dump(t, p); len(left) != 1 || left[0].Name != "by somebody else" {
 		t.Errorf("left are %d pins", len(left))

@@ -17,12 +17,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Recovery is the folder of a stopped peer that shall go on alone, because the
-// majority of its cluster's voters is lost for good. Close it.
+// Recovery is a stopped peer that is to continue alone because its cluster has permanently lost its
+// quorum. It must be closed.
 type Recovery struct {
 	Folder datadir.Folder
-	// Lost are the other members. They are members no more once Recover has
-	// been called, and have to join again.
+	// Lost are the other members. Recover removes them, and they must join again.
 	Lost []api.Member
 	Pins uint64
 
@@ -31,9 +30,8 @@ type Recovery struct {
 	close []func() error
 }
 
-// OpenRecovery opens the files of a peer that does not run, and changes
-// nothing. Errors: not_found, forbidden (it was removed), and one that says so
-// when the peer runs.
+// OpenRecovery opens a data directory without changing it. It fails if the directory has no peer,
+// or the peer is running or was removed.
 func OpenRecovery(dir string) (_ *Recovery, err error) {
 	r := &Recovery{}
 	defer func() {
@@ -52,15 +50,15 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 		return nil, err
 	}
 	r.close = append(r.close, unlock)
-	aside := leftAside(dir)
-	files := aside.On(vfs.Default)
+	spare := openReserve(dir)
+	files := spare.On(vfs.Default)
 	if r.state, err = state.Open(files, filepath.Join(dir, "state")); err != nil {
 		return nil, err
 	}
 	r.close = append(r.close, r.state.Close)
-	logs, stable, closeStores, err := consensus.OpenStores(filepath.Join(dir, "raft"), aside)
+	logs, stable, closeStores, err := consensus.OpenStores(filepath.Join(dir, "raft"), spare)
 	if err != nil {
-		return nil, fmt.Errorf("open the raft log: %w", err)
+		return nil, fmt.Errorf("open the Raft log: %w", err)
 	}
 	r.close = append(r.close, closeStores)
 	r.log, err = consensus.New(consensus.Config{ID: r.Folder.Identity.ID, Dir: filepath.Join(dir, "raft")},
@@ -68,19 +66,19 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return r, r.look()
+	return r, r.load()
 }
 
-// leftAside is what the peer had set aside on its disk, for the work on its files while it
-// does not run: the folder is locked, and the disk may be full. It makes it anew at its start.
-func leftAside(dir string) *reserve.Reserve {
-	aside := reserve.Left(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
-	aside.Look()
-	return aside
+// openReserve returns the stopped peer's disk reserve, for use if the disk is full. The peer
+// recreates it at startup. dir must be locked.
+func openReserve(dir string) *reserve.Reserve {
+	spare := reserve.Left(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
+	spare.Look()
+	return spare
 }
 
-// look reads what is at stake.
-func (r *Recovery) look() error {
+// load sets Lost and Pins.
+func (r *Recovery) load() error {
 	members, err := r.state.Members()
 	if err != nil {
 		return err
@@ -95,15 +93,14 @@ func (r *Recovery) look() error {
 	return nil
 }
 
-// Recover makes this peer the only voter and the only member. All pins stay.
-// A crash in the middle is mended by calling it again.
+// Recover makes this peer the only member and keeps all pins. After a crash it can be repeated.
 func (r *Recovery) Recover() error {
 	self := []peer.ID{r.Folder.Identity.ID}
 	if err := r.log.ForceMembers(self, nil); err != nil {
 		return err
 	}
-	// The log has been applied: now all members are known.
-	if err := r.look(); err != nil {
+	// The log is now applied, so all members are known.
+	if err := r.load(); err != nil {
 		return err
 	}
 	var commands [][]byte
@@ -111,7 +108,7 @@ func (r *Recovery) Recover() error {
 		commands = append(commands, state.RemoveMemberCommand{ID: m.ID}.Encode())
 	}
 	if len(commands) == 0 && !r.Folder.Cluster.Recovered.IsZero() {
-		return nil // a repeat
+		return nil // already recovered
 	}
 	if len(commands) > 0 {
 		if err := r.log.ForceMembers(self, commands); err != nil {
@@ -122,7 +119,7 @@ func (r *Recovery) Recover() error {
 	return r.Folder.Cluster.Save(r.Folder.Dir)
 }
 
-// Close ends the use of the folder.
+// Close releases the data directory.
 func (r *Recovery) Close() error {
 	var errs []error
 	for i := len(r.close) - 1; i >= 0; i-- {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Trailers of a dump, which say that it is whole.
+// Headers and trailers of a dump. trailerPins marks it as complete.
 const (
 	trailerPins  = "X-Pins"
 	trailerError = "X-Error"
@@ -24,35 +24,34 @@ const (
 )
 
 const (
-	// barrierTimeout is how long a dump or hash waits for what was acknowledged
-	// before; without a leader it shows what this peer has.
+	// barrierTimeout is how long a dump or hash waits to catch up before it uses the local state.
 	barrierTimeout = 5 * time.Second
 	maxImportBytes = 64 << 20
 )
 
-// runningPinset is the pinset of a peer that runs.
+// runningPinset accesses the pinset through the admin socket.
 type runningPinset struct{ dir string }
 
 func (runningPinset) Running() bool { return true }
 func (runningPinset) Close() error  { return nil }
 
 func (p runningPinset) Dump(ctx context.Context, begin func(uint64) error, each func(api.Pin) error) ([]string, error) {
-	response, err := sendAdmin(ctx, p.dir, http.MethodGet, "/pinset", nil)
+	response, err := send(ctx, p.dir, http.MethodGet, "/pinset", nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
 	index, err := strconv.ParseUint(response.Header.Get(headerIndex), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("the peer named no index: %w", err)
+		return nil, fmt.Errorf("the peer's response has no log index: %w", err)
 	}
 	if err := begin(index); err != nil {
 		return nil, err
 	}
 	pins := 0
-	for pin, err := range pinsOf(response.Body) {
+	for pin, err := range readPins(response.Body) {
 		if err != nil {
-			return nil, fmt.Errorf("the peer broke off: %w", err)
+			return nil, fmt.Errorf("the peer's response was cut off: %w", err)
 		}
 		if err := each(pin); err != nil {
 			return nil, err
@@ -60,7 +59,7 @@ func (p runningPinset) Dump(ctx context.Context, begin func(uint64) error, each 
 		pins++
 	}
 	if response.Trailer.Get(trailerPins) != strconv.Itoa(pins) {
-		return nil, fmt.Errorf("the peer broke off after %d pins: %s", pins, response.Trailer.Get(trailerError))
+		return nil, fmt.Errorf("the peer's response was cut off after %d pins: %s", pins, response.Trailer.Get(trailerError))
 	}
 	if note := response.Header.Get(headerNote); note != "" {
 		return []string{note}, nil
@@ -77,20 +76,20 @@ func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportAnswer, e
 }
 
 func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportAnswer, error) {
-	var answer ImportAnswer
-	response, err := sendAdmin(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
+	var out ImportAnswer
+	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
 	if err != nil {
-		return answer, err
+		return out, err
 	}
-	return answer, readAnswer(response, &answer)
+	return out, decodeResponse(response, &out)
 }
 
-// pinsOf reads pins, a line each, until the end or an error.
-func pinsOf(body io.Reader) iter.Seq2[api.Pin, error] {
+// readPins yields one pin per line until EOF or an error.
+func readPins(body io.Reader) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		in := bufio.NewReaderSize(body, 64<<10)
 		var reader api.PinReader
-		var pin api.Pin // one for all: what reads it wants it on the heap
+		var pin api.Pin // reused, because decoding makes it escape
 		for {
 			line, err := in.ReadSlice('\n')
 			if errors.Is(err, bufio.ErrBufferFull) {
@@ -114,12 +113,12 @@ func pinsOf(body io.Reader) iter.Seq2[api.Pin, error] {
 	}
 }
 
-func (p runningPinset) Hash(ctx context.Context) (HashAnswer, error) {
-	var answer HashAnswer
-	return answer, askAdmin(ctx, p.dir, http.MethodGet, "/pinset/hash", "", &answer)
+func (p runningPinset) Hash(ctx context.Context) (HashResult, error) {
+	var out HashResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/hash", "", &out)
 }
 
-func (p runningPinset) Check(ctx context.Context) (CheckAnswer, error) {
-	var answer CheckAnswer
-	return answer, askAdmin(ctx, p.dir, http.MethodGet, "/pinset/check", "", &answer)
+func (p runningPinset) Check(ctx context.Context) (CheckResult, error) {
+	var out CheckResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/check", "", &out)
 }

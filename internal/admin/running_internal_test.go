@@ -25,7 +25,7 @@ func TestPinsOfABody(t *testing.T) {
 		}
 	}
 	read := func(in io.Reader) (got []string, failed error) {
-		for pin, err := range pinsOf(in) {
+		for pin, err := range readPins(in) {
 			if failed = err; err == nil {
 				got = append(got, pin.Name)
 			}

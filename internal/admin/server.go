@@ -21,23 +21,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Peer is the running peer that the socket speaks for.
+// Peer is the running peer behind the admin socket.
 type Peer interface {
 	restapi.Health
 	CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error)
 	Settings() Settings
 	Ready() <-chan struct{}
-	// Cluster and Pinset are there once Ready is closed.
+	// Cluster and Pinset are valid once Ready is closed.
 	Cluster() *cluster.Cluster
 	Pinset() *state.Pinset
 	Mount(ctx context.Context, folder string) (api.Mounts, error)
 	Unmount(ctx context.Context) error
-	// Leave takes the peer out of its cluster when others have all that it holds; with a
-	// pod, only if that was scaled down. stays is why it stays.
-	Leave(ctx context.Context, in *kube.Pod, tell func(api.Drain)) (stays string, err error)
+	Leave(ctx context.Context, in *kube.Pod, report func(api.Drain)) (stays string, err error)
 }
 
-// Serve serves the admin socket of a peer's folder until ctx ends.
+// Serve serves the admin socket in dir until ctx is done.
 func Serve(ctx context.Context, dir string, peer Peer) error {
 	return serve(ctx, dir, server{peer}.handler())
 }
@@ -51,66 +49,59 @@ func serve(ctx context.Context, dir string, handler http.Handler) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("listen on the admin socket: %w", err), closePath())
 	}
-	// The path must be there until the end, when the socket's file is removed.
+	// The path must stay valid until the socket file is removed.
 	return errors.Join(httpserver.ServeOwner(ctx, l, handler), closePath())
 }
 
-// server answers on the admin socket.
 type server struct{ Peer }
 
 func (s server) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
-		var query tokenQuery
+		var query tokenRequest
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
 			httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
 			return
 		}
-		answer, err := s.CreateToken(r.Context(), query.TTL)
-		if err != nil {
-			httpserver.DenyREST(w, api.AsError(err))
-			return
-		}
-		httpserver.WriteBody(w, http.StatusOK, answer)
+		out, err := s.CreateToken(r.Context(), query.TTL)
+		respond(w, out, err)
 	})
 	mux.Handle("/health", restapi.NewHealth(s))
 	mux.Handle("/health/", restapi.NewHealth(s))
-	mux.HandleFunc("GET /settings", func(w http.ResponseWriter, _ *http.Request) { answerAdmin(w, s.Settings(), nil) })
+	mux.HandleFunc("GET /settings", func(w http.ResponseWriter, _ *http.Request) { respond(w, s.Settings(), nil) })
 	mux.HandleFunc("POST /leave", s.serveLeave)
 	s.pinsetRoutes(mux)
 	s.mountRoutes(mux)
 	return mux
 }
 
-// mountRoutes have the peer mount its content. Who may use the socket may do so: no
-// client of the APIs has a say in the file system of the machine.
+// mountRoutes exist only on the admin socket: API clients must not change the host's file system.
 func (s server) mountRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /mount", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
-		answer, err := s.Mount(r.Context(), r.URL.Query().Get("folder"))
-		answerAdmin(w, answer, err)
+		out, err := s.Mount(r.Context(), r.URL.Query().Get("folder"))
+		respond(w, out, err)
 	}))
 	mux.HandleFunc("POST /unmount", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
-		answerAdmin(w, struct{}{}, s.Unmount(r.Context()))
+		respond(w, struct{}{}, s.Unmount(r.Context()))
 	}))
 }
 
-// pinsetRoutes serve the pinset on the admin socket.
 func (s server) pinsetRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pinset", s.whenReady(s.serveDump))
 	mux.HandleFunc("POST /pinset/import", s.whenReady(func(w http.ResponseWriter, r *http.Request) { s.serveChange(w, r, importLine) }))
 	mux.HandleFunc("POST /pinset/remove", s.whenReady(func(w http.ResponseWriter, r *http.Request) { s.serveChange(w, r, removeLine) }))
 	mux.HandleFunc("GET /pinset/hash", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
-		_ = s.barrier(r.Context()) // without a leader: what this peer has
+		_ = s.barrier(r.Context()) // without a leader, use the local state
 		hash, index, err := s.Pinset().Hash()
-		answerAdmin(w, HashAnswer{Hash: hash, Index: index}, err)
+		respond(w, HashResult{Hash: hash, Index: index}, err)
 	}))
 	mux.HandleFunc("GET /pinset/check", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
-		answer, err := checkPinset(r.Context(), s.Pinset())
-		answerAdmin(w, answer, err)
+		out, err := checkPinset(r.Context(), s.Pinset())
+		respond(w, out, err)
 	}))
 }
 
-// whenReady refuses requests to a peer that is starting.
+// whenReady rejects requests while the peer is starting.
 func (s server) whenReady(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -122,26 +113,27 @@ func (s server) whenReady(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func answerAdmin(w http.ResponseWriter, answer any, err error) {
+func respond(w http.ResponseWriter, out any, err error) {
 	if err != nil {
 		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
-	httpserver.WriteBody(w, http.StatusOK, answer)
+	httpserver.WriteBody(w, http.StatusOK, out)
 }
 
-// barrier waits until this peer has what was acknowledged so far.
+// barrier waits until this peer has every acknowledged write.
 func (s server) barrier(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	return s.Cluster().Barrier(ctx)
 }
 
-// serveDump streams the pins as lines of JSON.
+// serveDump streams the pins as JSON lines.
 func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Trailer", trailerPins+", "+trailerError)
 	if err := s.barrier(r.Context()); err != nil {
-		w.Header().Set(headerNote, "this peer could not ask the leader, so the latest changes may be missing: "+strings.ReplaceAll(err.Error(), "\n", " "))
+		w.Header().Set(headerNote,
+			"this peer could not reach the leader, so the latest changes may be missing: "+strings.ReplaceAll(err.Error(), "\n", " "))
 	}
 	out := bufio.NewWriterSize(w, 64<<10)
 	lines, pins, begun := restapi.NewPinLines(), 0, false
@@ -171,9 +163,9 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(trailerPins, strconv.Itoa(pins))
 }
 
-// serveChange does one thing with each pin of a request.
+// serveChange applies toLine to each pin in the request.
 func (s server) serveChange(w http.ResponseWriter, r *http.Request, toLine func(api.Pin) api.BulkLine) {
-	// All of them are read before the first is decided: a client that waits holds up nobody.
+	// Read the entire body first, so that a slow client cannot block other writes.
 	body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxImportBytes)+bytes.MinRead))
 	if _, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, maxImportBytes)); err != nil {
 		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the pins: %w", err))
@@ -184,6 +176,6 @@ func (s server) serveChange(w http.ResponseWriter, r *http.Request, toLine func(
 		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
-	answer, err := changeAll(r.Context(), s.Cluster(), before, &Lines{text: body.Bytes()}, toLine)
-	answerAdmin(w, answer, err)
+	out, err := changeAll(r.Context(), s.Cluster(), before, &Lines{text: body.Bytes()}, toLine)
+	respond(w, out, err)
 }

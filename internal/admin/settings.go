@@ -15,9 +15,9 @@ type Settings struct {
 	Warnings []string      `json:"warnings,omitempty"`
 }
 
-// AskSettings returns the settings of the peer that runs in dir. Numbers are json.Number.
+// GetSettings returns the settings of the peer running in dir. Numbers are json.Number.
 func AskSettings(ctx context.Context, dir string) (Settings, error) {
-	response, err := sendAdmin(ctx, dir, http.MethodGet, "/settings", nil)
+	response, err := send(ctx, dir, http.MethodGet, "/settings", nil)
 	if err != nil {
 		return Settings{}, err
 	}
@@ -26,7 +26,7 @@ func AskSettings(ctx context.Context, dir string) (Settings, error) {
 	decoder := json.NewDecoder(response.Body)
 	decoder.UseNumber()
 	if err := decoder.Decode(&settings); err != nil {
-		return Settings{}, fmt.Errorf("read the peer's answer: %w", err)
+		return Settings{}, fmt.Errorf("read the peer's response: %w", err)
 	}
 	return settings, nil
 }

@@ -23,21 +23,19 @@ import (
 // The admin socket has mode 0600, so only the peer's user and root can connect. It serves
 // `cluster-service token`, `health`, `config` and `state`.
 
-// longestSocket is what a unix socket's path may take everywhere (108 bytes
-// with its end on Linux, 104 on others).
-const longestSocket = 100
+// maxSocketPath is below the limit of every platform (108 bytes on Linux, 104 elsewhere).
+const maxSocketPath = 100
 
-// openSocket returns a path to the admin socket in a peer's folder that is
-// short enough, valid until it is closed. Where the folder's own is too long,
-// the path goes through a descriptor of the folder. It is never in a folder of
-// others, who could put a socket of theirs there and hand out forged tokens.
+// openSocket returns a short enough path to the admin socket, valid until closePath. For a long
+// dir, it goes through a file descriptor. A shared directory such as /tmp is never used, because
+// another user could place a socket there and hand out forged tokens.
 func openSocket(dir string) (path string, closePath func() error, err error) {
 	absolute, err := filepath.Abs(dir)
 	if err != nil {
 		return "", nil, err
 	}
 	path = filepath.Join(absolute, datadir.SocketFile)
-	if len(path) <= longestSocket {
+	if len(path) <= maxSocketPath {
 		return path, func() error { return nil }, nil
 	}
 	opened, err := os.Open(absolute)
@@ -46,7 +44,8 @@ func openSocket(dir string) (path string, closePath func() error, err error) {
 	}
 	path = fmt.Sprintf("/proc/self/fd/%d/%s", opened.Fd(), datadir.SocketFile)
 	if _, err := os.Stat(filepath.Dir(path)); err != nil {
-		return "", nil, errors.Join(api.Errorf(api.CodeInvalid, "the path of the peer's folder is too long for its socket (%d bytes; %d are possible): choose a shorter --dir", len(absolute), longestSocket-len(datadir.SocketFile)-1), opened.Close())
+		return "", nil, errors.Join(api.Errorf(api.CodeInvalid, "the data directory's path is too long for the admin socket (%d bytes, maximum %d): "+
+			"choose a shorter --dir", len(absolute), maxSocketPath-len(datadir.SocketFile)-1), opened.Close())
 	}
 	return path, opened.Close, nil
 }
@@ -65,74 +64,73 @@ func checkServer(c net.Conn, dir string) error {
 	}
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	if ok && !mayServe(uid, owner.Uid, uint32(os.Geteuid())) {
-		return api.Errorf(api.CodeForbidden, "the peer's socket in %s is served by user %d, who does not own the folder; if that is the peer's user, run the command as that user", dir, uid)
+		return api.Errorf(api.CodeForbidden, "the admin socket in %s is served by user %d, who does not own the directory; "+
+			"if that is the peer's user, run the command as that user", dir, uid)
 	}
 	return nil
 }
 
 func mayServe(uid, owner, caller uint32) bool { return uid == 0 || uid == owner || uid == caller }
 
-type tokenQuery struct {
+type tokenRequest struct {
 	TTL time.Duration `json:"ttl"` // nanoseconds
 }
 
-// AskToken asks the running peer of a folder for a join token.
+// CreateToken requests a join token from the peer running in dir.
 func AskToken(ctx context.Context, dir string, ttl time.Duration) (join.TokenAnswer, error) {
-	var answer join.TokenAnswer
-	body, err := json.Marshal(tokenQuery{TTL: ttl})
+	var out join.TokenAnswer
+	body, err := json.Marshal(tokenRequest{TTL: ttl})
 	if err != nil {
-		return answer, err
+		return out, err
 	}
-	return answer, askAdmin(ctx, dir, http.MethodPost, "/token", string(body), &answer)
+	return out, call(ctx, dir, http.MethodPost, "/token", string(body), &out)
 }
 
-// AskMount has the running peer of a folder mount its content below another, an absolute
-// path; "" is that of its settings, or /.
+// Mount makes the peer running in dir mount its content under the absolute path at. An empty path
+// means the configured one, or /.
 func AskMount(ctx context.Context, dir, at string) (api.Mounts, error) {
-	var answer api.Mounts
-	return answer, askAdmin(ctx, dir, http.MethodPost, "/mount?"+url.Values{"folder": {at}}.Encode(), "", &answer)
+	var out api.Mounts
+	return out, call(ctx, dir, http.MethodPost, "/mount?"+url.Values{"folder": {at}}.Encode(), "", &out)
 }
 
-// AskUnmount has it take that away.
+// Unmount undoes Mount.
 func AskUnmount(ctx context.Context, dir string) error {
-	return askAdmin(ctx, dir, http.MethodPost, "/unmount", "", nil)
+	return call(ctx, dir, http.MethodPost, "/unmount", "", nil)
 }
 
-// AskAlive says whether a peer runs in a folder, and answers.
+// CheckAlive returns nil if a peer runs in dir and responds.
 func AskAlive(ctx context.Context, dir string) error {
-	return askAdmin(ctx, dir, http.MethodGet, "/health", "", nil)
+	return call(ctx, dir, http.MethodGet, "/health", "", nil)
 }
 
-// AskReady says whether the running peer of a folder can take writes, and if
-// not, why.
+// CheckReady returns nil if the peer running in dir can accept writes.
 func AskReady(ctx context.Context, dir string) error {
-	return askAdmin(ctx, dir, http.MethodGet, "/health/ready", "", nil)
+	return call(ctx, dir, http.MethodGet, "/health/ready", "", nil)
 }
 
-// askAdmin asks the peer of a folder and decodes its answer.
-func askAdmin(ctx context.Context, dir, method, path, body string, into any) error {
-	response, err := sendAdmin(ctx, dir, method, path, strings.NewReader(body))
+// call sends a request to the peer running in dir and decodes the response.
+func call(ctx context.Context, dir, method, path, body string, into any) error {
+	response, err := send(ctx, dir, method, path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	return readAnswer(response, into)
+	return decodeResponse(response, into)
 }
 
-// readAnswer decodes an answer; into nothing if there is nowhere.
-func readAnswer(response *http.Response, into any) error {
+// decodeResponse decodes and closes a response. into may be nil.
+func decodeResponse(response *http.Response, into any) error {
 	defer response.Body.Close()
 	if into == nil {
 		return nil
 	}
 	if err := json.NewDecoder(response.Body).Decode(into); err != nil {
-		return fmt.Errorf("read the peer's answer: %w", err)
+		return fmt.Errorf("read the peer's response: %w", err)
 	}
 	return nil
 }
 
-// sendAdmin asks the peer of a folder. The caller closes the answer's body; an
-// answer that is an error is returned as that.
-func sendAdmin(ctx context.Context, dir, method, path string, body io.Reader) (*http.Response, error) {
+// send sends a request and converts an error response to an error. The caller closes the body.
+func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.Response, error) {
 	socket, closePath, err := openSocket(dir)
 	if err != nil {
 		return nil, err
@@ -158,8 +156,9 @@ func sendAdmin(ctx context.Context, dir, method, path string, body io.Reader) (*
 	if api.CodeOf(err) == api.CodeForbidden {
 		return nil, err
 	}
-	if end, ok := datadir.LastEnd(dir); err != nil && ok {
-		return nil, api.Errorf(api.CodeUnavailable, "no peer is running in %s: the last one ended by itself at %s: %s", dir, end.At.Format(time.RFC3339), end.Reason)
+	if end, ok := datadir.LastExit(dir); err != nil && ok {
+		return nil, api.Errorf(api.CodeUnavailable, "no peer is running in %s: the last one exited with an error at %s: %s",
+			dir, end.At.Format(time.RFC3339), end.Reason)
 	}
 	if err != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "no peer is running in %s (or it belongs to another user): %w", dir, err)
@@ -173,7 +172,7 @@ func sendAdmin(ctx context.Context, dir, method, path string, body io.Reader) (*
 		Reason  api.Code `json:"reason"`
 	}
 	if err := json.NewDecoder(response.Body).Decode(&refused); err != nil {
-		return nil, fmt.Errorf("the peer answered %s", response.Status)
+		return nil, fmt.Errorf("the peer responded with %s", response.Status)
 	}
 	return nil, &api.Error{Code: refused.Reason, Message: refused.Message}
 }

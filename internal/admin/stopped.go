@@ -22,26 +22,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// stoppedPinset is the pinset of a peer that does not run.
+// stoppedPinset accesses the pinset in a locked data directory.
 type stoppedPinset struct {
-	folder   datadir.Folder
+	peer     datadir.Folder
 	defaults Replication
 	state    *state.Pinset
-	aside    *reserve.Reserve // of the disk; nil: none
+	reserve  *reserve.Reserve // may be nil
 	unlock   func() error
-	solo     *soloLog   // nil until something is to be changed
-	leading  sync.Mutex // who makes solo
+	solo     *soloLog   // nil until the first change
+	soloMu   sync.Mutex // guards starting solo
 }
 
-// openStopped opens the pinset in a folder whose lock is held. It makes a new
-// one for a peer that has never run.
+// openStopped opens the pinset, or creates it if the peer has never run.
 func openStopped(of datadir.Folder, defaults Replication) (*stoppedPinset, error) {
-	aside := leftAside(of.Dir)
-	pinset, err := state.Open(aside.On(vfs.Default), filepath.Join(of.Dir, "state"))
+	spare := openReserve(of.Dir)
+	pinset, err := state.Open(spare.On(vfs.Default), filepath.Join(of.Dir, "state"))
 	if err != nil {
 		return nil, err
 	}
-	return &stoppedPinset{folder: of, defaults: defaults, state: pinset, aside: aside}, nil
+	return &stoppedPinset{peer: of, defaults: defaults, state: pinset, reserve: spare}, nil
 }
 
 func (*stoppedPinset) Running() bool { return false }
@@ -59,26 +58,27 @@ func (p *stoppedPinset) Dump(ctx context.Context, begin func(uint64) error, each
 	if err != nil {
 		return nil, err
 	}
-	return behind(found), p.state.Dump(begin, func(pin api.Pin) error {
+	return unappliedNote(found), p.state.Dump(begin, func(pin api.Pin) error {
 		return errors.Join(ctx.Err(), each(pin))
 	})
 }
 
-// behind tells of entries that the pinset on the disk does not contain.
-func behind(found consensus.Inspection) []string {
+// unappliedNote returns a note if the Raft log is ahead of the pinset.
+func unappliedNote(found consensus.Inspection) []string {
 	if found.Unapplied == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the peer's log holds %d more entries, which its pinset takes in at the next start if the cluster has agreed on them; start the peer to have them here", found.Unapplied)}
+	return []string{fmt.Sprintf("the Raft log has %d entries that are not in the pinset yet; "+
+		"start the peer to apply those that are committed", found.Unapplied)}
 }
 
-// inspect looks at log and snapshots, if the peer ever ran.
+// inspect checks the Raft log and snapshots, if the peer has ever run.
 func (p *stoppedPinset) inspect(report func(string)) (consensus.Inspection, error) {
-	dir := filepath.Join(p.folder.Dir, "raft")
+	dir := filepath.Join(p.peer.Dir, "raft")
 	if _, err := vfs.Default.Stat(dir); err != nil || p.solo != nil {
 		return consensus.Inspection{}, nil
 	}
-	logs, _, closeStores, err := consensus.OpenStores(dir, p.aside)
+	logs, _, closeStores, err := consensus.OpenStores(dir, p.reserve)
 	if err != nil {
 		return consensus.Inspection{}, err
 	}
@@ -86,19 +86,19 @@ func (p *stoppedPinset) inspect(report func(string)) (consensus.Inspection, erro
 	return found, errors.Join(err, closeStores())
 }
 
-func (p *stoppedPinset) Hash(context.Context) (HashAnswer, error) {
+func (p *stoppedPinset) Hash(context.Context) (HashResult, error) {
 	hash, index, err := p.state.Hash()
-	return HashAnswer{Hash: hash, Index: index}, err
+	return HashResult{Hash: hash, Index: index}, err
 }
 
-func (p *stoppedPinset) Check(ctx context.Context) (CheckAnswer, error) {
-	answer, err := checkPinset(ctx, p.state)
+func (p *stoppedPinset) Check(ctx context.Context) (CheckResult, error) {
+	out, err := checkPinset(ctx, p.state)
 	if err != nil {
-		return answer, err
+		return out, err
 	}
-	found, err := p.inspect(answer.report)
-	answer.Notes = behind(found)
-	return answer, err
+	found, err := p.inspect(out.report)
+	out.Notes = unappliedNote(found)
+	return out, err
 }
 
 func (p *stoppedPinset) Import(ctx context.Context, pins *Lines) (ImportAnswer, error) {
@@ -115,34 +115,34 @@ func (p *stoppedPinset) Remove(ctx context.Context, pins *Lines) (ImportAnswer, 
 	return changeAll(ctx, p.solo.cluster, p.state.Applied(), pins, removeLine)
 }
 
-// lead makes this process the only peer of its cluster, so that a change goes
-// the way of all changes: through the log. A peer that has others must not
-// change its pinset without them.
+// lead starts a single-peer Raft cluster, so that changes go through the log as usual. It fails if
+// the cluster has other members.
 func (p *stoppedPinset) lead(ctx context.Context) (err error) {
-	p.leading.Lock()
-	defer p.leading.Unlock()
+	p.soloMu.Lock()
+	defer p.soloMu.Unlock()
 	if p.solo != nil {
 		return nil
 	}
-	// Nothing that passes: who tried again would keep the peer from starting.
-	refused := api.Errorf(api.CodeUnsupported, "the peer in %s belongs to a cluster with others, so it cannot take in pins alone: start it and import again while it runs", p.folder.Dir)
+	// A permanent error: a caller that retried would hold the lock and keep the peer from starting.
+	refused := api.Errorf(api.CodeUnsupported, "the peer in %s belongs to a cluster with other members, so it cannot import while stopped: "+
+		"start it and import again", p.peer.Dir)
 	members, err := p.state.Members()
 	if err != nil {
 		return err
 	}
 	for _, member := range members {
-		if member.ID != p.folder.Identity.ID {
+		if member.ID != p.peer.Identity.ID {
 			return refused
 		}
 	}
-	if !p.folder.Cluster.Founder {
+	if !p.peer.Cluster.Founder {
 		return refused
 	}
-	p.solo, err = startSolo(ctx, p.folder, p.state, p.aside, p.defaults)
+	p.solo, err = startSolo(ctx, p.peer, p.state, p.reserve, p.defaults)
 	return err
 }
 
-// soloLog is the log of a peer that is alone, without a network.
+// soloLog is the Raft log of a single peer, without a network.
 type soloLog struct {
 	log     *consensus.Log
 	cluster *cluster.Cluster
@@ -151,20 +151,20 @@ type soloLog struct {
 	close   func() error
 }
 
-const soloTimeout = time.Minute // to lead; it takes a second
+const soloTimeout = time.Minute // to become leader, which normally takes a second
 
-func startSolo(ctx context.Context, of datadir.Folder, pinset *state.Pinset, aside *reserve.Reserve, defaults Replication) (*soloLog, error) {
+func startSolo(ctx context.Context, of datadir.Folder, pinset *state.Pinset, spare *reserve.Reserve, defaults Replication) (*soloLog, error) {
 	dir, self := filepath.Join(of.Dir, "raft"), of.Identity.ID
-	logs, stable, closeStores, err := consensus.OpenStores(dir, aside)
+	logs, stable, closeStores, err := consensus.OpenStores(dir, spare)
 	if err != nil {
 		return nil, err
 	}
 	s := &soloLog{done: make(chan error, 1), close: closeStores}
 	s.log, err = consensus.New(consensus.Config{ID: self, Dir: dir},
-		consensus.Deps{Machine: pinset, Transport: consensus.Alone(self), Logs: logs, Stable: stable, FS: aside.On(vfs.Default),
+		consensus.Deps{Machine: pinset, Transport: consensus.Alone(self), Logs: logs, Stable: stable, FS: spare.On(vfs.Default),
 			Lead: func(ctx context.Context) { <-ctx.Done() }, Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
-		err = s.found(self)
+		err = s.bootstrap(self)
 	}
 	if err == nil {
 		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion},
@@ -186,8 +186,7 @@ func startSolo(ctx context.Context, of datadir.Folder, pinset *state.Pinset, asi
 	return s, nil
 }
 
-// upgrade lets pins have every option that this program knows, as there is no
-// other peer that would have to know it. A peer that runs does the same soon.
+// upgrade raises the cluster version so that every pin option is available, as a running peer would.
 func (s *soloLog) upgrade(ctx context.Context, pinset *state.Pinset, self peer.ID) error {
 	known := pinset.Known()
 	if pinset.Version() >= known {
@@ -211,8 +210,8 @@ func (s *soloLog) upgrade(ctx context.Context, pinset *state.Pinset, self peer.I
 	return err
 }
 
-// found begins the cluster if it has not run yet.
-func (s *soloLog) found(self peer.ID) error {
+// bootstrap bootstraps Raft if the peer has never run.
+func (s *soloLog) bootstrap(self peer.ID) error {
 	has, err := s.log.HasState()
 	if err != nil || has {
 		return err
@@ -220,7 +219,7 @@ func (s *soloLog) found(self peer.ID) error {
 	return s.log.Bootstrap([]peer.ID{self})
 }
 
-// wait returns when this process leads and the pinset holds all of the log.
+// wait returns once this process is the leader and has applied the entire log.
 func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, soloTimeout)
 	defer cancel()
@@ -230,11 +229,12 @@ func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 		return context.Cause(ctx)
 	case err := <-s.done:
 		s.done <- err
-		return fmt.Errorf("open the log: %w", err)
+		return fmt.Errorf("open the Raft log: %w", err)
 	}
 	for _, member := range s.log.Members() {
 		if member.ID != self {
-			return api.Errorf(api.CodeConflict, "the log of this peer names other members, so it cannot take in pins alone: start it and import again while it runs")
+			return api.Errorf(api.CodeConflict,
+				"this peer's Raft log lists other members, so it cannot import while stopped: start it and import again")
 		}
 	}
 	for again := backoff.New(10*time.Millisecond, 200*time.Millisecond); ; {
@@ -243,7 +243,7 @@ func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 			return s.log.WaitApplied(ctx, index)
 		}
 		if !again.Wait(ctx) {
-			return fmt.Errorf("lead the cluster: %w", err)
+			return fmt.Errorf("become the leader: %w", err)
 		}
 	}
 }
@@ -254,8 +254,7 @@ func (s *soloLog) stop() error {
 	return errors.Join(err, s.close())
 }
 
-// soloPeers is the view of a cluster of one. How much space there is does not
-// matter: nowhere else could anything go.
+// soloPeers is the view of a single-peer cluster. Free space is irrelevant, as there is no other peer.
 type soloPeers struct{ self peer.ID }
 
 func (p soloPeers) View() []api.PeerView {

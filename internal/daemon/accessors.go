@@ -53,11 +53,11 @@ func (d *Daemon) Unmount(ctx context.Context) error { return d.node.Unmount(ctx)
 // Leave drains this peer and removes it from the cluster. With a pod, it does so only if the pod
 // was scaled down. stays is the reason if the peer remains a member.
 func (d *Daemon) Leave(ctx context.Context, pod *kube.Pod, progress func(api.Drain)) (stays string, err error) {
-	departure := join.Departure{Tell: progress}
+	departure := join.Departure{Progress: progress}
 	if pod != nil {
 		departure.ScaledDown = pod.ScaledDown
 	}
-	return d.membership.DepartWhenReady(ctx, departure, d.ready, func() join.Heirs { return d.cluster })
+	return d.membership.DepartWhenReady(ctx, departure, d.ready, func() join.Drainer { return d.cluster })
 }
 
 // Reload applies the settings that load returns. It may be called at any time.

@@ -93,8 +93,8 @@ type Daemon struct {
 
 	// These are nil in simulation.
 	host   host.Host
-	gater  *swarm.Guests
-	prober *swarm.Vacancies
+	gater  *swarm.Gater
+	prober *swarm.Prober
 	disks  *diskmonitor.Monitor
 	spools *spool.Store
 }
@@ -161,7 +161,7 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 
 // recordExit stores why the peer stopped, so that later commands can report it.
 func recordExit(dir string, why error, logger *slog.Logger) {
-	if err := datadir.NoteEnd(dir, why); err != nil {
+	if err := datadir.RecordExit(dir, why); err != nil {
 		logger.Warn("cannot record the peer's exit reason in the data directory", "err", err)
 	}
 }

@@ -71,7 +71,8 @@ func (g *group) stop() error {
 		case <-c.done:
 			problems = append(problems, c.err)
 		case <-time.After(stopTimeout):
-			g.logger.Error("a component did not stop; this is a bug, please report it with this goroutine dump", "part", c.name, "goroutines", goroutines())
+			g.logger.Error("a component did not stop; this is a bug, please report it with this goroutine dump",
+				"part", c.name, "goroutines", goroutines())
 			problems = append(problems, fmt.Errorf("%s did not stop within %s", c.name, stopTimeout))
 		}
 		g.logger.Debug("stopped", "part", c.name, "took", time.Since(begun))

@@ -29,12 +29,12 @@ func TestReadinessBeforeAndOutside(t *testing.T) {
 		t.Errorf("a peer that starts is %+v", got)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		others := join.Others{Led: func() bool { return false },
+		others := join.Others{HasLeader: func() bool { return false },
 			Known:    func() ([]api.Member, error) { return []api.Member{{ID: "other", Name: "peer1"}}, nil },
 			Standing: func(context.Context, peer.ID) (api.Standing, error) { return api.Standing{}, nil }}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		if err := membership.WatchStanding(ctx, pinsetOfMember{}, others); err != nil {
+		if err := membership.WatchStatus(ctx, pinsetOfMember{}, others); err != nil {
 			t.Error(err)
 		}
 	})

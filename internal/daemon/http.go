@@ -151,7 +151,7 @@ func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4
 
 // openHandlers installs the handlers of the HTTP APIs.
 func (d *Daemon) openHandlers() {
-	d.metrics.Show(d.snapshot)
+	d.metrics.SetSource(d.snapshot)
 	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),

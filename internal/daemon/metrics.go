@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
@@ -43,36 +41,87 @@ func rpcEvents(m *telemetry.Metrics) rpc.Events {
 const scrapeTimeout = 5 * time.Second
 
 // snapshot collects the current metric values. It may run while the components are closing.
-func (d *Daemon) snapshot() telemetry.Picture {
-	return telemetry.Picture{Version: d.opts.Version.Version, Commit: d.opts.Version.Commit,
-		Raft: raftMetrics(d.log), Pinset: pinsetMetrics(d.state, d.ID()), Tracker: trackerMetrics(d.tracker), Node: nodeMetrics(d.node),
-		Repair: repairMetrics(d.cluster), Drain: drainMetrics(d.cluster), Moves: moveMetrics(d.cluster), Alerts: alertNames(d.cluster, d.ID())}
+func (d *Daemon) snapshot() telemetry.Snapshot {
+	pins, repairs, drains := d.state.Stats(), d.cluster.Repairs(), d.cluster.Drains()
+	out := telemetry.Snapshot{
+		Version: d.opts.Version.Version,
+		Commit:  d.opts.Version.Commit,
+		Raft:    raftMetrics(d.log),
+		Pinset: &telemetry.Pinset{
+			Pins:       pins.Pins,
+			Everywhere: pins.Everywhere,
+			Local:      pins.Everywhere + pins.Peers[d.ID()],
+			DiskBytes:  d.state.DiskBytes(),
+		},
+		Tracker: trackerMetrics(d.tracker),
+		Node:    nodeMetrics(d.node),
+		Repair:  &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},
+		Drain:   &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
+		Moves:   moveMetrics(d.cluster),
+	}
+	for _, alert := range d.cluster.Alerts() {
+		if alert.Peer == d.ID() {
+			out.Alerts = append(out.Alerts, alert.Name)
+		}
+	}
+	return out
 }
 
 func raftMetrics(l *consensus.Log) *telemetry.Raft {
 	s := l.Stats()
-	return &telemetry.Raft{State: strings.ToLower(s.State), LeaderKnown: s.Leader != "", Term: s.Term, LeaderChanges: s.LeaderChanges,
-		LastIndex: s.LastIndex, CommitIndex: s.CommitIndex, AppliedIndex: s.AppliedIndex, Waiting: s.Queue, LastContact: s.LastContact,
-		SnapshotIndex: s.SnapshotIndex, SnapshotBytes: s.SnapshotBytes, SnapshotTime: l.SnapshotTime(),
-		LoggedBytes: s.LoggedBytes, UnkeptBytes: s.UnkeptBytes}
-}
-
-func pinsetMetrics(pinset *state.Pinset, self peer.ID) *telemetry.Pinset {
-	s := pinset.Stats()
-	return &telemetry.Pinset{Pins: s.Pins, Everywhere: s.Everywhere, Local: s.Everywhere + s.Peers[self], DiskBytes: pinset.DiskBytes()}
+	return &telemetry.Raft{
+		State:              strings.ToLower(s.State),
+		LeaderKnown:        s.Leader != "",
+		Term:               s.Term,
+		LeaderChanges:      s.LeaderChanges,
+		LastIndex:          s.LastIndex,
+		CommitIndex:        s.CommitIndex,
+		AppliedIndex:       s.AppliedIndex,
+		Waiting:            s.Queue,
+		LastContact:        s.LastContact,
+		SnapshotIndex:      s.SnapshotIndex,
+		SnapshotBytes:      s.SnapshotBytes,
+		SnapshotTime:       l.SnapshotTime(),
+		LoggedBytes:        s.LoggedBytes,
+		SinceSnapshotBytes: s.UnkeptBytes,
+	}
 }
 
 func trackerMetrics(t *pintracker.Tracker) *telemetry.Tracker {
 	s, scrubbed := t.Stats(), t.Scrubbed()
-	return &telemetry.Tracker{Pins: s.Pins, Queue: t.Queued(), Parked: s.Parked, Workers: s.Workers, Pinned: s.Pinned, Unpinned: s.Unpinned, Failed: s.Failed, HeldBytes: t.Held().All().Bytes,
-		ScrubbedBlocks: scrubbed.Blocks, ScrubbedBytes: scrubbed.Bytes, ScrubLost: scrubbed.Lost, ScrubPart: scrubbed.Part, ScrubEnded: scrubbed.Ended}
+	return &telemetry.Tracker{
+		Pins:           s.Pins,
+		Queue:          t.Queued(),
+		Parked:         s.Parked,
+		Workers:        s.Workers,
+		Pinned:         s.Pinned,
+		Unpinned:       s.Unpinned,
+		Failed:         s.Failed,
+		HeldBytes:      t.Held().All().Bytes,
+		ScrubbedBlocks: scrubbed.Blocks,
+		ScrubbedBytes:  scrubbed.Bytes,
+		ScrubLost:      scrubbed.Lost,
+		ScrubProgress:  scrubbed.Part,
+		ScrubEnded:     scrubbed.Ended,
+	}
 }
 
 func nodeMetrics(n Node) *telemetry.Node {
 	s := n.Stats()
-	out := &telemetry.Node{Connected: len(s.Connected), Verified: s.Verified, Damaged: s.Damaged, DamageFound: s.DamageFound,
-		FetchedBlocks: s.FetchedCount, FetchedBytes: s.FetchedBytes, FetchWaited: s.FetchWaited, GCRuns: s.Collections, GCFailures: s.CollectionsFailed,
-		GCTime: s.CollectionTime, FreedBlocks: s.CollectedBlocks, FreedBytes: s.CollectedBytes}
+	out := &telemetry.Node{
+		Connected:     len(s.Connected),
+		Verified:      s.Verified,
+		Damaged:       s.Damaged,
+		DamageFound:   s.DamageFound,
+		FetchedBlocks: s.FetchedCount,
+		FetchedBytes:  s.FetchedBytes,
+		FetchWaited:   s.FetchWaited,
+		GCRuns:        s.Collections,
+		GCFailures:    s.CollectionsFailed,
+		GCTime:        s.CollectionTime,
+		FreedBlocks:   s.CollectedBlocks,
+		FreedBytes:    s.CollectedBytes,
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	if size, err := n.RepoSize(ctx); err == nil {
@@ -82,38 +131,24 @@ func nodeMetrics(n Node) *telemetry.Node {
 		out.FreeBytes = &free
 	}
 	if a := n.Announcing(ctx); a != nil {
-		out.Announcing = &telemetry.Announcing{Online: a.Online, Scheduled: a.Scheduled, Waiting: a.Waiting, Late: a.Late, Announced: a.Announced, FailedToAnnounce: a.Failed}
+		out.Announcing = &telemetry.Announcing{
+			Online:           a.Online,
+			Scheduled:        a.Scheduled,
+			Waiting:          a.Waiting,
+			Late:             a.Late,
+			Announced:        a.Announced,
+			FailedToAnnounce: a.Failed,
+		}
 	}
 	return out
 }
 
-func repairMetrics(c *cluster.Cluster) *telemetry.Repair {
-	s := c.Repairs()
-	return &telemetry.Repair{LostPeers: s.LostPeers, LostReplicas: s.LostReplicas, Moved: s.Moved, Failed: s.Failed}
-}
-
-func drainMetrics(c *cluster.Cluster) *telemetry.Drain {
-	s := c.Drains()
-	return &telemetry.Drain{Peers: s.Peers, PinsLeft: s.PinsLeft, Moved: s.Moved, Failed: s.Failed}
-}
-
 func moveMetrics(c *cluster.Cluster) *telemetry.Moves {
 	s := c.Moves()
-	out := &telemetry.Moves{Resting: s.Resting, Rebalancing: s.Rebalancing, ToBalance: s.ToBalance, Adopting: s.Adopting}
+	out := &telemetry.Moves{InMaintenance: s.Resting, Rebalancing: s.Rebalancing, ToBalance: s.ToBalance, ApplyingPolicy: s.Adopting}
 	for _, reason := range slices.Sorted(maps.Keys(s.Moves)) {
 		now := s.Moves[reason]
 		out.Reasons = append(out.Reasons, telemetry.Reason{Name: string(reason), Moved: now.Moved, Failed: now.Failed, Bytes: now.Bytes})
 	}
 	return out
-}
-
-// alertNames returns the names of this peer's alerts.
-func alertNames(c *cluster.Cluster, self peer.ID) []string {
-	var names []string
-	for _, alert := range c.Alerts() {
-		if alert.Peer == self {
-			names = append(names, alert.Name)
-		}
-	}
-	return names
 }

@@ -135,7 +135,8 @@ func (o Options) repository() (string, error) {
 // the IPFS repository that are not configured, because Kubo would have used them.
 func openDenylists(paths []string, repository string, logger *slog.Logger) (*denylist.Lists, error) {
 	own := filepath.Join(repository, adopt.DenylistDir)
-	if files, _ := denylist.Files(own); len(files) > 0 && !slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(filepath.Clean(p), own) }) {
+	used := slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(filepath.Clean(p), own) })
+	if files, _ := denylist.Files(own); len(files) > 0 && !used {
 		logger.Warn("the IPFS repository has denylists that are not in use; add their directory to ipfs.gateway_denylists", "dir", own)
 	}
 	if len(paths) == 0 {

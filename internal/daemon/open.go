@@ -40,7 +40,7 @@ func (d *Daemon) openSwarm(g *group) (err error) {
 	if d.opts.Seams.simulated() {
 		return nil
 	}
-	d.gater = swarm.NewGuests()
+	d.gater = swarm.NewGater()
 	d.host, err = swarm.Open(swarm.Config{
 		Key:         d.opts.Identity.Key,
 		Secret:      d.opts.Cluster.Secret,
@@ -48,7 +48,7 @@ func (d *Daemon) openSwarm(g *group) (err error) {
 		Announce:    d.opts.Config.ClusterAnnounce,
 		Connections: d.fds.Cluster,
 		Version:     d.opts.Version.Version,
-		Guests:      d.gater,
+		Gater:       d.gater,
 		Traffic:     &d.traffic,
 	})
 	if err == nil {
@@ -64,7 +64,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	open := func() (*state.Pinset, error) { return state.OpenKnowing(d.seams.FS, dir, d.seams.CommandVersion) }
 	pinset, err := open()
 	if !errors.Is(err, state.ErrDamaged) {
-		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // in these two cases the database is intact
+		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // those are intact
 			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
 				"if that fails, restore the data directory or join again (docs/operations/recovery.md)", err, dir)
 		}
@@ -249,8 +249,8 @@ func (d *Daemon) clusterConfig() cluster.Config {
 // openMonitor builds the failure detector and the checks that raise local alerts.
 func (d *Daemon) openMonitor() {
 	if d.host != nil {
-		d.prober = swarm.NewVacancies(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets)
-		d.seams.Refuses = d.prober.Of
+		d.prober = swarm.NewProber(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets)
+		d.seams.Refuses = d.prober.RefusedFor
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{
 		Sender:  d.remote,
@@ -316,8 +316,9 @@ func (d *Daemon) openCluster() (err error) {
 		Block:   d.node.Block,
 		Logger:  d.loggerFor("adder"),
 	}, adder.Config{})
+	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
 	transport.Transport, err = d.seams.RPC(rpc.Services{
-		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, func(id peer.ID) api.Member { return swarm.Whereabouts(d.host, d.trust, id) }},
+		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf},
 		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless},
 		Tracker: d.cluster,
 		Monitor: d.monitor,

@@ -47,7 +47,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 	d.openChecker()
 	d.trust.Follow(d.members)
 	if d.gater != nil {
-		d.gater.Trust(d.trust)
+		d.gater.SetTrust(d.trust)
 	}
 	d.setStage("opening the tracker's store")
 	if err := d.openTracker(g); err != nil {
@@ -100,9 +100,9 @@ func (d *Daemon) startCore(g *group) error {
 	}.Run)
 	g.start("declines", d.declines.Run)
 	g.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
-	g.start("cancel departure", func(ctx context.Context) error { return d.membership.Return(ctx, d.cluster) })
-	others := join.Others{Known: d.trust.Known, Led: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
-	g.start("membership status", func(ctx context.Context) error { return d.membership.WatchStanding(ctx, d.state, others) })
+	g.start("cancel departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) })
+	others := join.Others{Known: d.trust.Known, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
+	g.start("membership status", func(ctx context.Context) error { return d.membership.WatchStatus(ctx, d.state, others) })
 	if d.disks != nil {
 		g.start("disks", d.disks.Run)
 		g.start("reserve", d.opts.reserve.Run)

@@ -279,7 +279,7 @@ func TestEndIsTold(t *testing.T) {
 	if err := runFolder(t, used.Dir, func(*Daemon) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	if end, ok := datadir.LastEnd(used.Dir); ok {
+	if end, ok := datadir.LastExit(used.Dir); ok {
 		t.Errorf("after a clean stop it tells of %+v", end)
 	}
 }

@@ -23,34 +23,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// PortStep is how far apart the ports of two peers are.
+// PortStep is the distance between the ports of consecutive peers.
 const PortStep = 10
 
-// MaxPeers keeps the ports of the peers apart from one another.
+// MaxPeers is the largest cluster whose ports do not overlap.
 const MaxPeers = 9
 
-// maxShift leaves room for the ports of all peers.
+// maxShift keeps all ports below 65536.
 const maxShift = 56_000
 
-// nextShift is further than the ports of all peers reach.
+// nextShift moves past the ports of all peers.
 const nextShift = 10 * PortStep
 
-// tokenTTL is how long the peers have to join one another.
 const tokenTTL = 10 * time.Minute
 
-// Options say which peers to run.
+// Options configure a development cluster.
 type Options struct {
 	Peers   int    // 1 to MaxPeers
-	Dir     string // one folder per peer is made in it, or found
-	Public  bool   // let the IPFS nodes take part in the public network
-	Shift   int    // is added to every port
+	Dir     string // holds one data directory per peer
+	Public  bool   // connect the IPFS nodes to the public network
+	Shift   int    // added to every port
 	Version api.Version
 	Logger  *slog.Logger
-	// Environment is looked up for settings that all peers share.
+	// Environment looks up settings that all peers share.
 	Environment func(string) (string, bool)
 }
 
-// Peer is where one peer can be reached; addresses are multiaddrs.
+// Peer describes a running peer. Addresses are multiaddrs.
 type Peer struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
@@ -62,14 +61,14 @@ type Peer struct {
 	Swarm   string `json:"ipfs_swarm"`
 }
 
-// Cluster is a set of peers.
+// Cluster is a set of peers in one process.
 type Cluster struct {
 	opts  Options
 	peers []Peer
 	cfgs  []config.Config
 }
 
-// New checks the options; Run starts the peers.
+// New validates opts; Run starts the peers.
 func New(opts Options) (*Cluster, error) {
 	if opts.Peers < 1 || opts.Peers > MaxPeers {
 		return nil, fmt.Errorf("--peers %d: give a number from 1 to %d", opts.Peers, MaxPeers)
@@ -90,8 +89,7 @@ func New(opts Options) (*Cluster, error) {
 	return c, nil
 }
 
-// settings are the defaults of a service with the ports of peer k, on the
-// loopback only.
+// settings returns the configuration of peer k, which listens on loopback only.
 func (c *Cluster) settings(k int) (config.Config, error) {
 	effective, err := config.Load("", c.opts.Environment, nil)
 	if err != nil {
@@ -105,12 +103,12 @@ func (c *Cluster) settings(k int) (config.Config, error) {
 	cfg.RESTListen, cfg.ProxyListen, cfg.ClusterListen, cfg.PinsvcListen = at(9094), at(9095), at(9096), at(9097)
 	cfg.IPFSSwarm, cfg.IPFSPublic = at(4001), c.opts.Public
 	cfg.ClusterAnnounce, cfg.IPFSAnnounce, cfg.IPFSGatewayListen = nil, nil, nil
-	cfg.DiskReserve = 0 // the peers share a disk with whoever tries them
+	cfg.DiskReserve = 0 // do not reserve space on a developer's disk
 	return cfg, nil
 }
 
-// Run starts the peers, makes them one cluster, calls ready, and runs until
-// ctx ends or a peer fails. One that is removed from the cluster says so and runs on.
+// Run starts the peers, joins them into one cluster, calls ready, and runs until ctx is done or a
+// peer fails. A removed peer keeps running.
 func (c *Cluster) Run(ctx context.Context, ready func([]Peer)) error {
 	if err := c.checkPorts(); err != nil {
 		return err
@@ -149,8 +147,7 @@ func (c *Cluster) Run(ctx context.Context, ready func([]Peer)) error {
 	return err
 }
 
-// checkPorts says what to do if other programs have some of the ports, as an IPFS node
-// has that runs on the same machine: these cannot be chosen by settings here.
+// checkPorts reports ports that are in use, typically by a local IPFS node.
 func (c *Cluster) checkPorts() error {
 	var taken []string
 	for _, p := range c.peers {
@@ -172,11 +169,12 @@ func (c *Cluster) checkPorts() error {
 	if len(taken) == 0 {
 		return nil
 	}
-	return fmt.Errorf("cannot listen on port %s of 127.0.0.1: another program does, such as an IPFS node (4001) or other peers; stop it, or take other ports: 'cluster-service dev --shift %d' adds %d to each",
+	return fmt.Errorf("cannot listen on port %s of 127.0.0.1: it is in use, perhaps by an IPFS node (4001) or other peers; "+
+		"stop that program, or run 'cluster-service dev --shift %d' to add %d to each port",
 		strings.Join(taken, ", "), c.opts.Shift+nextShift, c.opts.Shift+nextShift)
 }
 
-// start brings the peers up, the first one alone until the others have joined.
+// start starts the peers. The first must be ready before others can join.
 func (c *Cluster) start(ctx context.Context, run func(*daemon.Daemon, Peer)) error {
 	var first *daemon.Daemon
 	daemons := make([]*daemon.Daemon, 0, len(c.peers))
@@ -197,7 +195,7 @@ func (c *Cluster) start(ctx context.Context, run func(*daemon.Daemon, Peer)) err
 			}
 		}
 	}
-	return c.whole(ctx, daemons)
+	return c.waitReady(ctx, daemons)
 }
 
 func wait(ctx context.Context, ready <-chan struct{}) error {
@@ -209,7 +207,7 @@ func wait(ctx context.Context, ready <-chan struct{}) error {
 	}
 }
 
-// needsJoin says whether any peer but the first has no cluster yet.
+// needsJoin reports whether any peer but the first has no cluster yet.
 func (c *Cluster) needsJoin() bool {
 	for _, p := range c.peers[1:] {
 		if _, err := datadir.LoadClusterInfo(p.Dir); errors.Is(err, os.ErrNotExist) {
@@ -219,7 +217,7 @@ func (c *Cluster) needsJoin() bool {
 	return false
 }
 
-// open builds a peer, founding the cluster or joining it if it has none yet.
+// open builds peer k, first bootstrapping or joining the cluster if necessary.
 func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemon.Daemon, error) {
 	dir := c.peers[k].Dir
 	_, err := datadir.LoadClusterInfo(dir)
@@ -260,10 +258,9 @@ func (c *Cluster) join(ctx context.Context, k int, first *daemon.Daemon) error {
 	return join.ByToken(ctx, c.peers[k].Dir, token, identity, c.cfgs[k], c.opts.Version)
 }
 
-// whole waits until every peer answers requests and the first one sees all as
-// up and voting members. A peer can be up in the eyes of the leader, to which
-// it reports, before it has opened its own doors.
-func (c *Cluster) whole(ctx context.Context, daemons []*daemon.Daemon) error {
+// waitReady waits until every peer serves requests and the first sees them all as members that are
+// up. A peer reports to the leader before its APIs open, so both checks are needed.
+func (c *Cluster) waitReady(ctx context.Context, daemons []*daemon.Daemon) error {
 	for _, d := range daemons {
 		if err := wait(ctx, d.Ready()); err != nil {
 			return err

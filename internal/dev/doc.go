@@ -1,2 +1,2 @@
-// Package dev runs several complete peers on the loopback of one machine.
+// Package dev runs a complete cluster in one process on loopback, for `cluster-service dev`.
 package dev

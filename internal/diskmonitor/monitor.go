@@ -142,7 +142,8 @@ func (m *Monitor) check(ctx context.Context) []api.Condition {
 // checkDataDir checks the disk that holds the Raft log and the pinset.
 func (m *Monitor) checkDataDir() []api.Condition {
 	if err := m.write(m.dir); err != nil {
-		return alert(api.AlertFolder, fmt.Sprintf("the data directory is not writable: %v; the peer will stop at its next write. Repair the disk or free some space", err))
+		return alert(api.AlertFolder, fmt.Sprintf(
+			"the data directory is not writable: %v; the peer will stop at its next write. Repair the disk or free some space", err))
 	}
 	if full := m.reserve.Conditions(); len(full) > 0 {
 		return full
@@ -153,7 +154,8 @@ func (m *Monitor) checkDataDir() []api.Condition {
 		return alert(api.AlertFolder, "cannot read the free space of the data directory's disk: "+err.Error())
 	case free < dataDirHeadroom/2:
 		return alert(api.AlertFolder, fmt.Sprintf("the disk of %s is full: %s free for the Raft log and the pinset, plus %s reserved; "+
-			"the peer stops when these are used up. Free some space or use a larger disk", m.dir, humanize.IBytes(free), humanize.IBytes(m.reserve.Held())))
+			"the peer stops when these are used up. Free some space or use a larger disk",
+			m.dir, humanize.IBytes(free), humanize.IBytes(m.reserve.Held())))
 	}
 	return nil
 }

@@ -67,8 +67,9 @@ func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
 		return []string{uncheckedWarning(err)}
 	}
 	if n := len(keys); n > 0 {
-		warnings = append(warnings, fmt.Sprintf("the peer's IPNS keys (%d: %s) are not moved, and their names expire unless another peer has the key; "+
-			"keep its data directory and import them elsewhere ('ipfs key import')", n, strings.Join(keys[:min(n, 10)], ", ")))
+		warnings = append(warnings, fmt.Sprintf(
+			"the peer's IPNS keys (%d: %s) are not moved, and their names expire unless another peer has the key; "+
+				"keep its data directory and import them elsewhere ('ipfs key import')", n, strings.Join(keys[:min(n, 10)], ", ")))
 	}
 	count, err := c.countNodePins(ctx)
 	if count > 0 {

@@ -218,7 +218,8 @@ func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err err
 		return nil, 0, err
 	}
 	if g.incomplete.horizon == 0 {
-		return nil, 0, api.Errorf(api.CodeUnavailable, "the pinset changes too fast to determine which unpinned content pending pins need; run the GC again")
+		return nil, 0, api.Errorf(api.CodeUnavailable,
+			"the pinset changes too fast to determine which unpinned content pending pins need; run the GC again")
 	}
 	for c, index := range g.incomplete.unpinned {
 		if index > after {

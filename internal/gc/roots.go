@@ -225,7 +225,8 @@ func (r *Roots) pins() iter.Seq2[api.Pin, error] {
 // isGivenUp reports whether a peer stopped fetching a pin because it is too large for the peer or
 // its disk. A once complete copy that lost blocks does not count: it may be the only one.
 func isGivenUp(info api.PinInfoShort) bool {
-	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete || info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
+	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete ||
+		info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
 }
 
 // givenUp returns the pins that this peer has given up. They are treated like other peers' pins.

@@ -61,7 +61,8 @@ func (s *sources) flush(ctx context.Context) error {
 	}
 	_, err := s.decide(ctx)
 	if s.thorough && s.kept > 0 {
-		s.deps.Logger.Info("GC kept blocks that the holders of their pins have not fetched yet; see 'cluster-ctl pin explain'", "pins", s.kept, "one", s.example)
+		s.deps.Logger.Info("GC kept blocks that the holders of their pins have not fetched yet; see 'cluster-ctl pin explain'",
+			"pins", s.kept, "one", s.example)
 	}
 	return err
 }

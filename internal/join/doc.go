@@ -1,3 +1,3 @@
-// Package join is how a peer becomes a member of a cluster, by a join token or by
-// the secret of its deployment, and how it leaves, or learns that it is none any more.
+// Package join manages a peer's own membership: joining with a token or a deployment secret,
+// leaving, and noticing that it has been removed.
 package join

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Issuer has the cluster remember credentials by which it admits new peers.
+// Issuer registers the credentials with which the cluster admits new peers.
 type Issuer struct {
 	Cluster Credentials
 	Pinset  Pinset
@@ -21,31 +21,31 @@ type Issuer struct {
 	Logger  *slog.Logger
 }
 
-// Credentials is the cluster as it remembers credentials.
+// Credentials stores join credentials in the cluster.
 type Credentials interface {
 	CreateToken(context.Context, api.TokenRequest) error
 }
 
-// Pinset is where the cluster and its members are read from.
+// Pinset provides the cluster's ID and members.
 type Pinset interface {
-	ClusterID() string // "": it is not founded yet
+	ClusterID() string // empty until the cluster is bootstrapped
 	Members() ([]api.Member, error)
 	Member(peer.ID) (api.Member, bool, error)
 	Changed() <-chan struct{}
 }
 
-// TokenAnswer is a join token and when it ends.
+// IssuedToken is a join token and its expiry.
 type TokenAnswer struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
 }
 
-// CreateToken makes a join token that is valid for a time.
+// CreateToken creates a join token that is valid for ttl.
 func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (TokenAnswer, error) {
 	if ttl <= 0 || ttl > maxTokenTTL {
-		return TokenAnswer{}, api.Errorf(api.CodeInvalid, "a join token lives between a moment and %s, not %s", maxTokenTTL, ttl)
+		return TokenAnswer{}, api.Errorf(api.CodeInvalid, "the lifetime of a join token must be positive and at most %s, not %s", maxTokenTTL, ttl)
 	}
-	if err := i.waitFounded(ctx); err != nil {
+	if err := i.waitBootstrapped(ctx); err != nil {
 		return TokenAnswer{}, err
 	}
 	members, err := i.Pinset.Members()
@@ -61,10 +61,9 @@ func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (TokenAnswer
 	return TokenAnswer{Token: token.String(), Expires: token.Expires}, nil
 }
 
-// waitFounded waits until the pinset knows its cluster and members: a moment
-// after the first start of a new cluster's first peer.
-func (i Issuer) waitFounded(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, foundTimeout)
+// waitBootstrapped waits until the pinset has a cluster ID, which follows shortly after the first start.
+func (i Issuer) waitBootstrapped(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	for {
 		changed := i.Pinset.Changed()
@@ -74,38 +73,37 @@ func (i Issuer) waitFounded(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return api.Errorf(api.CodeNoLeader, "the cluster has not been founded yet: it has had no leader so far")
+			return api.Errorf(api.CodeNoLeader, "the cluster is not bootstrapped yet: it has never had a leader")
 		}
 	}
 }
 
-const foundTimeout = 10 * time.Second
+const bootstrapTimeout = 10 * time.Second
 
 const maxTokenTTL = 30 * 24 * time.Hour
 
-// KeepCredential makes the cluster remember the deployment's join credential,
-// and does nothing afterwards. Only the founder is asked to: its log is the
-// cluster's from the first entry.
+// KeepCredential registers the deployment's join credential and then waits for ctx. Only the
+// bootstrap peer runs it.
 func (i Issuer) KeepCredential(ctx context.Context, secret Secret) error {
 	hash := sha256.Sum256([]byte(secret.credential()))
-	for again := backoff.New(enterFirstPause, enterLastPause); i.waitFounded(ctx) != nil; {
-		if !again.Wait(ctx) {
+	for retry := backoff.New(minBackoff, maxBackoff); i.waitBootstrapped(ctx) != nil; {
+		if !retry.Wait(ctx) {
 			return nil
 		}
 	}
-	for again := backoff.New(enterFirstPause, enterLastPause); ; {
+	for retry := backoff.New(minBackoff, maxBackoff); ; {
 		err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: never, Reusable: true})
-		if err == nil || api.CodeOf(err) == api.CodeConflict { // it is known already
+		if err == nil || api.CodeOf(err) == api.CodeConflict { // already registered
 			break
 		}
-		if !again.Wait(ctx) {
+		if !retry.Wait(ctx) {
 			return nil
 		}
-		i.Logger.Warn("the cluster does not know the deployment's credential yet, so no peer can join by it", "err", err)
+		i.Logger.Warn("cannot register the deployment's join credential yet, so no peer can join with it", "err", err)
 	}
 	<-ctx.Done()
 	return nil
 }
 
-// never is the last second that all formats can hold.
+// never is the latest time that all formats can represent.
 var never = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)

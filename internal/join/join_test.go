@@ -13,7 +13,7 @@ import (
 // Members that do not answer hold nobody up, however many there are before one
 // that does; no two are asked at the same time, and a refusal is the end.
 func TestFirstAnswer(t *testing.T) {
-	dead := slices.Repeat([]api.Member{{Name: "dead"}}, dialsAtOnce-2)
+	dead := slices.Repeat([]api.Member{{Name: "dead"}}, maxDials-2)
 	for name, test := range map[string]struct {
 		members []api.Member
 		answers map[string]error
@@ -28,12 +28,12 @@ func TestFirstAnswer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				begun, asked := time.Now(), 0
+				started, asked := time.Now(), 0
 				dial := func(ctx context.Context, m api.Member) error {
 					switch m.Name {
 					case "dead":
 						select {
-						case <-time.After(askTimeout):
+						case <-time.After(requestTimeout):
 						case <-ctx.Done():
 						}
 						return api.Errorf(api.CodeUnavailable, "not reached")
@@ -42,15 +42,15 @@ func TestFirstAnswer(t *testing.T) {
 					}
 					return nil
 				}
-				_, err := firstAnswer(t.Context(), test.members, dial, func(_ context.Context, m api.Member) (api.JoinReply, error) {
+				_, err := firstReply(t.Context(), test.members, dial, func(_ context.Context, m api.Member) (api.JoinReply, error) {
 					asked++
 					return api.JoinReply{}, test.answers[m.Name]
 				})
 				if (err == nil) != (test.want == "") || err != nil && api.CodeOf(err) != test.want || asked != test.asked {
 					t.Errorf("%v after %d questions", err, asked)
 				}
-				if err == nil && time.Since(begun) > time.Second {
-					t.Errorf("it took %s", time.Since(begun))
+				if err == nil && time.Since(started) > time.Second {
+					t.Errorf("it took %s", time.Since(started))
 				}
 			})
 		})

@@ -11,66 +11,64 @@ import (
 )
 
 const (
-	// leaveLook is how often a peer that leaves looks how far it is, and leaveAgain how
-	// often it asks again for what was refused, and whether it is still to go.
-	leaveLook  = time.Second
-	leaveAgain = 15 * time.Second
-	// leavePatience is for how long no answer is no reason to give up.
-	leavePatience = time.Minute
+	// A departing peer polls its drain at leavePoll. At leaveRetry it retries refused requests and
+	// checks that its pod is still scaled down.
+	leavePoll  = time.Second
+	leaveRetry = 15 * time.Second
+	// leaveGiveUp is how long an unresponsive cluster is tolerated.
+	leaveGiveUp = time.Minute
 )
 
-// Heirs take over what a peer holds, and let it go.
-type Heirs interface {
+// Drainer moves a peer's pins to other peers and removes it.
+type Drainer interface {
 	Drain(context.Context, api.DrainRequest) (api.Drain, error)
 	RemovePeer(context.Context, api.RemoveRequest) error
 }
 
-// Departure is how a running peer leaves its cluster for good.
+// Departure describes how a running peer leaves its cluster permanently.
 type Departure struct {
-	Heirs Heirs
-	// ScaledDown says whether the peer's pod is taken away for good. As long as it is,
-	// the peer goes on also where it is refused: the pod is stopped afterwards in any
-	// case. nil: the peer is in no pod, or shall leave all the same.
+	Drainer Drainer
+	// ScaledDown reports whether the peer's pod is being removed permanently. While it is, refused
+	// requests are retried, since the pod will be stopped anyway. If nil, the peer leaves regardless.
 	ScaledDown func(context.Context) (bool, error)
-	// Tell is told now and then how far it is.
-	Tell func(api.Drain)
+	// Progress is called periodically.
+	Progress func(api.Drain)
 }
 
-// WhyStay is why a peer whose pod is stopped stays a member; "": the pod was taken away
-// for good. Who cannot find out stays, for a drain by mistake moves everything.
-func (m *Membership) WhyStay(ctx context.Context, scaledDown func(context.Context) (bool, error)) string {
+// reasonToStay returns why a stopping pod's peer remains a member, or "" if the pod was scaled
+// down. In doubt the peer stays, because a mistaken drain moves all of its data.
+func (m *Membership) reasonToStay(ctx context.Context, scaledDown func(context.Context) (bool, error)) string {
 	gone, err := scaledDown(ctx)
 	switch {
 	case err != nil:
-		m.logger.Warn("this peer is not drained before it stops: whether its pod comes back is not known", "err", err)
-		return fmt.Sprintf("whether its pod comes back is not known: %v", err)
+		m.logger.Warn("not draining this peer: cannot determine whether its pod will return", "err", err)
+		return fmt.Sprintf("cannot determine whether its pod will return: %v", err)
 	case !gone:
-		return "its pod comes back"
+		return "its pod will return"
 	}
 	return ""
 }
 
-// Depart has others take what this peer holds, and removes it from the cluster when they
-// have it whole (INV-DRAIN). The peer runs on, and takes part in nothing. Where it is cut
-// off, it goes on when it is asked again. stays is why the peer stays, "": it has left.
-// Errors: those of Heirs.
+// Depart drains this peer and removes it once others have complete copies (INV-DRAIN). The process
+// keeps running as a non-member. An interrupted call can be repeated. stays is the reason if the
+// peer remains a member.
 func (m *Membership) Depart(ctx context.Context, d Departure) (stays string, err error) {
-	m.turn.Lock()
+	m.drainMu.Lock()
 	m.returning = false
-	if err := m.noteScaledDown(d.ScaledDown != nil); err != nil { // a full disk is a reason to go
-		m.logger.Warn("the folder does not remember yet that its peer leaves", "err", err)
+	if err := m.saveScaledDown(d.ScaledDown != nil); err != nil { // the disk may be full, which is a reason to leave
+		m.logger.Warn("cannot record the departure in the data directory yet", "err", err)
 	}
-	m.turn.Unlock()
-	m.logger.Info("this peer leaves its cluster as soon as others have all that it holds")
+	m.drainMu.Unlock()
+	m.logger.Info("this peer will leave the cluster once other peers have all of its pins")
 	defer m.leaving.Store(false)
 	return m.depart(ctx, d)
 }
 
 func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err error) {
 	var drain api.Drain
-	told, heard, asked, answered := api.DrainProblem{}, time.Now(), time.Now(), time.Now()
-	for wait := leaveLook; ; wait = leaveLook {
-		now, err := m.further(ctx, d.Heirs, drain.Draining)
+	logged, lastProgress, asked, answered := api.DrainProblem{}, time.Now(), time.Now(), time.Now()
+	for wait := leavePoll; ; wait = leavePoll {
+		now, err := m.step(ctx, d.Drainer, drain.Draining)
 		outside, code := m.Outside(), api.CodeOf(err)
 		silent := code == api.CodeNoLeader || code == api.CodeUnavailable || code == api.CodeUnknownOutcome
 		if !silent {
@@ -78,34 +76,34 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 		}
 		switch {
 		case m.removed.Load(), m.leaving.Load() && outside != nil:
-			return "", m.noteRemoval()
+			return "", m.saveRemoval()
 		case outside != nil:
 			return "", outside
 		case ctx.Err() != nil:
 			return "", context.Cause(ctx)
 		case err == nil:
-			drain, heard = now, time.Now()
+			drain, lastProgress = now, time.Now()
 		case drain.Draining && now.Peer != "" && !now.Draining:
-			return "", err // somebody does not want it
+			return "", err // the drain was cancelled
 		case d.ScaledDown != nil:
-			wait = leaveAgain
-			if why := (api.DrainProblem{Error: err.Error()}); told != why {
-				told = why
-				m.logger.Warn("this peer cannot leave its cluster yet, and its pod waits", "err", err)
+			wait = leaveRetry
+			if why := (api.DrainProblem{Error: err.Error()}); logged != why {
+				logged = why
+				m.logger.Warn("this peer cannot leave the cluster yet; its pod is waiting", "err", err)
 			}
-			drain.Problems = []api.DrainProblem{told}
-		case silent && time.Since(heard) < leavePatience:
+			drain.Problems = []api.DrainProblem{logged}
+		case silent && time.Since(lastProgress) < leaveGiveUp:
 		default:
 			return "", err
 		}
-		d.Tell(drain)
-		if d.ScaledDown != nil && time.Since(asked) >= leaveAgain {
+		d.Progress(drain)
+		if d.ScaledDown != nil && time.Since(asked) >= leaveRetry {
 			gone, err := d.ScaledDown(ctx)
 			switch {
 			case err == nil && !gone:
-				return "its pod is wanted again", m.stay(ctx, d.Heirs)
-			case err != nil && time.Since(answered) >= leavePatience: // all of it is being taken down
-				return fmt.Sprintf("neither its cluster nor Kubernetes answers: %v", err), nil
+				return "its pod was scaled up again", m.stay(ctx, d.Drainer)
+			case err != nil && time.Since(answered) >= leaveGiveUp: // the entire deployment is being removed
+				return fmt.Sprintf("neither the cluster nor Kubernetes responds: %v", err), nil
 			}
 			asked = time.Now()
 		}
@@ -115,52 +113,51 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 	}
 }
 
-// further begins the drain of this peer, or looks how far it is, and removes the peer
-// when it is done.
-func (m *Membership) further(ctx context.Context, heirs Heirs, begun bool) (api.Drain, error) {
-	self := m.folder.Identity.ID
-	now, err := heirs.Drain(ctx, api.DrainRequest{Peer: self, Begin: !begun})
+// step starts or polls this peer's drain, and removes the peer once it is done.
+func (m *Membership) step(ctx context.Context, drainer Drainer, started bool) (api.Drain, error) {
+	self := m.dir.Identity.ID
+	now, err := drainer.Drain(ctx, api.DrainRequest{Peer: self, Begin: !started})
 	switch {
 	case err != nil:
 		return api.Drain{}, err
-	case begun && !now.Draining:
+	case started && !now.Draining:
 		return now, api.Errorf(api.CodeConflict, "the drain of this peer was cancelled, so it stays a member")
 	case !now.Done:
 		return now, nil
 	}
 	m.leaving.Store(true)
-	if err := heirs.RemovePeer(ctx, api.RemoveRequest{Peer: self}); err != nil {
+	if err := drainer.RemovePeer(ctx, api.RemoveRequest{Peer: self}); err != nil {
 		return api.Drain{}, err
 	}
-	m.end()
+	m.markRemoved()
 	return now, nil
 }
 
-// stay has this peer keep what it still holds.
-func (m *Membership) stay(ctx context.Context, heirs Heirs) error {
-	if _, err := heirs.Drain(ctx, api.DrainRequest{Peer: m.folder.Identity.ID, Cancel: true}); err != nil {
+// stay cancels this peer's drain.
+func (m *Membership) stay(ctx context.Context, drainer Drainer) error {
+	if _, err := drainer.Drain(ctx, api.DrainRequest{Peer: m.dir.Identity.ID, Cancel: true}); err != nil {
 		return err
 	}
-	m.logger.Info("this peer was to leave with its pod, which is wanted again: it keeps its pins")
-	return m.noteScaledDown(false)
+	m.logger.Info("the pod was scaled up again; this peer cancelled its drain and keeps its pins")
+	return m.saveScaledDown(false)
 }
 
-// Return has a peer stay that was stopped before it had left: whoever takes a pod away
-// does not start it again. It runs until ctx ends. The error is that the peer was removed
-// meanwhile: started once more, it joins anew.
-func (m *Membership) Return(ctx context.Context, heirs Heirs) error {
+// CancelDeparture cancels the drain of a peer that was restarted before it had left, which means
+// that its pod is needed again, and then waits for ctx. It fails if the peer was removed meanwhile.
+func (m *Membership) CancelDeparture(ctx context.Context, drainer Drainer) error {
 	back := func() bool {
-		m.turn.Lock()
-		defer m.turn.Unlock()
-		if m.returning && (m.Outside() != nil || m.stay(ctx, heirs) != nil) {
+		m.drainMu.Lock()
+		defer m.drainMu.Unlock()
+		if m.returning && (m.Outside() != nil || m.stay(ctx, drainer) != nil) {
 			return false
 		}
 		m.returning = false
 		return true
 	}
-	for again := backoff.New(leaveLook, leaveAgain); !back() && again.Wait(ctx); {
+	for retry := backoff.New(leavePoll, leaveRetry); !back() && retry.Wait(ctx); {
 		if m.dismissed.Load() {
-			return api.Errorf(api.CodeConflict, "this peer's pod is wanted again, and its cluster has removed the peer meanwhile; started once more, it joins as a new one")
+			return api.Errorf(api.CodeConflict, "this peer's pod was scaled up again, but the cluster has already removed the peer; "+
+				"restart it to join as a new peer")
 		}
 	}
 	<-ctx.Done()
@@ -172,10 +169,10 @@ const startTimeout = 10 * time.Minute
 
 // DepartWhenReady is Depart for a peer that may still be starting; heirs is valid once ready is
 // closed. A peer in a pod departs only if the pod was scaled down, and then waits for the start.
-func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-chan struct{}, heirs func() Heirs) (string, error) {
+func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-chan struct{}, drainer func() Drainer) (string, error) {
 	var timeout time.Duration
 	if d.ScaledDown != nil {
-		if stays := m.WhyStay(ctx, d.ScaledDown); stays != "" {
+		if stays := m.reasonToStay(ctx, d.ScaledDown); stays != "" {
 			return stays, nil
 		}
 		timeout = startTimeout
@@ -183,7 +180,7 @@ func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-c
 	for start := time.Now(); ; {
 		select {
 		case <-ready:
-			d.Heirs = warningReporter{heirs(), m.logger, d.Tell}
+			d.Drainer = warningReporter{drainer(), m.logger, d.Progress}
 			return m.Depart(ctx, d)
 		default:
 		}
@@ -196,13 +193,13 @@ func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-c
 // warningReporter reports drain warnings immediately, because an empty peer leaves before it
 // reports any progress. It also logs them, because the output of a preStop hook is discarded.
 type warningReporter struct {
-	Heirs
+	Drainer
 	logger *slog.Logger
 	report func(api.Drain)
 }
 
 func (w warningReporter) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
-	drain, err := w.Heirs.Drain(ctx, req)
+	drain, err := w.Drainer.Drain(ctx, req)
 	for _, text := range drain.Warnings {
 		w.logger.Warn(text)
 	}

@@ -44,7 +44,7 @@ func (h *heirs) Drain(_ context.Context, req api.DrainRequest) (api.Drain, error
 
 func (h *heirs) RemovePeer(_ context.Context, req api.RemoveRequest) error {
 	h.removed = true
-	time.AfterFunc(3*leaveLook, func() { close(h.told) })
+	time.AfterFunc(3*leavePoll, func() { close(h.told) })
 	if req.Force {
 		return api.Errorf(api.CodeInvalid, "a peer that leaves forces nothing")
 	}
@@ -85,15 +85,15 @@ func TestDepart(t *testing.T) {
 				defer cancel()
 				go func() { _ = m.Watch(ctx, oneMember{changed: test.heirs.told}) }()
 				synctest.Wait()
-				told := 0
-				stays, err := m.Depart(ctx, Departure{Heirs: &test.heirs, ScaledDown: test.scaledDown, Tell: func(api.Drain) { told++ }})
+				logged := 0
+				stays, err := m.Depart(ctx, Departure{Drainer: &test.heirs, ScaledDown: test.scaledDown, Progress: func(api.Drain) { logged++ }})
 				if !strings.Contains(stays, test.stays) || (stays == "") != (test.stays == "") {
 					t.Errorf("it stays because of %q, want %q", stays, test.stays)
 				}
 				if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
 					t.Errorf("%v, want %q", err, test.err)
 				}
-				if test.heirs.left > 0 && told == 0 {
+				if test.heirs.left > 0 && logged == 0 {
 					t.Error("it says nothing meanwhile")
 				}
 				if why := m.Outside(); (why != nil) != test.removed || test.heirs.removed != test.removed {
@@ -125,7 +125,7 @@ func TestReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMembership(own, true, slog.New(slog.DiscardHandler))
 		m.dismissed.Store(true)
-		if err := m.Return(t.Context(), &heirs{away: true}); api.CodeOf(err) != api.CodeConflict {
+		if err := m.CancelDeparture(t.Context(), &heirs{away: true}); api.CodeOf(err) != api.CodeConflict {
 			t.Errorf("it was removed meanwhile: %v", err)
 		}
 	})
@@ -133,7 +133,7 @@ func TestReturn(t *testing.T) {
 		m, h := NewMembership(own, true, slog.New(slog.DiscardHandler)), &heirs{left: 100, draining: true}
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
-		go func() { ended <- m.Return(ctx, h) }()
+		go func() { ended <- m.CancelDeparture(ctx, h) }()
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if h.draining {

@@ -13,43 +13,38 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// Membership is a running peer's part in its cluster, and its end.
+// Membership tracks whether a running peer is still a member of its cluster.
 type Membership struct {
-	folder datadir.Folder
-	notes  bool // are made in the folder; simulation has none
-	logger *slog.Logger
-	noting sync.Mutex // for what folder.Cluster says, and the next
-	behind bool       // folder.Cluster is not as the folder has it: that could not be written
-	// leaving says that this peer has asked for its own removal.
-	leaving atomic.Bool
-	// outside is why this peer has no part in its cluster; nil: it has one, or
-	// nobody says otherwise.
-	outside atomic.Pointer[api.Error]
-	// removed says that the cluster's own log did, so it is for good.
-	removed atomic.Bool
-	saying  sync.Mutex // changes these two
-	// dismissed says that members say so, and not because one of them was recovered.
-	dismissed atomic.Bool
-	// returning says that this peer was to leave before it was started again. Whoever
-	// changes that, and the drain with it, has the turn.
+	dir       datadir.Folder
+	persist   bool // false in simulation
+	logger    *slog.Logger
+	saveMu    sync.Mutex                // guards dir.Cluster and dirty
+	dirty     bool                      // the last save failed
+	leaving   atomic.Bool               // this peer has requested its own removal
+	outside   atomic.Pointer[api.Error] // why this peer is not a member, or nil
+	removed   atomic.Bool               // the Raft log removed this peer, permanently
+	statusMu  sync.Mutex                // serializes changes to outside and removed
+	dismissed atomic.Bool               // members deny its membership, other than after a 'recover'
+	// returning means that a departure was interrupted by a restart. drainMu guards it and the drain.
 	returning bool
-	turn      sync.Mutex
+	drainMu   sync.Mutex
 }
 
-// NewMembership is that of a peer in a folder, which remembers it if notes says so.
-func NewMembership(of datadir.Folder, notes bool, logger *slog.Logger) *Membership {
-	m := &Membership{folder: of, notes: notes, logger: logger, returning: of.Cluster.ScaledDown && !of.Cluster.Removed}
+// NewMembership returns the Membership of a peer. If persist is set, changes are saved in its data
+// directory.
+func NewMembership(of datadir.Folder, persist bool, logger *slog.Logger) *Membership {
+	m := &Membership{dir: of, persist: persist, logger: logger, returning: of.Cluster.ScaledDown && !of.Cluster.Removed}
 	if of.Cluster.Removed {
-		m.end()
+		m.markRemoved()
 	}
 	return m
 }
 
-// end makes this peer one that was removed. It runs on, and says so wherever it is
-// asked: if it ended, whoever keeps it running would start it again and again.
-func (m *Membership) end() {
-	m.saying.Lock()
-	defer m.saying.Unlock()
+// markRemoved marks this peer as removed. It keeps running and reports that to every caller; if it
+// exited, its supervisor would restart it in a loop.
+func (m *Membership) markRemoved() {
+	m.statusMu.Lock()
+	defer m.statusMu.Unlock()
 	if m.removed.Load() {
 		return
 	}
@@ -58,16 +53,15 @@ func (m *Membership) end() {
 		m.outside.Store(why)
 		m.logger.Info("this peer has left its cluster")
 	} else {
-		m.say(why)
+		m.storeOutside(why)
 	}
 	m.removed.Store(true)
 }
 
-// Outside is why this peer has no part in its cluster; nil: it has one, as far as
-// it knows.
+// Outside returns why this peer is not a member, or nil if it is one as far as it knows.
 func (m *Membership) Outside() *api.Error { return m.outside.Load() }
 
-// Conditions tells the same as an alert.
+// Conditions returns Outside as an alert.
 func (m *Membership) Conditions() []api.Condition {
 	if why := m.outside.Load(); why != nil {
 		return []api.Condition{{Name: api.AlertNotMember, Message: why.Message}}
@@ -75,26 +69,25 @@ func (m *Membership) Conditions() []api.Condition {
 	return nil
 }
 
-// Watch notes when the cluster removes this peer, which then takes no part in it any
-// more. The folder remembers it.
+// Watch records this peer's admission to and removal from the cluster, until ctx is done.
 func (m *Membership) Watch(ctx context.Context, pinset Pinset) error {
 	member := false
 	for {
 		changed := pinset.Changed()
-		_, now, err := pinset.Member(m.folder.Identity.ID)
+		_, now, err := pinset.Member(m.dir.Identity.ID)
 		if err != nil {
 			return err
 		}
 		if member && !now {
-			m.end()
-			if err := m.noteRemoval(); err != nil {
+			m.markRemoved()
+			if err := m.saveRemoval(); err != nil {
 				return err
 			}
 			<-ctx.Done()
 			return nil
 		}
 		if now && !member {
-			if err := m.noteMember(); err != nil {
+			if err := m.saveMember(); err != nil {
 				return err
 			}
 		}
@@ -107,27 +100,25 @@ func (m *Membership) Watch(ctx context.Context, pinset Pinset) error {
 	}
 }
 
-// note has the folder remember something of this peer's cluster, if that changes what
-// it remembers.
-func (m *Membership) note(change func(*datadir.ClusterInfo) (changed bool)) error {
-	if !m.notes {
+// update applies change to the ClusterInfo and saves it if necessary.
+func (m *Membership) update(change func(*datadir.ClusterInfo) (changed bool)) error {
+	if !m.persist {
 		return nil
 	}
-	m.noting.Lock()
-	defer m.noting.Unlock()
-	if !change(&m.folder.Cluster) && !m.behind {
+	m.saveMu.Lock()
+	defer m.saveMu.Unlock()
+	if !change(&m.dir.Cluster) && !m.dirty {
 		return nil
 	}
-	err := m.folder.Cluster.Save(m.folder.Dir)
-	m.behind = err != nil
+	err := m.dir.Cluster.Save(m.dir.Dir)
+	m.dirty = err != nil
 	return err
 }
 
-// noteMember notes that this peer has become a member: that the founder's cluster
-// is there, and whether there are settings.
-func (m *Membership) noteMember() error {
-	return m.note(func(info *datadir.ClusterInfo) bool {
-		_, err := os.Stat(filepath.Join(m.folder.Dir, datadir.ConfigFile))
+// saveMember records that the cluster is bootstrapped and whether service.json exists.
+func (m *Membership) saveMember() error {
+	return m.update(func(info *datadir.ClusterInfo) bool {
+		_, err := os.Stat(filepath.Join(m.dir.Dir, datadir.ConfigFile))
 		if info.Founded == info.Founder && info.Settings == (err == nil) {
 			return false
 		}
@@ -136,29 +127,26 @@ func (m *Membership) noteMember() error {
 	})
 }
 
-// noteRemoval has the folder remember that its peer is no member any more.
-func (m *Membership) noteRemoval() error {
-	return m.note(func(info *datadir.ClusterInfo) bool {
+func (m *Membership) saveRemoval() error {
+	return m.update(func(info *datadir.ClusterInfo) bool {
 		was := info.Removed
 		info.Founded, info.Removed = info.Founder, true
 		return !was
 	})
 }
 
-// noteScaledDown has it remember that the peer was to leave because its pod was to go.
-func (m *Membership) noteScaledDown(is bool) error {
-	return m.note(func(info *datadir.ClusterInfo) bool {
+func (m *Membership) saveScaledDown(is bool) error {
+	return m.update(func(info *datadir.ClusterInfo) bool {
 		was := info.ScaledDown
 		info.ScaledDown = is
 		return was != is
 	})
 }
 
-// leaveTimeout is how long a shutdown may take to leave the cluster first.
+// leaveTimeout bounds leaving the cluster during shutdown.
 const leaveTimeout = 15 * time.Second
 
-// Leave takes the peer out of the cluster before it stops, if the others can do
-// without it. It stops in any case.
+// Leave removes the peer from the cluster at shutdown, if the cluster allows it. A refusal is only logged.
 func (m *Membership) Leave(leave func(context.Context) error, pinset Pinset) error {
 	if m.removed.Load() {
 		return nil
@@ -168,13 +156,13 @@ func (m *Membership) Leave(leave func(context.Context) error, pinset Pinset) err
 	m.leaving.Store(true)
 	err := leave(ctx)
 	if err != nil {
-		// The answer may have been lost, and not the deed.
-		if _, member, _ := pinset.Member(m.folder.Identity.ID); member {
+		// The removal may have succeeded although the reply was lost.
+		if _, member, _ := pinset.Member(m.dir.Identity.ID); member {
 			m.leaving.Store(false)
-			m.logger.Warn("this peer stays a member of its cluster", "err", err)
+			m.logger.Warn("cannot leave the cluster; this peer stays a member", "err", err)
 			return nil
 		}
 	}
-	m.end()
-	return m.noteRemoval()
+	m.markRemoved()
+	return m.saveRemoval()
 }

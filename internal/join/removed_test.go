@@ -52,7 +52,7 @@ func TestRemovedPeerRunsOn(t *testing.T) {
 			}
 		})
 		watching.Go(func() {
-			if err := m.WatchStanding(ctx, pinset, Others{Led: func() bool { return true }}); err != nil {
+			if err := m.WatchStatus(ctx, pinset, Others{HasLeader: func() bool { return true }}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -68,11 +68,11 @@ func TestRemovedPeerRunsOn(t *testing.T) {
 		cancel()
 		watching.Wait()
 	})
-	again, err := datadir.Load(own.Dir)
+	retry, err := datadir.Load(own.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if alerts := NewMembership(again, true, slog.New(slog.DiscardHandler)).Conditions(); len(alerts) != 1 || alerts[0].Name != api.AlertNotMember {
+	if alerts := NewMembership(retry, true, slog.New(slog.DiscardHandler)).Conditions(); len(alerts) != 1 || alerts[0].Name != api.AlertNotMember {
 		t.Errorf("after a restart it says %+v", alerts)
 	}
 }
@@ -84,12 +84,12 @@ func TestRemovedPeerAsksSeldom(t *testing.T) {
 		m := NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
 		var asked atomic.Int32
 		var led atomic.Bool
-		others := Others{Led: led.Load,
+		others := Others{HasLeader: led.Load,
 			Known:    func() ([]api.Member, error) { return []api.Member{{ID: "other"}}, nil },
 			Standing: func(context.Context, peer.ID) (api.Standing, error) { asked.Add(1); return api.Standing{}, nil }}
 		ctx, cancel := context.WithCancel(t.Context())
 		var watching sync.WaitGroup
-		watching.Go(func() { _ = m.WatchStanding(ctx, oneMember{changed: make(chan struct{})}, others) })
+		watching.Go(func() { _ = m.WatchStatus(ctx, oneMember{changed: make(chan struct{})}, others) })
 		for range 2 {
 			asked.Store(0)
 			time.Sleep(3 * time.Second)

@@ -10,35 +10,35 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Secret is what the peers of one deployment are given alike. Keys
-// for single purposes are derived from it, and it goes over no wire itself.
+// Secret is shared by the peers of a deployment. Keys are derived from it; it is never transmitted.
 type Secret [32]byte
 
-// NewSecret makes one by chance.
+// NewSecret returns a random Secret.
 func NewSecret() Secret {
 	var s Secret
-	_, _ = rand.Read(s[:]) // never fails (crypto/rand)
+	_, _ = rand.Read(s[:]) // never fails
 	return s
 }
 
-// ParseSecret reads its text: 64 hexadecimal digits.
+// ParseSecret parses 64 hexadecimal digits.
 func ParseSecret(text string) (Secret, error) {
 	var s Secret
 	raw, err := hex.DecodeString(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")))
 	if err != nil || len(raw) != len(s) {
-		return s, api.Errorf(api.CodeInvalid, "the deployment secret must be 64 hexadecimal digits; 'cluster-service secret create' makes one")
+		return s, api.Errorf(api.CodeInvalid,
+			"the deployment secret must be 64 hexadecimal digits; generate one with 'cluster-service secret create'")
 	}
 	copy(s[:], raw)
 	return s, nil
 }
 
-// String is the text that ParseSecret reads.
+// String returns the form that ParseSecret accepts.
 func (s Secret) String() string { return hex.EncodeToString(s[:]) }
 
-// swarmKey is the pre-shared key of the cluster swarm.
+// swarmKey returns the pre-shared key of the cluster swarm.
 func (s Secret) swarmKey() []byte { return s.derive("holdfast cluster swarm, version 1") }
 
-// credential is what a new peer shows to be admitted.
+// credential returns the deployment's reusable join credential.
 func (s Secret) credential() string {
 	return hex.EncodeToString(s.derive("holdfast join credential, version 1"))
 }

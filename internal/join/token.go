@@ -16,22 +16,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// TokenPrefix tells a join token from other text, and its version.
+// TokenPrefix identifies a join token and its version.
 const TokenPrefix = "holdfast1."
 
-// Token is what a new peer needs to be admitted, once.
+// Token admits one new peer.
 type Token struct {
 	ClusterID  string         `json:"cluster"`
 	Secret     string         `json:"secret"`     // hex of the swarm's pre-shared key
 	Credential string         `json:"credential"` // single use; the cluster keeps its hash
 	Expires    time.Time      `json:"expires"`
-	Members    []datadir.Seed `json:"members"` // whom to ask
+	Members    []datadir.Seed `json:"members"` // the members to contact
 }
 
-// newToken makes a token and the hash that the cluster shall remember.
+// newToken returns a token and the hash of its credential.
 func newToken(info datadir.ClusterInfo, members []api.Member, expires time.Time) (Token, [32]byte) {
 	var credential [32]byte
-	_, _ = rand.Read(credential[:]) // never fails (crypto/rand)
+	_, _ = rand.Read(credential[:]) // never fails
 	token := Token{ClusterID: info.ID, Secret: hex.EncodeToString(info.Secret),
 		Credential: hex.EncodeToString(credential[:]), Expires: expires.UTC().Truncate(time.Second)}
 	for _, m := range members {
@@ -40,7 +40,7 @@ func newToken(info datadir.ClusterInfo, members []api.Member, expires time.Time)
 	return token, sha256.Sum256([]byte(token.Credential))
 }
 
-// String is the text that is given to `cluster-service join`.
+// String returns the text for `cluster-service join`.
 func (t Token) String() string {
 	data, err := json.Marshal(t)
 	if err != nil {
@@ -49,7 +49,7 @@ func (t Token) String() string {
 	return TokenPrefix + base64.RawURLEncoding.EncodeToString(data)
 }
 
-// Local says that only peers of the same machine reach the members that it names.
+// Local reports whether all addresses in the token are loopback addresses.
 func (t Token) Local() bool {
 	for _, member := range t.Members {
 		for _, text := range member.Addresses {
@@ -61,11 +61,12 @@ func (t Token) Local() bool {
 	return true
 }
 
-// ParseToken reads a token; the error says what is wrong with it.
+// ParseToken parses a token and checks its expiry.
 func ParseToken(text string) (Token, error) {
 	body, ok := strings.CutPrefix(strings.TrimSpace(text), TokenPrefix)
 	if !ok {
-		return Token{}, api.Errorf(api.CodeInvalid, "this is not a join token (they begin with %q); make one with 'cluster-service token create' on a peer of the cluster", TokenPrefix)
+		return Token{}, api.Errorf(api.CodeInvalid, "not a join token (it must start with %q); "+
+			"create one with 'cluster-service token create' on a cluster member", TokenPrefix)
 	}
 	var token Token
 	data, err := base64.RawURLEncoding.DecodeString(body)
@@ -73,10 +74,11 @@ func ParseToken(text string) (Token, error) {
 		err = json.Unmarshal(data, &token)
 	}
 	if err != nil {
-		return Token{}, api.Errorf(api.CodeInvalid, "the join token is damaged; was it copied whole? (%w)", err)
+		return Token{}, api.Errorf(api.CodeInvalid, "the join token is corrupt; was it copied completely? (%w)", err)
 	}
 	if time.Now().After(token.Expires) {
-		return Token{}, api.Errorf(api.CodeInvalid, "the join token expired at %s; make a new one with 'cluster-service token create'", token.Expires.Format(time.RFC3339))
+		return Token{}, api.Errorf(api.CodeInvalid, "the join token expired at %s; create a new one with 'cluster-service token create'",
+			token.Expires.Format(time.RFC3339))
 	}
 	return token, nil
 }

@@ -37,13 +37,13 @@ func FuzzJoinToken(f *testing.F) {
 			}
 			return
 		}
-		again, err := ParseToken(token.String())
-		if err != nil || !again.Expires.Equal(token.Expires) {
-			t.Fatalf("%+v was written as %q and read as %+v: %v", token, token.String(), again, err)
+		retry, err := ParseToken(token.String())
+		if err != nil || !retry.Expires.Equal(token.Expires) {
+			t.Fatalf("%+v was written as %q and read as %+v: %v", token, token.String(), retry, err)
 		}
-		again.Expires = token.Expires
-		if !reflect.DeepEqual(again, token) {
-			t.Errorf("%+v became %+v", token, again)
+		retry.Expires = token.Expires
+		if !reflect.DeepEqual(retry, token) {
+			t.Errorf("%+v became %+v", token, retry)
 		}
 		for _, m := range token.Members {
 			_, _ = m.Member() // must not panic

@@ -2,15 +2,16 @@ package logging
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// What raft says ten times a second reaches the operator now and then, one
-// level down; what it says once is not lost.
-func TestRaftLoggerIsQuieter(t *testing.T) {
+// Raft's messages are lowered by one level and rate-limited. A connection error is a warning only
+// once it has persisted.
+func TestForRaft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		logger := ForRaft(New(ParseLevel("info"), "text", &out))
@@ -20,12 +21,25 @@ func TestRaftLoggerIsQuieter(t *testing.T) {
 		}
 		logger.Error("something else")
 		logger.Info("chatter")
-		text := out.String()
-		if n := strings.Count(text, "failed to heartbeat"); n != 2 {
-			t.Errorf("told %d times in a minute", n)
+		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+		want := []string{`INFO msg="failed to heartbeat`, `WARN msg="failed to heartbeat`, `WARN msg="something else`}
+		if !slices.EqualFunc(lines, want, strings.Contains) {
+			t.Errorf("got %s", &out)
 		}
-		if !strings.Contains(text, "something else") || !strings.Contains(text, "level=WARN") || strings.Contains(text, "ERROR") || strings.Contains(text, "chatter") {
-			t.Errorf("got %s", text)
+	})
+}
+
+// Isolated connection errors, as from restarts of other peers, never appear at level warn.
+func TestForRaftHidesTransientErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		logger := ForRaft(New(ParseLevel("warn"), "text", &out))
+		for range 10 {
+			logger.Error("failed to flush response")
+			time.Sleep(streakGap)
+		}
+		if out.Len() > 0 {
+			t.Errorf("got %s", &out)
 		}
 	})
 }

@@ -1,2 +1,2 @@
-// Package telemetry shows what a peer does as metrics of Prometheus.
+// Package telemetry exports a peer's Prometheus metrics.
 package telemetry

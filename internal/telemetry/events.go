@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"sync"
@@ -11,21 +12,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Applied counts an entry of the log.
+// Applied records one applied Raft entry.
 func (m *Metrics) Applied(took time.Duration, commands int) {
 	m.applied.Observe(took.Seconds())
 	m.commands.Add(float64(commands))
 }
 
-// PeerState counts the peers that are called down.
+// PeerState counts peers that are declared down.
 func (m *Metrics) PeerState(view api.PeerView, _ api.PeerState) {
 	if view.State == api.PeerDown {
 		m.absences.WithLabelValues(string(view.Absence())).Inc()
 	}
 }
 
-// series are the counters of one set of labels each, found without work on the
-// labels' texts. There are as many as the code has names for, times a few.
+// series caches metrics by a label key, to avoid hashing label strings on every event.
 type series[K comparable, V any] struct {
 	mu   sync.RWMutex
 	of   map[K]*V
@@ -50,42 +50,45 @@ func (s *series[K, V]) get(key K) *V {
 	return s.of[key]
 }
 
-// durations fit what a peer answers itself and what it asks others for.
+// durations are histogram buckets for both local and forwarded requests.
 var durations = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 120}
 
-type answerKey struct {
+type requestKey struct {
 	listener, route, method string
 	status                  int
 }
 
-type answerSeries struct {
+type requestSeries struct {
 	requests prometheus.Counter
 	seconds  prometheus.Observer
 }
 
 type httpMetrics struct {
-	answers  series[answerKey, answerSeries]
+	requests series[requestKey, requestSeries]
 	inFlight series[string, prometheus.Gauge]
 	refused  *prometheus.CounterVec
 }
 
 func newHTTP(m *Metrics) httpMetrics {
-	requests := m.counterVec("holdfast_http_requests_total", "Requests that were answered, by listener, template of the route, method and status.", "listener", "route", "method", "code")
-	seconds := m.histogramVec("holdfast_http_request_duration_seconds", "How long requests took until their answer had been given.", durations, "listener", "route", "method")
-	inFlight := m.gaugeVec("holdfast_http_requests_in_flight", "Requests that are being answered.", "listener")
+	requests := m.counterVec("holdfast_http_requests_total", "HTTP requests completed, by listener, route template, method and status code.",
+		"listener", "route", "method", "code")
+	seconds := m.histogramVec("holdfast_http_request_duration_seconds", "Time until an HTTP response was complete.", durations, "listener", "route", "method")
+	inFlight := m.gaugeVec("holdfast_http_requests_in_flight", "HTTP requests in progress.", "listener")
 	return httpMetrics{
-		answers: series[answerKey, answerSeries]{make: func(k answerKey) *answerSeries {
-			return &answerSeries{requests.WithLabelValues(k.listener, k.route, k.method, strconv.Itoa(k.status)), seconds.WithLabelValues(k.listener, k.route, k.method)}
+		requests: series[requestKey, requestSeries]{make: func(k requestKey) *requestSeries {
+			counter := requests.WithLabelValues(k.listener, k.route, k.method, strconv.Itoa(k.status))
+			return &requestSeries{counter, seconds.WithLabelValues(k.listener, k.route, k.method)}
 		}},
 		inFlight: series[string, prometheus.Gauge]{make: func(listener string) *prometheus.Gauge {
 			g := inFlight.WithLabelValues(listener)
 			return &g
 		}},
-		refused: m.counterVec("holdfast_http_refused_total", "What was refused before anything was done for it, by reason: credentials, throttle, host (a foreign Host or Origin) or connections (no room).", "listener", "reason"),
+		refused: m.counterVec("holdfast_http_refused_total", "Requests and connections refused, by reason: credentials, throttle, "+
+			"host (foreign Host or Origin) or connections (limit reached).", "listener", "reason"),
 	}
 }
 
-// HTTPListens makes a listener's counters appear before there is anything to count.
+// HTTPListens initializes a listener's metrics to zero.
 func (m *Metrics) HTTPListens(listener string) {
 	m.http.inFlight.get(listener)
 	for _, reason := range []string{"credentials", "throttle", "host", "connections"} {
@@ -93,21 +96,18 @@ func (m *Metrics) HTTPListens(listener string) {
 	}
 }
 
-// HTTPBegun counts a request that is being answered.
+// HTTPBegun records the start of a request.
 func (m *Metrics) HTTPBegun(listener string) { (*m.http.inFlight.get(listener)).Inc() }
 
-// HTTPAnswered counts the end of one. route is a template of the code's, or "".
+// HTTPAnswered records the end of a request. route is a route template, or "".
 func (m *Metrics) HTTPAnswered(listener, route, method string, status int, took time.Duration) {
 	(*m.http.inFlight.get(listener)).Dec()
-	if route == "" {
-		route = "other"
-	}
-	s := m.http.answers.get(answerKey{listener, route, knownMethod(method), knownStatus(status)})
+	s := m.http.requests.get(requestKey{listener, cmp.Or(route, "other"), knownMethod(method), knownStatus(status)})
 	s.requests.Inc()
 	s.seconds.Observe(took.Seconds())
 }
 
-// HTTPRefused counts a request, or a connection, that was turned away.
+// HTTPRefused counts a refused request or connection.
 func (m *Metrics) HTTPRefused(listener, reason string) {
 	m.http.refused.WithLabelValues(listener, reason).Inc()
 }
@@ -129,7 +129,7 @@ func knownStatus(status int) int {
 
 type callKey struct {
 	method string
-	code   api.Code // "": none, it went well
+	code   api.Code // empty on success
 }
 
 type callSeries struct {
@@ -144,20 +144,19 @@ type rpcMetrics struct {
 }
 
 func newRPC(m *Metrics) rpcMetrics {
-	requests := m.counterVec("holdfast_rpc_client_requests_total", "Questions to other peers that ended, by method and by the code of the error, or ok.", "method", "code")
-	seconds := m.histogramVec("holdfast_rpc_client_request_duration_seconds", "How long questions to other peers took.", durations, "method")
-	calling := m.gaugeVec("holdfast_rpc_client_requests_in_flight", "Questions to other peers that are not answered yet.")
-	served := m.counterVec("holdfast_rpc_server_requests_total", "Questions of other members that ended, by method and result: ok, or failed if no answer could be given; an answer that is an error is counted with its code where it was asked.", "method", "result")
-	serving := m.gaugeVec("holdfast_rpc_server_requests_in_flight", "Questions of other members that are being answered.")
-	took := m.histogramVec("holdfast_rpc_server_request_duration_seconds", "How long answers to other members took.", durations, "method")
-	strangers := m.counterVec("holdfast_rpc_strangers_refused_total", "Questions of those who are no members, which were not read.")
+	requests := m.counterVec("holdfast_rpc_client_requests_total", "Completed calls to other peers, by method and error code (or ok).",
+		"method", "code")
+	seconds := m.histogramVec("holdfast_rpc_client_request_duration_seconds", "Duration of calls to other peers.", durations, "method")
+	calling := m.gaugeVec("holdfast_rpc_client_requests_in_flight", "Calls to other peers in progress.")
+	served := m.counterVec("holdfast_rpc_server_requests_total",
+		"Completed calls from other members, by method and result: ok, or failed if no reply could be sent. "+
+			"Error replies count as ok here; the caller counts them by code.", "method", "result")
+	serving := m.gaugeVec("holdfast_rpc_server_requests_in_flight", "Calls from other members in progress.")
+	took := m.histogramVec("holdfast_rpc_server_request_duration_seconds", "Duration of calls from other members.", durations, "method")
+	strangers := m.counterVec("holdfast_rpc_strangers_refused_total", "Calls from non-members that were refused.")
 	return rpcMetrics{
 		calls: series[callKey, callSeries]{make: func(k callKey) *callSeries {
-			code := string(k.code)
-			if code == "" {
-				code = "ok"
-			}
-			return &callSeries{requests.WithLabelValues(k.method, code), seconds.WithLabelValues(k.method)}
+			return &callSeries{requests.WithLabelValues(k.method, cmp.Or(string(k.code), "ok")), seconds.WithLabelValues(k.method)}
 		}},
 		served: series[callKey, callSeries]{make: func(k callKey) *callSeries {
 			result := "ok"
@@ -170,24 +169,24 @@ func newRPC(m *Metrics) rpcMetrics {
 	}
 }
 
-// RPCCalls counts a question to another peer that begins.
+// RPCCalls records the start of an outgoing call.
 func (m *Metrics) RPCCalls() { m.rpc.calling.Inc() }
 
-// RPCCalled counts the end of one, with the code of its error, or "".
+// RPCCalled records the end of an outgoing call. code is empty on success.
 func (m *Metrics) RPCCalled(method string, code api.Code, took time.Duration) {
 	m.rpc.calling.Dec()
 	if code != "" {
-		code = known(code)
+		code = knownCode(code)
 	}
 	s := m.rpc.calls.get(callKey{method, code})
 	s.requests.Inc()
 	s.seconds.Observe(took.Seconds())
 }
 
-// RPCServes counts a question of another peer that begins.
+// RPCServes records the start of an incoming call.
 func (m *Metrics) RPCServes() { m.rpc.serving.Inc() }
 
-// RPCServed counts the end of one.
+// RPCServed records the end of an incoming call.
 func (m *Metrics) RPCServed(method string, failed bool, took time.Duration) {
 	m.rpc.serving.Dec()
 	key := callKey{method: method}
@@ -199,5 +198,5 @@ func (m *Metrics) RPCServed(method string, failed bool, took time.Duration) {
 	s.seconds.Observe(took.Seconds())
 }
 
-// RPCRefused counts a stranger that was turned away.
+// RPCRefused counts a refused call from a non-member.
 func (m *Metrics) RPCRefused() { m.rpc.strangers.Inc() }

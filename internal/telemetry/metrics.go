@@ -13,25 +13,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Family is a metric as the documents show it.
+// Family describes a metric for the reference page.
 type Family struct {
 	Name, Type, Help string
 	Labels           []string
 }
 
-// The types of families.
 const (
 	counter   = "counter"
 	gauge     = "gauge"
 	histogram = "histogram"
 )
 
-// Metrics are those of one peer. Nothing of it is global: a process may run
-// several peers.
+// Metrics holds the metrics of one peer. A process may run several peers, so nothing is global.
 type Metrics struct {
 	registry *prometheus.Registry
 	families []Family
-	source   atomic.Pointer[func() Picture]
+	source   atomic.Pointer[func() Snapshot]
 
 	applied  prometheus.Observer
 	commands prometheus.Counter
@@ -40,50 +38,47 @@ type Metrics struct {
 	rpc      rpcMetrics
 }
 
-// New returns metrics that nothing has happened in yet.
+// New returns empty Metrics.
 func New() *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry()}
-	m.registry.MustRegister(newReader(m))
-	m.applied = m.histogramVec("holdfast_apply_duration_seconds", "How long entries of the log took to be applied to the pinset; the count is that of the entries.",
+	m.registry.MustRegister(newCollector(m))
+	m.applied = m.histogramVec("holdfast_apply_duration_seconds", "Time to apply a Raft entry to the pinset. The count is the number of entries.",
 		[]float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, 1, 5}).WithLabelValues()
-	m.commands = m.counterVec("holdfast_apply_commands_total", "Commands in the entries that were applied.").WithLabelValues()
-	m.absences = m.counterVec("holdfast_peers_down_total", "How often this peer, as the leader, called another one down, by how it knew: refused (its machine refuses connections, so its process has ended), stopped (it said so) or silent.", "reason")
+	m.commands = m.counterVec("holdfast_apply_commands_total", "Commands in the applied Raft entries.").WithLabelValues()
+	m.absences = m.counterVec("holdfast_peers_down_total", "Times this peer, as leader, declared another peer down, by reason: "+
+		"refused (its process has exited), stopped (it announced its shutdown) or silent.", "reason")
 	for _, known := range []api.Absence{api.AbsenceRefused, api.AbsenceStopped, api.AbsenceSilent} {
-		m.absences.WithLabelValues(string(known)) // 0 shows that it did not happen
+		m.absences.WithLabelValues(string(known)) // export zero values too
 	}
 	m.http = newHTTP(m)
 	m.rpc = newRPC(m)
 	return m
 }
 
-// Show makes source what is shown from now on beside what was counted. It is
-// called at every scrape, by several goroutines at a time.
-func (m *Metrics) Show(source func() Picture) { m.source.Store(&source) }
+// SetSource sets the function that provides the values at each scrape. It is called concurrently.
+func (m *Metrics) SetSource(source func() Snapshot) { m.source.Store(&source) }
 
-// Families are all metrics of ours, by name.
+// Families returns all Holdfast metrics, sorted by name.
 func (m *Metrics) Families() []Family {
 	return slices.SortedFunc(slices.Values(m.families), func(a, b Family) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// scrapesAtOnce bounds what scrapes can cost; further ones are answered 503.
-const scrapesAtOnce = 4
+// maxScrapes limits concurrent scrapes; further ones get 503.
+const maxScrapes = 4
 
-// Handler answers scrapes. Beside this peer's metrics it shows those of the
-// process, and what libp2p counts in it for all its hosts together.
+// Handler serves this peer's metrics and the process-wide Go and libp2p metrics.
 func (m *Metrics) Handler() http.Handler {
-	return promhttp.HandlerFor(prometheus.Gatherers{m.registry, prometheus.GathererFunc(carried)},
-		promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce, ErrorHandling: promhttp.ContinueOnError})
+	return promhttp.HandlerFor(prometheus.Gatherers{m.registry, prometheus.GathererFunc(gatherProcess)},
+		promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, ErrorHandling: promhttp.ContinueOnError})
 }
 
-// carriedOver begin the names of what is taken from the registry that all
-// libraries of a process share. Kubo registers other things there, of which
-// nothing that runs here counts anything.
-var carriedOver = []string{"go_", "process_", "libp2p_"}
+// processPrefixes select metrics from the default registry. Kubo registers others there that stay zero.
+var processPrefixes = []string{"go_", "process_", "libp2p_"}
 
-func carried() ([]*dto.MetricFamily, error) {
+func gatherProcess() ([]*dto.MetricFamily, error) {
 	all, err := prometheus.DefaultGatherer.Gather()
 	return slices.DeleteFunc(all, func(f *dto.MetricFamily) bool {
-		return !slices.ContainsFunc(carriedOver, func(prefix string) bool { return strings.HasPrefix(f.GetName(), prefix) })
+		return !slices.ContainsFunc(processPrefixes, func(prefix string) bool { return strings.HasPrefix(f.GetName(), prefix) })
 	}), err
 }
 

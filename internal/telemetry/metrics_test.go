@@ -21,17 +21,17 @@ import (
 )
 
 // full is a picture of which nothing is left out.
-func full() Picture {
+func full() Snapshot {
 	size := uint64(1)
-	return Picture{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{},
-		Tracker: &Tracker{Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubPart: 0.5, ScrubEnded: time.Unix(7, 0)},
+	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{},
+		Tracker: &Tracker{Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},
 		Node:    &Node{RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}}
 }
 
 // used are metrics in which everything has happened.
 func used() *Metrics {
 	m := New()
-	m.Show(full)
+	m.SetSource(full)
 	m.Applied(time.Millisecond, 2)
 	m.HTTPListens("restapi")
 	m.HTTPBegun("restapi")

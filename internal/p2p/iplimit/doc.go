@@ -1,2 +1,2 @@
-// Package iplimit bounds what strangers hold, in all and of each address.
+// Package iplimit bounds the resources that unauthenticated clients hold, in total and per IP address.
 package iplimit

@@ -9,87 +9,84 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// Crowd is a bounded set of what strangers hold: connections, questions. It
-// never refuses who comes: somebody else goes, so that a few who hold fast to
-// their places cannot lock out those that come later. Who goes is of the address
-// that holds most, and there the one that has been idle longest.
-type Crowd[T comparable] struct {
+// Set is a bounded set of connections or requests. When full, it evicts an item instead of refusing
+// the new one, so that idle clients cannot lock others out. It evicts the oldest idle item of the
+// address that holds the most.
+type Set[T comparable] struct {
 	all, perAddress int
 	busy            func(T) bool
 
-	mu   sync.Mutex
-	here []holding[T] // the oldest first
+	mu    sync.Mutex
+	items []entry[T] // oldest first
 }
 
-type holding[T comparable] struct {
-	what T
+type entry[T comparable] struct {
+	item T
 	at   netip.Prefix
 }
 
-// New bounds a crowd to so many in all and of each address. Who is busy goes
-// only when no other of its address is idle; nil: nobody is.
-func New[T comparable](all, perAddress int, busy func(T) bool) *Crowd[T] {
+// New returns a Set with a total and a per-address limit. A busy item is evicted only if its
+// address has no idle one. busy may be nil.
+func New[T comparable](all, perAddress int, busy func(T) bool) *Set[T] {
 	if busy == nil {
 		busy = func(T) bool { return false }
 	}
-	return &Crowd[T]{all: all, perAddress: perAddress, busy: busy}
+	return &Set[T]{all: all, perAddress: perAddress, busy: busy}
 }
 
-// Add takes somebody in. When another had to leave for it, crowded is true and
-// the caller is to end what the other one holds.
-func (c *Crowd[T]) Add(what T, at netip.Prefix) (out T, crowded bool) {
+// Add adds an item. If that evicts another, the caller must close the evicted one.
+func (c *Set[T]) Add(item T, at netip.Prefix) (out T, evicted bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from, full := c.full(at); full {
-		i := c.leaves(from)
-		out, crowded = c.here[i].what, true
-		c.here = slices.Delete(c.here, i, i+1)
+		i := c.victim(from)
+		out, evicted = c.items[i].item, true
+		c.items = slices.Delete(c.items, i, i+1)
 	}
-	c.here = append(c.here, holding[T]{what, at})
-	return out, crowded
+	c.items = append(c.items, entry[T]{item, at})
+	return out, evicted
 }
 
-// full says whether one more is too many, and of which address somebody is to leave.
-func (c *Crowd[T]) full(at netip.Prefix) (from netip.Prefix, full bool) {
-	counts, most := map[netip.Prefix]int{}, 0
-	for _, h := range c.here {
+// full reports whether adding an item requires an eviction, and from which address.
+func (c *Set[T]) full(at netip.Prefix) (from netip.Prefix, full bool) {
+	counts, highest := map[netip.Prefix]int{}, 0
+	for _, h := range c.items {
 		counts[h.at]++
 	}
 	if counts[at] >= c.perAddress {
 		return at, true
 	}
-	if len(c.here) < c.all {
+	if len(c.items) < c.all {
 		return from, false
 	}
-	for _, h := range c.here { // in order, so that of equals the first goes
-		if counts[h.at] > most {
-			from, most = h.at, counts[h.at]
+	for _, h := range c.items { // in order, so that the oldest wins a tie
+		if counts[h.at] > highest {
+			from, highest = h.at, counts[h.at]
 		}
 	}
 	return from, true
 }
 
-// leaves is who of an address goes first.
-func (c *Crowd[T]) leaves(from netip.Prefix) int {
-	idle := slices.IndexFunc(c.here, func(h holding[T]) bool { return h.at == from && !c.busy(h.what) })
+// victim returns the index of the item to evict from an address.
+func (c *Set[T]) victim(from netip.Prefix) int {
+	idle := slices.IndexFunc(c.items, func(h entry[T]) bool { return h.at == from && !c.busy(h.item) })
 	if idle >= 0 {
 		return idle
 	}
-	return slices.IndexFunc(c.here, func(h holding[T]) bool { return h.at == from })
+	return slices.IndexFunc(c.items, func(h entry[T]) bool { return h.at == from })
 }
 
-// Remove forgets somebody who has left by itself.
-func (c *Crowd[T]) Remove(what T) { c.RemoveFunc(func(t T) bool { return t == what }) }
+// Remove removes an item.
+func (c *Set[T]) Remove(item T) { c.RemoveFunc(func(t T) bool { return t == item }) }
 
-// RemoveFunc forgets those who belong to the crowd no more.
-func (c *Crowd[T]) RemoveFunc(gone func(T) bool) {
+// RemoveFunc removes the items for which gone returns true.
+func (c *Set[T]) RemoveFunc(gone func(T) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.here = slices.DeleteFunc(c.here, func(h holding[T]) bool { return gone(h.what) })
+	c.items = slices.DeleteFunc(c.items, func(h entry[T]) bool { return gone(h.item) })
 }
 
-// AddressOf is what strangers are counted by; see Near. What has no address shares
-// one place.
+// AddressOf returns the ClientPrefix of a multiaddr, or the zero prefix if it has no IP address.
 func AddressOf(addr multiaddr.Multiaddr) netip.Prefix {
 	ip, err := manet.ToIP(addr)
 	if err != nil {
@@ -99,8 +96,7 @@ func AddressOf(addr multiaddr.Multiaddr) netip.Prefix {
 	return Near(from)
 }
 
-// Near is what one customer gets: an IPv4 address, or the /64 of an IPv6 address.
-// The zero address has the zero prefix.
+// ClientPrefix returns the range that one client controls: an IPv4 address or an IPv6 /64.
 func Near(addr netip.Addr) netip.Prefix {
 	addr = addr.Unmap().WithZone("")
 	bits := 32

@@ -14,8 +14,8 @@ func TestWhoLeaves(t *testing.T) {
 	crowd := New(5, 3, func(who string) bool { return busy[who] })
 	step := func(who string, at netip.Prefix, want string) {
 		t.Helper()
-		out, crowded := crowd.Add(who, at)
-		if out != want || crowded != (want != "") {
+		out, evicted := crowd.Add(who, at)
+		if out != want || evicted != (want != "") {
 			t.Errorf("%s comes: %q leaves, want %q", who, out, want)
 		}
 	}

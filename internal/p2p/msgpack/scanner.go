@@ -6,63 +6,53 @@ import (
 	"fmt"
 )
 
-// Limits bound what one message may make its reader do. A decoder that calls
-// itself for each level ends the process when the stack is full, and one that
-// makes room for what a header promises fills the memory.
+// Limits bound one message, so that it cannot overflow a recursive decoder's stack or make it
+// allocate whatever a header claims.
 type Limits struct {
-	// Depth is how deep arrays and maps may be nested.
-	Depth int
-	// Cost is roughly how many bytes of memory the decoded message may take.
-	Cost int64
+	Depth int   // maximum nesting of arrays and maps
+	Cost  int64 // approximate memory of the decoded message, in bytes
 }
 
-// What a message costs besides its own bytes: an element of an array may be
-// one byte on the wire and a large struct in memory.
+// Memory charged per item: one byte on the wire may decode to a large struct.
 const (
 	elementCost = 512 // of an array
 	entryCost   = 64  // of a map
 )
 
-// ErrTooDeep and ErrTooLarge are what a message was refused for.
+// Errors for messages that exceed the Limits.
 var (
-	ErrTooDeep  = errors.New("a message is nested too deeply")
-	ErrTooLarge = errors.New("a message is too large")
-	errNoCode   = errors.New("a message holds a byte that begins nothing")
+	ErrTooDeep     = errors.New("message is nested too deeply")
+	ErrTooLarge    = errors.New("message is too large")
+	errInvalidCode = errors.New("invalid MessagePack type code")
 )
 
-// Scanner follows the structure of messages without decoding them. It holds a
-// few bytes for each open container, and never the message.
+// Scanner follows the structure of messages without decoding or buffering them.
 type Scanner struct {
 	limits Limits
 	cost   int64
-	open   []uint64 // how many values are still to come in each open container
-	skip   uint64   // bytes of a value that are still to come
-	head   []byte   // a header that has not fully come
-	need   int      // bytes of the whole header; 0: a new value begins
-	code   byte     // of the last message: its first byte
-	inside bool     // a message has begun
+	open   []uint64 // values remaining in each open container
+	skip   uint64   // bytes remaining in the current value
+	head   []byte   // partially received header
+	need   int      // length of that header; 0 between values
+	inside bool     // a message has started
 }
 
-// NewScanner returns a scanner that stands before a message.
+// NewScanner returns a Scanner positioned before a message.
 func NewScanner(limits Limits) *Scanner {
 	return &Scanner{limits: limits, head: make([]byte, 0, 6)}
 }
 
-// Cost is what the message that is being read costs so far.
+// Cost returns the cost of the current message so far.
 func (s *Scanner) Cost() int64 { return s.cost }
 
-// Inside says that a message has begun and not ended.
+// Inside reports whether a message has started and not ended.
 func (s *Scanner) Inside() bool { return s.inside }
 
-// Code is the first byte of the message that was begun last.
-func (s *Scanner) Code() byte { return s.code }
-
-// Nil is the message that is nothing.
+// Nil is the encoding of nil.
 const Nil byte = 0xc0
 
-// Next follows the bytes up to the end of a message or of what there is. It
-// returns how many it took, and whether a message ended with them. With an
-// error the bytes before the offending value were taken.
+// Next consumes data up to the end of the current message. It returns the number of bytes consumed
+// and whether the message ended. On error, it has consumed the bytes before the offending value.
 func (s *Scanner) Next(data []byte) (taken int, ended bool, err error) {
 	for taken < len(data) {
 		if s.skip > 0 {
@@ -99,29 +89,28 @@ func (s *Scanner) Next(data []byte) (taken int, ended bool, err error) {
 	return taken, false, nil
 }
 
-// begin looks at the first byte of a value.
+// begin handles the first byte of a value.
 func (s *Scanner) begin(code byte) error {
 	if !s.inside {
-		s.inside, s.code, s.cost = true, code, 0
+		s.inside, s.cost = true, 0
 	}
 	s.head, s.need = s.head[:0], 1
 	switch {
-	case code < 0xc0 || code >= 0xe0: // short numbers, texts and containers
+	case code < 0xc0 || code >= 0xe0: // fixint, fixstr, fixarray, fixmap
 	case code == 0xc1:
-		return fmt.Errorf("%w: %#x", errNoCode, code)
-	case code <= 0xc3 || code >= 0xca && code <= 0xd8: // values of a fixed length
-	case code <= 0xc9: // bytes and extensions
+		return fmt.Errorf("%w: %#x", errInvalidCode, code)
+	case code <= 0xc3 || code >= 0xca && code <= 0xd8: // fixed-size values
+	case code <= 0xc9: // bin, ext
 		s.need += 1 << ((code - 0xc4) % 3)
-	case code <= 0xdb: // texts
+	case code <= 0xdb: // str
 		s.need += 1 << (code - 0xd9)
-	default: // containers
+	default: // array, map
 		s.need += 2 << (code & 1)
 	}
 	return nil
 }
 
-// value acts on a header that is complete. It says whether the message ends
-// with it.
+// value handles a complete header, and reports whether the message ends with it.
 func (s *Scanner) value() (ended bool, err error) {
 	code := s.head[0]
 	length := number(s.head[1:])
@@ -136,7 +125,7 @@ func (s *Scanner) value() (ended bool, err error) {
 	case code >= 0xc4 && code <= 0xc6 || code >= 0xd9 && code <= 0xdb:
 		return s.bytes(length)
 	case code >= 0xc7 && code <= 0xc9:
-		return s.bytes(length + 1) // and a byte for the kind
+		return s.bytes(length + 1) // plus the type byte
 	case code == 0xca || code == 0xcb:
 		return s.bytes(4 << (code - 0xca))
 	case code >= 0xcc && code <= 0xd3:
@@ -157,9 +146,9 @@ func number(data []byte) uint64 {
 	return binary.BigEndian.Uint64(wide[:])
 }
 
-// bytes lets so many bytes pass.
+// bytes skips a payload.
 func (s *Scanner) bytes(length uint64) (ended bool, err error) {
-	if err := s.pay(int64(length) + 1); err != nil {
+	if err := s.charge(int64(length) + 1); err != nil {
 		return false, err
 	}
 	if s.skip = length; length > 0 {
@@ -176,7 +165,7 @@ func (s *Scanner) container(length uint64, entries bool) (ended bool, err error)
 	if entries {
 		cost = entryCost
 	}
-	if err := s.pay(int64(length)*cost + 1); err != nil {
+	if err := s.charge(int64(length)*cost + 1); err != nil {
 		return false, err
 	}
 	if entries {
@@ -189,14 +178,14 @@ func (s *Scanner) container(length uint64, entries bool) (ended bool, err error)
 	return false, nil
 }
 
-func (s *Scanner) pay(cost int64) error {
+func (s *Scanner) charge(cost int64) error {
 	if s.cost += cost; s.cost > s.limits.Cost {
 		return fmt.Errorf("%w: more than %d bytes", ErrTooLarge, s.limits.Cost)
 	}
 	return nil
 }
 
-// close ends a value, and the containers that it was the last one of.
+// close ends a value and every container that it completes.
 func (s *Scanner) close() (ended bool) {
 	for len(s.open) > 0 {
 		last := len(s.open) - 1

@@ -61,7 +61,7 @@ func TestLimits(t *testing.T) {
 		"short":        {[]byte{0xda, 0x00, 0x01, 'x'}, nil},
 		"the largest":  {[]byte{0xc6, 0xff, 0xff, 0xff, 0xff}, ErrTooLarge},
 		"the widest":   {[]byte{0xdf, 0xff, 0xff, 0xff, 0xff}, ErrTooLarge},
-		"begins none":  {[]byte{0xc1}, errNoCode},
+		"begins none":  {[]byte{0xc1}, errInvalidCode},
 		"many of them": {bytes.Repeat([]byte{0xc0}, 100_000), nil},
 	} {
 		s := NewScanner(limits)

@@ -1,2 +1,2 @@
-// Package muxer carries the streams of a connection between hosts that may be very busy.
+// Package muxer configures the yamux stream multiplexer for hosts that may be overloaded.
 package muxer

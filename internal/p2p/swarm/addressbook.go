@@ -15,30 +15,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// AddressBook keeps the host's address book equal to the members' records, so
-// that raft and rpc can dial by peer ID, and keeps this peer connected to the
-// members: one whose address changed while it was away is found by dialling the
-// others, who may not be able to dial it. Of one that is not found, another
-// member is asked in each round: the records are of no use when both have moved,
-// and only a leader can store new ones.
+// AddressBook copies the members' addresses into the peerstore, so that Raft and RPC can dial by
+// peer ID, and keeps this peer connected to all members. If dialing fails, it requests the address
+// from another member: the stored records are useless when both peers have moved, and only a leader
+// can update them.
 type AddressBook struct {
 	self      peer.ID
 	known     func() ([]api.Member, error)
-	note      func(api.Member)
+	add       func(api.Member)
 	forget    func(peer.ID)
 	connected func(peer.ID) bool
-	// find connects to a member; it may fail, and is called again in a later round.
+	// find tries to connect to a member. It is retried in later rounds.
 	find func(ctx context.Context, missing api.Member, known []api.Member, round int)
 
-	mu     sync.Mutex
-	sought map[peer.ID]bool
+	mu      sync.Mutex
+	dialing map[peer.ID]bool
 }
 
-// NewAddressBook makes the one of a host; Run keeps it.
+// NewAddressBook returns the AddressBook of a host; Run starts it.
 func NewAddressBook(t *Trust, h host.Host, members locator) *AddressBook {
-	return &AddressBook{self: h.ID(), known: t.Known, sought: map[peer.ID]bool{},
-		note: func(m api.Member) {
-			// Connections of strangers are closed before those of members.
+	return &AddressBook{self: h.ID(), known: t.Known, dialing: map[peer.ID]bool{},
+		add: func(m api.Member) {
+			// The connection manager closes non-members' connections first.
 			h.ConnManager().Protect(m.ID, memberTag)
 			h.Peerstore().AddAddrs(m.ID, Transports(m), peerstore.PermanentAddrTTL)
 		},
@@ -46,10 +44,10 @@ func NewAddressBook(t *Trust, h host.Host, members locator) *AddressBook {
 		connected: func(id peer.ID) bool { return h.Network().Connectedness(id) == network.Connected },
 		find: func(ctx context.Context, missing api.Member, known []api.Member, round int) {
 			dial, cancel := context.WithTimeout(ctx, dialTimeout)
-			// Else libp2p waits up to 5 minutes between its dials, also when a long partition is over.
+			// Bypass libp2p's dial backoff, which lasts up to 5 minutes after a long partition.
 			err := h.Connect(network.WithForceDirectDial(dial, "a member is missing"), peer.AddrInfo{ID: missing.ID})
 			cancel()
-			if err != nil { // down, or elsewhere
+			if err != nil { // down or moved
 				findThrough(ctx, h, members, known, missing.ID, round)
 			}
 		}}
@@ -59,15 +57,14 @@ const (
 	memberTag       = "member"
 	addressInterval = 2 * time.Second
 	dialTimeout     = 3 * time.Second
-	dialsAtOnce     = 32
+	maxDials        = 32
 )
 
-// Run keeps the book until ctx ends. Members are dialled side by side: those
-// that are gone for good must not hold up the way to one that has just come back.
+// Run runs until ctx is done. It dials concurrently, so that dead members do not delay live ones.
 func (b *AddressBook) Run(ctx context.Context) error {
 	var dials sync.WaitGroup
 	defer dials.Wait()
-	turn := make(chan struct{}, dialsAtOnce)
+	slots := make(chan struct{}, maxDials)
 	noted := map[peer.ID]bool{}
 	for round := 0; ; round++ {
 		known, err := b.known()
@@ -84,17 +81,17 @@ func (b *AddressBook) Run(ctx context.Context) error {
 			if m.ID == b.self {
 				continue
 			}
-			b.note(m)
+			b.add(m)
 			noted[m.ID] = true
-			if b.connected(m.ID) || !b.seek(m.ID) {
+			if b.connected(m.ID) || !b.startDial(m.ID) {
 				continue
 			}
 			dials.Go(func() {
-				defer b.done(m.ID)
+				defer b.endDial(m.ID)
 				select {
-				case turn <- struct{}{}:
+				case slots <- struct{}{}:
 					b.find(ctx, m, known, round)
-					<-turn
+					<-slots
 				case <-ctx.Done():
 				}
 			})
@@ -105,19 +102,19 @@ func (b *AddressBook) Run(ctx context.Context) error {
 	}
 }
 
-// seek says whether nobody looks for a member yet; the caller then does.
-func (b *AddressBook) seek(id peer.ID) bool {
+// startDial claims a member for dialing, and returns false if a dial is in progress.
+func (b *AddressBook) startDial(id peer.ID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.sought[id] {
+	if b.dialing[id] {
 		return false
 	}
-	b.sought[id] = true
+	b.dialing[id] = true
 	return true
 }
 
-func (b *AddressBook) done(id peer.ID) {
+func (b *AddressBook) endDial(id peer.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.sought, id)
+	delete(b.dialing, id)
 }

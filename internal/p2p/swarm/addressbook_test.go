@@ -26,7 +26,7 @@ func TestDeadMembersHoldNobodyUp(t *testing.T) {
 		known = append(known, api.Member{ID: "alive"})
 		var mu sync.Mutex
 		up, connected, dialled := true, map[peer.ID]bool{}, map[peer.ID]int{}
-		b := &AddressBook{self: "self", sought: map[peer.ID]bool{}, note: func(api.Member) {}, forget: func(peer.ID) {},
+		b := &AddressBook{self: "self", dialing: map[peer.ID]bool{}, add: func(api.Member) {}, forget: func(peer.ID) {},
 			known: func() ([]api.Member, error) { return known, nil },
 			connected: func(id peer.ID) bool {
 				mu.Lock()
@@ -79,7 +79,7 @@ func TestLongPartitionIsForgotten(t *testing.T) {
 	secret := newSecret()
 	a, b := openHost(t, secret), openHost(t, secret)
 	book := NewAddressBook(&Trust{}, a, nil)
-	book.note(api.Member{ID: b.ID(), Addresses: b.Addrs()})
+	book.add(api.Member{ID: b.ID(), Addresses: b.Addrs()})
 	for range 20 { // dials in vain
 		a.Network().(*swarm.Swarm).Backoff().AddBackoff(b.ID(), b.Addrs()[0])
 	}

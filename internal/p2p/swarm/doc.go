@@ -1,3 +1,3 @@
-// Package swarm is the cluster swarm: the private network in which the members of
-// a cluster talk, who is let in, and where the others are.
+// Package swarm runs the cluster swarm, the private libp2p network of a cluster's members. It
+// decides who counts as a member, limits non-members, and keeps members connected.
 package swarm

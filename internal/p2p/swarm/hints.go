@@ -18,94 +18,91 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// How often addresses that a peer was told are tried while members are missing:
-// more and more seldom, as libp2p refuses addresses from which many come.
+// Backoff for dialing hints. libp2p rate-limits connections per source address.
 const (
-	hintFirstPause = 2 * time.Second
-	hintLastPause  = 30 * time.Second
+	hintMinBackoff = 2 * time.Second
+	hintMaxBackoff = 30 * time.Second
 )
 
-// Hints are addresses that a peer was told, at which members may be.
+// Hints dials configured addresses at which members may be listening.
 type Hints struct {
-	at     []multiaddr.Multiaddr
+	addrs  []multiaddr.Multiaddr
 	host   host.Host
 	trust  *Trust
-	secret []byte // the swarm's key
+	secret []byte // the swarm's pre-shared key
 	logger *slog.Logger
 }
 
-// NewHints reads addresses of other peers' cluster swarms.
+// NewHints parses the cluster swarm addresses of other peers.
 func NewHints(texts []string, h host.Host, t *Trust, secret []byte, logger *slog.Logger) (*Hints, error) {
 	hints := &Hints{host: h, trust: t, secret: secret, logger: logger}
 	for _, text := range texts {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "cluster.peer_addresses or --join: %q is not a multiaddr such as /dns4/peer0/tcp/9096: %w", text, err)
+			return nil, api.Errorf(api.CodeInvalid,
+				"cluster.peer_addresses or --join: %q is not a multiaddr such as /dns4/peer0/tcp/9096: %w", text, err)
 		}
-		hints.at = append(hints.at, addr)
+		hints.addrs = append(hints.addrs, addr)
 	}
 	return hints, nil
 }
 
-// Run tries the addresses until ctx ends, while this peer misses members: theirs
-// may have changed together with its own, so that the records of the cluster help
-// nobody. Who is met there and is a member is connected; once there is a leader,
-// every member stores its own new addresses.
-func (i *Hints) Run(ctx context.Context) error {
-	if len(i.at) == 0 {
+// Run dials the hints while any member is disconnected, until ctx is done. This finds members when
+// all addresses have changed at once; once there is a leader, each member stores its new ones.
+func (hs *Hints) Run(ctx context.Context) error {
+	if len(hs.addrs) == 0 {
 		<-ctx.Done()
 		return nil
 	}
-	for again := backoff.New(hintFirstPause, hintLastPause); ; {
-		if i.missesMembers() {
-			sideBySide(i.at, func(at multiaddr.Multiaddr) {
-				if err := i.follow(ctx, at); err != nil && ctx.Err() == nil {
-					i.logger.Debug("no member met at an address that this peer was told", "at", at, "err", err)
+	for retry := backoff.New(hintMinBackoff, hintMaxBackoff); ; {
+		if hs.missesMembers() {
+			forEachParallel(hs.addrs, func(at multiaddr.Multiaddr) {
+				if err := hs.connect(ctx, at); err != nil && ctx.Err() == nil {
+					hs.logger.Debug("no member found at a configured address", "at", at, "err", err)
 				}
 			})
 		} else {
-			again.Reset()
+			retry.Reset()
 		}
-		if !again.Wait(ctx) {
+		if !retry.Wait(ctx) {
 			return nil
 		}
 	}
 }
 
-// sideBySide does something with each of a list, with a few at a time, so that
-// where nobody answers does not hold up the rest.
-func sideBySide[T any](all []T, do func(T)) {
+// forEachParallel calls do for each item, at most maxDials at a time.
+func forEachParallel[T any](all []T, do func(T)) {
 	var work errgroup.Group
-	work.SetLimit(dialsAtOnce)
+	work.SetLimit(maxDials)
 	for _, one := range all {
 		work.Go(func() error { do(one); return nil })
 	}
-	_ = work.Wait() // no error is returned
+	_ = work.Wait() // always nil
 }
 
-func (i *Hints) missesMembers() bool {
-	known, err := i.trust.Known()
+func (hs *Hints) missesMembers() bool {
+	known, err := hs.trust.Known()
 	return err == nil && slices.ContainsFunc(known, func(m api.Member) bool {
-		return m.ID != i.host.ID() && i.host.Network().Connectedness(m.ID) != network.Connected
+		return m.ID != hs.host.ID() && hs.host.Network().Connectedness(m.ID) != network.Connected
 	})
 }
 
-// follow finds out who is at an address, and connects to a member.
-func (i *Hints) follow(ctx context.Context, at multiaddr.Multiaddr) error {
+// connect identifies the peer at an address and connects if it is a member.
+func (hs *Hints) connect(ctx context.Context, at multiaddr.Multiaddr) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	id, err := Identify(ctx, i.host, i.secret, at)
+	id, err := Identify(ctx, hs.host, hs.secret, at)
 	switch {
-	case errors.Is(err, ErrSelf) || id == i.host.ID():
+	case errors.Is(err, ErrSelf) || id == hs.host.ID():
 		return nil
 	case err != nil:
 		return err
-	case !i.trust.IsMember(id):
+	case !hs.trust.IsMember(id):
 		return api.Errorf(api.CodeForbidden, "%s is not a member", id)
-	case i.host.Network().Connectedness(id) == network.Connected:
+	case hs.host.Network().Connectedness(id) == network.Connected:
 		return nil
 	}
 	transport, _ := peer.SplitAddr(at)
-	i.host.Peerstore().AddAddr(id, transport, peerstore.PermanentAddrTTL)
-	return i.host.Connect(network.WithForceDirectDial(ctx, "told address"), peer.AddrInfo{ID: id})
+	hs.host.Peerstore().AddAddr(id, transport, peerstore.PermanentAddrTTL)
+	return hs.host.Connect(network.WithForceDirectDial(ctx, "configured address"), peer.AddrInfo{ID: id})
 }

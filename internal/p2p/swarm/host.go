@@ -7,10 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
-	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
@@ -21,24 +18,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 )
 
-// Config says how to open the cluster swarm.
+// Config configures the cluster swarm.
 type Config struct {
-	Key         crypto.PrivKey // of this peer
-	Secret      []byte         // 32 bytes: the pre-shared key
-	Listen      []string       // multiaddrs; none: only to dial
-	Announce    []string       // instead of what it listens on; none: that
-	Connections int            // at most, each a file descriptor
-	Version     string         // of the program
-	Guests      *Guests        // bounds those who are no members; nil: this host serves nobody
-	Traffic     *Traffic       // counts what is moved; nil: nobody does
+	Key         crypto.PrivKey // this peer's key
+	Secret      []byte         // 32-byte pre-shared key
+	Listen      []string       // multiaddrs; empty to dial only
+	Announce    []string       // overrides the listen addresses
+	Connections int            // maximum number of connections
+	Version     string         // for the user agent
+	Gater       *Gater         // nil for a host that serves no requests
+	Traffic     *Traffic       // optional
 }
 
-// Open opens the cluster swarm: private by its pre-shared key, which rules out
-// QUIC, and apart from the IPFS swarm, so that neither raft nor rpc is in reach
-// of the public network. See docs/internals/architecture.md.
+// Open opens the cluster swarm. It is separate from the IPFS swarm, so that Raft and RPC are
+// unreachable from the public network. Its pre-shared key rules out QUIC.
 func Open(c Config) (host.Host, error) {
 	options := []libp2p.Option{
-		libp2p.Ping(false), // nobody asks for it
+		libp2p.Ping(false), // unused
 		libp2p.Identity(c.Key),
 		libp2p.PrivateNetwork(c.Secret),
 		libp2p.Transport(tcp.NewTCPTransport),
@@ -48,7 +44,7 @@ func Open(c Config) (host.Host, error) {
 		libp2p.DisableRelay(),
 		libp2p.UserAgent("holdfast/" + c.Version),
 	}
-	limits, err := swarmLimits(c.Connections, c.Guests)
+	limits, err := swarmLimits(c.Connections, c.Gater)
 	if err != nil {
 		return nil, fmt.Errorf("cluster swarm: %w", err)
 	}
@@ -56,8 +52,8 @@ func Open(c Config) (host.Host, error) {
 	if c.Traffic != nil {
 		options = append(options, libp2p.BandwidthReporter(c.Traffic))
 	}
-	if c.Guests != nil {
-		options = append(options, libp2p.ConnectionGater(c.Guests))
+	if c.Gater != nil {
+		options = append(options, libp2p.ConnectionGater(c.Gater))
 	}
 	if len(c.Listen) == 0 {
 		options = append(options, libp2p.NoListenAddrs)
@@ -82,37 +78,7 @@ func Open(c Config) (host.Host, error) {
 	return h, nil
 }
 
-// swarmLimits bound how many connections the swarm takes, each a file
-// descriptor. Those that have not shown yet that they know the key get a half
-// at most.
-func swarmLimits(connections int, guests *Guests) ([]libp2p.Option, error) {
-	high := min(400, connections*3/4)
-	trim, err := connmgr.NewConnManager(high/2, high)
-	if err != nil {
-		return nil, err
-	}
-	scaled := rcmgr.DefaultLimits
-	libp2p.SetDefaultServiceLimits(&scaled)
-	narrowDoor(&scaled)
-	widen(&scaled)
-	makeRoomForAdds(&scaled)
-	own := rcmgr.PartialLimitConfig{
-		System: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections)},
-		// A stream that has not said what it is for yet is transient; guests can have so many.
-		Transient: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections / 2), StreamsInbound: 4 * maxGuests * guestStreams, Streams: 5 * maxGuests * guestStreams},
-	}
-	var resources network.ResourceManager
-	if resources, err = rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(own.Build(scaled.AutoScale()))); err != nil {
-		return nil, err
-	}
-	if guests != nil {
-		resources = &frugal{ResourceManager: resources, guests: guests, open: map[peer.ID]int{}}
-	}
-	return []libp2p.Option{libp2p.ConnectionManager(trim), libp2p.ResourceManager(resources)}, nil
-}
-
-// AddressOf is from where a connected peer speaks. In simulation there is no
-// host, and there are no addresses.
+// AddressOf returns the client prefix of a connected peer. h is nil in simulation.
 func AddressOf(h host.Host, id peer.ID) netip.Prefix {
 	if h != nil {
 		for _, c := range h.Network().ConnsToPeer(id) {
@@ -122,7 +88,7 @@ func AddressOf(h host.Host, id peer.ID) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// Transports returns a member's addresses without their /p2p end.
+// Transports returns a member's addresses without the /p2p suffix.
 func Transports(m api.Member) []multiaddr.Multiaddr {
 	var out []multiaddr.Multiaddr
 	for _, addr := range m.Addresses {

@@ -20,49 +20,46 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// What may be at an address instead of a member.
+// Errors of Identify.
 var (
-	ErrNobody  = errors.New("not reached")
-	ErrStrange = errors.New("it accepts connections but does not know the secret")
-	// ErrSecret is an ErrStrange without a doubt.
-	ErrSecret = fmt.Errorf("%w: it speaks with another one", ErrStrange)
-	ErrSelf   = errors.New("that is this peer")
+	ErrUnreachable = errors.New("not reachable")
+	ErrHandshake   = errors.New("the address accepts connections, but the cluster handshake failed")
+	// ErrWrongSecret is an ErrHandshake whose cause is certain.
+	ErrWrongSecret = fmt.Errorf("%w: the peer there has a different cluster secret", ErrHandshake)
+	ErrSelf        = errors.New("the address is this peer's own")
 )
 
-// Identify learns which peer is at an address. It dials a peer ID that nobody
-// has: the handshake then fails, and tells who was there instead. Both ends
-// have shown by then that they know the swarm's key. Errors: ErrNobody,
-// ErrSecret, ErrStrange, ErrSelf.
+// Identify returns the ID of the peer at an address. It dials a random peer ID, so that the
+// handshake fails and reveals the real one; by then both sides have proved the swarm key.
 func Identify(ctx context.Context, h host.Host, secret []byte, addr multiaddr.Multiaddr) (peer.ID, error) {
-	if err := reach(ctx, secret, addr); err != nil {
+	if err := checkGreeting(ctx, secret, addr); err != nil {
 		return "", err
 	}
 	if transport, id := peer.SplitAddr(addr); id != "" && transport != nil {
 		return id, nil
 	}
-	nobody, err := someID()
+	random, err := randomID()
 	if err != nil {
 		return "", err
 	}
-	h.Peerstore().AddAddr(nobody, addr, peerstore.TempAddrTTL)
-	defer h.Peerstore().ClearAddrs(nobody)
-	err = h.Connect(ctx, peer.AddrInfo{ID: nobody})
+	h.Peerstore().AddAddr(random, addr, peerstore.TempAddrTTL)
+	defer h.Peerstore().ClearAddrs(random)
+	err = h.Connect(ctx, peer.AddrInfo{ID: random})
 	var mismatch sec.ErrPeerIDMismatch
 	switch {
 	case errors.Is(err, swarm.ErrDialToSelf):
 		return "", ErrSelf
 	case err == nil:
-		return "", fmt.Errorf("%w: it pretends to be anybody", ErrStrange)
+		return "", fmt.Errorf("%w: the remote side accepted a random peer ID", ErrHandshake)
 	case errors.As(err, &mismatch):
 		return mismatch.Actual, nil
 	case errors.Is(ctx.Err(), context.Canceled):
-		return "", fmt.Errorf("%w: %w", ErrNobody, ctx.Err())
+		return "", fmt.Errorf("%w: %w", ErrUnreachable, ctx.Err())
 	}
-	return "", fmt.Errorf("%w: %w", ErrStrange, err)
+	return "", fmt.Errorf("%w: %w", ErrHandshake, err)
 }
 
-// someID is the ID of a key that nobody has.
-func someID() (peer.ID, error) {
+func randomID() (peer.ID, error) {
 	_, key, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		return "", err
@@ -70,17 +67,14 @@ func someID() (peer.ID, error) {
 	return peer.IDFromPublicKey(key)
 }
 
-// greeting is what a libp2p host sends first to whoever connects to it,
-// encrypted with the swarm's key.
+// greeting is the first message of a libp2p host, which it encrypts with the swarm key.
 const greeting = "\x13/multistream/1.0.0\n"
 
 const greetingTimeout = 2 * time.Second
 
-// reach finds out whether a program listens at an address at all, and whether
-// it greets with the same secret. With another one a handshake does not just
-// fail: as each end takes noise for lengths, it may wait for its time to be
-// over, and then looks like that of a host that is too busy.
-func reach(ctx context.Context, secret []byte, addr multiaddr.Multiaddr) error {
+// checkGreeting checks that something listens at addr and uses the same secret. With a wrong
+// secret, a handshake may time out instead of failing, which looks like an overloaded host.
+func checkGreeting(ctx context.Context, secret []byte, addr multiaddr.Multiaddr) error {
 	network, at, err := manet.DialArgs(addr)
 	if err != nil {
 		return fmt.Errorf("%s: %w", addr, err)
@@ -88,7 +82,7 @@ func reach(ctx context.Context, secret []byte, addr multiaddr.Multiaddr) error {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, network, at)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNobody, err)
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer conn.Close()
 	protected, err := pnet.NewProtectedConn(secret, conn)
@@ -98,12 +92,12 @@ func reach(ctx context.Context, secret []byte, addr multiaddr.Multiaddr) error {
 	if err := conn.SetReadDeadline(time.Now().Add(greetingTimeout)); err != nil {
 		return err
 	}
-	heard := make([]byte, len(greeting))
-	if _, err := io.ReadFull(protected, heard); err != nil {
-		return nil // silent, busy or no libp2p: the handshake will tell
+	received := make([]byte, len(greeting))
+	if _, err := io.ReadFull(protected, received); err != nil {
+		return nil // silent, busy or not libp2p: leave it to the handshake
 	}
-	if string(heard) != greeting {
-		return ErrSecret
+	if string(received) != greeting {
+		return ErrWrongSecret
 	}
 	return nil
 }

@@ -21,9 +21,9 @@ func TestIdentify(t *testing.T) {
 		want error
 	}{
 		"itself":         {h.Addrs()[0], ErrSelf},
-		"another secret": {stranger.Addrs()[0], ErrSecret},
-		"nobody":         {multiaddr.StringCast("/ip4/127.0.0.1/tcp/1"), ErrNobody},
-		"unknown name":   {multiaddr.StringCast("/dns4/nobody.invalid/tcp/9096"), ErrNobody},
+		"another secret": {stranger.Addrs()[0], ErrWrongSecret},
+		"nobody":         {multiaddr.StringCast("/ip4/127.0.0.1/tcp/1"), ErrUnreachable},
+		"unknown name":   {multiaddr.StringCast("/dns4/nobody.invalid/tcp/9096"), ErrUnreachable},
 	} {
 		if id, err := Identify(t.Context(), h, secret, test.addr); !errors.Is(err, test.want) {
 			t.Errorf("%s: %s, %v; want %v", name, id, err, test.want)

@@ -22,14 +22,12 @@ import (
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 )
 
-// never is the last second that all formats can hold.
+// never is the latest time that all formats can represent.
 var never = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 
-// timelessTLS is libp2p's TLS with certificates that are valid at any time.
-// Those that libp2p makes begin an hour before the process started, so a peer
-// whose clock was off by more could speak to nobody, and nobody to it. Peers are
-// known by their keys, which do not end; a certificate says nothing else, and
-// is made anew by each process.
+// timelessTLS is libp2p's TLS with certificates that are always valid. libp2p's own become valid an
+// hour before the process starts, which cuts off a peer with a larger clock skew. Peers are
+// authenticated by their keys; the certificate is per process and asserts nothing else.
 type timelessTLS struct {
 	id       protocol.ID
 	self     peer.ID
@@ -49,7 +47,7 @@ func newTimelessTLS(id protocol.ID, key crypto.PrivKey, muxers []upgrader.Stream
 	identity, err := libp2ptls.NewIdentity(key, libp2ptls.WithCertTemplate(&x509.Certificate{SerialNumber: serial,
 		NotBefore: time.Date(1950, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: never}))
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the cluster swarm: %w", err)
+		return nil, fmt.Errorf("create the cluster swarm certificate: %w", err)
 	}
 	t := &timelessTLS{id: id, self: self, identity: identity}
 	for _, m := range muxers {
@@ -58,33 +56,28 @@ func newTimelessTLS(id protocol.ID, key crypto.PrivKey, muxers []upgrader.Stream
 	return t, nil
 }
 
-// ID is the protocol's, which is that of libp2p's TLS.
 func (t *timelessTLS) ID() protocol.ID { return t.id }
 
-// SecureInbound shakes hands as the server.
 func (t *timelessTLS) SecureInbound(ctx context.Context, raw net.Conn, from peer.ID) (sec.SecureConn, error) {
 	return t.secure(ctx, raw, from, tls.Server)
 }
 
-// SecureOutbound shakes hands as the client.
 func (t *timelessTLS) SecureOutbound(ctx context.Context, raw net.Conn, to peer.ID) (sec.SecureConn, error) {
 	return t.secure(ctx, raw, to, tls.Client)
 }
 
-// bare begins the name of a multiplexer, in the handshake, of a peer that can
-// leave the pre-shared key aside afterwards. Peers of an older version do not know
-// it, and choose the plain name.
-const bare = "/holdfast/bare"
+// barePrefix marks an ALPN multiplexer name whose sender can drop the pre-shared key encryption
+// after the handshake. Older peers ignore it and choose the plain name.
+const barePrefix = "/holdfast/bare"
 
-// secure shakes hands; libp2p's configuration verifies the other end's key. An
-// empty ID accepts any peer.
+// secure runs the handshake; libp2p's configuration verifies the remote key. An empty ID accepts any peer.
 func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, side func(net.Conn, *tls.Config) *tls.Conn) (sec.SecureConn, error) {
 	config, keys := t.identity.ConfigForPeer(other)
-	below, plain := newWire(raw), config.NextProtos // plain says that no multiplexer is agreed on yet
+	below, plain := newWire(raw), config.NextProtos // plain means no early multiplexer negotiation
 	config.NextProtos = nil
 	if below.bare != nil {
 		for _, muxer := range t.muxers {
-			config.NextProtos = append(config.NextProtos, bare+muxer)
+			config.NextProtos = append(config.NextProtos, barePrefix+muxer)
 		}
 	}
 	config.NextProtos = append(append(config.NextProtos, t.muxers...), plain...)
@@ -92,11 +85,11 @@ func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, s
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}
-	agreed, aside := strings.CutPrefix(conn.ConnectionState().NegotiatedProtocol, bare)
-	below.begin(aside)
-	key, ok := <-keys // there already: the handshake waited for it
+	agreed, dropPSK := strings.CutPrefix(conn.ConnectionState().NegotiatedProtocol, barePrefix)
+	below.begin(dropPSK)
+	key, ok := <-keys // does not block after the handshake
 	if !ok {
-		return nil, errors.Join(errors.New("TLS handshake without a key of the other peer"), raw.Close())
+		return nil, errors.Join(errors.New("TLS handshake ended without the remote peer's key"), raw.Close())
 	}
 	id, err := peer.IDFromPublicKey(key)
 	if err != nil {
@@ -111,7 +104,7 @@ func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, s
 	return &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state}, nil
 }
 
-// secureConn is a connection whose other end is known.
+// secureConn implements sec.SecureConn.
 type secureConn struct {
 	*tls.Conn
 	below       *wire
@@ -121,7 +114,7 @@ type secureConn struct {
 	state       network.ConnectionState
 }
 
-// Write sends p, however many records it takes, with one call of the system.
+// Write sends all TLS records of p with one system call.
 func (c *secureConn) Write(p []byte) (int, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -136,7 +129,7 @@ func (c *secureConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Close says goodbye, unless a write is at work, which it ends.
+// Close sends the TLS close alert, unless it has to interrupt a write.
 func (c *secureConn) Close() error {
 	if !c.writing.TryLock() {
 		return c.below.Close()
@@ -145,14 +138,10 @@ func (c *secureConn) Close() error {
 	return c.Conn.Close()
 }
 
-// LocalPeer is part of libp2p's interface, as are the following.
 func (c *secureConn) LocalPeer() peer.ID { return c.self }
 
-// RemotePeer is who is at the other end, by its key.
 func (c *secureConn) RemotePeer() peer.ID { return c.other }
 
-// RemotePublicKey is that key.
 func (c *secureConn) RemotePublicKey() crypto.PubKey { return c.key }
 
-// ConnState is what was agreed on.
 func (c *secureConn) ConnState() network.ConnectionState { return c.state }

@@ -8,21 +8,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Traffic counts what crosses the swarm by protocol; its zero value works. It
-// does not tell peers apart: who knows the secret could be any number of them.
+// Traffic counts the swarm's bandwidth by protocol; the zero value is ready to use. It does not
+// count per peer, because non-members can create any number of IDs.
 type Traffic struct{ metrics.BandwidthCounter }
 
-// LogSentMessageStream is called by libp2p for what a stream has sent.
+// LogSentMessageStream implements metrics.Reporter.
 func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
 	t.BandwidthCounter.LogSentMessageStream(size, of, "")
 }
 
-// LogRecvMessageStream is called by libp2p for what a stream has received.
+// LogRecvMessageStream implements metrics.Reporter.
 func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
 	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
 }
 
-// ByProtocol is what was moved so far.
+// ByProtocol returns the totals and rates so far.
 func (t *Traffic) ByProtocol() map[string]api.Bandwidth {
 	out := map[string]api.Bandwidth{}
 	for of, stats := range t.GetBandwidthByProtocol() {

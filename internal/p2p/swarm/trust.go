@@ -15,75 +15,71 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// knownMembers is where the members of the cluster are read from.
+// knownMembers is the membership in the pinset.
 type knownMembers interface {
 	Members() ([]api.Member, error)
 	Member(peer.ID) (api.Member, bool, error)
 }
 
-// voucher asks a member whether another peer is one.
+// voucher queries a member about another peer's membership.
 type voucher interface {
 	IsMember(ctx context.Context, to, id peer.ID) (bool, error)
 }
 
-// Trust says who may speak to this peer: the members of its pinset; those of
-// the raft log, which is durable when the pinset is not yet, and which the
-// pinset is made from again; those that admitted it, until its own admission
-// has arrived in the pinset; and who a member vouches for, because a peer that
-// was away does not know those that came meanwhile, and one of them may be the
-// leader that would tell it.
+// Trust decides which peers count as members:
+//
+//   - the members in the pinset;
+//   - the members in the Raft log, which becomes durable before the pinset;
+//   - the seeds that admitted this peer, until its own admission reaches the pinset;
+//   - peers that a member vouches for, since the leader may have joined while this peer was away.
 type Trust struct {
-	self    peer.ID
-	members knownMembers
-	seeds   []api.Member
-	agreed  atomic.Pointer[func() []peer.ID] // members by the raft log; nil: not open yet
-	where   func(peer.ID) netip.Prefix       // a connected peer is
-	ask     chan peer.ID
+	self        peer.ID
+	members     knownMembers
+	seeds       []api.Member
+	raftMembers atomic.Pointer[func() []peer.ID] // nil until the Raft log is open
+	prefixOf    func(peer.ID) netip.Prefix
+	queue       chan peer.ID
 
 	mu      sync.Mutex
 	vouched map[peer.ID]time.Time
-	asking  map[peer.ID]netip.Prefix
+	pending map[peer.ID]netip.Prefix
 	refused map[peer.ID]time.Time
-	// met are the members that the pinset named since this process began. One that
-	// it names no more was removed, and some may not have heard of that yet: most of
-	// the others have to vouch for it, as they do when it was admitted again.
-	met map[peer.ID]bool
+	// seen holds every member that the pinset has listed in this process. One that is no longer listed
+	// was removed, which some members may not know yet, so a majority must vouch for it.
+	seen map[peer.ID]bool
 }
 
 const (
-	// vouchTime is how long it counts that a member knows somebody, and refusedTime
-	// that none does: not long, for those who were asked may have been behind.
-	vouchTime   = time.Minute
-	refusedTime = 5 * time.Second
-	maxRefused  = 1024
-	// Strangers can be many: so many are asked about at a time, and so many of one
-	// address.
-	asksAtOnce           = 32
-	asksAtOncePerAddress = 2
+	// How long lookup results are cached. A denial expires quickly, since members may be behind.
+	vouchedTTL = time.Minute
+	refusedTTL = 5 * time.Second
+	maxRefused = 1024
+	// Limits on concurrent lookups of unknown peers.
+	maxLookups           = 32
+	maxLookupsPerAddress = 2
 )
 
-// NewTrust begins with what the pinset and those that admitted this peer (seeds)
-// say; where is from where a connected peer speaks.
+// NewTrust returns a Trust. where returns the client prefix of a connected peer.
 func NewTrust(self peer.ID, members knownMembers, seeds []api.Member, where func(peer.ID) netip.Prefix) *Trust {
-	return &Trust{self: self, members: members, seeds: seeds, where: where, ask: make(chan peer.ID, asksAtOnce),
-		vouched: map[peer.ID]time.Time{}, asking: map[peer.ID]netip.Prefix{}, refused: map[peer.ID]time.Time{}, met: map[peer.ID]bool{}}
+	return &Trust{self: self, members: members, seeds: seeds, prefixOf: where, queue: make(chan peer.ID, maxLookups),
+		vouched: map[peer.ID]time.Time{}, pending: map[peer.ID]netip.Prefix{}, refused: map[peer.ID]time.Time{}, seen: map[peer.ID]bool{}}
 }
 
-// Follow makes the members of the raft log trusted, too.
-func (t *Trust) Follow(members func() []peer.ID) { t.agreed.Store(&members) }
+// Follow adds the members of the Raft log.
+func (t *Trust) Follow(members func() []peer.ID) { t.raftMembers.Store(&members) }
 
-// IsMember says who may speak at all (INV-MEMBERS). It never blocks: about a stranger the members are asked in the
-// background, and its next attempt finds the answer.
+// IsMember reports whether a peer may make member calls (INV-MEMBERS). It never blocks: an unknown
+// peer is refused and looked up in the background, in time for its next attempt.
 func (t *Trust) IsMember(id peer.ID) bool {
-	return t.knows(id) || t.wonder(id, t.where(id))
+	return t.knows(id) || t.startLookup(id, t.prefixOf(id))
 }
 
-// isMemberAt is IsMember for one who is about to be connected.
+// isMemberAt is IsMember for a connection that is being established.
 func (t *Trust) isMemberAt(id peer.ID, at netip.Prefix) bool {
-	return t.knows(id) || t.wonder(id, at)
+	return t.knows(id) || t.startLookup(id, at)
 }
 
-// knows is IsMember without a question.
+// knows is IsMember without the lookup.
 func (t *Trust) knows(id peer.ID) bool {
 	if t.listed(id) {
 		return true
@@ -94,33 +90,32 @@ func (t *Trust) knows(id peer.ID) bool {
 	return ok && time.Now().Before(until)
 }
 
-// wonder has the members asked about a stranger, unless they just were or too
-// many of its address are asked about. It returns what is known so far: nothing.
-func (t *Trust) wonder(id peer.ID, at netip.Prefix) bool {
+// startLookup queues a lookup, unless the peer was just denied or a limit is reached. It returns false.
+func (t *Trust) startLookup(id peer.ID, at netip.Prefix) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if _, asking := t.asking[id]; asking || time.Now().Before(t.refused[id]) || len(t.asking) >= asksAtOnce {
+	if _, asking := t.pending[id]; asking || time.Now().Before(t.refused[id]) || len(t.pending) >= maxLookups {
 		return false
 	}
 	ofAddress := 0
-	for _, other := range t.asking {
+	for _, other := range t.pending {
 		if at.IsValid() && other == at {
 			ofAddress++
 		}
 	}
-	if ofAddress < asksAtOncePerAddress {
-		t.asking[id] = at
-		t.ask <- id // there is room for as many as may be asked about
+	if ofAddress < maxLookupsPerAddress {
+		t.pending[id] = at
+		t.queue <- id // cannot block: the channel holds maxLookups
 	}
 	return false
 }
 
-// listed says whether this peer itself knows another as a member.
+// listed reports whether this peer's own records list id as a member.
 func (t *Trust) listed(id peer.ID) bool {
 	if _, ok, err := t.members.Member(id); err == nil && ok {
 		return true
 	}
-	if agreed := t.agreed.Load(); agreed != nil && slices.Contains((*agreed)(), id) {
+	if agreed := t.raftMembers.Load(); agreed != nil && slices.Contains((*agreed)(), id) {
 		return true
 	}
 	if _, admitted, err := t.members.Member(t.self); err == nil && admitted {
@@ -129,13 +124,13 @@ func (t *Trust) listed(id peer.ID) bool {
 	return slices.ContainsFunc(t.seeds, func(m api.Member) bool { return m.ID == id })
 }
 
-// Known lists whom this peer knows as members.
+// Known returns the members in the pinset and the seeds that still count.
 func (t *Trust) Known() ([]api.Member, error) {
 	members, err := t.members.Members()
 	if err != nil {
 		return nil, fmt.Errorf("read members: %w", err)
 	}
-	t.meet(members)
+	t.markSeen(members)
 	for _, seed := range t.seeds {
 		if t.listed(seed.ID) && !slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == seed.ID }) {
 			members = append(members, seed)
@@ -144,38 +139,38 @@ func (t *Trust) Known() ([]api.Member, error) {
 	return members, nil
 }
 
-func (t *Trust) meet(members []api.Member) {
+func (t *Trust) markSeen(members []api.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, m := range members {
-		t.met[m.ID] = true
+		t.seen[m.ID] = true
 		delete(t.vouched, m.ID)
 	}
 }
 
-func (t *Trust) hasMet(id peer.ID) bool {
+func (t *Trust) wasSeen(id peer.ID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.met[id]
+	return t.seen[id]
 }
 
-// Vouch asks members about strangers until ctx ends.
+// Vouch runs the queued lookups until ctx is done.
 func (t *Trust) Vouch(ctx context.Context, members voucher) error {
-	var questions sync.WaitGroup
-	defer questions.Wait()
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
 	for {
 		select {
-		case id := <-t.ask:
-			questions.Go(func() { t.askAbout(ctx, members, id) })
+		case id := <-t.queue:
+			lookups.Go(func() { t.lookup(ctx, members, id) })
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// askAbout asks all members about a stranger. The first that knows it is
-// enough; that it is none is remembered when one has said so, for a moment.
-func (t *Trust) askAbout(ctx context.Context, members voucher, id peer.ID) {
+// lookup queries all members about an unknown peer. One confirmation suffices, except for a former
+// member. A denial is cached briefly.
+func (t *Trust) lookup(ctx context.Context, members voucher, id peer.ID) {
 	known, err := t.Known()
 	if err != nil {
 		known = nil
@@ -195,7 +190,7 @@ func (t *Trust) askAbout(ctx context.Context, members voucher, id peer.ID) {
 		}()
 	}
 	needed := 1
-	if t.hasMet(id) {
+	if t.wasSeen(id) {
 		needed = asked/2 + 1
 	}
 	found, denied := false, false
@@ -207,30 +202,30 @@ func (t *Trust) askAbout(ctx context.Context, members voucher, id peer.ID) {
 		}
 		if needed == 0 && !found {
 			found = true
-			t.settle(id, true, false)
+			t.finishLookup(id, true, false)
 			cancel()
 		}
 	}
 	if !found {
-		t.settle(id, false, denied)
+		t.finishLookup(id, false, denied)
 	}
 }
 
-// settle ends a question.
-func (t *Trust) settle(id peer.ID, member, denied bool) {
+// finishLookup caches the result of a lookup.
+func (t *Trust) finishLookup(id peer.ID, member, denied bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.asking, id)
+	delete(t.pending, id)
 	now := time.Now()
 	past := func(_ peer.ID, until time.Time) bool { return !now.Before(until) }
 	switch {
 	case member:
 		maps.DeleteFunc(t.vouched, past)
-		t.vouched[id] = now.Add(vouchTime)
+		t.vouched[id] = now.Add(vouchedTTL)
 	case denied:
 		maps.DeleteFunc(t.refused, past)
 		if len(t.refused) < maxRefused {
-			t.refused[id] = now.Add(refusedTime)
+			t.refused[id] = now.Add(refusedTTL)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (v *vouchers) IsMember(ctx context.Context, to, id peer.ID) (bool, error) {
 	defer func() { v.mu.Lock(); v.now--; v.mu.Unlock() }()
 	if to == "dead" {
 		<-ctx.Done()
-		return false, errors.New("not reached")
+		return false, errors.New("not reachable")
 	}
 	return known, nil
 }
@@ -93,10 +93,10 @@ func TestVouchingIsNotStarved(t *testing.T) {
 		if !trust.IsMember("leader") {
 			t.Error("not known when a member has vouched for it")
 		}
-		if v.most > asksAtOncePerAddress*2+2 {
+		if v.most > maxLookupsPerAddress*2+2 {
 			t.Errorf("%d questions at a time", v.most)
 		}
-		time.Sleep(vouchTime)
+		time.Sleep(vouchedTTL)
 		synctest.Wait()
 		if trust.IsMember("leader") {
 			t.Error("the word of a member counts for ever")
@@ -126,7 +126,7 @@ func TestRefusedIsRemembered(t *testing.T) {
 		v.mu.Lock()
 		v.known["late"] = true
 		v.mu.Unlock()
-		time.Sleep(refusedTime)
+		time.Sleep(refusedTTL)
 		trust.IsMember("late")
 		synctest.Wait()
 		if !trust.IsMember("late") {
@@ -148,7 +148,7 @@ func TestRefusedIsRemembered(t *testing.T) {
 func TestRefusedIsBounded(t *testing.T) {
 	trust := NewTrust("self", record{}, nil, func(peer.ID) netip.Prefix { return netip.Prefix{} })
 	for i := range 3 * maxRefused {
-		trust.settle(peer.ID(fmt.Sprint(i)), false, true)
+		trust.finishLookup(peer.ID(fmt.Sprint(i)), false, true)
 	}
 	if len(trust.refused) != maxRefused {
 		t.Errorf("%d are remembered", len(trust.refused))
@@ -176,7 +176,7 @@ func TestRemovedIsNotVouchedFor(t *testing.T) {
 			if trust.IsMember("removed") {
 				t.Error("a removed peer is a member")
 			}
-			time.Sleep(vouchTime)
+			time.Sleep(vouchedTTL)
 			synctest.Wait()
 		}
 		trust.members = record{{ID: "self"}, {ID: "alive"}}

@@ -8,42 +8,39 @@ import (
 )
 
 const (
-	recordHeader = 5        // bytes: type, version, length of the rest
-	recordBytes  = 16 << 10 // of what one record carries, at most
-	manyBytes    = 64 << 10 // that are asked for at a time where much comes
+	recordHeader   = 5        // type, version and length
+	recordBytes    = 16 << 10 // maximum payload of a TLS record
+	readBufferSize = 64 << 10 // used once a connection carries bulk data
 )
 
-// wire is what TLS speaks over. It is behind the swarm's pre-shared key until the
-// handshake is over, and then, if both ends agreed on it, is not any more: see
-// docs/internals/decisions/trust.md.
-//
-// It also asks the system for several records at a time, which TLS reads and
-// writes one by one.
+// wire is the connection under TLS. It uses the swarm's pre-shared key during the handshake and, if
+// both sides agree, drops it afterwards (docs/internals/decisions/trust.md). It also batches TLS
+// records into fewer system calls.
 type wire struct {
-	net.Conn          // behind the key
-	bare     net.Conn // the same without it; nil: there is none
+	net.Conn          // encrypted with the pre-shared key
+	bare     net.Conn // the underlying connection, if accessible
 
-	// One goroutine reads.
-	head   []byte   // of a record of the handshake
-	left   int      // bytes of that record that are still to be read
-	source net.Conn // nil: the handshake goes on
-	buffer []byte   // nil: little has come so far
+	// Owned by the reading goroutine.
+	head   []byte   // header of the current handshake record
+	left   int      // unread bytes of that record
+	source net.Conn // nil during the handshake
+	buffer []byte   // nil until bulk data arrives
 	unread []byte   // part of buffer
 
-	mu     sync.Mutex // of what follows, and of the order of writes
+	mu     sync.Mutex // guards the following fields and orders writes
 	sink   net.Conn
-	gather bool   // into gathered
-	out    []byte // what was gathered
+	gather bool   // append writes to out
+	out    []byte // pending until flush
 	failed error
 }
 
 func newWire(protected net.Conn) *wire {
-	return &wire{Conn: protected, bare: belowKey(protected), sink: protected}
+	return &wire{Conn: protected, bare: unwrapPSK(protected), sink: protected}
 }
 
-// belowKey is the connection that libp2p's protector encrypts, or nil. Libp2p has
-// no way to ask for it; should it change, connections stay behind the key.
-func belowKey(protected net.Conn) net.Conn {
+// unwrapPSK returns the connection under libp2p's pre-shared key encryption, or nil. libp2p has no
+// accessor for it; if its internals change, connections simply stay encrypted twice.
+func unwrapPSK(protected net.Conn) net.Conn {
 	v := reflect.Indirect(reflect.ValueOf(protected))
 	if v.Kind() != reflect.Struct || v.Type().PkgPath() != "github.com/libp2p/go-libp2p/p2p/net/pnet" {
 		return nil
@@ -56,8 +53,7 @@ func belowKey(protected net.Conn) net.Conn {
 	return bare
 }
 
-// begin is called when the handshake is over, before anything else is read or
-// written. bare says that the other end leaves the key aside from here on, too.
+// begin must be called right after the handshake. bare means that both sides drop the pre-shared key.
 func (w *wire) begin(bare bool) {
 	w.source = w.Conn
 	if bare {
@@ -68,8 +64,8 @@ func (w *wire) begin(bare bool) {
 	w.sink = w.source
 }
 
-// Read returns what has come; during the handshake nothing beyond the record that
-// it is in, since what follows the last one may be encrypted otherwise.
+// Read does not read past the current record during the handshake, because the data after the last
+// one may be encrypted differently.
 func (w *wire) Read(p []byte) (int, error) {
 	if w.source == nil {
 		return w.readRecord(p)
@@ -78,7 +74,7 @@ func (w *wire) Read(p []byte) (int, error) {
 		if w.buffer == nil || len(p) >= len(w.buffer) {
 			n, err := w.source.Read(p)
 			if w.buffer == nil && n >= recordBytes/2 {
-				w.buffer = make([]byte, manyBytes)
+				w.buffer = make([]byte, readBufferSize)
 			}
 			return n, err
 		}
@@ -86,7 +82,7 @@ func (w *wire) Read(p []byte) (int, error) {
 		if n == 0 {
 			return 0, err
 		}
-		w.unread = w.buffer[:n] // an error comes again
+		w.unread = w.buffer[:n] // the next Read repeats any error
 	}
 	n := copy(p, w.unread)
 	w.unread = w.unread[n:]
@@ -106,7 +102,6 @@ func (w *wire) readRecord(p []byte) (int, error) {
 	return n, err
 }
 
-// Write sends, or keeps for flush.
 func (w *wire) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,15 +115,14 @@ func (w *wire) Write(p []byte) (int, error) {
 	return w.sink.Write(p)
 }
 
-// hold makes writes wait for flush.
+// hold buffers writes until flush.
 func (w *wire) hold() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.gather = true
 }
 
-// flush sends what was written since hold. After an error nothing more is sent: TLS
-// does not know what has arrived.
+// flush sends the buffered writes. An error is permanent, because TLS cannot know what arrived.
 func (w *wire) flush() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

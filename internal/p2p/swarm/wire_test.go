@@ -130,7 +130,7 @@ func TestKeyIsLeftAside(t *testing.T) {
 			if err := errors.Join(<-wrote, conn.Close(), <-there); err != nil {
 				t.Error(err)
 			}
-			if bytes.Contains(spied.wrote, []byte(bare)) {
+			if bytes.Contains(spied.wrote, []byte(barePrefix)) {
 				t.Error("the handshake can be seen")
 			}
 			// A record of data begins so, and is encrypted itself.

@@ -13,29 +13,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// ClusterInfo says which cluster a peer belongs to.
+// ClusterInfo describes the cluster that a peer belongs to.
 type ClusterInfo struct {
 	ID     string // of the cluster
-	Secret []byte // 32 bytes: the pre-shared key of the cluster swarm
-	// Founder says that this peer began the cluster and may bootstrap it.
+	Secret []byte // 32-byte pre-shared key of the cluster swarm
+	// Founder means that this peer created the cluster and may bootstrap Raft.
 	Founder bool
-	// Founded says that the founder has done so. It never does so again: a
-	// second cluster of the same name and secret would take in the first
-	// one's peers.
+	// Founded means that it has done so. It never bootstraps again: a second cluster with the same ID
+	// and secret would attract the first one's peers.
 	Founded bool
-	// Removed says that the cluster has removed this peer, for good.
+	// Removed means that the cluster has permanently removed this peer.
 	Removed bool
-	// ScaledDown says that this peer was to leave the cluster because its pod was to go.
-	// If it is started again it is wanted again: it stays, or joins anew.
+	// ScaledDown means that this peer started to leave because its pod was scaled down. If it is
+	// started again, it stays or rejoins.
 	ScaledDown bool
-	// Recovered is when this peer was made the only member (Recovery.Recover);
-	// zero: never. It is what former members are told.
+	// Recovered is when 'cluster-service recover' made this peer the only member, or zero.
 	Recovered time.Time
-	// Settings says that there was a service.json when this peer became a member:
-	// without it a private peer would be a public one.
+	// Settings means that service.json existed when this peer became a member. Its loss is then an
+	// error, because the defaults would make a private peer public.
 	Settings bool
-	// Seeds are the members at the time of joining: whom to trust and dial
-	// until the pinset, which holds the members, has arrived.
+	// Seeds are the members at join time, trusted and dialed until the pinset arrives.
 	Seeds []api.Member
 }
 
@@ -49,8 +46,7 @@ type clusterJSON struct {
 	Recovered  time.Time `json:"recovered,omitzero"`
 	Settings   bool      `json:"settings,omitempty"`
 	Seeds      []Seed    `json:"seeds,omitempty"`
-	// Sum is of all the rest: another secret or cluster than was written is as good
-	// as none. Folders of the first versions have no sum.
+	// Sum is a checksum of the other fields. The first release did not write it.
 	Sum string `json:"sum,omitempty"`
 }
 
@@ -64,47 +60,47 @@ func (c clusterJSON) sum() (string, error) {
 func (c clusterJSON) checkSum() error {
 	want, err := c.sum()
 	if err == nil && c.Sum != "" && c.Sum != want {
-		err = errors.New("it is not as it was written: its sum is another one")
+		err = errors.New("checksum mismatch")
 	}
 	return err
 }
 
-// NewClusterInfo begins a cluster.
+// NewClusterInfo returns the ID and secret of a new cluster.
 func NewClusterInfo() ClusterInfo {
 	var id [16]byte
 	secret := make([]byte, 32)
-	_, _ = rand.Read(id[:]) // never fails (crypto/rand)
+	_, _ = rand.Read(id[:]) // never fails
 	_, _ = rand.Read(secret)
 	return ClusterInfo{ID: hex.EncodeToString(id[:]), Secret: secret, Founder: true}
 }
 
-// LoadClusterInfo reads a peer's cluster; os.ErrNotExist if it has none yet.
+// LoadClusterInfo reads cluster.json. The error is os.ErrNotExist if the peer has no cluster yet.
 func LoadClusterInfo(dir string) (ClusterInfo, error) {
 	path := filepath.Join(dir, clusterFile)
 	var stored clusterJSON
 	if err := ReadJSON(path, &stored); err != nil {
-		return ClusterInfo{}, damaged(path, err)
+		return ClusterInfo{}, unusable(path, err)
 	}
 	if err := stored.checkSum(); err != nil {
-		return ClusterInfo{}, damaged(path, err)
+		return ClusterInfo{}, unusable(path, err)
 	}
 	secret, err := hex.DecodeString(stored.Secret)
 	if err != nil || len(secret) != 32 {
-		return ClusterInfo{}, damaged(path, errors.New("secret must be 64 hexadecimal digits"))
+		return ClusterInfo{}, unusable(path, errors.New("secret must be 64 hexadecimal digits"))
 	}
 	info := ClusterInfo{ID: stored.ID, Secret: secret, Founder: stored.Founder, Founded: stored.Founded, Removed: stored.Removed,
 		ScaledDown: stored.ScaledDown, Recovered: stored.Recovered, Settings: stored.Settings}
 	for _, m := range stored.Seeds {
 		member, err := m.Member()
 		if err != nil {
-			return ClusterInfo{}, damaged(path, err)
+			return ClusterInfo{}, unusable(path, err)
 		}
 		info.Seeds = append(info.Seeds, member)
 	}
 	return info, nil
 }
 
-// Save writes the cluster's secret and seeds, readable by their owner only.
+// Save writes cluster.json, readable only by its owner.
 func (c ClusterInfo) Save(dir string) error {
 	stored := clusterJSON{ID: c.ID, Secret: hex.EncodeToString(c.Secret), Founder: c.Founder, Founded: c.Founded, Removed: c.Removed,
 		ScaledDown: c.ScaledDown, Recovered: c.Recovered, Settings: c.Settings}

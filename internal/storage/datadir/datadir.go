@@ -13,17 +13,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Folder is the files of a peer that exist before it runs.
+// Peer is a data directory with the identity and cluster that it holds.
 type Folder struct {
 	Dir      string
 	Identity Identity
 	Cluster  ClusterInfo
 }
 
-// Found makes a new peer that begins a cluster of its own: identity and
-// secret. It refuses a folder that already belongs to a cluster.
+// Bootstrap creates the identity and secret of the first peer of a new cluster. It fails if dir
+// already belongs to a cluster.
 func Found(dir string) (Folder, error) {
-	if err := mayFound(dir); err != nil {
+	if err := mayBootstrap(dir); err != nil {
 		return Folder{}, err
 	}
 	identity, err := EnsureIdentity(dir)
@@ -34,12 +34,12 @@ func Found(dir string) (Folder, error) {
 	return Folder{Dir: dir, Identity: identity, Cluster: info}, info.Save(dir)
 }
 
-// EnsureIdentity makes the folder and its identity if they are missing.
+// EnsureIdentity creates the data directory and its identity if they are missing.
 func EnsureIdentity(dir string) (Identity, error) {
 	if err := EnsureDir(dir); err != nil {
 		return Identity{}, err
 	}
-	if err := CheckWhole(dir); err != nil {
+	if err := CheckComplete(dir); err != nil {
 		return Identity{}, err
 	}
 	identity, err := LoadIdentity(dir)
@@ -52,44 +52,36 @@ func EnsureIdentity(dir string) (Identity, error) {
 	return identity, identity.Save(dir)
 }
 
-// EnsureDir makes a peer's folder, for its owner only.
+// EnsureDir creates the data directory, accessible only to its owner.
 func EnsureDir(dir string) error {
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
-		return nil // the folder above it may not be ours to read
+		return nil // the parent directory may be unreadable
 	}
 	if err := atomicfile.MakeDir(vfs.Default, dir); err != nil {
-		return fmt.Errorf("make the peer's folder: %w", err)
+		return fmt.Errorf("create the data directory: %w", err)
 	}
 	return nil
 }
 
-// CheckWhole refuses a folder that a peer has used and that has lost what the
-// peer is: with a new identity, or in a new cluster, it would go on with the log
-// and the pinset of another one.
-func CheckWhole(dir string) error {
-	there := func(name string) (bool, error) {
-		_, err := os.Lstat(filepath.Join(dir, name))
-		if errors.Is(err, os.ErrNotExist) {
-			return false, nil
-		}
-		return err == nil, err
-	}
+// CheckComplete rejects a used data directory that has lost its identity or cluster file. A new
+// identity or cluster must not continue with the old Raft log and pinset.
+func CheckComplete(dir string) error {
 	needs := []struct {
 		name  string
-		shown []string // what is there only once the file is
+		shown []string // created only after the file
 	}{{clusterFile, []string{"raft", "state", "tracker"}}, {identityFile, []string{clusterFile, "raft", "state", "tracker"}}}
 	for _, need := range needs {
-		is, err := there(need.name)
+		is, err := exists(filepath.Join(dir, need.name))
 		if err != nil {
-			return fmt.Errorf("look into the peer's folder: %w", err)
+			return fmt.Errorf("read the data directory: %w", err)
 		}
 		for _, name := range need.shown {
-			shown, err := there(name)
+			shown, err := exists(filepath.Join(dir, name))
 			if err != nil {
-				return fmt.Errorf("look into the peer's folder: %w", err)
+				return fmt.Errorf("read the data directory: %w", err)
 			}
 			if shown && !is {
-				return api.Errorf(api.CodeInternal, "%s is gone, and %s shows that a peer was here: %s",
+				return api.Errorf(api.CodeInternal, "%s is missing, but %s shows that a peer has used this directory: %s",
 					filepath.Join(dir, need.name), filepath.Join(dir, name), restoreOrJoin(dir))
 			}
 		}
@@ -97,45 +89,47 @@ func CheckWhole(dir string) error {
 	return nil
 }
 
-// Load reads a peer's files.
+// Load reads a data directory.
 func Load(dir string) (Folder, error) {
-	if err := CheckWhole(dir); err != nil {
+	if err := CheckComplete(dir); err != nil {
 		return Folder{}, err
 	}
 	identity, err := LoadIdentity(dir)
 	if errors.Is(err, os.ErrNotExist) {
-		return Folder{}, api.Errorf(api.CodeNotFound, "%s holds no peer yet; run 'cluster-service init' to begin a cluster, or 'cluster-service join TOKEN' to join one", dir)
+		return Folder{}, api.Errorf(api.CodeNotFound, "%s holds no peer yet; "+
+			"run 'cluster-service init' to create a cluster, or 'cluster-service join TOKEN' to join one", dir)
 	}
 	if err != nil {
 		return Folder{}, err
 	}
 	info, err := LoadClusterInfo(dir)
 	if errors.Is(err, os.ErrNotExist) {
-		return Folder{}, api.Errorf(api.CodeNotFound, "the peer in %s belongs to no cluster yet; run 'cluster-service init' to begin one, or 'cluster-service join TOKEN' to join one", dir)
+		return Folder{}, api.Errorf(api.CodeNotFound, "the peer in %s belongs to no cluster yet; "+
+			"run 'cluster-service init' to create one, or 'cluster-service join TOKEN' to join one", dir)
 	}
 	if err == nil && info.Settings {
 		path := filepath.Join(dir, ConfigFile)
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-			return Folder{}, api.Errorf(api.CodeInvalid, "the settings in %s are gone: restore the file from a backup, or write the settings again; {} means the defaults, with which the IPFS node is public and the APIs have no users", path)
+			return Folder{}, api.Errorf(api.CodeInvalid, "the settings file %s is missing: restore it from a backup or write it again; "+
+				"{} selects the defaults, with a public IPFS node and no API users", path)
 		}
 	}
 	return Folder{Dir: dir, Identity: identity, Cluster: info}, err
 }
 
-// Removed is the error of a command that a peer cannot carry out whose cluster has
-// removed it.
+// Removed returns the error for commands on a peer that its cluster has removed.
 func Removed(dir string) error {
 	return api.Errorf(api.CodeForbidden, "this peer was removed from its cluster; %s", JoinAgain(dir))
 }
 
-// JoinAgain says what a peer does that is no member any more.
+// JoinAgain returns instructions for a peer that is no longer a member.
 func JoinAgain(dir string) string {
-	return fmt.Sprintf("to join again, stop it, move %s away, and do as at its first start: 'cluster-service join TOKEN', or 'daemon --init'", dir)
+	return fmt.Sprintf("to join again, stop it, move %s away, and repeat its first start: 'cluster-service join TOKEN' or 'daemon --init'", dir)
 }
 
-// mayFound refuses a folder whose peer has a cluster.
-func mayFound(dir string) error {
-	if err := CheckWhole(dir); err != nil {
+// mayBootstrap rejects a data directory that already belongs to a cluster.
+func mayBootstrap(dir string) error {
+	if err := CheckComplete(dir); err != nil {
 		return err
 	}
 	_, err := LoadClusterInfo(dir)
@@ -145,21 +139,20 @@ func mayFound(dir string) error {
 	case err != nil:
 		return err
 	}
-	return api.Errorf(api.CodeInvalid, "%s already holds a peer of a cluster; choose another folder with --dir", dir)
+	return api.Errorf(api.CodeInvalid, "%s already holds a peer of a cluster; choose another directory with --dir", dir)
 }
 
-// MayJoin refuses a folder whose peer has taken part in a cluster already. One
-// that was only initialised may still join another.
+// MayJoin rejects a peer that has already run in a cluster. One that was only initialized may join.
 func MayJoin(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "raft")); err == nil {
-		return api.Errorf(api.CodeInvalid, "the peer in %s has already run in a cluster; join with a new folder (--dir)", dir)
+		return api.Errorf(api.CodeInvalid, "the peer in %s has already run in a cluster; join with a new directory (--dir)", dir)
 	} else if !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("look into the peer's folder: %w", err)
+		return fmt.Errorf("read the data directory: %w", err)
 	}
 	return nil
 }
 
-// WriteSettings writes service.json with what differs from the defaults.
+// WriteSettings writes the given non-default settings to service.json.
 func WriteSettings(dir string, settings map[string]any) error {
 	return WriteJSON(filepath.Join(dir, ConfigFile), config.Nest(settings))
 }

@@ -1,3 +1,3 @@
-// Package datadir is a peer's folder as it is before the peer runs: its key, its
-// cluster, and the lock that keeps others out.
+// Package datadir manages the files of a data directory that are needed before the peer runs:
+// identity, cluster membership, settings, format version and lock.
 package datadir

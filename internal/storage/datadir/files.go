@@ -14,27 +14,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Names of what is in a peer's folder.
+// File names in the data directory.
 const (
 	ConfigFile    = "service.json"
 	identityFile  = "identity.json"
 	clusterFile   = "cluster.json"
 	NodesFile     = "nodes.json"
 	ReplacingFile = "replacing.json"
-	ReserveFile   = "reserve" // takes space and holds nothing
+	ReserveFile   = "reserve" // only reserves disk space
 	AlertsFile    = "alerts.json"
 	formatFile    = "format"
 	lockFile      = "lock"
-	endFile       = "ended.json"
+	exitFile      = "ended.json"
 	SocketFile    = "admin.sock"
 )
 
-// formatVersion is the version of the folder's layout. A program refuses a
-// folder of a later version rather than guess.
+// formatVersion is the version of the directory layout. Later versions are rejected.
 const formatVersion = 1
 
-// damaged says what to do about a file without which a peer is not itself.
-func damaged(path string, err error) error {
+// unusable adds recovery instructions to an error about an essential file.
+func unusable(path string, err error) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -42,10 +41,11 @@ func damaged(path string, err error) error {
 }
 
 func restoreOrJoin(dir string) string {
-	return fmt.Sprintf("restore the file from a backup of the folder; without one, remove this peer with 'cluster-ctl peers rm' on another one, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/backup.md)", dir)
+	return fmt.Sprintf("restore the file from a backup of the data directory; without one, remove this peer with 'cluster-ctl peers rm' "+
+		"on another peer, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/backup.md)", dir)
 }
 
-// checkFormat refuses a folder that a later version wrote, and marks a new one.
+// checkFormat rejects a directory of a later version, and writes the format file of a new one.
 func checkFormat(dir string) error {
 	path := filepath.Join(dir, formatFile)
 	data, err := os.ReadFile(path)
@@ -57,33 +57,35 @@ func checkFormat(dir string) error {
 	}
 	version, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	if err != nil || version < 1 {
-		return fmt.Errorf("%s: %q is not a format version; the file is damaged: remove it if no later version of cluster-service has run in %s, and it is written anew", path, data, dir)
+		return fmt.Errorf("%s is corrupt: %q is not a format version; "+
+			"if no later version of cluster-service has run in %s, remove the file and it is recreated", path, data, dir)
 	}
 	if version > formatVersion {
-		return fmt.Errorf("the folder %s has format %d and this program knows formats up to %d: start the newer version of cluster-service that wrote it", dir, version, formatVersion)
+		return fmt.Errorf("the data directory %s has format %d, but this program supports formats up to %d: "+
+			"start the newer version of cluster-service that wrote it", dir, version, formatVersion)
 	}
 	return nil
 }
 
-// ReadJSON reads a file of the folder, all of which must be known.
+// ReadJSON decodes a file, rejecting unknown fields and trailing data.
 func ReadJSON(path string, into any) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	data = bytes.TrimPrefix(data, []byte("\ufeff")) // as some editors write it
+	data = bytes.TrimPrefix(data, []byte("\ufeff")) // byte order mark, added by some editors
 	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields() // the name of a field may be what is damaged
+	decoder.DisallowUnknownFields() // a field name may be corrupt
 	if err := decoder.Decode(into); err != nil {
 		return err
 	}
 	if len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
-		return errors.New("something follows its end")
+		return errors.New("unexpected data after JSON value")
 	}
 	return nil
 }
 
-// WriteJSON replaces a file of the folder so that a crash leaves the old or the new one.
+// WriteJSON atomically replaces a file with value.
 func WriteJSON(path string, value any) error {
 	data, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
@@ -92,7 +94,6 @@ func WriteJSON(path string, value any) error {
 	return writeFile(path, append(data, '\n'))
 }
 
-// writeFile replaces a file so that a crash leaves the old or the new one.
 func writeFile(path string, data []byte) error {
 	if err := atomicfile.ReplacePrivate(path, data); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Identity is the key of a peer in its cluster.
+// Identity is a peer's ID and private key.
 type Identity struct {
 	ID  peer.ID
 	Key crypto.PrivKey
@@ -19,10 +19,10 @@ type Identity struct {
 
 type identityJSON struct {
 	ID         string `json:"id"`
-	PrivateKey string `json:"private_key"` // base64 of the protobuf form, as the incumbent's
+	PrivateKey string `json:"private_key"` // base64 of the protobuf form, as in IPFS Cluster
 }
 
-// NewIdentity makes a new Ed25519 key.
+// NewIdentity generates an Ed25519 identity.
 func NewIdentity() (Identity, error) {
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
@@ -32,49 +32,48 @@ func NewIdentity() (Identity, error) {
 	return Identity{ID: id, Key: key}, err
 }
 
-// LoadIdentity reads a peer's key; os.ErrNotExist if there is none yet.
+// LoadIdentity reads identity.json. The error is os.ErrNotExist if there is none yet.
 func LoadIdentity(dir string) (Identity, error) {
 	path := filepath.Join(dir, identityFile)
 	var stored identityJSON
 	if err := ReadJSON(path, &stored); err != nil {
-		return Identity{}, damaged(path, err)
+		return Identity{}, unusable(path, err)
 	}
 	raw, err := base64.StdEncoding.DecodeString(stored.PrivateKey)
 	if err != nil {
-		return Identity{}, damaged(path, fmt.Errorf("private_key is not base64: %w", err))
+		return Identity{}, unusable(path, fmt.Errorf("private_key is not base64: %w", err))
 	}
 	key, err := crypto.UnmarshalPrivateKey(raw)
 	if err != nil {
-		return Identity{}, damaged(path, fmt.Errorf("private_key: %w", err))
+		return Identity{}, unusable(path, fmt.Errorf("private_key: %w", err))
 	}
 	id, err := peer.IDFromPrivateKey(key)
 	if err != nil {
-		return Identity{}, damaged(path, err)
+		return Identity{}, unusable(path, err)
 	}
 	if stored.ID != id.String() {
-		return Identity{}, damaged(path, fmt.Errorf("the id %q is not that of the private_key (%s)", stored.ID, id))
+		return Identity{}, unusable(path, fmt.Errorf("id %q does not match private_key (%s)", stored.ID, id))
 	}
-	if err := signs(key); err != nil {
-		return Identity{}, damaged(path, err)
+	if err := checkKeyPair(key); err != nil {
+		return Identity{}, unusable(path, err)
 	}
 	return Identity{ID: id, Key: key}, nil
 }
 
-// signs checks that both halves of a key belong together: the ID is made from the
-// public one alone.
-func signs(key crypto.PrivKey) error {
+// checkKeyPair verifies the private half of a key; the ID covers only the public half.
+func checkKeyPair(key crypto.PrivKey) error {
 	text := []byte("peer")
 	signature, err := key.Sign(text)
 	if err != nil {
 		return fmt.Errorf("private_key: %w", err)
 	}
 	if ok, err := key.GetPublic().Verify(text, signature); err != nil || !ok {
-		return errors.Join(errors.New("private_key: its two halves do not belong together"), err)
+		return errors.Join(errors.New("private_key: the private and public halves do not match"), err)
 	}
 	return nil
 }
 
-// Save writes the key, readable by its owner only.
+// Save writes identity.json, readable only by its owner.
 func (i Identity) Save(dir string) error {
 	raw, err := crypto.MarshalPrivateKey(i.Key)
 	if err != nil {

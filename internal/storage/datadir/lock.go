@@ -11,11 +11,10 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// ErrLocked is what Lock returns while a peer runs in the folder, or a command uses it.
+// ErrLocked means that a running peer or a command holds the data directory.
 var ErrLocked = errors.New("another process runs a peer")
 
-// Lock makes sure that nobody else works in a peer's folder, and that it is of
-// a version that this program knows.
+// Lock takes exclusive use of a data directory and checks its format version.
 func Lock(dir string) (unlock func() error, err error) {
 	if unlock, err = lock(dir); err != nil {
 		return nil, err
@@ -34,30 +33,28 @@ func lock(dir string) (unlock func() error, err error) {
 	file := flock.New(path)
 	locked, err := file.TryLock()
 	if err != nil {
-		return nil, fmt.Errorf("lock the peer's folder: %w", err)
+		return nil, fmt.Errorf("lock the data directory: %w", err)
 	}
 	if !locked {
-		return nil, fmt.Errorf("%w in %s (it holds %s); stop it, or choose another folder with --dir", ErrLocked, dir, path)
+		return nil, fmt.Errorf("%w in %s (it holds %s); stop it, or choose another directory with --dir", ErrLocked, dir, path)
 	}
 	return file.Unlock, nil
 }
 
-// patience is how long a peer that starts waits for its folder.
-const patience = 10 * time.Second
+const lockTimeout = 10 * time.Second
 
-// Await is Lock for who is going to run the peer: a command on the
-// stopped peer, or a process that is about to end, has the folder for a moment.
+// Await is Lock, but waits up to lockTimeout for a command or an exiting process to finish.
 func Await(ctx context.Context, dir string, logger *slog.Logger) (unlock func() error, err error) {
-	giveUp := time.After(patience)
-	for told := false; ; told = true {
+	giveUp := time.After(lockTimeout)
+	for logged := false; ; logged = true {
 		if unlock, err = Lock(dir); !errors.Is(err, ErrLocked) {
 			return unlock, err
 		}
-		if !told {
-			logger.Info("waiting for the folder, which another process has", "dir", dir, "at_most", patience)
+		if !logged {
+			logger.Info("waiting for another process to release the data directory", "dir", dir, "at_most", lockTimeout)
 		}
 		select {
-		case <-time.After(patience / 100):
+		case <-time.After(lockTimeout / 100):
 		case <-giveUp:
 			return nil, err
 		case <-ctx.Done():

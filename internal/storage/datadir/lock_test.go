@@ -18,17 +18,17 @@ func TestAwait(t *testing.T) {
 			t.Fatal(err)
 		}
 		begun := time.Now()
-		if _, err := Await(t.Context(), dir, slog.New(slog.DiscardHandler)); !errors.Is(err, ErrLocked) || time.Since(begun) != patience {
+		if _, err := Await(t.Context(), dir, slog.New(slog.DiscardHandler)); !errors.Is(err, ErrLocked) || time.Since(begun) != lockTimeout {
 			t.Errorf("after %v: %v", time.Since(begun), err)
 		}
-		time.AfterFunc(patience/2, func() {
+		time.AfterFunc(lockTimeout/2, func() {
 			if err := command(); err != nil {
 				t.Error(err)
 			}
 		})
 		begun = time.Now()
 		peer, err := Await(t.Context(), dir, slog.New(slog.DiscardHandler))
-		if err != nil || time.Since(begun) >= patience {
+		if err != nil || time.Since(begun) >= lockTimeout {
 			t.Fatalf("after %v: %v", time.Since(begun), err)
 		}
 		if err := peer(); err != nil {

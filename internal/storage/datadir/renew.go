@@ -12,11 +12,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// formerDir holds what Renew has put aside: enough for 'state export'. There may be more
-// of them, with a number behind the name.
+// formerDir holds the state that Renew archived, enough for 'state export'. Later ones are numbered.
 const formerDir = "former"
 
-// Former are the folders in which Renew has put aside what a peer had of a cluster.
+// Former returns the directories in which Renew archived state of the given cluster.
 func Former(dir, clusterID string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -35,17 +34,15 @@ func Former(dir, clusterID string) ([]string, error) {
 	return out, nil
 }
 
-// Renew makes the peer of a folder another one, which has joined no cluster yet: with a
-// key of its own, and without the log and the pinset of the first, by which it could
-// vote a second time. These are put aside, for they may be the last list of what a cluster
-// keeps. The blocks stay, and so does the record of them: it lets go of those that others
-// have by now. cluster.json stays, too, until the new peer was admitted, so that a start in
-// between goes on here: by the same key, then.
+// Renew gives the peer in dir a new identity, so that it can join again. The old Raft log and
+// pinset, with which it could vote twice, are archived: they may be the last copy of the pinset.
+// The blocks and the tracker's store stay. So does cluster.json until the new peer is admitted, so
+// that an interrupted start resumes here with the same key.
 func Renew(dir string) (Identity, error) {
 	var old []string
 	for _, name := range []string{"raft", "state"} {
 		if is, err := exists(filepath.Join(dir, name)); err != nil {
-			return Identity{}, fmt.Errorf("look into the peer's folder: %w", err)
+			return Identity{}, fmt.Errorf("read the data directory: %w", err)
 		} else if is {
 			old = append(old, name)
 		}
@@ -57,24 +54,24 @@ func Renew(dir string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	former, err := aside(dir, old)
+	former, err := prepareArchive(dir, old)
 	if err != nil {
-		return Identity{}, fmt.Errorf("put aside what the former peer has left: %w", err)
+		return Identity{}, fmt.Errorf("archive the former peer's state: %w", err)
 	}
-	if err := identity.Save(dir); err != nil { // before its log goes: with the old key and no log it could vote twice
+	if err := identity.Save(dir); err != nil { // first: the old key without its log could vote twice
 		return Identity{}, err
 	}
 	for _, name := range old {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(former, name)); err != nil {
-			return Identity{}, fmt.Errorf("put aside what the former peer has left: %w", err)
+			return Identity{}, fmt.Errorf("archive the former peer's state: %w", err)
 		}
 	}
 	return identity, errors.Join(atomicfile.SyncDir(vfs.Default, former), atomicfile.SyncDir(vfs.Default, dir))
 }
 
-// aside makes the folder for what is put aside, with the files that say whose it is. One
-// that was begun before is taken again.
-func aside(dir string, names []string) (string, error) {
+// prepareArchive creates an archive directory, or reuses an unfinished one, and copies the
+// identifying files into it.
+func prepareArchive(dir string, names []string) (string, error) {
 	former := filepath.Join(dir, formerDir)
 	for n := 2; ; n++ {
 		taken := false

@@ -2,14 +2,14 @@ package datadir
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// Seed is a member as a file or a token names it: whom to ask and to trust first.
+// Seed is a member as stored in cluster.json or a join token.
 type Seed struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses"`
 }
 
-// NewSeed writes a member down.
+// NewSeed returns the Seed of a member.
 func NewSeed(m api.Member) Seed {
 	out := Seed{ID: m.ID.String(), Name: m.Name}
 	for _, addr := range m.Addresses {
@@ -18,7 +18,7 @@ func NewSeed(m api.Member) Seed {
 	return out
 }
 
-// Member reads it again.
+// Member parses the Seed.
 func (m Seed) Member() (api.Member, error) {
 	id, err := api.DecodePeer(m.ID)
 	if err != nil {

@@ -38,9 +38,9 @@ func TestEnterFoundsOnce(t *testing.T) {
 		t.Errorf("founded %+v", founded.Cluster)
 	}
 	before := filesOf(t, dir)
-	again, err := Enter(t.Context(), dir, d, c, api.Version{}, slog.New(slog.DiscardHandler))
-	if err != nil || again.Identity.ID != founded.Identity.ID || again.Cluster.ID != founded.Cluster.ID {
-		t.Errorf("a second start: %+v, %v", again.Cluster, err)
+	retry, err := Enter(t.Context(), dir, d, c, api.Version{}, slog.New(slog.DiscardHandler))
+	if err != nil || retry.Identity.ID != founded.Identity.ID || retry.Cluster.ID != founded.Cluster.ID {
+		t.Errorf("a second start: %+v, %v", retry.Cluster, err)
 	}
 	d.Secret = NewSecret()
 	if _, err := Enter(t.Context(), dir, d, c, api.Version{}, slog.New(slog.DiscardHandler)); api.CodeOf(err) != api.CodeForbidden {
@@ -91,14 +91,14 @@ func TestEnterWaits(t *testing.T) {
 	l.Close()
 	d := Deployment{Secret: secret, Founder: "a", Join: []string{at}}
 	ctx, stop := context.WithCancel(t.Context())
-	told, tell := io.Pipe()
+	logged, tell := io.Pipe()
 	waited := make(chan error, 1)
 	go func() {
 		_, err := Enter(ctx, t.TempDir(), d, entering("b", at), api.Version{}, slog.New(slog.NewTextHandler(tell, nil)))
 		tell.CloseWithError(err)
 		waited <- err
 	}()
-	if _, err := told.Read(make([]byte, 4096)); err != nil { // it listens and has begun to wait
+	if _, err := logged.Read(make([]byte, 4096)); err != nil { // it listens and has begun to wait
 		t.Fatal(err)
 	}
 	folder, err := Enter(t.Context(), t.TempDir(), d, entering("a", "/ip4/127.0.0.1/tcp/0"), api.Version{}, slog.New(slog.DiscardHandler))
@@ -122,7 +122,7 @@ func swarmHost(t *testing.T, secret Secret) listening {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := swarm.Open(swarm.Config{Key: identity.Key, Secret: secret.swarmKey(), Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Connections: connections})
+	h, err := swarm.Open(swarm.Config{Key: identity.Key, Secret: secret.swarmKey(), Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Connections: maxConnections})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,29 +12,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// locator asks a member where it reaches another one.
+// locator queries a member for the addresses of another.
 type locator interface {
 	Whereabouts(ctx context.Context, to, id peer.ID) (api.Member, error)
 }
 
-// maxWhereabouts bounds the addresses that are told and believed of one member.
-const maxWhereabouts = 32
+// maxSharedAddrs limits the addresses sent and accepted per member.
+const maxSharedAddrs = 32
 
-// Whereabouts are the addresses of a member that this peer is connected to, as
-// it told them itself. In simulation there is no host.
-func Whereabouts(h host.Host, t *Trust, id peer.ID) api.Member {
+// ConnectedAddrs returns the advertised addresses of a connected member. h is nil in simulation.
+func ConnectedAddrs(h host.Host, t *Trust, id peer.ID) api.Member {
 	out := api.Member{ID: id}
 	if h == nil || !t.listed(id) || h.Network().Connectedness(id) != network.Connected {
 		return out
 	}
 	out.Addresses = h.Peerstore().Addrs(id)
-	out.Addresses = out.Addresses[:min(len(out.Addresses), maxWhereabouts)]
+	out.Addresses = out.Addresses[:min(len(out.Addresses), maxSharedAddrs)]
 	return out
 }
 
-// findThrough asks one member that is connected, another in each round, where a
-// missing one is, and dials it there. Who answers at an address proves that it
-// is the member, so that a wrong answer costs a dial and no more.
+// findThrough queries one connected member, a different one each round, for a missing member's
+// addresses, and dials them. The handshake verifies the ID, so a wrong answer costs only a dial.
 func findThrough(ctx context.Context, h host.Host, members locator, known []api.Member, missing peer.ID, round int) {
 	var connected []peer.ID
 	for _, m := range known {
@@ -47,22 +45,21 @@ func findThrough(ctx context.Context, h host.Host, members locator, known []api.
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	told, err := members.Whereabouts(ctx, connected[round%len(connected)], missing)
+	reported, err := members.Whereabouts(ctx, connected[round%len(connected)], missing)
 	if err != nil {
-		return // of an older version, or busy; another is asked in the next round
+		return // busy or too old; the next round tries another
 	}
-	fresh := newAddresses(h.Peerstore().Addrs(missing), told.Addresses)
+	fresh := newAddresses(h.Peerstore().Addrs(missing), reported.Addresses)
 	if len(fresh) == 0 {
 		return
 	}
 	h.Peerstore().AddAddrs(missing, fresh, peerstore.TempAddrTTL)
-	_ = h.Connect(network.WithForceDirectDial(ctx, "told by a member"), peer.AddrInfo{ID: missing}) // tried again
+	_ = h.Connect(network.WithForceDirectDial(ctx, "address from a member"), peer.AddrInfo{ID: missing}) // retried in the next round
 }
 
-// newAddresses are those told that are not had yet.
-func newAddresses(have, told []multiaddr.Multiaddr) []multiaddr.Multiaddr {
+func newAddresses(have, reported []multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	var out []multiaddr.Multiaddr
-	for _, addr := range told[:min(len(told), maxWhereabouts)] {
+	for _, addr := range reported[:min(len(reported), maxSharedAddrs)] {
 		if !multiaddr.Contains(have, addr) {
 			out = append(out, addr)
 		}

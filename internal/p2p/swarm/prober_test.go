@@ -27,14 +27,14 @@ func (s *street) set(change func()) {
 	change()
 }
 
-func (s *street) vacancies(watched func() []peer.ID) *Vacancies {
-	return &Vacancies{watched: watched, spots: map[peer.ID]*spot{}, meeting: make(chan struct{}, 1),
+func (s *street) vacancies(watched func() []peer.ID) *Prober {
+	return &Prober{watched: watched, targets: map[peer.ID]*target{}, locating: make(chan struct{}, 1),
 		connected: func(id peer.ID) bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return s.connected[id]
 		},
-		meet: func(_ context.Context, id peer.ID) multiaddr.Multiaddr {
+		locate: func(_ context.Context, id peer.ID) multiaddr.Multiaddr {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if s.listens[id] == "" {
@@ -68,11 +68,11 @@ func TestVacancies(t *testing.T) {
 			t.Helper()
 			time.Sleep(after)
 			synctest.Wait()
-			if got := v.Of("met"); got < least || got > most {
+			if got := v.RefusedFor("met"); got < least || got > most {
 				t.Errorf("%s: no process for %s, it should be %s to %s", when, got, least, most)
 			}
 			for _, id := range watched[1:] {
-				if got := v.Of(id); got != 0 {
+				if got := v.RefusedFor(id); got != 0 {
 					t.Errorf("%s: %s is said to have no process for %s", when, id, got)
 				}
 			}
@@ -104,10 +104,10 @@ func TestVacanciesOfASleeper(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &street{connected: map[peer.ID]bool{"a": true}, listens: map[peer.ID]string{"a": "/ip4/10.0.0.1/tcp/9096"}, refuses: map[string]bool{"/ip4/10.0.0.1/tcp/9096": true}}
 		v := s.vacancies(nil)
-		v.keep([]peer.ID{"a"})
+		v.retain([]peer.ID{"a"})
 		look := func(connected bool) {
-			if taken := v.take("a", connected); taken != nil {
-				v.look(t.Context(), "a", taken, connected)
+			if taken := v.claim("a", connected); taken != nil {
+				v.probe(t.Context(), "a", taken, connected)
 			}
 		}
 		look(true)
@@ -115,7 +115,7 @@ func TestVacanciesOfASleeper(t *testing.T) {
 		look(false)
 		time.Sleep(time.Hour)
 		look(false)
-		if got := v.Of("a"); got != 2*vacancyInterval {
+		if got := v.RefusedFor("a"); got != 2*probeInterval {
 			t.Errorf("after two looks: %s", got)
 		}
 	})
@@ -139,7 +139,7 @@ func TestMeetAndRefuse(t *testing.T) {
 	trust := NewTrust(h.ID(), record{{ID: dialler.ID(), Addresses: append([]multiaddr.Multiaddr{nowhere, h.Addrs()[0]}, dialler.Addrs()...)}}, nil,
 		func(peer.ID) netip.Prefix { return netip.Prefix{} })
 	for name, other := range map[string]host.Host{"we dialled it": dialled, "it dialled us": dialler} {
-		at := meet(t.Context(), h, trust, secret, other.ID())
+		at := locate(t.Context(), h, trust, secret, other.ID())
 		if at == nil || !at.Equal(other.Addrs()[0]) {
 			t.Fatalf("%s: met at %v, it listens at %v", name, at, other.Addrs())
 		}
@@ -156,7 +156,7 @@ func TestMeetAndRefuse(t *testing.T) {
 	if refuses(t.Context(), multiaddr.StringCast("/dns4/nobody.invalid/tcp/1")) {
 		t.Error("an unknown name refuses")
 	}
-	if at := meet(t.Context(), h, NewTrust(h.ID(), record{{ID: "x", Addresses: []multiaddr.Multiaddr{nowhere}}}, nil, nil), secret, "x"); at != nil {
+	if at := locate(t.Context(), h, NewTrust(h.ID(), record{{ID: "x", Addresses: []multiaddr.Multiaddr{nowhere}}}, nil, nil), secret, "x"); at != nil {
 		t.Errorf("nobody was met at %s", at)
 	}
 }

@@ -14,10 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// comeBack starts the peer of a pod that was to go and is wanted again. If it is a member
-// still, it goes on. If it has left the cluster, or was removed since, it joins as a new
-// peer that has the blocks of the old one. It never founds: there is a cluster.
-func (e entrance) comeBack(ctx context.Context, dir string, info datadir.ClusterInfo) (datadir.Folder, error) {
+// rejoin starts a peer whose pod was scaled down and up again. If it is still a member, it
+// continues; otherwise it joins under a new identity and keeps its blocks. It never bootstraps.
+func (e candidate) rejoin(ctx context.Context, dir string, info datadir.ClusterInfo) (datadir.Folder, error) {
 	former, err := datadir.Load(dir)
 	if err != nil {
 		return datadir.Folder{}, err
@@ -35,27 +34,28 @@ func (e entrance) comeBack(ctx context.Context, dir string, info datadir.Cluster
 	if e.identity, err = datadir.Renew(dir); err != nil {
 		return datadir.Folder{}, err
 	}
-	e.logger.Info("this peer left its cluster with its pod, which is wanted again: it joins as a new peer, and keeps its blocks", "was", former.Identity.ID, "is", e.identity.ID)
+	e.logger.Info("this peer left the cluster when its pod was scaled down; it now joins as a new peer and keeps its blocks",
+		"was", former.Identity.ID, "is", e.identity.ID)
 	entered, err := e.enter(ctx, false)
 	if err != nil {
 		return datadir.Folder{}, err
 	}
-	if err := e.settle(dir, info.ID, entered.ID); err != nil {
+	if err := e.cleanUp(dir, info.ID, entered.ID); err != nil {
 		return datadir.Folder{}, err
 	}
 	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: entered}, entered.Save(dir)
 }
 
-// settle clears away what the former peer has left, when the new one is in the same
-// cluster. In another one, which may have been founded because all of the first were gone,
-// the list of what that one kept stays, and the record of its blocks counts for nothing.
-func (e entrance) settle(dir, was, is string) error {
+// cleanUp removes the archived state after a rejoin of the same cluster. In a different cluster, as
+// after the loss of all peers, it keeps the archived pinset and removes the tracker's store.
+func (e candidate) cleanUp(dir, was, is string) error {
 	former, err := datadir.Former(dir, was)
 	if err != nil {
 		return err
 	}
 	if was != is {
-		e.logger.Warn("this peer has joined another cluster than the one that it left; the pinset of that one is kept, and 'cluster-service state export --dir' reads it",
+		e.logger.Warn("this peer joined a different cluster than the one it left; "+
+			"the old pinset is kept, and 'cluster-service state export --dir' reads it",
 			"former", former, "cluster", is, "former_cluster", was)
 		return os.RemoveAll(filepath.Join(dir, "tracker"))
 	}
@@ -65,13 +65,12 @@ func (e entrance) settle(dir, was, is string) error {
 	return err
 }
 
-// removed says whether a member knows that this peer is none, and no other says that it
-// is one. The word of one that was recovered does not count: there may be a majority that
-// goes on without it.
-func (e entrance) removed(ctx context.Context) bool {
+// removed reports whether some member denies this peer's membership and none confirms it. A member
+// that ran 'recover' does not count, because a quorum may live on without it.
+func (e candidate) removed(ctx context.Context) bool {
 	h, err := openSwarm(e.identity, e.deployment.Secret.swarmKey(), e.cfg, e.version)
 	if err != nil {
-		return false // the peer will say it, too
+		return false // the daemon will report this error
 	}
 	defer h.Close()
 	client, is := rpc.NewClient(rpc.NewTransport(h)), false
@@ -80,7 +79,7 @@ func (e entrance) removed(ctx context.Context) bool {
 		if err != nil {
 			continue
 		}
-		standing, err := e.standingAt(ctx, h, client, addr)
+		standing, err := e.statusAt(ctx, h, client, addr)
 		switch {
 		case err != nil:
 		case standing.Member:
@@ -92,10 +91,10 @@ func (e entrance) removed(ctx context.Context) bool {
 	return is
 }
 
-func (e entrance) standingAt(ctx context.Context, h host.Host, client *rpc.Client, addr multiaddr.Multiaddr) (api.Standing, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (e candidate) statusAt(ctx context.Context, h host.Host, client *rpc.Client, addr multiaddr.Multiaddr) (api.Standing, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	id, err := e.meet(ctx, h, addr)
+	id, err := e.identify(ctx, h, addr)
 	if err != nil {
 		return api.Standing{}, err
 	}

@@ -1,0 +1,243 @@
+package join
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/peerstore"
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/rpc"
+)
+
+// Deployment is the configuration shared by peers that bootstrap or join their cluster
+// automatically. See docs/internals/decisions/membership.md.
+type Deployment struct {
+	Secret  Secret
+	Founder string   // name of the peer that bootstraps the cluster if there is none
+	Join    []string // cluster swarm multiaddrs of peers; may include this one
+}
+
+// Enter prepares dir for a peer of the deployment. A new peer waits until a member admits it, or
+// bootstraps the cluster if it is the Founder. An existing peer is only checked against the secret,
+// unless it left after a scale-down, in which case it rejoins.
+func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+	if err := datadir.EnsureDir(dir); err != nil {
+		return datadir.Folder{}, err
+	}
+	unlock, err := datadir.Await(ctx, dir, logger)
+	if err != nil {
+		return datadir.Folder{}, err
+	}
+	entered, err := enter(ctx, dir, d, c, version, logger)
+	return entered, errors.Join(err, unlock())
+}
+
+func enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+	if err := datadir.CheckComplete(dir); err != nil {
+		return datadir.Folder{}, err
+	}
+	e := candidate{deployment: d, cfg: c, version: version, logger: logger, ids: map[string]peer.ID{}}
+	info, err := datadir.LoadClusterInfo(dir)
+	if err == nil {
+		if !bytes.Equal(info.Secret, d.Secret.swarmKey()) {
+			return datadir.Folder{}, api.Errorf(api.CodeForbidden, "the deployment secret does not match the cluster of the peer in %s; "+
+				"use the secret of its first start", dir)
+		}
+		if !info.ScaledDown || len(d.Join) == 0 {
+			return datadir.Load(dir)
+		}
+		return e.rejoin(ctx, dir, info)
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return datadir.Folder{}, err
+	}
+	if e.identity, err = datadir.EnsureIdentity(dir); err != nil {
+		return datadir.Folder{}, err
+	}
+	bootstraps := d.Founder != "" && d.Founder == c.PeerName
+	if !bootstraps && len(d.Join) == 0 {
+		return datadir.Folder{}, api.Errorf(api.CodeInvalid, "%s holds no peer yet, and this peer (%q) is neither the bootstrap peer (--founder) "+
+			"nor has addresses to join (--join)", dir, c.PeerName)
+	}
+	return e.enterAndSave(ctx, dir, bootstraps)
+}
+
+// candidate is a new peer that is trying to get into its cluster.
+type candidate struct {
+	deployment Deployment
+	identity   datadir.Identity
+	cfg        config.Config
+	version    api.Version
+	logger     *slog.Logger
+	// ids caches the peer at each address, because libp2p rate-limits new connections.
+	ids map[string]peer.ID
+}
+
+// Retry limits.
+const (
+	minBackoff      = 250 * time.Millisecond
+	maxBackoff      = 4 * time.Second
+	waitLogInterval = 30 * time.Second
+	// The bootstrap peer registers the credential shortly after it starts.
+	forbiddenGrace = 30 * time.Second
+	// A failed handshake means a different secret or an overloaded peer; this many in a row mean the former.
+	maxHandshakeFailures = 5
+	// A wrong secret is certain, but is tried once more in case the address is being reassigned.
+	maxWrongSecrets = 2
+)
+
+func (e candidate) enterAndSave(ctx context.Context, dir string, bootstraps bool) (datadir.Folder, error) {
+	info, err := e.enter(ctx, bootstraps)
+	if err != nil {
+		return datadir.Folder{}, err
+	}
+	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: info}, info.Save(dir)
+}
+
+func (e candidate) enter(ctx context.Context, bootstraps bool) (datadir.ClusterInfo, error) {
+	h, err := openSwarm(e.identity, e.deployment.Secret.swarmKey(), e.cfg, e.version)
+	if err != nil {
+		return datadir.ClusterInfo{}, err
+	}
+	defer h.Close()
+	h.SetStreamHandler(waitingProtocol, func(s network.Stream) { _ = s.Reset() })
+	started, handshake, other, logged := time.Now(), 0, 0, time.Duration(0)
+	for retry := backoff.New(minBackoff, maxBackoff); ; {
+		info, err := e.tryAll(ctx, h)
+		absent := errors.Is(err, swarm.ErrUnreachable)
+		switch {
+		case err == nil:
+			return info, nil
+		case ctx.Err() != nil:
+		case absent && bootstraps:
+			e.logger.Info("bootstrapping the cluster", "id", e.identity.ID)
+			info := datadir.NewClusterInfo()
+			info.Secret = e.deployment.Secret.swarmKey()
+			return info, nil
+		case errors.Is(err, swarm.ErrHandshake):
+			if errors.Is(err, swarm.ErrWrongSecret) {
+				other++
+			}
+			if handshake++; handshake >= maxHandshakeFailures || other >= maxWrongSecrets {
+				return datadir.ClusterInfo{}, api.Errorf(api.CodeForbidden,
+					"not admitted; does this peer have a different deployment secret? %w", err)
+			}
+		case !absent && isPermanent(err, time.Since(started)):
+			return datadir.ClusterInfo{}, fmt.Errorf("not admitted: %w", err)
+		default:
+			handshake, other = 0, 0
+		}
+		if waited := time.Since(started); waited >= logged {
+			e.logger.Info("waiting for a cluster member to admit this peer", "id", e.identity.ID, "waited", waited.Round(time.Second), "err", err)
+			logged = waited + waitLogInterval
+		}
+		if !retry.Wait(ctx) {
+			return datadir.ClusterInfo{}, fmt.Errorf("stopped before a cluster member admitted this peer: %w", err)
+		}
+	}
+}
+
+// isPermanent reports whether retrying would not help.
+func isPermanent(err error, waited time.Duration) bool {
+	switch api.CodeOf(err) {
+	case api.CodeUnavailable, api.CodeNoLeader, api.CodeUnknownOutcome, api.CodeRateLimited:
+		return false
+	case api.CodeForbidden:
+		return waited > forbiddenGrace
+	}
+	return true
+}
+
+// tryAll tries each address until a member admits this peer. The error is, in order of preference,
+// a member's reply, swarm.ErrHandshake, or swarm.ErrUnreachable if no address has a possible member.
+func (e candidate) tryAll(ctx context.Context, h host.Host) (datadir.ClusterInfo, error) {
+	var replied, handshake error
+	absent := swarm.ErrUnreachable
+	for _, text := range e.deployment.Join {
+		addr, err := multiaddr.NewMultiaddr(text)
+		if err != nil {
+			return datadir.ClusterInfo{}, api.Errorf(api.CodeInvalid, "--join: %q is not a multiaddr such as /dns4/peer0/tcp/9096: %w", text, err)
+		}
+		info, err := e.tryAddr(ctx, h, addr)
+		at := fmt.Errorf("%s: %w", text, err)
+		switch {
+		case err == nil:
+			return info, nil
+		case errors.Is(err, swarm.ErrSelf):
+		case errors.Is(err, swarm.ErrUnreachable), errors.Is(err, errWaiting):
+			absent = fmt.Errorf("%w; %w", absent, at)
+		case errors.Is(err, swarm.ErrHandshake):
+			handshake = at
+		default:
+			replied = at
+		}
+	}
+	switch {
+	case replied != nil:
+		return datadir.ClusterInfo{}, replied
+	case handshake != nil:
+		return datadir.ClusterInfo{}, handshake
+	}
+	return datadir.ClusterInfo{}, absent
+}
+
+func (e candidate) tryAddr(ctx context.Context, h host.Host, addr multiaddr.Multiaddr) (datadir.ClusterInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	id, err := e.identify(ctx, h, addr)
+	if err != nil {
+		return datadir.ClusterInfo{}, err
+	}
+	request, err := newJoinRequest(h, e.identity, e.cfg, e.version, e.deployment.Secret.credential())
+	if err != nil {
+		return datadir.ClusterInfo{}, err
+	}
+	reply, err := rpc.NewClient(rpc.NewTransport(h)).AskToJoin(ctx, id, request)
+	if err != nil {
+		if waiting, _ := h.Peerstore().SupportsProtocols(id, waitingProtocol); len(waiting) > 0 {
+			return datadir.ClusterInfo{}, errWaiting
+		}
+		return datadir.ClusterInfo{}, err
+	}
+	return datadir.ClusterInfo{ID: reply.ClusterID, Secret: e.deployment.Secret.swarmKey(), Seeds: reply.Members}, nil
+}
+
+// identify returns the peer at an address and adds the address to the peerstore.
+func (e candidate) identify(ctx context.Context, h host.Host, addr multiaddr.Multiaddr) (peer.ID, error) {
+	if id, ok := e.ids[addr.String()]; ok && h.Network().Connectedness(id) == network.Connected {
+		return id, nil
+	}
+	id, err := swarm.Identify(ctx, h, e.deployment.Secret.swarmKey(), addr)
+	if err != nil {
+		return "", err
+	}
+	if id == h.ID() {
+		return "", swarm.ErrSelf
+	}
+	transport, _ := peer.SplitAddr(addr)
+	h.Peerstore().AddAddr(id, transport, peerstore.TempAddrTTL)
+	e.ids[addr.String()] = id
+	return id, nil
+}
+
+var errWaiting = errors.New("that peer is also waiting to be admitted")
+
+// waitingProtocol is advertised by a peer that has no cluster yet. A peer without it may be a
+// member that is still starting.
+const waitingProtocol = "/holdfast/waiting/1"
+
+const requestTimeout = 20 * time.Second

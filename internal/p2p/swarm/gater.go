@@ -1,0 +1,71 @@
+package swarm
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/libp2p/go-libp2p/core/control"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
+)
+
+// Limits on connections from non-members (guests). Anyone with the swarm secret can connect, under
+// any number of peer IDs.
+const (
+	maxGuests           = 64
+	MaxGuestsPerAddress = 16
+)
+
+// Gater is a connection gater that limits connections from non-members.
+type Gater struct {
+	trust atomic.Pointer[Trust] // nil until SetTrust
+	conns *iplimit.Set[network.Conn]
+}
+
+// NewGater returns a Gater, which has no limits until SetTrust is called.
+func NewGater() *Gater {
+	return &Gater{conns: iplimit.New(maxGuests, MaxGuestsPerAddress, isJoining)}
+}
+
+// SetTrust sets the source of membership.
+func (g *Gater) SetTrust(t *Trust) { g.trust.Store(t) }
+
+// isJoining reports whether a connection has a stream of the join protocol.
+func isJoining(c network.Conn) bool {
+	return slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool { return s.Protocol() == protocol.ID(api.JoinProtocol) })
+}
+
+func (g *Gater) isGuest(id peer.ID) bool {
+	t := g.trust.Load()
+	return t != nil && !t.knows(id)
+}
+
+// InterceptUpgraded accepts every connection, but may evict another non-member's.
+func (g *Gater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
+	t := g.trust.Load()
+	if c.Stat().Direction == network.DirOutbound || t == nil {
+		return true, 0
+	}
+	at := iplimit.AddressOf(c.RemoteMultiaddr())
+	if t.isMemberAt(c.RemotePeer(), at) {
+		return true, 0
+	}
+	g.conns.RemoveFunc(func(c network.Conn) bool { return c.IsClosed() || t.knows(c.RemotePeer()) })
+	if out, evicted := g.conns.Add(c, at); evicted {
+		_ = out.Close() // may already be closed
+	}
+	return true, 0
+}
+
+// InterceptPeerDial accepts everything, as do the following methods.
+func (g *Gater) InterceptPeerDial(peer.ID) bool                      { return true }
+func (g *Gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
+func (g *Gater) InterceptAccept(network.ConnMultiaddrs) bool         { return true }
+func (g *Gater) InterceptSecured(network.Direction, peer.ID, network.ConnMultiaddrs) bool {
+	return true
+}

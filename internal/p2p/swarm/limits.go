@@ -1,0 +1,134 @@
+package swarm
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/libp2p/go-libp2p"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
+	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// guestStreams limits a non-member's inbound streams: one request, and a few for libp2p itself.
+const guestStreams = 4
+
+// guestLimiter enforces guestStreams. A stream counts against the shared limit before its protocol
+// is known, so one non-member could otherwise lock out members.
+type guestLimiter struct {
+	network.ResourceManager
+	guests *Gater
+
+	mu   sync.Mutex
+	open map[peer.ID]int // inbound streams per non-member
+}
+
+func (f *guestLimiter) OpenStream(p peer.ID, dir network.Direction) (network.StreamManagementScope, error) {
+	if dir == network.DirOutbound || !f.guests.isGuest(p) {
+		return f.ResourceManager.OpenStream(p, dir)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.open[p] >= guestStreams {
+		return nil, fmt.Errorf("%w: %s is not a member and has %d streams", network.ErrResourceLimitExceeded, p, f.open[p])
+	}
+	scope, err := f.ResourceManager.OpenStream(p, dir)
+	if err != nil {
+		return nil, err
+	}
+	f.open[p]++
+	return &guestStream{StreamManagementScope: scope, done: sync.OnceFunc(func() { f.closed(p) })}, nil
+}
+
+func (f *guestLimiter) closed(p peer.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.open[p]--; f.open[p] == 0 {
+		delete(f.open, p)
+	}
+}
+
+// guestStream releases its slot when it is done.
+type guestStream struct {
+	network.StreamManagementScope
+	done func()
+}
+
+func (g *guestStream) Done() {
+	g.StreamManagementScope.Done()
+	g.done()
+}
+
+// swarmLimits bounds connections and streams. Connections that have not yet proved the key get at
+// most half of the descriptors.
+func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
+	high := min(400, connections*3/4)
+	trim, err := connmgr.NewConnManager(high/2, high)
+	if err != nil {
+		return nil, err
+	}
+	scaled := rcmgr.DefaultLimits
+	libp2p.SetDefaultServiceLimits(&scaled)
+	setJoinLimits(&scaled)
+	setLendLimits(&scaled)
+	setAddLimits(&scaled)
+	own := rcmgr.PartialLimitConfig{
+		System: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections)},
+		// A stream is transient until its protocol is negotiated; allow for all guests' streams.
+		Transient: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections / 2),
+			StreamsInbound: 4 * maxGuests * guestStreams, Streams: 5 * maxGuests * guestStreams},
+	}
+	var resources network.ResourceManager
+	if resources, err = rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(own.Build(scaled.AutoScale()))); err != nil {
+		return nil, err
+	}
+	if guests != nil {
+		resources = &guestLimiter{ResourceManager: resources, guests: guests, open: map[peer.ID]int{}}
+	}
+	return []libp2p.Option{libp2p.ConnectionManager(trim), libp2p.ResourceManager(resources)}, nil
+}
+
+// setLendLimits lets many members fetch blocks from this peer at once. Each one is still bounded by
+// its own concurrency and libp2p's per-peer limits.
+func setLendLimits(limits *rcmgr.ScalingLimitConfig) {
+	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), streamLimit(4096, 256<<20), rcmgr.BaseLimitIncrease{})
+}
+
+// addStreams exceeds the concurrent adds of a peer (512; see adder.Config.MaxMemory). An add has
+// one stream to each holder until its pin is created.
+const addStreams = 640
+
+// setAddLimits gives adds their own stream budget, so that they do not starve Raft and RPC, and a
+// holder does not refuse an accepted add.
+func setAddLimits(limits *rcmgr.ScalingLimitConfig) {
+	const window = 256 << 10 // the muxer's reservation per stream
+	grow := func(limit *rcmgr.BaseLimit, by rcmgr.BaseLimit) {
+		limit.Streams, limit.Memory = limit.Streams+by.Streams, limit.Memory+by.Memory
+		limit.StreamsInbound, limit.StreamsOutbound = limit.StreamsInbound+by.StreamsInbound, limit.StreamsOutbound+by.StreamsOutbound
+	}
+	one, all := streamLimit(addStreams, 2*addStreams*window), streamLimit(4*addStreams, 8*addStreams*window)
+	const holders = 16 // per add; the adder limits outgoing streams itself
+	all.StreamsOutbound, all.Streams = holders*addStreams, all.StreamsInbound+holders*addStreams
+	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), one, rcmgr.BaseLimitIncrease{})
+	limits.AddProtocolLimit(protocol.ID(api.BlocksProtocol), all, rcmgr.BaseLimitIncrease{})
+	grow(&limits.PeerBaseLimit, one)
+	grow(&limits.SystemBaseLimit, all)
+}
+
+// setJoinLimits allows few join streams per peer, but in total as many as all guests can open. The
+// join server limits how many it reads at once.
+func setJoinLimits(limits *rcmgr.ScalingLimitConfig) {
+	const perPeer, inbound = 4, 2 * maxGuests * 4
+	total := rcmgr.BaseLimit{Streams: inbound + 64, StreamsInbound: inbound, StreamsOutbound: 64, Memory: 16 << 20}
+	limits.AddProtocolLimit(api.JoinProtocol, total, rcmgr.BaseLimitIncrease{})
+	limits.AddProtocolPeerLimit(protocol.ID(api.JoinProtocol), streamLimit(perPeer, 1<<20), rcmgr.BaseLimitIncrease{})
+}
+
+// streamLimit allows n streams in each direction.
+func streamLimit(n int, memory int64) rcmgr.BaseLimit {
+	return rcmgr.BaseLimit{Streams: 2 * n, StreamsInbound: n, StreamsOutbound: n, Memory: memory}
+}

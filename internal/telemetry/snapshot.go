@@ -1,0 +1,115 @@
+package telemetry
+
+import (
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Snapshot holds a peer's metric values at one moment. Nil parts are omitted.
+type Snapshot struct {
+	Version string
+	Commit  string
+	Raft    *Raft
+	Pinset  *Pinset
+	Tracker *Tracker
+	Node    *Node
+	Repair  *Repair
+	Drain   *Drain
+	Moves   *Moves
+	Alerts  []string // names; duplicates are ignored
+}
+
+// Raft is this peer's Raft state.
+type Raft struct {
+	State              string // one of raftStates
+	LeaderKnown        bool
+	Term               uint64
+	LeaderChanges      uint64
+	LastIndex          uint64
+	CommitIndex        uint64
+	AppliedIndex       uint64
+	Waiting            int           // proposals
+	LastContact        time.Duration // negative if never
+	SnapshotIndex      uint64
+	SnapshotBytes      int64
+	SnapshotTime       time.Time // zero if there is no snapshot
+	LoggedBytes        int64
+	SinceSnapshotBytes int64 // logged since the last snapshot
+}
+
+// Pinset holds the pinset's counts and size.
+type Pinset struct {
+	Pins, Everywhere, Local uint64
+	DiskBytes               uint64
+}
+
+// Tracker holds the state of this peer's own pins.
+type Tracker struct {
+	Pins             map[api.TrackerStatus]uint64
+	Queue            uint64
+	Parked           int
+	Workers          int
+	Pinned, Unpinned uint64
+	Failed           map[api.PinReason]uint64
+	HeldBytes        uint64 // size of the pinned content
+	ScrubbedBlocks   uint64 // read by scrubs
+	ScrubbedBytes    uint64
+	ScrubLost        uint64    // pins found incomplete
+	ScrubProgress    float64   // progress of the current scrub, from 0 to 1
+	ScrubEnded       time.Time // end of the last scrub, or zero
+}
+
+// Node holds the state of the IPFS node.
+type Node struct {
+	RepoBytes, FreeBytes *uint64 // nil if unknown
+	Connected            int
+	Verified             uint64
+	Damaged              int
+	DamageFound          uint64
+	FetchedBlocks        uint64
+	FetchedBytes         uint64
+	FetchWaited          time.Duration
+	GCRuns, GCFailures   uint64
+	GCTime               time.Duration
+	FreedBlocks          uint64
+	FreedBytes           uint64
+	Announcing           *Announcing // nil if disabled or unknown
+}
+
+// Announcing is the progress of announcing content to the public network.
+type Announcing struct {
+	Online                      bool
+	Scheduled, Waiting          uint64 // CIDs
+	Late                        time.Duration
+	Announced, FailedToAnnounce uint64
+}
+
+// Repair is this peer's repair activity as leader.
+type Repair struct {
+	LostPeers     int
+	LostReplicas  uint64
+	Moved, Failed uint64
+}
+
+// Drain is the progress of all drains, and this peer's part in them as leader.
+type Drain struct {
+	Peers         int
+	PinsLeft      uint64
+	Moved, Failed uint64
+}
+
+// Moves is the state of the operations that move replicas or postpone moves.
+type Moves struct {
+	InMaintenance  int    // members in maintenance
+	Rebalancing    bool   // a rebalance is running
+	ToBalance      uint64 // bytes that it still has to move; 0 except on the leader
+	ApplyingPolicy bool   // new defaults are being applied to existing pins
+	Reasons        []Reason
+}
+
+// Reason counts what this peer, as leader, moved for one reason.
+type Reason struct {
+	Name                 string
+	Moved, Failed, Bytes uint64
+}
