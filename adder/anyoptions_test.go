@@ -177,7 +177,7 @@ func addedByKubo(t *testing.T, kubo coreiface.CoreAPI, upload *multipart.Reader,
 		for event := range events {
 			e := event.(*coreiface.AddEvent)
 			name := entries.Name()
-			if _, folder := entries.Node().(files.Directory); folder {
+			if _, dir := entries.Node().(files.Directory); dir {
 				name = strings.Trim(name+"/"+e.Name, "/")
 			}
 			out = append(out, fmt.Sprintf("%s %s %s", name, e.Path.RootCid(), e.Size))

@@ -8,30 +8,29 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What a thing that an add remembers takes in memory, its place in a map and
-// its share of what collects garbage included, besides its name.
+// Estimated memory per tracked item in bytes, including map and Go GC overhead but not the item's name.
 const (
 	bytesPerSeen    = 64  // a block of a CAR
-	bytesPerMissing = 128 // a link of a CAR whose block has not come yet, and its CID
-	bytesPerEntry   = 320 // an entry of a folder, which may become part of a HAMT
-	bytesPerRoot    = 512 // with its output and its pin
-	bytesPerOutput  = 192 // an output that waits for the root before it
-	bytesPerSent    = 96  // a CID that was sent a short while ago
+	bytesPerMissing = 128 // a CAR link whose block has not arrived, with its CID
+	bytesPerEntry   = 320 // a directory entry, which may become part of a HAMT
+	bytesPerRoot    = 512 // a root with its output and its pin
+	bytesPerOutput  = 192 // an output held back behind a root
+	bytesPerSent    = 96  // a recently sent CID
 
-	// decodeFactor is how much more memory than its block a decoded node takes.
+	// decodeFactor is the memory of a decoded node as a multiple of its block size.
 	decodeFactor = 64
-	// shareStep is how much an upload takes of the budget at a time.
-	shareStep = 256 << 10
+	// reservationStep is the amount that an upload reserves from the budget at a time.
+	reservationStep = 256 << 10
 
-	// mostMemory is the budget of a process whose memory has no limit.
-	mostMemory = 1 << 30
+	// maxDefaultMemory caps the default budget.
+	maxDefaultMemory = 1 << 30
 )
 
-// defaultMemory is the budget where the process may take limit bytes: the rest
-// is for the node, the pinset and all other requests.
-func defaultMemory(limit int64) int64 { return min(mostMemory, limit/4) }
+// defaultMemory returns the default budget for a process memory limit. The rest is left for the
+// node, the pinset and other requests.
+func defaultMemory(limit int64) int64 { return min(maxDefaultMemory, limit/4) }
 
-// budget is the memory that all uploads of a peer may take together.
+// budget is the memory shared by all uploads on a peer.
 type budget struct {
 	limit int64
 
@@ -39,7 +38,7 @@ type budget struct {
 	used int64
 }
 
-func (b *budget) take(n int64) bool {
+func (b *budget) acquire(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used+n > b.limit {
@@ -49,28 +48,28 @@ func (b *budget) take(n int64) bool {
 	return true
 }
 
-func (b *budget) give(n int64) {
+func (b *budget) release(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used -= n
 }
 
-// share is what one upload has of a budget. One goroutine uses it.
-type share struct {
+// reservation is one upload's part of a budget. It is not safe for concurrent use.
+type reservation struct {
 	budget *budget
-	held   int64 // of the budget
-	used   int64 // of what is held
+	held   int64 // bytes taken from the budget
+	used   int64 // bytes of held in use
 }
 
-// take notes that n more bytes are in use. The error is too_large when this
-// upload alone is the reason that there is no room, else unavailable.
-func (s *share) take(n int) error {
+// acquire accounts for n more bytes. If the budget is exhausted, it fails with too_large if this
+// upload needs more than half of it, and with unavailable otherwise.
+func (s *reservation) acquire(n int) error {
 	s.used += int64(n)
 	if s.used <= s.held {
 		return nil
 	}
-	for _, more := range []int64{max(s.used-s.held, shareStep), s.used - s.held} {
-		if s.budget.take(more) {
+	for _, more := range []int64{max(s.used-s.held, reservationStep), s.used - s.held} {
+		if s.budget.acquire(more) {
 			s.held += more
 			return nil
 		}
@@ -79,23 +78,25 @@ func (s *share) take(n int) error {
 	need := s.used
 	s.used -= int64(n)
 	if need > s.budget.limit/2 {
-		return api.Errorf(api.CodeTooLarge, "the upload has so many entries, links or blocks that it needs more memory than the %s that all uploads of this peer have together; nothing is pinned: add it in parts", limit)
+		return api.Errorf(api.CodeTooLarge, "upload has too many entries, links or blocks for this peer's upload memory of %s; "+
+			"nothing was pinned: add it in parts", limit)
 	}
-	return api.Errorf(api.CodeUnavailable, "the uploads of this peer take all of the %s of memory that they have together; nothing is pinned: try again later, or at another peer", limit)
+	return api.Errorf(api.CodeUnavailable, "concurrent uploads use all of this peer's upload memory of %s; "+
+		"nothing was pinned: try again later or on another peer", limit)
 }
 
-// give notes that n bytes are not in use any more. Some stay with the upload,
-// which will need them soon; the rest is for others.
-func (s *share) give(n int) {
+// release accounts for n freed bytes. It keeps a small surplus for reuse and returns the rest to the
+// budget.
+func (s *reservation) release(n int) {
 	s.used -= int64(n)
-	if spare := s.held - s.used; spare > 2*shareStep {
-		s.budget.give(spare - shareStep)
-		s.held = s.used + shareStep
+	if spare := s.held - s.used; spare > 2*reservationStep {
+		s.budget.release(spare - reservationStep)
+		s.held = s.used + reservationStep
 	}
 }
 
-// close gives everything back.
-func (s *share) close() {
-	s.budget.give(s.held)
+// close returns everything to the budget.
+func (s *reservation) close() {
+	s.budget.release(s.held)
 	s.held, s.used = 0, 0
 }

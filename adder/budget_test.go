@@ -79,7 +79,7 @@ func TestMemoryOfAllUploads(t *testing.T) {
 	add := func(upload *multipart.Reader, emit func(api.AddedOutput) error) error {
 		return a.Add(t.Context(), upload, params, emit)
 	}
-	folder := func() *multipart.Reader { return upload(t, manyFiles(1_050)) }
+	dir := func() *multipart.Reader { return upload(t, manyFiles(1_050)) }
 	r, out := io.Pipe()
 	form := multipart.NewWriter(out)
 	full, rest, done := make(chan struct{}), make(chan struct{}), make(chan error, 1)
@@ -109,14 +109,14 @@ func TestMemoryOfAllUploads(t *testing.T) {
 	}()
 	<-full
 	ignore := func(api.AddedOutput) error { return nil }
-	if err := add(folder(), ignore); api.CodeOf(err) != api.CodeUnavailable {
+	if err := add(dir(), ignore); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("beside a large one: %v", err)
 	}
 	close(rest)
 	if err := errors.Join(<-done, <-sent); err != nil {
 		t.Errorf("the large one: %v", err)
 	}
-	if err := add(folder(), ignore); err != nil || a.budget.used != 0 {
+	if err := add(dir(), ignore); err != nil || a.budget.used != 0 {
 		t.Errorf("alone: %v, %d bytes taken", err, a.budget.used)
 	}
 }
@@ -199,21 +199,21 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 // What an upload does not need any more is for others before it ends.
 func TestMemoryIsGivenBack(t *testing.T) {
 	b := &budget{limit: 100 << 20}
-	large, other := &share{budget: b}, &share{budget: b}
+	large, other := &reservation{budget: b}, &reservation{budget: b}
 	for range 3 {
-		if err := large.take(99 << 20); err != nil {
+		if err := large.acquire(99 << 20); err != nil {
 			t.Fatal(err)
 		}
-		if err := other.take(2 << 20); api.CodeOf(err) != api.CodeUnavailable {
+		if err := other.acquire(2 << 20); api.CodeOf(err) != api.CodeUnavailable {
 			t.Errorf("beside a large one: %v", err)
 		}
-		large.give(99 << 20)
-		if err := other.take(90 << 20); err != nil {
+		large.release(99 << 20)
+		if err := other.acquire(90 << 20); err != nil {
 			t.Errorf("after a large one: %v", err)
 		}
-		other.give(90 << 20)
+		other.release(90 << 20)
 	}
-	if b.used > 4*shareStep {
+	if b.used > 4*reservationStep {
 		t.Errorf("%d bytes are taken by two that use nothing", b.used)
 	}
 	large.close()

@@ -12,31 +12,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A CAR's header holds its roots; a section holds a CID and a block.
+// Size limits of a CAR's header (its roots) and of a section (a CID and a block).
 const (
 	maxCARHeader  = 64 << 10
 	maxCARSection = MaxBlockBytes + 256
 )
 
-// carImporter puts the blocks of CARs (version 1 or 2) as they are. Every block
-// is checked against its CID before it is put. An error with code invalid says
-// what is wrong with a CAR: a bad hash, a wrong number of roots, an unknown
-// codec, or a block that is linked and missing.
+// carImporter imports the blocks of CARv1 and CARv2 files unchanged, verifying each against its
+// CID. It fails with api.CodeInvalid for a wrong hash, a wrong number of roots, an unknown codec or
+// a missing block.
 type carImporter struct {
-	plan    plan
-	here    func(cid.Cid) ([]byte, error) // a block that is in the cluster already
-	put     func(cid.Cid, []byte) error
-	emit    func(api.AddedOutput) error
-	memory  *share
-	closure *closure
+	plan      plan
+	readBlock func(cid.Cid) ([]byte, error) // reads a block that the cluster already has
+	put       func(cid.Cid, []byte) error
+	emit      func(api.AddedOutput) error
+	memory    *reservation
+	links     *linkChecker
 
 	roots         []api.AddedOutput
-	byCid         map[cid.Cid]int // into roots
+	byCid         map[cid.Cid]int // index into roots
 	blocks, bytes uint64
 }
 
-// run reads a whole upload: one CAR with one root, or with ManyRoots several
-// CARs that are complete together. It returns the outputs of the roots.
+// run imports an upload and returns the outputs of its roots. The upload is one CAR with one root
+// or, with ManyRoots, several CARs that are complete together.
 func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) {
 	parts := 0
 	for {
@@ -48,7 +47,7 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 			return nil, err
 		}
 		if parts++; parts > 1 && !im.plan.params.ManyRoots {
-			return nil, api.Errorf(api.CodeInvalid, "the upload has more than one part; a CAR is added alone")
+			return nil, api.Errorf(api.CodeInvalid, "upload has more than one part; send one CAR per request")
 		}
 		var from io.Reader = part
 		if im.plan.params.Progress {
@@ -59,9 +58,9 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 		}
 	}
 	if parts == 0 {
-		return nil, api.Errorf(api.CodeInvalid, "the upload has no CAR; send it as a part of multipart/form-data")
+		return nil, api.Errorf(api.CodeInvalid, "upload has no CAR; send it as a multipart/form-data part")
 	}
-	if err := im.complete(); err != nil {
+	if err := im.fillMissing(); err != nil {
 		return nil, err
 	}
 	if im.plan.params.ManyRoots {
@@ -71,15 +70,15 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 	return im.roots, nil
 }
 
-// read puts the blocks of one CAR.
+// read imports one CAR.
 func (im *carImporter) read(from io.Reader, name string) error {
 	reader, err := car.NewBlockReader(bufio.NewReaderSize(from, 64<<10),
 		car.MaxAllowedHeaderSize(maxCARHeader), car.MaxAllowedSectionSize(maxCARSection))
 	if err != nil {
-		return carError("read the header of the CAR", err)
+		return carError("read CAR header", err)
 	}
 	if len(reader.Roots) != 1 && !im.plan.params.ManyRoots {
-		return api.Errorf(api.CodeInvalid, "the CAR has %d roots; exactly one can be added, so split it or give it a common root", len(reader.Roots))
+		return api.Errorf(api.CodeInvalid, "CAR has %d roots, but exactly one is required; split it or give it a common root", len(reader.Roots))
 	}
 	for _, root := range reader.Roots {
 		if err := im.addRoot(root, name); err != nil {
@@ -92,7 +91,7 @@ func (im *carImporter) read(from io.Reader, name string) error {
 			return nil
 		}
 		if err != nil {
-			return carError("read a block of the CAR (2MiB at most)", err)
+			return carError("read CAR block (at most 2MiB)", err)
 		}
 		if err := im.add(block.Cid(), block.RawData()); err != nil {
 			return err
@@ -101,33 +100,33 @@ func (im *carImporter) read(from io.Reader, name string) error {
 }
 
 func (im *carImporter) addRoot(root cid.Cid, name string) error {
-	if _, again := im.byCid[root]; !again {
-		if err := im.memory.take(bytesPerRoot + len(name)); err != nil {
+	if _, seen := im.byCid[root]; !seen {
+		if err := im.memory.acquire(bytesPerRoot + len(name)); err != nil {
 			return err
 		}
 		im.byCid[root] = len(im.roots)
 		im.roots = append(im.roots, api.AddedOutput{Name: name, Cid: api.NewCid(root)})
 	}
-	return im.closure.want(root)
+	return im.links.addLink(root)
 }
 
-// complete adds what the CARs link to and do not bring along, where it is in the
-// cluster already: as with Kubo, a CAR may hold only what is new. So it reaches
-// all who shall hold the pin. The error names a block that nobody has.
-func (im *carImporter) complete() error {
+// fillMissing reads from the cluster the blocks that the CARs link to but do not contain, and sends
+// them to all destinations. As in Kubo, a CAR may hold only the new blocks. It fails if a block
+// cannot be found.
+func (im *carImporter) fillMissing() error {
 	for {
-		c, missing := im.closure.absent()
+		c, missing := im.links.anyMissing()
 		if !missing {
 			return nil
 		}
-		data, err := im.here(c)
+		data, err := im.readBlock(c)
 		if errors.Is(err, api.ErrNotFound) {
-			return im.closure.incomplete(c)
+			return im.links.incompleteError(c)
 		}
 		if err != nil {
 			return err
 		}
-		size, err := im.closure.see(c, data)
+		size, err := im.links.addBlock(c, data)
 		if err != nil {
 			return err
 		}
@@ -140,9 +139,9 @@ func (im *carImporter) complete() error {
 	}
 }
 
-// add takes one block whose data was checked against its CID.
+// add imports one verified block.
 func (im *carImporter) add(c cid.Cid, data []byte) error {
-	size, err := im.closure.see(c, data)
+	size, err := im.links.addBlock(c, data)
 	if err != nil {
 		return err
 	}
@@ -153,11 +152,11 @@ func (im *carImporter) add(c cid.Cid, data []byte) error {
 	return im.put(c, data)
 }
 
-// carError tells a bad CAR from an output that nobody took.
-func carError(doing string, err error) error {
+// carError marks err as invalid input, unless it has a code, as when emitting progress failed.
+func carError(action string, err error) error {
 	var coded *api.Error
 	if errors.As(err, &coded) {
 		return err
 	}
-	return api.Errorf(api.CodeInvalid, "%s: %w", doing, err)
+	return api.Errorf(api.CodeInvalid, "%s: %w", action, err)
 }

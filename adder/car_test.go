@@ -248,9 +248,9 @@ func FuzzCAR(f *testing.F) {
 		params := api.NewAddParams()
 		params.Format = "car"
 		put := make(map[cid.Cid]bool)
-		memory := &share{budget: &budget{limit: 64 << 20}}
+		memory := &reservation{budget: &budget{limit: 64 << 20}}
 		im := carImporter{plan: plan{params: params, car: true}, memory: memory, emit: func(api.AddedOutput) error { return nil },
-			here: func(cid.Cid) ([]byte, error) { return nil, api.ErrNotFound }, closure: newClosure(memory), byCid: make(map[cid.Cid]int),
+			readBlock: func(cid.Cid) ([]byte, error) { return nil, api.ErrNotFound }, links: newLinkChecker(memory), byCid: make(map[cid.Cid]int),
 			put: func(c cid.Cid, data []byte) error {
 				if sum, err := c.Prefix().Sum(data); err != nil || !sum.Equals(c) {
 					t.Errorf("%s does not hash its data", c)

@@ -1,2 +1,3 @@
-// Package adder turns uploaded files into pinned DAGs: it makes the blocks, streams them to the peers that shall hold them, and proposes the pin once they stand there.
+// Package adder imports uploaded files and CARs. It builds their blocks, streams them to the
+// allocated peers, and pins the roots once the blocks are stored.
 package adder

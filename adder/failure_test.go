@@ -190,11 +190,11 @@ func TestAStalledDestinationIsDropped(t *testing.T) {
 			}
 			return nil
 		}
-		begin := time.Now()
+		create := time.Now()
 		if _, err := w.added(t.Context(), Config{StallTimeout: 7 * time.Second}, upload(t, tree()), api.NewAddParams()); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(begin); took != 7*time.Second || len(w.pins[0].Allocations) != 1 {
+		if took := time.Since(create); took != 7*time.Second || len(w.pins[0].Allocations) != 1 {
 			t.Errorf("took %v, pinned to %v", took, w.pins[0].Allocations)
 		}
 	})
@@ -327,13 +327,13 @@ func TestAnEndedAddHoldsNothing(t *testing.T) {
 		if w.leases != 1 || w.open[self] != 1 || w.open[first] != 1 {
 			t.Fatalf("%d leases, destinations %v", w.leases, w.open)
 		}
-		begin := time.Now()
+		create := time.Now()
 		cancel()
 		client.CloseWithError(io.ErrUnexpectedEOF)
 		if err := <-done; err == nil {
 			t.Error("the add succeeded")
 		}
-		if took := time.Since(begin); took != 0 || w.leases != 0 || w.open[self] != 0 || w.open[first] != 0 {
+		if took := time.Since(create); took != 0 || w.leases != 0 || w.open[self] != 0 || w.open[first] != 0 {
 			t.Errorf("after %s: %d leases, destinations %v", took, w.leases, w.open)
 		}
 	})

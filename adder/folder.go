@@ -16,40 +16,40 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Kubo's defaults: a folder whose links take more than shardAbove bytes (names
-// and CIDs) becomes a HAMT of this width.
+// Kubo's defaults: a directory whose link names and CIDs exceed defaultShardThreshold bytes becomes
+// a HAMT with this fanout.
 const (
-	shardAbove = 256 << 10
-	shardWidth = 256
+	defaultShardThreshold = 256 << 10
+	defaultShardFanout    = 256
 )
 
-// Other ways to count than names and CIDs.
+// Values of ShardBy other than the default, which counts names and CIDs.
 const (
-	shardByBlock   = "block"
-	shardByNothing = "disabled"
+	shardByBlock  = "block"
+	shardDisabled = "disabled"
 )
 
-// folder gathers the links of a folder. Nodes are made of it at the end, when
-// all its entries are known; until then it takes about 150 bytes per entry.
-type folder struct {
+// directory collects the entries of a directory, at about 150 bytes each. Its nodes are built at
+// the end, when all entries are known.
+type directory struct {
 	links   map[string]link
-	folders map[string]*folder
-	mode    os.FileMode // 0: none is kept
-	mtime   time.Time   // zero: none is kept
+	subdirs map[string]*directory
+	mode    os.FileMode // not stored if 0
+	mtime   time.Time   // not stored if zero
 }
 
-// newFolder returns an empty folder that keeps what it shall of the uploaded one.
-func (im *importer) newFolder(of files.Node) *folder {
+// newDirectory returns an empty directory with the metadata to be preserved from an uploaded one.
+func (im *importer) newDirectory(of files.Node) *directory {
 	mode, mtime := im.stat(of)
-	return &folder{mode: mode, mtime: mtime}
+	return &directory{mode: mode, mtime: mtime}
 }
 
-// add links to a file; full is its path in the upload, for the error.
-func (f *folder) add(name, full string, l link) error {
+// add adds an entry. full is its path in the upload, for errors.
+func (f *directory) add(name, full string, l link) error {
 	_, file := f.links[name]
-	_, inner := f.folders[name]
+	_, inner := f.subdirs[name]
 	if file || inner {
-		return api.Errorf(api.CodeInvalid, "the upload has two entries named %q", full)
+		return api.Errorf(api.CodeInvalid, "upload has two entries named %q", full)
 	}
 	if f.links == nil {
 		f.links = make(map[string]link)
@@ -58,36 +58,36 @@ func (f *folder) add(name, full string, l link) error {
 	return nil
 }
 
-// child returns the folder of that name inside f; parts of it may come more
-// than once, and begin makes it the first time.
-func (f *folder) child(name, full string, begin func() *folder) (*folder, error) {
+// child returns the subdirectory with the given name, calling create the first time. An upload may
+// mention a directory more than once.
+func (f *directory) child(name, full string, create func() *directory) (*directory, error) {
 	if name == "" {
 		return f, nil
 	}
 	if _, taken := f.links[name]; taken {
-		return nil, api.Errorf(api.CodeInvalid, "the upload has a file and a folder named %q", full)
+		return nil, api.Errorf(api.CodeInvalid, "upload has both a file and a directory named %q", full)
 	}
-	child := f.folders[name]
+	child := f.subdirs[name]
 	if child == nil {
-		child = begin()
-		if f.folders == nil {
-			f.folders = make(map[string]*folder)
+		child = create()
+		if f.subdirs == nil {
+			f.subdirs = make(map[string]*directory)
 		}
-		f.folders[name] = child
+		f.subdirs[name] = child
 	}
 	return child, nil
 }
 
-// finishFolder makes the nodes of a folder, its inner folders first, and tells
-// of each inner one. The caller tells of the folder itself.
-func (im *importer) finishFolder(f *folder, at string) (link, error) {
-	for _, name := range slices.Sorted(maps.Keys(f.folders)) {
+// finishDirectory builds the nodes of a directory bottom-up and emits an output for each
+// subdirectory. The caller emits that of the directory itself.
+func (im *importer) finishDirectory(f *directory, at string) (link, error) {
+	for _, name := range slices.Sorted(maps.Keys(f.subdirs)) {
 		full := path.Join(at, name)
-		l, err := im.finishFolder(f.folders[name], full)
+		l, err := im.finishDirectory(f.subdirs[name], full)
 		if err != nil {
 			return link{}, err
 		}
-		delete(f.folders, name)
+		delete(f.subdirs, name)
 		if err := f.add(name, full, l); err != nil {
 			return link{}, err
 		}
@@ -96,7 +96,7 @@ func (im *importer) finishFolder(f *folder, at string) (link, error) {
 		}
 	}
 	u := im.plan.params.Unixfs
-	if u.DirectoryLinks > 0 && len(f.links) > u.DirectoryLinks || u.ShardBy != shardByBlock && u.ShardBy != shardByNothing && f.size() > u.ShardAbove {
+	if u.DirectoryLinks > 0 && len(f.links) > u.DirectoryLinks || u.ShardBy != shardByBlock && u.ShardBy != shardDisabled && f.size() > u.ShardAbove {
 		return im.putShards(f)
 	}
 	node := unixfs.EmptyDirNode()
@@ -117,9 +117,8 @@ func (im *importer) finishFolder(f *folder, at string) (link, error) {
 	return im.putNode(node)
 }
 
-// size is what decides whether a folder becomes a HAMT, unless the client wants
-// it otherwise: the bytes of names and CIDs.
-func (f *folder) size() int {
+// size returns the bytes of link names and CIDs, the default measure for HAMT sharding.
+func (f *directory) size() int {
 	size := 0
 	for name, l := range f.links {
 		size += len(name) + l.cid.ByteLen()
@@ -127,8 +126,8 @@ func (f *folder) size() int {
 	return size
 }
 
-// putShards writes a folder as a HAMT.
-func (im *importer) putShards(f *folder) (link, error) {
+// putShards writes a directory as a HAMT.
+func (im *importer) putShards(f *directory) (link, error) {
 	shard, err := hamt.NewShard(writeOnly{im.put}, im.plan.params.Unixfs.HAMTFanout)
 	if err != nil {
 		return link{}, err

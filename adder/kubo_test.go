@@ -156,7 +156,7 @@ func kuboOutputs(t *testing.T, kubo coreiface.CoreAPI, tree files.Directory, o c
 		for event := range events {
 			e := event.(*coreiface.AddEvent)
 			name := top.Name()
-			if _, folder := top.Node().(files.Directory); folder {
+			if _, dir := top.Node().(files.Directory); dir {
 				name = strings.TrimPrefix(name+"/"+e.Name, "/")
 				name = strings.TrimSuffix(name, "/")
 			}

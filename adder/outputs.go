@@ -6,12 +6,12 @@ import "github.com/holdfast-ipfs/holdfast/api"
 // acknowledged, so the entries of later roots wait behind it. Progress is emitted at once.
 type outputs struct {
 	emit   func(api.AddedOutput) error
-	memory *share
+	memory *reservation
 	roots  []api.AddedOutput
 	held   []heldOutput
 }
 
-// heldOutput is an entry that follows a number of roots.
+// heldOutput is an output that follows the given number of roots.
 type heldOutput struct {
 	api.AddedOutput
 	roots int
@@ -20,7 +20,7 @@ type heldOutput struct {
 // root adds the output of a root.
 func (o *outputs) root(root api.AddedOutput) error {
 	o.roots = append(o.roots, root)
-	return o.memory.take(bytesPerRoot + len(root.Name))
+	return o.memory.acquire(bytesPerRoot + len(root.Name))
 }
 
 // entry emits the output of a file or directory below a root, or holds it.
@@ -29,7 +29,7 @@ func (o *outputs) entry(entry api.AddedOutput) error {
 		return o.emit(entry)
 	}
 	o.held = append(o.held, heldOutput{entry, len(o.roots)})
-	return o.memory.take(bytesPerOutput + len(entry.Name))
+	return o.memory.acquire(bytesPerOutput + len(entry.Name))
 }
 
 // release emits each root after its entries.

@@ -16,29 +16,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
-// recentBlocks is how many CIDs each of the two generations of a sink's memory
-// holds: a block seen in either is not sent again.
+// recentBlocks is the size of each of the two generations of recently sent CIDs. A block in either
+// is not sent again.
 const recentBlocks = 1 << 17
 
-// blocksPerBatch bounds a batch of tiny blocks.
+// blocksPerBatch limits a batch of tiny blocks.
 const blocksPerBatch = 2048
 
-// sink batches the blocks of one add and sends every batch to every
-// destination. At most QueueBatches+2 batches are in memory per destination:
-// the one that fills, those that wait and the one that is being put. It is used
-// by one goroutine.
+// sink batches the blocks of one add and sends each batch to every destination. At most
+// QueueBatches+2 batches per destination are in memory: the queued ones, one being filled and one
+// being sent. It is not safe for concurrent use.
 type sink struct {
 	adder    *Adder
 	plan     plan
 	placed   bool
-	minimum  int // copies that the pin needs
-	checked  int // failures that replacements were found for
+	minimum  int // replicas that the pin requires
+	checked  int // len(failures) when replacements were last looked up
 	targets  []*target
 	failures []failure
 	batch    []api.Block
-	bytes    int    // of the batch
-	written  uint64 // bytes of all batches
-	memory   *share
+	bytes    int    // size of batch
+	written  uint64 // total size of all batches
+	memory   *reservation
 	recent   map[string]struct{}
 	older    map[string]struct{}
 }
@@ -48,15 +47,15 @@ type failure struct {
 	err  error
 }
 
-func (a *Adder) newSink(plan plan, memory *share) *sink {
+func (a *Adder) newSink(plan plan, memory *reservation) *sink {
 	return &sink{adder: a, plan: plan, memory: memory, recent: make(map[string]struct{})}
 }
 
-// put takes one block, whose data nobody changes afterwards. It blocks while
-// the slowest destination is behind.
+// put adds a block, whose data must not be modified afterwards. It blocks while the queue of the
+// slowest destination is full.
 func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if len(data) > MaxBlockBytes {
-		return api.Errorf(api.CodeTooLarge, "block %s has %d bytes; peers exchange at most %d", c, len(data), MaxBlockBytes)
+		return api.Errorf(api.CodeTooLarge, "block %s has %d bytes; the maximum block size is %d", c, len(data), MaxBlockBytes)
 	}
 	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, c); err != nil {
 		return api.Errorf(api.CodeInvalid, "block %s: %w", c, err)
@@ -70,7 +69,7 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if c.Prefix().MhType == multihash.IDENTITY {
 		return nil
 	}
-	if again, err := s.sent(c); again || err != nil {
+	if seen, err := s.markSent(c); seen || err != nil {
 		return err
 	}
 	s.batch = append(s.batch, api.Block{Cid: api.NewCid(c), Data: data})
@@ -82,8 +81,8 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	return s.flush(ctx)
 }
 
-// sent says whether a block was put a short while ago, and remembers it.
-func (s *sink) sent(c cid.Cid) (bool, error) {
+// markSent records a block as sent and reports whether it was sent recently.
+func (s *sink) markSent(c cid.Cid) (bool, error) {
 	key := c.KeyString()
 	if _, ok := s.recent[key]; ok {
 		return true, nil
@@ -92,18 +91,17 @@ func (s *sink) sent(c cid.Cid) (bool, error) {
 		return true, nil
 	}
 	if len(s.recent) >= recentBlocks {
-		s.memory.give(len(s.older) * bytesPerSent)
+		s.memory.release(len(s.older) * bytesPerSent)
 		s.older, s.recent = s.recent, make(map[string]struct{})
 	}
-	if err := s.memory.take(bytesPerSent); err != nil {
+	if err := s.memory.acquire(bytesPerSent); err != nil {
 		return false, err
 	}
 	s.recent[key] = struct{}{}
 	return false, nil
 }
 
-// place asks the cluster who shall hold the blocks, once, and opens the
-// destinations.
+// place allocates the holders and opens their destinations. Only the first call does anything.
 func (s *sink) place(ctx context.Context) error {
 	if s.placed {
 		return nil
@@ -111,19 +109,19 @@ func (s *sink) place(ctx context.Context) error {
 	deps := s.adder.deps
 	options := s.plan.options()
 	if (s.plan.params.Local || s.plan.params.Near) && len(options.UserAllocations) == 0 {
-		// The best of places, as far as it can take them. The pin does not carry this
-		// wish: holders that have the content already would lose it.
+		// Prefer this peer if it is eligible. The preference is not stored in the pin, where it would
+		// displace holders that already have the content.
 		options.UserAllocations = []peer.ID{deps.Self}
 	}
 	placement, err := deps.Cluster.Allocate(ctx, options)
 	if err != nil {
-		return api.Errorf(api.CodeOf(err), "choose the peers that hold the blocks: %w", err)
+		return api.Errorf(api.CodeOf(err), "allocate peers for the blocks: %w", err)
 	}
 	peers := placement.Peers
 	s.minimum = max(placement.Min, 1)
 	if s.plan.params.Local && len(peers) > 0 {
-		// Who has the only copy must be a holder (INV-KEPT). This peer is none when it is full or
-		// being drained, or others are wished for.
+		// The peer with the only copy must be a holder (INV-KEPT). This peer is not one if it is full or
+		// draining, or if the user named other peers.
 		at := max(slices.Index(peers, deps.Self), 0)
 		peers, s.minimum = peers[at:at+1], 1
 	}
@@ -134,7 +132,7 @@ func (s *sink) place(ctx context.Context) error {
 	return s.check(ctx)
 }
 
-// flush sends the batch to every destination that stands.
+// flush sends the batch to every working destination.
 func (s *sink) flush(ctx context.Context) error {
 	if len(s.batch) == 0 {
 		return nil
@@ -151,8 +149,8 @@ func (s *sink) flush(ctx context.Context) error {
 	return s.check(ctx)
 }
 
-// check drops the destinations that have failed, and fails when the others and
-// the peers that could replace them are fewer than the minimum.
+// check drops failed destinations. It fails if the remaining ones and their possible replacements
+// are fewer than the minimum.
 func (s *sink) check(ctx context.Context) error {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
 		select {
@@ -162,7 +160,7 @@ func (s *sink) check(ctx context.Context) error {
 		}
 		if t.err != nil && ctx.Err() == nil {
 			s.failures = append(s.failures, failure{t.peer, t.err})
-			s.adder.deps.Logger.Warn("an add goes on without a destination", "peer", t.peer, "error", t.err)
+			s.adder.deps.Logger.Warn("add continues without a failed peer", "peer", t.peer, "error", t.err)
 		}
 		return t.err != nil
 	})
@@ -175,10 +173,10 @@ func (s *sink) check(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("send blocks: %w", context.Cause(ctx))
 	}
-	return s.tooFew()
+	return s.tooFewError()
 }
 
-// replaceable says whether enough other peers can fetch the content from the remaining
+// replaceable reports whether enough other peers can fetch the content from the remaining
 // destinations once it is pinned. A full disk is not worked around: the size of the upload is
 // unknown, and an add that fits nowhere must fail before it is pinned.
 func (s *sink) replaceable(ctx context.Context) bool {
@@ -193,24 +191,24 @@ func (s *sink) replaceable(ctx context.Context) bool {
 	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
 	spares, _, err := writeack.Spares(ctx, cluster, options, s.working(), s.failed())
 	if err != nil {
-		s.adder.deps.Logger.Warn("no replacement for a destination of an add", "error", err)
+		s.adder.deps.Logger.Warn("cannot find a replacement for a peer that failed during an add", "error", err)
 	}
 	s.checked = len(s.failures)
 	return len(s.targets)+len(spares) >= s.minimum
 }
 
-// diskFull says whether a destination failed for lack of space.
+// diskFull reports whether a destination failed for lack of space.
 func (s *sink) diskFull() bool {
 	return slices.ContainsFunc(s.failures, func(f failure) bool { return api.CodeOf(f.err) == api.CodeNoSpace })
 }
 
-// tooFew tells why too few destinations stand. A full disk is the cause that
-// its user can do something about, so it goes first.
-func (s *sink) tooFew() error {
+// tooFewError explains why too few destinations remain. A full disk is reported first, because the
+// user can act on it.
+func (s *sink) tooFewError() error {
 	if len(s.failures) == 0 {
-		return api.Errorf(api.CodeNotEnoughPeers, "the cluster offers %d peers for the blocks; at least %d must hold them", len(s.targets), s.minimum)
+		return api.Errorf(api.CodeNotEnoughPeers, "only %d peers are available to store the blocks, but %d are required", len(s.targets), s.minimum)
 	}
-	slices.SortStableFunc(s.failures, func(a, b failure) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(s.failures, func(a, b failure) int { return failureRank(a) - failureRank(b) })
 	var others []string
 	for _, f := range s.failures[1:] {
 		others = append(others, fmt.Sprintf("peer %s: %v", f.peer, f.err))
@@ -220,11 +218,11 @@ func (s *sink) tooFew() error {
 		rest = "; " + strings.Join(others, "; ")
 	}
 	first := s.failures[0]
-	return api.Errorf(api.CodeOf(first.err), "%d of the peers chosen for the blocks stand, %d must; nothing is pinned: peer %s: %w%s",
+	return api.Errorf(api.CodeOf(first.err), "only %d peers could store the blocks, but %d are required; nothing was pinned: peer %s: %w%s",
 		len(s.targets), s.minimum, first.peer, first.err, rest)
 }
 
-func rank(f failure) int {
+func failureRank(f failure) int {
 	if api.CodeOf(f.err) == api.CodeNoSpace {
 		return 0
 	}
@@ -254,7 +252,7 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	return s.working(), nil
 }
 
-// working are the destinations that have not failed.
+// working returns the peers whose destinations have not failed.
 func (s *sink) working() (ids []peer.ID) {
 	for _, t := range s.targets {
 		ids = append(ids, t.peer)
@@ -262,7 +260,7 @@ func (s *sink) working() (ids []peer.ID) {
 	return ids
 }
 
-// failed are the destinations that were dropped.
+// failed returns the peers whose destinations were dropped.
 func (s *sink) failed() (ids []peer.ID) {
 	for _, f := range s.failures {
 		ids = append(ids, f.peer)
@@ -270,14 +268,13 @@ func (s *sink) failed() (ids []peer.ID) {
 	return ids
 }
 
-// letGo waits until no destination is at work, closes all, and returns those that
-// had every block until then. finish must have succeeded, or the context that
-// was given to put have ended.
-func (s *sink) letGo() (stored []peer.ID) {
+// close waits for all destinations, closes them, and returns the peers that still had every block.
+// Call it only after finish has succeeded or the context passed to put is cancelled.
+func (s *sink) close() (stored []peer.ID) {
 	var closing sync.WaitGroup
 	kept := make([]bool, len(s.targets))
 	for i, t := range s.targets {
-		closing.Go(func() { kept[i] = t.letGo() })
+		closing.Go(func() { kept[i] = t.release() })
 	}
 	closing.Wait()
 	for i, t := range s.targets {

@@ -11,20 +11,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var errStalled = errors.New("the peer takes no blocks")
+var errStalled = errors.New("peer accepted no blocks")
 
-// target puts batches into one destination, in a goroutine of its own, so that
-// making blocks and sending them go on side by side.
+// target sends batches to one destination in its own goroutine, so that building and sending blocks
+// overlap.
 type target struct {
 	peer    peer.ID
-	batches chan []api.Block    // closed after the last one
-	done    chan struct{}       // closed when the destination is flushed, or has failed and is closed
-	err     error               // once done is closed: nil when it has every block
-	close   func() (broke bool) // then lets go of the destination
+	batches chan []api.Block    // closed after the last batch
+	done    chan struct{}       // closed once the destination is flushed, or has failed and is closed
+	err     error               // valid after done; nil if the peer has every block
+	close   func() (broke bool) // closes a flushed destination
 }
 
-// openTarget starts a target. It ends after its batches are closed, with the
-// first error, or when ctx does.
+// openTarget starts a target. It ends when batches is closed, on the first error, or when ctx is cancelled.
 func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
 	t := &target{peer: id, batches: make(chan []api.Block, a.config.QueueBatches), done: make(chan struct{})}
 	go func() {
@@ -36,20 +35,20 @@ func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
 
 func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (Destination, error), stall time.Duration) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	// Ending the context is what makes a destination that hangs return.
-	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %v", errStalled, stall)) })
-	defer watch.Stop()
+	// Cancelling the context unblocks a stalled destination.
+	stallTimer := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %v", errStalled, stall)) })
+	defer stallTimer.Stop()
 	destination, err := open(ctx, t.peer)
 	if err != nil {
 		defer cancel(nil)
-		return reason(ctx, err)
+		return destinationError(ctx, err)
 	}
-	if err = t.forward(ctx, destination, watch, stall); err == nil {
-		watch.Reset(stall)
+	if err = t.forward(ctx, destination, stallTimer, stall); err == nil {
+		stallTimer.Reset(stall)
 		err = destination.Flush()
 	}
 	if err != nil {
-		err = reason(ctx, err)
+		err = destinationError(ctx, err)
 		cancel(err)
 		destination.Close()
 		return err
@@ -58,23 +57,24 @@ func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (D
 	return nil
 }
 
-// letGo waits until the target is done, and closes its destination. One that has every block
-// keeps them until then: the pin waits for the slowest of the others (INV-KEPT).
-func (t *target) letGo() (kept bool) {
+// release waits for the target, closes its destination, and reports whether the peer still had
+// every block. The destination protects them until then, because the pin waits for the slowest peer
+// (INV-KEPT).
+func (t *target) release() (kept bool) {
 	<-t.done
 	return t.err == nil && !t.close()
 }
 
-// keepAlive is how often a destination hears of an add whose upload is slow. One
-// that hears nothing gives up in the end, for this peer may stand still.
+// keepAlive is the interval of empty batches during a slow upload. A destination that receives
+// nothing eventually assumes that this peer has hung, and gives up.
 const keepAlive = 30 * time.Second
 
-// forward puts batches until there are no more.
-func (t *target) forward(ctx context.Context, destination Destination, watch *time.Timer, stall time.Duration) error {
+// forward sends batches until the channel is closed.
+func (t *target) forward(ctx context.Context, destination Destination, stallTimer *time.Timer, stall time.Duration) error {
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
 	for {
-		watch.Stop() // waiting for the upload is not the destination's fault
+		stallTimer.Stop() // time spent waiting for the upload is not a stall
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -82,13 +82,13 @@ func (t *target) forward(ctx context.Context, destination Destination, watch *ti
 			if !ok {
 				return nil
 			}
-			watch.Reset(stall)
+			stallTimer.Reset(stall)
 			if err := destination.Put(ctx, batch); err != nil {
 				return err
 			}
 			alive.Reset(keepAlive)
 		case <-alive.C:
-			watch.Reset(stall)
+			stallTimer.Reset(stall)
 			if err := destination.Put(ctx, nil); err != nil {
 				return err
 			}
@@ -96,9 +96,9 @@ func (t *target) forward(ctx context.Context, destination Destination, watch *ti
 	}
 }
 
-// reason prefers the cause of an ended context, and gives a code to an error
-// that has none: the peer could not be reached.
-func reason(ctx context.Context, err error) error {
+// destinationError returns the cause of ctx if it is cancelled, and err otherwise. An error without
+// a code becomes api.CodeUnavailable.
+func destinationError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

@@ -21,34 +21,34 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// progressBytes is how much of a file is read between two outputs of progress.
+// progressBytes is the number of bytes read between two progress outputs.
 const progressBytes = 256 << 10
 
-// importer makes UnixFS DAGs of an upload, with the same CIDs as ipfs add.
+// importer builds UnixFS DAGs from an upload, with the same CIDs as ipfs add.
 type importer struct {
 	plan   plan
 	put    func(cid.Cid, []byte) error
 	out    *outputs
-	memory *share
+	memory *reservation
 
-	mode  os.FileMode // that the client sent for the top entry at hand
+	mode  os.FileMode // mode and mtime that the client sent for the current top-level entry
 	mtime time.Time
 }
 
 // link points to a finished DAG.
 type link struct {
 	cid  cid.Cid
-	size uint64 // cumulative
+	size uint64 // cumulative size
 }
 
-// run reads a whole upload and collects the outputs of its roots: with Wrap the
-// one folder around everything, otherwise every entry at the top.
+// run imports an upload and collects the outputs of its roots: the wrapping directory with Wrap,
+// otherwise every top-level entry.
 func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 	top, err := files.NewFileFromPartReader(upload, "multipart/form-data")
 	if err != nil {
 		return err
 	}
-	wrapper, count := im.newFolder(top), 0
+	wrapper, count := im.newDirectory(top), 0
 	entries := top.Entries()
 	for entries.Next() {
 		count++
@@ -73,26 +73,26 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 		return err
 	}
 	if count == 0 {
-		return api.Errorf(api.CodeInvalid, "the upload has no file; send at least one part of multipart/form-data with a file name")
+		return api.Errorf(api.CodeInvalid, "upload has no file; send at least one multipart/form-data part with a file name")
 	}
 	if !im.plan.params.Wrap {
 		return nil
 	}
-	l, err := im.finishFolder(wrapper, "")
+	l, err := im.finishDirectory(wrapper, "")
 	if err != nil {
 		return err
 	}
 	return im.out.root(im.output("", l))
 }
 
-// addRoot adds one entry at the top of an upload without Wrap.
+// addRoot adds a top-level entry of an upload without Wrap.
 func (im *importer) addRoot(ctx context.Context, name string, node files.Node) (api.AddedOutput, error) {
-	if folder, ok := node.(files.Directory); ok {
-		tree := im.newFolder(folder)
-		if err := im.addEntries(ctx, tree, name, folder.Entries(), 1); err != nil {
+	if dir, ok := node.(files.Directory); ok {
+		tree := im.newDirectory(dir)
+		if err := im.addEntries(ctx, tree, name, dir.Entries(), 1); err != nil {
 			return api.AddedOutput{}, err
 		}
-		l, err := im.finishFolder(tree, name)
+		l, err := im.finishDirectory(tree, name)
 		return im.output(name, l), err
 	}
 	l, err := im.addLeaf(ctx, name, node)
@@ -105,8 +105,8 @@ func (im *importer) addRoot(ctx context.Context, name string, node files.Node) (
 	return im.output(name, l), nil
 }
 
-// addEntries adds what a folder of the upload holds.
-func (im *importer) addEntries(ctx context.Context, into *folder, at string, entries files.DirIterator, depth int) error {
+// addEntries adds the entries of an uploaded directory.
+func (im *importer) addEntries(ctx context.Context, into *directory, at string, entries files.DirIterator, depth int) error {
 	if depth > api.MaxAddDepth {
 		return api.ErrTooDeep
 	}
@@ -118,18 +118,18 @@ func (im *importer) addEntries(ctx context.Context, into *folder, at string, ent
 	return entries.Err()
 }
 
-// addChild adds one entry of a folder. A file without a name takes its CID.
-func (im *importer) addChild(ctx context.Context, into *folder, at, name string, node files.Node, depth int) error {
+// addChild adds one directory entry. An unnamed file is named after its CID.
+func (im *importer) addChild(ctx context.Context, into *directory, at, name string, node files.Node, depth int) error {
 	full := path.Join(at, name)
 	if from, ok := node.(files.Directory); ok {
-		entries := &peeked{DirIterator: from.Entries()}
+		entries := &peekIterator{DirIterator: from.Entries()}
 		if im.plan.params.Unixfs.NoEmptyFolders && !entries.peek() {
 			return entries.Err()
 		}
-		if err := im.memory.take(bytesPerEntry + len(name)); err != nil {
+		if err := im.memory.acquire(bytesPerEntry + len(name)); err != nil {
 			return err
 		}
-		child, err := into.child(name, full, func() *folder { return im.newFolder(from) })
+		child, err := into.child(name, full, func() *directory { return im.newDirectory(from) })
 		if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func (im *importer) addChild(ctx context.Context, into *folder, at, name string,
 		name = l.cid.String()
 		full = path.Join(at, name)
 	}
-	if err := im.memory.take(bytesPerEntry + len(name)); err != nil {
+	if err := im.memory.acquire(bytesPerEntry + len(name)); err != nil {
 		return err
 	}
 	if err := into.add(name, full, l); err != nil {
@@ -171,31 +171,30 @@ func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (
 		}
 		return im.addFile(from, node)
 	}
-	return link{}, api.Errorf(api.CodeInvalid, "%q is neither a file, a folder nor a symbolic link", name)
+	return link{}, api.Errorf(api.CodeInvalid, "%q is not a file, a directory or a symbolic link", name)
 }
 
-// peeked is a list of entries whose first one may be looked for before it is
-// taken.
-type peeked struct {
+// peekIterator is a DirIterator that can check for a first entry without consuming it.
+type peekIterator struct {
 	files.DirIterator
-	ahead, first bool // the first was looked for, and it is there
+	peeked, hasFirst bool // peek was called, and its result
 }
 
-func (p *peeked) peek() bool {
-	p.ahead, p.first = true, p.DirIterator.Next()
-	return p.first
+func (p *peekIterator) peek() bool {
+	p.peeked, p.hasFirst = true, p.DirIterator.Next()
+	return p.hasFirst
 }
 
-// Next goes to the next entry.
-func (p *peeked) Next() bool {
-	if p.ahead {
-		p.ahead = false
-		return p.first
+// Next advances to the next entry.
+func (p *peekIterator) Next() bool {
+	if p.peeked {
+		p.peeked = false
+		return p.hasFirst
 	}
 	return p.DirIterator.Next()
 }
 
-// stat is what a file or folder keeps of its mode and the time of its last change.
+// stat returns the mode and modification time to store for a file or directory.
 func (im *importer) stat(node files.Node) (mode os.FileMode, mtime time.Time) {
 	u := im.plan.params.Unixfs
 	mode, mtime = u.Mode, u.Mtime
@@ -208,7 +207,7 @@ func (im *importer) stat(node files.Node) (mode os.FileMode, mtime time.Time) {
 	return mode, mtime
 }
 
-// addFile adds what it reads of a file; node knows about it.
+// addFile imports the content of from, with the metadata of node.
 func (im *importer) addFile(from io.Reader, node files.Node) (link, error) {
 	splitter, err := chunk.FromString(from, im.plan.params.Chunker)
 	if err != nil {
@@ -254,7 +253,7 @@ func (im *importer) addSymlink(symlink *files.Symlink) (link, error) {
 	return im.putNode(node)
 }
 
-// putNode writes a node and links to it.
+// putNode writes a node and returns a link to it.
 func (im *importer) putNode(node ipld.Node) (link, error) {
 	if err := im.put(node.Cid(), node.RawData()); err != nil {
 		return link{}, err
@@ -271,19 +270,19 @@ func (im *importer) output(name string, l link) api.AddedOutput {
 	return api.AddedOutput{Name: name, Cid: api.NewCid(l.cid), Size: l.size, Mode: im.mode, Mtime: im.mtime}
 }
 
-// progressReader tells how much of a file was read.
+// progressReader emits progress outputs while a file is read.
 type progressReader struct {
-	from       io.Reader
-	name       string
-	emit       func(api.AddedOutput) error
-	read, told uint64
+	from           io.Reader
+	name           string
+	emit           func(api.AddedOutput) error
+	read, reported uint64
 }
 
 func (r *progressReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.read += uint64(n)
-	if r.read-r.told >= progressBytes || err == io.EOF {
-		r.told = r.read
+	if r.read-r.reported >= progressBytes || err == io.EOF {
+		r.reported = r.read
 		if failed := r.emit(api.AddedOutput{Name: r.name, Bytes: r.read}); failed != nil {
 			return n, failed
 		}
@@ -291,7 +290,7 @@ func (r *progressReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// writeOnly lets the importers of boxo put blocks. They never read any back.
+// writeOnly is a DAGService for boxo's importers, which never read blocks back.
 type writeOnly struct {
 	put func(cid.Cid, []byte) error
 }

@@ -11,77 +11,77 @@ import (
 )
 
 const (
-	// awayLook is between two looks whether the node is back.
-	awayLook = time.Second
-	// awayNotice is how long the node may take to say of itself that it is away, after it
-	// has left a first question without an answer.
-	awayNotice = 10 * time.Second
+	// outagePollInterval is how often an unavailable node is polled.
+	outagePollInterval = time.Second
+	// outageDetectTimeout is how long the node may take to report itself unavailable after its first
+	// failed request.
+	outageDetectTimeout = 10 * time.Second
 )
 
-// absence is the time during which the node cannot be used: one that runs elsewhere is
-// gone, or one in this process opens or has lost its repository. Nothing begins then, and
-// what was under way is begun again afterwards as if it had not been tried. Otherwise every
-// pin would fail, again and again, and wait for hours when the node is back.
-type absence struct {
-	node Repository
-	why  atomic.Pointer[api.Error] // what is under way has found out, and nobody else asks; nil: the node is there
+// nodeOutage tracks whether the IPFS node is unavailable: an external node is down, or the embedded
+// node is opening or has lost its repository. No operation starts during an outage, and those that
+// it interrupted are requeued without counting as attempts. Otherwise every pin would fail
+// repeatedly and still be in backoff hours after the node is back.
+type nodeOutage struct {
+	node  Repository
+	cause atomic.Pointer[api.Error] // set after a failed operation; nil if no outage is known
 }
 
-// noticed says that the node was away when something failed.
-func (a *absence) noticed() bool { return a.why.Load() != nil }
+// detected reports whether an outage has been recorded. It does not call the node.
+func (a *nodeOutage) detected() bool { return a.cause.Load() != nil }
 
-// lasts says that the node was away when something failed, and still is.
-func (a *absence) lasts(ctx context.Context) bool {
-	if !a.noticed() {
+// ongoing reports whether a recorded outage continues, and clears it if the node responds.
+func (a *nodeOutage) ongoing(ctx context.Context) bool {
+	if !a.detected() {
 		return false
 	}
 	if _, err := a.node.RepoID(ctx); err != nil {
 		return true
 	}
-	a.why.Store(nil)
+	a.cause.Store(nil)
 	return false
 }
 
-// tell has the statuses of what waits for the node say so. Their records do not: they are
-// as if nothing had happened.
-func (a *absence) tell(infos []api.PinInfo) {
-	why := a.why.Load()
+// annotate adds the outage to the statuses of pins that wait for the node. Their stored records do not
+// change.
+func (a *nodeOutage) annotate(infos []api.PinInfo) {
+	why := a.cause.Load()
 	if why == nil {
 		return
 	}
 	for i := range infos {
 		if info := &infos[i]; info.Status.Match(api.StatusPinQueued | api.StatusPinning) {
-			info.Error, info.ErrorCode, info.Reason = "it waits for the IPFS node: "+why.Message, why.Code, api.ReasonOf(why)
+			info.Error, info.ErrorCode, info.Reason = "waiting for the IPFS node: "+why.Message, why.Code, api.ReasonOf(why)
 		}
 	}
 }
 
-// explains says whether the node's absence is why something failed. A node that has just
-// gone may not know it yet. One that stays is not at fault: a request can break off for
-// reasons of its own, and then it counts as a failure like others.
-func (a *absence) explains(ctx context.Context, failure error) bool {
+// caused reports whether failure is due to an outage, and records the outage if so. A node that has
+// just gone down may take outageDetectTimeout to report it. If the node stays available, the
+// failure is an ordinary one.
+func (a *nodeOutage) caused(ctx context.Context, failure error) bool {
 	if failure == nil {
 		return false
 	}
-	asking := context.WithoutCancel(ctx) // a fetch that was called off says nothing of the node
+	asking := context.WithoutCancel(ctx) // a cancelled fetch must not look like an outage
 	for begun := time.Now(); ; {
 		if _, err := a.node.RepoID(asking); err != nil {
-			a.why.Store(api.AsError(err))
+			a.cause.Store(api.AsError(err))
 			return true
 		}
-		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= awayNotice || !backoff.Sleep(ctx, awayLook) {
+		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= outageDetectTimeout || !backoff.Sleep(ctx, outagePollInterval) {
 			return false
 		}
 	}
 }
 
-// explainsAny is explains for what failed of a batch.
-func (a *absence) explainsAny(ctx context.Context, failed map[*op]error) bool {
+// causedAny is like caused for the failures of a batch.
+func (a *nodeOutage) causedAny(ctx context.Context, failed map[*op]error) bool {
 	var some error
 	for _, err := range failed {
 		if some = err; errors.Is(err, api.ErrNodeAway) {
 			break
 		}
 	}
-	return a.explains(ctx, some)
+	return a.caused(ctx, some)
 }

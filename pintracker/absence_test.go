@@ -26,9 +26,9 @@ func TestNodeIsAway(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, r *rig) {
-				asked, away := 0, false // under the node's mu
+				asked, outage := 0, false // under the node's mu
 				answer := func() error {
-					if asked++; away {
+					if asked++; outage {
 						return c.gone
 					}
 					return nil
@@ -42,7 +42,7 @@ func TestNodeIsAway(t *testing.T) {
 				turn := func(is bool, err error) {
 					r.node.mu.Lock()
 					defer r.node.mu.Unlock()
-					asked, away, r.node.away = 0, is, err
+					asked, outage, r.node.away = 0, is, err
 				}
 				r.source.pin(nthCid(0), api.ModeRecursive, "", self)
 				r.start()
@@ -70,7 +70,7 @@ func TestNodeIsAway(t *testing.T) {
 					t.Errorf("a pin that waits says %+v", waiting)
 				}
 				turn(false, nil)
-				time.Sleep(2*awayLook + time.Second)
+				time.Sleep(2*outagePollInterval + time.Second)
 				if pinned := r.all(api.StatusQuery{Filter: api.StatusPinned}); len(pinned) != pins || pinned[0].Reason != "" || pinned[0].Error != "" {
 					t.Errorf("when it is back %d are pinned, such as %+v", len(pinned), pinned[:1])
 				}
@@ -104,7 +104,7 @@ func TestNodeIsThere(t *testing.T) {
 		if pinned := r.all(api.StatusQuery{Filter: api.StatusPinned}); len(pinned) != 100 {
 			t.Errorf("%d others are pinned", len(pinned))
 		}
-		time.Sleep(2 * awayNotice)
+		time.Sleep(2 * outageDetectTimeout)
 		if r.status(bad).AttemptCount == 0 {
 			t.Error("it was not counted")
 		}

@@ -70,7 +70,7 @@ func TestLossWhileThePinsetIsBehind(t *testing.T) {
 			}
 		},
 		"by a scrub": func(r *rig) {
-			if _, err := r.tracker.scrubber.Steer(api.ScrubRequest{Start: true}); err != nil {
+			if _, err := r.tracker.scrubber.Control(api.ScrubRequest{Start: true}); err != nil {
 				r.t.Error(err)
 			}
 		},

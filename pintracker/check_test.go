@@ -58,7 +58,7 @@ func (r *rig) stopAsFormerRelease() {
 	r.t.Helper()
 	r.cancel()
 	records := r.tracker.ledger.store
-	if err := errors.Join(<-r.done, records.SetText(store.Repository, "", true), records.SetText(store.Scrub, "", true), r.tracker.Close()); err != nil {
+	if err := errors.Join(<-r.done, records.SetMeta(store.MetaRepoID, "", true), records.SetMeta(store.MetaScrub, "", true), r.tracker.Close()); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -105,8 +105,8 @@ func TestRepositoryIsGone(t *testing.T) {
 		if info := r.status(nthCid(7)); !strings.Contains(info.Error, "another one") {
 			t.Fatalf("it does not say why: %+v", info)
 		}
-		if told := r.condition(api.AlertPinsLost); !strings.Contains(told, "1500 pins") {
-			t.Fatalf("the condition is %q", told)
+		if logged := r.condition(api.AlertPinsLost); !strings.Contains(logged, "1500 pins") {
+			t.Fatalf("the condition is %q", logged)
 		}
 		settle()
 		r.stop() // in the middle: what was found out is not forgotten
@@ -124,8 +124,8 @@ func TestRepositoryIsGone(t *testing.T) {
 			t.Fatalf("in the end: %+v, the node has %q", info, r.node.has(nthCid(7)))
 		}
 		time.Sleep(repairAge)
-		if told := r.tracker.Conditions(); len(told) != 0 || len(r.node.pins) != 1500 {
-			t.Fatalf("in the end: %+v, %d pins", told, len(r.node.pins))
+		if logged := r.tracker.Conditions(); len(logged) != 0 || len(r.node.pins) != 1500 {
+			t.Fatalf("in the end: %+v, %d pins", logged, len(r.node.pins))
 		}
 	})
 }
@@ -162,7 +162,7 @@ func TestRepositoryIsEmptied(t *testing.T) {
 		clear(r.node.pins)
 		r.node.repoID = "second"
 		r.node.mu.Unlock()
-		time.Sleep(2 * lookAgain)
+		time.Sleep(2 * nodePollInterval)
 		settle()
 		if r.want(nthCid(1), api.StatusPinned); r.node.has(nthCid(1)) == "" || r.node.fetches(nthCid(1)) != 2 {
 			t.Errorf("it was fetched %d times, and the node has %q", r.node.fetches(nthCid(1)), r.node.has(nthCid(1)))
@@ -256,8 +256,8 @@ func TestRecoverLooks(t *testing.T) {
 		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "missing block") || !strings.Contains(info.Error, "nobody has it") {
 			t.Fatalf("while nobody has it: %+v", info)
 		}
-		if told := r.condition(api.AlertPinsUnmended); !strings.Contains(told, "1 pin is not whole") || !strings.Contains(told, "no other peer") || !strings.Contains(told, a.String()) {
-			t.Fatalf("the condition is %q", told)
+		if logged := r.condition(api.AlertPinsUnmended); !strings.Contains(logged, "1 pin is not whole") || !strings.Contains(logged, "no other peer") || !strings.Contains(logged, a.String()) {
+			t.Fatalf("the condition is %q", logged)
 		}
 		nobody(false)
 		if again, err := r.tracker.Recover(a); !again || err != nil {
@@ -342,8 +342,8 @@ func TestDamagedBlock(t *testing.T) {
 		nobody(false)
 		time.Sleep(8 * time.Hour)
 		r.want(a, api.StatusPinned)
-		if told := r.tracker.Conditions(); len(told) != 0 {
-			t.Fatalf("mended, and it says %+v", told)
+		if logged := r.tracker.Conditions(); len(logged) != 0 {
+			t.Fatalf("mended, and it says %+v", logged)
 		}
 		// A pin of one block is found without a scrub of the others.
 		before := r.node.checks(nthCid(1))
@@ -591,23 +591,23 @@ func TestUnusablePins(t *testing.T) {
 		if info := r.want(nthCid(3), api.StatusPinError); !strings.Contains(info.Error, "no protobuf") || time.Until(*info.NextAttempt) < 4*time.Hour {
 			t.Fatalf("a pin of what cannot be decoded: %+v", info)
 		}
-		told := r.condition(api.AlertPinsUnusable)
-		if !strings.Contains(told, "20 pins") || !strings.Contains(told, "unpin") || strings.Count(told, "no protobuf") != named {
-			t.Fatalf("the condition is %q", told)
+		logged := r.condition(api.AlertPinsUnusable)
+		if !strings.Contains(logged, "20 pins") || !strings.Contains(logged, "unpin") || strings.Count(logged, "no protobuf") != maxExamples {
+			t.Fatalf("the condition is %q", logged)
 		}
 		r.stop()
 		r.start()
 		defer r.stop()
 		settle()
-		if again := r.condition(api.AlertPinsUnusable); again != told {
+		if again := r.condition(api.AlertPinsUnusable); again != logged {
 			t.Fatalf("after a restart the condition is %q", again)
 		}
 		for i := range 20 {
 			r.source.unpin(nthCid(i))
 		}
 		settle()
-		if told := r.tracker.Conditions(); len(told) != 0 {
-			t.Fatalf("they are gone, and it says %+v", told)
+		if logged := r.tracker.Conditions(); len(logged) != 0 {
+			t.Fatalf("they are gone, and it says %+v", logged)
 		}
 	})
 }

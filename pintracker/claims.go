@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// claims are the records that say pinned, for those who look whether it is true.
-type claims struct {
+// pinnedRecords gives the scrubber access to the records with status pinned.
+type pinnedRecords struct {
 	*ledger
 	logger *slog.Logger
 }
 
-var _ scrub.Ledger = claims{}
+var _ scrub.Records = pinnedRecords{}
 
-// Pinned returns the next page of them.
-func (c claims) Pinned(after string) ([]scrub.Pinned, error) {
+// Pinned returns the page of pinned records that follows the key after.
+func (c pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
 	page, err := c.store.Page(api.StatusPinned, after, store.PageSize)
 	out := make([]scrub.Pinned, len(page))
 	for i, e := range page {
@@ -28,26 +28,25 @@ func (c claims) Pinned(after string) ([]scrub.Pinned, error) {
 	return out, err
 }
 
-// Claim returns one of them, unless its record is about to change: what it shall
-// be is looked at elsewhere. While the pinset is behind no record changes, and each
-// stands for itself.
-func (c claims) Claim(key string) (pin api.Pin, since int64, is bool, err error) {
+// Lookup returns the pin of a pinned record. It reports false if the record no longer matches the
+// pinset and is about to change. While the pinset lags, records do not change, so the pin is built
+// from the record alone.
+func (c pinnedRecords) Lookup(key string) (pin api.Pin, since int64, is bool, err error) {
 	rec, known, err := c.store.Get(key)
 	if err != nil || !known || rec.Status != api.StatusPinned {
 		return api.Pin{}, 0, false, err
 	}
-	if c.behind() {
-		root, err := castKey(key)
+	if c.pinsetLags() {
+		root, err := keyToCID(key)
 		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: rec.Mode}}, rec.Since, err == nil, err
 	}
-	pin, wanted, err := c.wanted(key)
+	pin, wanted, err := c.desired(key)
 	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err
 }
 
-// Lose queues what a record calls pinned and is not, unless it has moved on since
-// it was read.
-func (c claims) Lose(key string, since int64, why error) (lost bool, err error) {
-	err = c.change(func(b *store.Batch) error {
+// MarkLost requeues an incomplete pin, unless its record has changed since it was read.
+func (c pinnedRecords) MarkLost(key string, since int64, why error) (lost bool, err error) {
+	err = c.update(func(b *store.Batch) error {
 		rec, known, err := c.store.Get(key)
 		if err != nil || !known || rec.Status != api.StatusPinned || rec.Since != since || c.ops[key] != nil {
 			return err
@@ -61,40 +60,42 @@ func (c claims) Lose(key string, since int64, why error) (lost bool, err error) 
 		return false, err
 	}
 	c.toFetch.wake()
-	if at, err := castKey(key); err == nil {
-		c.logger.Error("a pin is not whole any more; it is fetched again", "cid", at, "why", why)
+	if at, err := keyToCID(key); err == nil {
+		c.logger.Error("pin is incomplete; fetching it again", "cid", at, "why", why)
 	}
 	return true, nil
 }
 
-// Keep makes all records durable.
-func (c claims) Keep() error { return c.store.Sync(c.latest(), c.latest) }
+// Sync makes all records durable.
+func (c pinnedRecords) Sync() error { return c.store.Sync(c.latest(), c.latest) }
 
-// loseAll queues all of them, unless ctx ends, and what had failed: that may be here.
-func (c claims) loseAll(ctx context.Context, why error) error {
-	err := c.each(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {
+// markAllLost requeues every pinned record, and every failed one because the new repository may
+// have its blocks. It stops early if ctx is cancelled.
+func (c pinnedRecords) markAllLost(ctx context.Context, why error) error {
+	err := c.updateAll(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {
 		c.losses++
 		next := record.Lost(rec, why, now)
-		next.Blocks, next.Bytes, next.LastBlock = 0, 0, 0 // nothing is here
+		next.Blocks, next.Bytes, next.LastBlock = 0, 0, 0 // no block is known to be stored
 		return next
 	})
 	if err != nil {
 		return err
 	}
-	return c.each(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
+	return c.updateAll(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
 		next := record.Due(rec, now)
 		next.Attempts = 0
 		return next
 	})
 }
 
-// each changes all records of a status to another one, a page at a time.
-func (c claims) each(ctx context.Context, status api.TrackerStatus, become func(rec record.Record, now int64) record.Record) error {
+// updateAll applies update to all records with the given status, a page at a time. update must
+// change the status.
+func (c pinnedRecords) updateAll(ctx context.Context, status api.TrackerStatus, update func(rec record.Record, now int64) record.Record) error {
 	for left := true; left && ctx.Err() == nil; {
-		err := c.change(func(b *store.Batch) error {
+		err := c.update(func(b *store.Batch) error {
 			page, err := c.store.Page(status, "", store.PageSize)
 			for _, e := range page {
-				next := become(e.Rec, c.clock.tick())
+				next := update(e.Rec, c.clock.tick())
 				if err := b.Put(e.Cid, &e.Rec, &next); err != nil {
 					return err
 				}
@@ -109,16 +110,16 @@ func (c claims) each(ctx context.Context, status api.TrackerStatus, become func(
 	return nil
 }
 
-// Held is how much all of them are, with those that are being mended: a scrub may have read these.
-func (c claims) Held() api.Amount { return c.store.Tally().Needed() }
+// Size returns the total of all pinned records, including those under repair, which a scrub may have read.
+func (c pinnedRecords) Size() api.Amount { return c.store.Tally().Needed() }
 
-// Progress is how far the slow scrub has got.
-func (c claims) Progress() (string, error) { return c.store.Text(store.Scrub) }
+// Progress returns the saved progress of the full scrub.
+func (c pinnedRecords) Progress() (string, error) { return c.store.Meta(store.MetaScrub) }
 
-// SetProgress keeps it.
-func (c claims) SetProgress(text string, durable bool) error {
-	return c.store.SetText(store.Scrub, text, durable)
+// SetProgress saves the progress of the full scrub.
+func (c pinnedRecords) SetProgress(text string, durable bool) error {
+	return c.store.SetMeta(store.MetaScrub, text, durable)
 }
 
-// Tick is the tracker's time.
-func (c claims) Tick() int64 { return c.clock.tick() }
+// Tick returns the time of the tracker's clock.
+func (c pinnedRecords) Tick() int64 { return c.clock.tick() }

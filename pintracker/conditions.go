@@ -9,27 +9,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// named bounds how many pins a condition names.
-const named = 5
+// maxExamples is the maximum number of pins that a condition lists.
+const maxExamples = 5
 
-// Conditions are what is wrong with this peer's pins now: how many, and the
-// first few of them.
+// Conditions returns the current alert conditions for this peer's pins, each with a count and a few
+// examples.
 func (t *Tracker) Conditions() []api.Condition {
 	const unfinished = api.StatusPinError | api.StatusPinQueued | api.StatusPinning
 	n := t.ledger.store.Tally()
 	var out []api.Condition
 	if lost := n[record.KindLost]; lost > 0 {
 		out = append(out, api.Condition{Name: api.AlertPinsLost,
-			Message: pinsAre(lost, "not whole any more") + " on this peer, and what is missing is fetched again from other replicas" + t.examples(unfinished, record.KindLost)})
+			Message: pinsAre(lost, "incomplete") + " on this peer; the missing blocks are being fetched from other replicas" + t.examples(unfinished, record.KindLost)})
 	}
-	if unmended := n[record.KindUnmended]; unmended > 0 {
+	if unrepaired := n[record.KindUnrepaired]; unrepaired > 0 {
 		out = append(out, api.Condition{Name: api.AlertPinsUnmended,
-			Message: pinsAre(unmended, "not whole any more") + " on this peer, and no other peer has given what is missing so far: bring back a peer that has the blocks, or add the content again, or unpin it" +
-				t.examples(unfinished, record.KindUnmended)})
+			Message: pinsAre(unrepaired, "incomplete") + " on this peer, and no other peer has supplied the missing blocks yet: " +
+				"bring back a peer that has them, add the content again, or unpin it" +
+				t.examples(unfinished, record.KindUnrepaired)})
 	}
 	if n[record.KindUnusable] > 0 {
 		out = append(out, api.Condition{Name: api.AlertPinsUnusable,
-			Message: fmt.Sprintf("%s: no attempt will ever succeed; unpin them, or pin single blocks of them with mode direct", pinsAre(n[record.KindUnusable], "of content that cannot be pinned")) +
+			Message: fmt.Sprintf("%s: the content is invalid or unsupported, so retries cannot succeed; unpin it, or pin single blocks with mode direct", pinsAre(n[record.KindUnusable], "impossible to pin")) +
 				t.examples(api.StatusPinError, record.KindUnusable)})
 	}
 	return append(out, t.ledger.repairs.conditions()...)
@@ -42,25 +43,25 @@ func pinsAre(n uint64, what string) string {
 	return fmt.Sprintf("%d pins are %s", n, what)
 }
 
-// examples names pins of a kind that are among the first of a status.
+// examples lists pins of the given kind from the first page of records that match filter.
 func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
 	page, err := t.ledger.store.Page(filter, "", store.PageSize)
 	if err != nil {
-		return "" // the tracker's end is told elsewhere
+		return "" // Run reports store errors
 	}
 	var out []string
 	for _, e := range page {
-		c, err := castKey(e.Cid)
+		c, err := keyToCID(e.Cid)
 		if err != nil || !e.Rec.Kinds()[kind] {
 			continue
 		}
-		if len(out) == named {
+		if len(out) == maxExamples {
 			break
 		}
-		out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.Trouble()))
+		out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.ErrorMessage()))
 	}
 	if len(out) == 0 {
 		return ""
 	}
-	return ". Among them: " + strings.Join(out, ", ")
+	return ". Examples: " + strings.Join(out, ", ")
 }

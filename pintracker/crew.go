@@ -4,102 +4,102 @@ import (
 	"time"
 )
 
-// How many workers there are when no operator has set their number.
+// Worker counts for when Config.Workers is not set.
 const (
-	usualWorkers = 32
-	mostWorkers  = 256
-	fewWorkers   = 8
+	defaultWorkers = 32
+	maxWorkers     = 256
+	minWorkers     = 8
 
-	// How many bytes are reckoned for a worker. As a rule it holds a batch that is being written
-	// (8 MiB). When its source is quick and the disk slow there are 32 blocks behind that, of a
-	// MiB or more each, and what bitswap has for it: who adds workers reckons with that.
-	workerMemory  = 8 << 20
-	furtherMemory = 48 << 20
+	// Memory budget per worker, in bytes. A worker typically holds one write batch (8 MiB). With a fast
+	// source and a slow disk it also holds 32 blocks of 1 MiB or more and Bitswap's buffers; workers
+	// added by scaling are budgeted for that case.
+	workerMemory      = 8 << 20
+	extraWorkerMemory = 48 << 20
 
-	adaptEvery = 5 * time.Second
-	// A peer that receives as much in a second, or has as much to write, has enough to do.
-	enoughBytes  = 16 << 20
-	enoughBlocks = 1000
-	enoughHeld   = 64 << 20
+	rescaleInterval = 5 * time.Second
+	// A peer counts as busy if it receives this much per second, or has this many bytes waiting to be written.
+	busyBytes     = 16 << 20
+	busyBlocks    = 1000
+	busyUnwritten = 64 << 20
 )
 
-// crew is the number of workers, and what it follows.
-type crew struct {
-	number int          // of workers now
-	most   int          // of them ever
-	held   func() int64 // Deps.Held
+// autoscaler holds the number of workers and the measurements that adjust it.
+type autoscaler struct {
+	current   int          // current number of workers
+	max       int          // upper bound of current
+	unwritten func() int64 // Deps.Held
 
-	looked        time.Time
-	blocks, bytes uint64 // that came since, of fetches that ended
+	measuredAt    time.Time
+	blocks, bytes uint64 // received since measuredAt
 }
 
-// crewFor returns how many workers there are at least, and at most, in a process that may take so
-// many bytes of memory; 0: that is not known. They may have a quarter of it.
-func crewFor(memory int64) (least, most int) {
+// workerRange returns the minimum and maximum number of workers for a memory limit in bytes (0 if
+// unknown). Workers may use a quarter of the memory.
+func workerRange(memory int64) (least, limit int) {
 	if memory == 0 {
-		return usualWorkers, usualWorkers
+		return defaultWorkers, defaultWorkers
 	}
-	least = int(min(usualWorkers, max(fewWorkers, memory/4/workerMemory)))
-	return least, int(min(mostWorkers, max(int64(least), memory/4/furtherMemory)))
+	least = int(min(defaultWorkers, max(minWorkers, memory/4/workerMemory)))
+	return least, int(min(maxWorkers, max(int64(least), memory/4/extraWorkerMemory)))
 }
 
-// workersFor returns as many workers as are set, or else those whose number follows the work.
-func workersFor(cfg Config, held func() int64) *workers {
+// workersFor returns a pool of cfg.Workers workers, or an autoscaling pool if that is 0.
+func workersFor(cfg Config, held func() int64) *workerPool {
 	if cfg.Workers > 0 {
-		return newWorkers(cfg.Workers, cfg.Patience)
+		return newWorkerPool(cfg.Workers, cfg.Patience)
 	}
-	least, most := crewFor(cfg.Memory)
-	w := newWorkers(least, cfg.Patience)
-	w.crew.most, w.crew.held = most, held
+	least, limit := workerRange(cfg.Memory)
+	w := newWorkerPool(least, cfg.Patience)
+	w.scaler.max, w.scaler.unwritten = limit, held
 	return w
 }
 
-// took counts what a fetch has received since it was looked at last. Under mu.
-func (w *workers) took(f *fetch) {
+// countReceived adds what f has received since the last call to the autoscaler's totals. w.mu must be held.
+func (w *workerPool) countReceived(f *fetch) {
 	blocks, bytes := f.blocks.Load(), f.bytes.Load()
-	w.crew.blocks += max(blocks, f.counted.blocks) - f.counted.blocks
-	w.crew.bytes += max(bytes, f.counted.bytes) - f.counted.bytes
+	w.scaler.blocks += max(blocks, f.counted.blocks) - f.counted.blocks
+	w.scaler.bytes += max(bytes, f.counted.bytes) - f.counted.bytes
 	f.counted.blocks, f.counted.bytes = blocks, bytes
 }
 
-// adapt makes the workers more while others wait for one though this peer has little to do: then
-// it is the sources that are slow. As soon as there is enough to do they become fewer again: who
-// ends has no successor. Under mu.
-func (w *workers) adapt(now time.Time) {
-	c := &w.crew
-	if c.looked.IsZero() {
-		c.looked = now
+// rescale adds workers if fetches wait for one although the peer is not busy, which means that the
+// sources are slow. Once the peer is busy it removes workers again; running fetches are not
+// interrupted. w.mu must be held.
+func (w *workerPool) rescale(now time.Time) {
+	c := &w.scaler
+	if c.measuredAt.IsZero() {
+		c.measuredAt = now
 	}
-	passed := now.Sub(c.looked)
-	if c.most == w.limit || passed < adaptEvery {
+	passed := now.Sub(c.measuredAt)
+	if c.max == w.limit || passed < rescaleInterval {
 		return
 	}
-	rationed := 0 // those that wait by the node's own choice, as for pins.bytes_per_second
+	throttled := 0 // fetches that the node delays on purpose, e.g. for pins.bytes_per_second
 	for f := range w.running {
-		if !f.is(large) {
+		if !f.inStage(stageWorking) {
 			continue
 		}
-		w.took(f)
-		if waits := f.waits.Load(); waits != nil && waits.After(f.served) && now.Sub(*waits) < adaptEvery {
-			rationed++
+		w.countReceived(f)
+		if waits := f.lastWait.Load(); waits != nil && waits.After(f.grantedAt) && now.Sub(*waits) < rescaleInterval {
+			throttled++
 		}
 	}
-	enough := float64(c.bytes) >= enoughBytes*passed.Seconds() || float64(c.blocks) >= enoughBlocks*passed.Seconds() || c.held != nil && c.held() >= enoughHeld
-	c.looked, c.blocks, c.bytes = now, 0, 0
-	taken, others := w.active[large].sum()
-	queued, _ := w.active[waiting].sum()
-	full := taken >= c.number || others >= c.number-quarter(c.number) // those may not have all
+	enough := float64(c.bytes) >= busyBytes*passed.Seconds() || float64(c.blocks) >= busyBlocks*passed.Seconds() || c.unwritten != nil && c.unwritten() >= busyUnwritten
+	c.measuredAt, c.blocks, c.bytes = now, 0, 0
+	taken, background := w.active[stageWorking].sum()
+	queued, _ := w.active[stageWaiting].sum()
+	full := taken >= c.current || background >= c.current-reserved(c.current) // background fetches are limited to three quarters
 	switch {
-	case !enough && full && queued > 0 && rationed <= taken/4:
-		c.number = min(c.most, c.number+c.number/8+1)
+	case !enough && full && queued > 0 && throttled <= taken/4:
+		c.current = min(c.max, c.current+c.current/8+1)
 	case enough || taken < w.limit:
-		c.number = max(w.limit, c.number-c.number/16)
+		c.current = max(w.limit, c.current-c.current/16)
 	}
 }
 
-// crewed is how many workers there are now.
-func (w *workers) crewed() int {
+// size returns the current number of workers.
+func (w *workerPool) size() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.crew.number
+	return w.scaler.current
 }

@@ -24,17 +24,17 @@ type conditions struct {
 }
 
 // run lets some seconds pass in which each fetch gets rate bytes, and says how many there are then.
-func (c conditions) run(w *workers, seconds int, rate int64) int {
+func (c conditions) run(w *workerPool, seconds int, rate int64) int {
 	for range seconds {
 		now := time.Now()
-		for queued, _ := w.active[waiting].sum(); queued < 50; queued++ {
-			f := &fetch{class: cmp.Or(c.class, record.Fresh), begun: now}
+		for queued, _ := w.active[stageWaiting].sum(); queued < 50; queued++ {
+			f := &fetch{class: cmp.Or(c.class, record.Fresh), startedAt: now}
 			w.begin(f)
-			w.want(f)
+			w.request(f)
 		}
 		time.Sleep(time.Second)
 		for f := range w.running {
-			if !f.is(large) {
+			if !f.inStage(stageWorking) {
 				continue
 			}
 			blocks, bytes := f.blocks.Load()+uint64(rate/c.block), f.bytes.Load()+uint64(rate)
@@ -48,7 +48,7 @@ func (c conditions) run(w *workers, seconds int, rate int64) int {
 		}
 		w.park(time.Now())
 	}
-	taken, _ := w.active[large].sum()
+	taken, _ := w.active[stageWorking].sum()
 	return taken
 }
 
@@ -103,8 +103,8 @@ func TestTrackerAddsWorkers(t *testing.T) {
 		r.start()
 		defer r.stop()
 		time.Sleep(30 * time.Second)
-		if got, told := running.Load(), r.tracker.Stats().Workers; got <= usualWorkers || int(got) != told {
-			t.Errorf("%d are fetched at once, and there are %d workers", got, told)
+		if got, logged := running.Load(), r.tracker.Stats().Workers; got <= defaultWorkers || int(got) != logged {
+			t.Errorf("%d are fetched at once, and there are %d workers", got, logged)
 		}
 	})
 }

@@ -100,7 +100,7 @@ func failOnce(t *testing.T, r *rig) {
 		rec, _ := l.policy.Converge(record.Record{}, false, pin, true, now)
 		rec = l.policy.Failed(rec, api.StatusPinError, nobody, now)
 		err := b.Put(pin.Cid.KeyString(), nil, &rec)
-		if n++; n%chunk == 0 {
+		if n++; n%chunkSize == 0 {
 			err = errors.Join(err, b.Commit())
 			b = l.store.Batch()
 		}

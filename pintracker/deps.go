@@ -13,81 +13,79 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Source is the pinset: what should be here.
+// Source is the pinset, the desired state.
 type Source interface {
 	Get(cid.Cid) (api.Pin, bool, error)
-	GetMany([]cid.Cid, []api.Pin) error           // into as many places, in their order; revision 0: there is none
-	Pins(api.PinFilter) iter.Seq2[api.Pin, error] // in the order of CIDs' bytes
-	Changes(since uint64) ([]api.Change, bool)    // false: it no longer reaches back that far
+	GetMany([]cid.Cid, []api.Pin) error           // fills the second slice in order; Revision is 0 for a missing pin
+	Pins(api.PinFilter) iter.Seq2[api.Pin, error] // ordered by CID bytes
+	Changes(since uint64) ([]api.Change, bool)    // false if the change feed no longer reaches back to since
 	Changed() <-chan struct{}                     // closed at the next change
 	Applied() uint64
 }
 
-// Node is the IPFS node: what is here.
+// Node is the IPFS node, the actual state.
 type Node interface {
-	// Fetch returns nil when all that the pin keeps is in the local store.
-	// progress takes the totals so far and may be called from any goroutine. Now and
-	// then it is told the same again while the node waits by its own choice.
+	// Fetch returns nil once all blocks of the pin are stored locally. progress receives the running
+	// totals and may be called from any goroutine. While the node delays the fetch on purpose, it
+	// repeats the same totals periodically.
 	//
-	// more returns when the node may get more than the first block of the pin, or read much of
-	// it that is here. It is called once, and for a small pin it need not be.
+	// more blocks until the node may fetch more than the pin's first block, or read many of its local
+	// blocks. It is called at most once, and need not be called for a small pin.
 	Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error
-	// Pin has pinned all of them, durably, or returns an error. It replaces a
-	// pin of another mode.
+	// Pin pins all pins durably or returns an error. It replaces an existing pin of another mode.
 	Pin(ctx context.Context, pins []api.Pin) error
-	// Unpin has let go of all of them; what was not pinned counts as such.
+	// Unpin removes the pins. A CID that is not pinned is not an error.
 	Unpin(ctx context.Context, cids []cid.Cid) error
 	Repository
 }
 
-// Updater fetches a pin that was made from another one, its PinUpdate, without looking again
-// at what both have.
+// Updater fetches a pin derived from another pin (its PinUpdate) without traversing the blocks that they
+// share.
 type Updater interface {
-	// FetchUpdate is Fetch where that other one is pinned here as a whole, with so many
-	// blocks and bytes. It must return only when the new one is whole, too, whatever
-	// becomes of the other meanwhile.
+	// FetchUpdate is like Fetch, for a base pin that is complete on this peer and has the size was. It
+	// must return nil only if the new pin is complete, whatever happens to the base pin meanwhile.
 	FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error
 }
 
-// Repository is where the node keeps what it has. It can be lost, exchanged or
-// damaged behind the tracker's back.
+// Repository is the node's storage. It can be lost, replaced or corrupted without the tracker being
+// notified.
 type Repository interface {
-	// RepoID names it: an emptied or another one has another name.
+	// RepoID identifies the repository. The ID changes when the repository is emptied or replaced.
 	RepoID(ctx context.Context) (string, error)
-	// Kept says which of these the node has pinned, in their order.
+	// Kept reports for each CID whether the node has pinned it.
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
-	// Check returns the first block of a pin that is not there, or the undefined
-	// CID. The first blocks, so many as from says, are only looked for: they were
-	// read before. pace is told how many blocks and bytes were read since the last
-	// time, and may wait.
+	// Check returns the first missing block of a pin, or cid.Undef. The first from blocks were read
+	// earlier and are only checked for existence. pace receives the blocks and bytes read since its
+	// last call, and may block.
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
-	// Below calls visit with what pins link to, as far as their blocks are here, until that
-	// returns false. It reads no leaves.
+	// Below calls visit for each link in the locally stored blocks of roots, until visit returns false.
+	// It does not read leaves.
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
-	// Damaged are the blocks whose bytes were found to be wrong; Check calls
-	// them missing. DamageFound receives when there are more of them.
+	// Damaged returns the blocks found to be corrupt, which Check reports as missing. DamageFound
+	// signals when more are found.
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}
 }
 
-// Strays are pins that were made for the cluster, and that this peer may know nothing of.
+// Strays gives access to orphan pins: pins that the node holds for the cluster but that the tracker
+// may have no record of.
 type Strays interface {
-	// ClusterPins yields all that the node has pinned for the cluster.
+	// ClusterPins yields every CID that the node has pinned for the cluster.
 	ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error]
-	// LeaveToUser makes such pins the user's, who sees them and can remove them.
+	// LeaveToUser converts cluster pins into user pins, which the node's user can list and remove.
 	LeaveToUser(ctx context.Context, cids []cid.Cid) error
 }
 
-// Holders says who surely or likely has the blocks of a pin.
+// Holders returns the peers that have, or probably have, the blocks of a pin.
 type Holders func(api.Pin) []peer.AddrInfo
 
-// Released says whether this peer may let go of a pin that others hold now:
-// enough of them have it. It is asked for pins that moved, not for those that
-// were removed, nor for those that were too large for this peer or found no space.
+// Released reports whether enough of the new holders of a moved pin have it for this peer to unpin
+// it. It is not called for pins removed from the pinset, nor for pins that this peer rejected for
+// their size or for lack of space.
 type Released func(ctx context.Context, pin api.Pin) bool
 
-// Events are told what happened. Each may be nil; they are called from the
-// tracker's goroutines, without locks, and must be quick.
+// Events holds optional callbacks. They are called from the tracker's goroutines with no lock held,
+// and must return quickly.
 type Events struct {
 	Pinned       func(api.PinInfo)
 	Failed       func(api.PinInfo) // an attempt to pin or unpin failed
@@ -95,31 +93,31 @@ type Events struct {
 	QueueChanged func(queued uint64)
 }
 
-// Deps are what a Tracker works with.
+// Deps holds the dependencies of a Tracker.
 type Deps struct {
 	Source  Source
 	Node    Node
-	Updater Updater // nil: an updated pin is fetched like any other
-	Holders Holders // nil: nobody is known to have anything
-	// Released is asked before a pin that moved away is dropped here; nil: it
-	// may be dropped at once.
+	Updater Updater // if nil, an updated pin is fetched like any other
+	Holders Holders // if nil, no holders are known
+	// Released is called before a pin that moved to other peers is unpinned. If nil, the pin is
+	// unpinned at once.
 	Released Released
-	// Needed reports which of some CIDs, all removed from the pinset, must stay pinned in the node
-	// for now, because incomplete pins may link to them; nil: none.
+	// Needed reports which of cids, all removed from the pinset, must stay pinned in the node for now
+	// because incomplete pins may link to them. If nil, none must.
 	Needed func(ctx context.Context, cids []cid.Cid) []bool
-	Held   func() int64 // bytes of blocks that have come and are not written yet; nil: nobody knows
-	Strays Strays       // nil: they are not looked for, and what the pinset never asked for stays
-	// Current returns when the pinset contains all that was acknowledged before. It is
-	// asked before strays are looked for.
+	Held   func() int64 // bytes received but not yet written; optional
+	Strays Strays       // if nil, orphan pins are not searched for and stay in the node
+	// Current blocks until the pinset contains every write acknowledged before the call. It is called
+	// before the search for orphan pins.
 	Current func(context.Context) error
-	// MayUnpin is called before each batch of unpins. Its error fails them, and they are
-	// retried later. nil: it is always allowed.
+	// MayUnpin is called before each batch of unpins. An error fails the batch, which is retried later.
+	// If nil, unpinning is always allowed.
 	MayUnpin func(context.Context) error
-	FS       vfs.FS // nil: the real one
-	Dir      string // of the status store
+	FS       vfs.FS // default: the OS file system
+	Dir      string // directory of the status store
 	Logger   *slog.Logger
 	Events   Events
-	Wall     func() time.Time // the machine's clock, which may jump; nil: time.Now
+	Wall     func() time.Time // wall clock, which may jump; default time.Now
 }
 
 func (d *Deps) setDefaults() {

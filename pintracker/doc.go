@@ -1,12 +1,11 @@
-// Package pintracker makes the local node match what the pinset asks of this peer.
+// Package pintracker makes the local IPFS node hold the pins that the pinset allocates to this peer.
 //
-//	pinset --> follower --> ledger --> fetcher --> pinner --> node
-//	                         |  ^  `-> unpinner --------------^
-//	                         v  `----- scrubber --------------'
-//	                        store
+//	pinset --> follower --> reconciler --> fetcher --> pinner --> node
+//	                          |  ^  `----> unpinner --------------^
+//	                          v  `-------- scrubber --------------'
+//	                         store
 //
-// The ledger holds a record of each pin against the pinset, and is the only one to
-// change it. The follower tells it where to look; fetcher, pinner and unpinner do
-// what the records say is left to do; the scrubber looks whether what was done is
-// still so. DESIGN.md has the rest.
+// The reconciler owns one status record per pin. The follower passes it the CIDs that changed;
+// fetcher, pinner and unpinner do the work that the records queue; the scrubber verifies that
+// pinned content is still complete. See DESIGN.md.
 package pintracker

@@ -299,7 +299,7 @@ func (n *fakeNode) ClusterPins(context.Context) iter.Seq2[cid.Cid, error] {
 	keys := slices.Sorted(maps.Keys(n.pins))
 	return func(yield func(cid.Cid, error) bool) {
 		for _, key := range keys {
-			if !yield(castKey(key)) {
+			if !yield(keyToCID(key)) {
 				return
 			}
 		}
@@ -410,7 +410,7 @@ func (r *rig) stop() {
 
 // settle waits until what can be done at once is done.
 func settle() {
-	time.Sleep(3 * pinEvery)
+	time.Sleep(3 * pinInterval)
 	synctest.Wait()
 }
 

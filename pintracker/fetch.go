@@ -15,30 +15,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// fetcher gets the blocks of what waits, as much of it at a time as there are
-// workers, and hands it on to the pinner.
+// fetcher fetches queued pins concurrently, within the limits of the worker pool, and passes them
+// to the pinner.
 type fetcher struct {
 	ledger  *ledger
 	node    Node
-	updater Updater // nil: there is none
+	updater Updater // may be nil
 	holders Holders
-	workers *workers
+	workers *workerPool
 	pinner  *pinner
-	absence *absence
+	outage  *nodeOutage
 	wake    signal
 
-	// These are of the goroutine of run alone.
-	queues [record.ClassCount]*store.Queue // of the classes of fetches
+	// Used only by the goroutine of run.
+	queues [record.ClassCount]*store.Queue // nil for classes that are not fetched
 	turn   uint
 }
 
-// run starts fetches as they fall due and as workers become free.
+// run starts fetches as they become due and as slots become free.
 func (f *fetcher) run(ctx context.Context) error {
-	running := &relay{next: make(chan func())}
+	running := &goroutinePool{next: make(chan func())}
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // first, or nobody would tell the running ones
-	for _, class := range best {
+	defer cancel() // must run before Wait, to stop the running fetches
+	for _, class := range classesByPriority {
 		f.queues[class] = store.NewQueue(class)
 	}
 	failed := make(chan error, 1)
@@ -54,8 +54,8 @@ func (f *fetcher) run(ctx context.Context) error {
 		case <-timer.C:
 		}
 		f.workers.park(time.Now())
-		if f.absence.lasts(ctx) {
-			timer.Reset(awayLook)
+		if f.outage.ongoing(ctx) {
+			timer.Reset(outagePollInterval)
 			continue
 		}
 		started, wait, err := f.start(ctx)
@@ -67,42 +67,42 @@ func (f *fetcher) run(ctx context.Context) error {
 				if err := work(); err != nil {
 					select {
 					case failed <- err:
-					default: // one is enough to stop
+					default: // the first error stops the loop
 					}
 				}
 			})
 		}
 		timer.Reset(wait)
-		f.ledger.outcomes.queue(f.ledger.queued())
-		if len(started) >= crowd {
-			backoff.Sleep(ctx, longBreath)
+		f.ledger.outcomes.reportQueued(f.ledger.queued())
+		if len(started) >= busyThreshold {
+			backoff.Sleep(ctx, busyBatchDelay)
 		} else if len(started) > 0 {
-			backoff.Sleep(ctx, breath)
+			backoff.Sleep(ctx, batchDelay)
 		}
 	}
 }
 
-// relay runs fetches in goroutines that take the next one when they have ended one: the stack of a
-// new goroutine has to grow, which takes longer than all else that it does for a small pin.
-type relay struct {
+// goroutinePool reuses goroutines between fetches. Growing the stack of a new goroutine costs more
+// than all other work for a small pin.
+type goroutinePool struct {
 	sync.WaitGroup
 	next chan func()
 }
 
-func (r *relay) run(ctx context.Context, work func()) {
+func (r *goroutinePool) run(ctx context.Context, work func()) {
 	select {
 	case r.next <- work:
-	default: // none is free
+	default: // no idle goroutine
 		r.Go(func() { r.serve(ctx, work) })
 	}
 }
 
-func (r *relay) serve(ctx context.Context, work func()) {
+func (r *goroutinePool) serve(ctx context.Context, work func()) {
 	idle := time.NewTimer(0)
 	defer idle.Stop()
 	for {
 		work()
-		idle.Reset(relayIdle)
+		idle.Reset(goroutineIdle)
 		select {
 		case work = <-r.next:
 		case <-idle.C:
@@ -113,25 +113,25 @@ func (r *relay) serve(ctx context.Context, work func()) {
 	}
 }
 
-// start takes what is due, as many as there are workers free, and returns the
-// work, and how long to wait before looking again unasked.
+// start dequeues as many due pins as there are free slots. It returns their work functions and the
+// time until it should be called again.
 func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.Duration, err error) {
-	err = f.ledger.change(func(b *store.Batch) error {
+	err = f.ledger.update(func(b *store.Batch) error {
 		now := f.ledger.clock.tick()
-		aside := map[string]bool{} // moved in this batch, which the queues do not see yet
-		for f.pinner.waiting() < maxFetched {
-			may, some := f.workers.free(time.Now())
+		requeued := map[string]bool{} // requeued in this batch, which the queues cannot see yet
+		for f.pinner.pending() < maxFetched {
+			allowed, some := f.workers.startable(time.Now())
 			if !some {
 				break
 			}
-			next, p, err := f.choose(may, now)
+			next, p, err := f.dequeue(allowed, now)
 			if err != nil {
 				return err
 			}
 			if next == nil {
 				break
 			}
-			if aside[p.Cid] {
+			if requeued[p.Cid] {
 				continue
 			}
 			fctx, cancel := context.WithCancelCause(ctx)
@@ -142,14 +142,14 @@ func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.
 				if err != nil {
 					return err
 				}
-				aside[p.Cid] = true
+				requeued[p.Cid] = true
 				continue
 			}
 			f.workers.begin(o.fetch)
 			started = append(started, func() error { return f.fetch(ctx, fctx, o) })
 		}
-		wait = f.workers.wait(time.Now(), time.Hour)
-		for _, class := range best {
+		wait = f.workers.nextWake(time.Now(), time.Hour)
+		for _, class := range classesByPriority {
 			wait = f.queues[class].Wait(now, wait)
 		}
 		return nil
@@ -157,16 +157,16 @@ func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.
 	return started, wait, err
 }
 
-// choose takes the next place, of a class that may have another worker, and returns the fetch
-// that it is for; nil: there is none.
-func (f *fetcher) choose(may [record.ClassCount]bool, now int64) (*fetch, store.Place, error) {
+// dequeue takes the next due item from one of the allowed classes and returns a fetch for it, or
+// nil if there is none.
+func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, store.Item, error) {
 	turn := f.turn + 1
-	for _, c := range inTurn(turn) {
-		if !may[c] {
+	for _, c := range classOrder(turn) {
+		if !allowed[c] {
 			continue
 		}
 		queue := f.queues[c]
-		p, found, err := queue.Peek(f.ledger.store, now, f.workers.begun)
+		p, found, err := queue.Peek(f.ledger.store, now, f.workers.laneLoad)
 		if err != nil {
 			return nil, p, err
 		}
@@ -174,7 +174,7 @@ func (f *fetcher) choose(may [record.ClassCount]bool, now int64) (*fetch, store.
 			continue
 		}
 		f.turn = turn
-		newest := p.Waited(now) > soon && f.workers.newest(c, p.Lane)
+		newest := p.Waited(now) > newestAfter && f.workers.takeNewest(c, p.Lane)
 		if newest {
 			last, found, err := queue.Newest(f.ledger.store, now)
 			if err != nil {
@@ -187,44 +187,44 @@ func (f *fetcher) choose(may [record.ClassCount]bool, now int64) (*fetch, store.
 		if !newest {
 			queue.Pop()
 		}
-		return &fetch{class: c, lane: p.Lane, newest: newest, asked: time.Now().Add(-p.Waited(now)), begun: time.Now()}, p, nil
+		return &fetch{class: c, lane: p.Lane, newest: newest, dueAt: time.Now().Add(-p.Waited(now)), startedAt: time.Now()}, p, nil
 	}
-	return nil, store.Place{}, nil
+	return nil, store.Item{}, nil
 }
 
-// more waits until a fetch may get more than the first block of its pin.
-func (f *fetcher) more(ctx context.Context, one *fetch) error {
-	turn := f.workers.want(one)
-	f.wake.wake() // another may begin
+// awaitWorker blocks until a fetch has a worker and may go beyond its first block.
+func (f *fetcher) awaitWorker(ctx context.Context, one *fetch) error {
+	turn := f.workers.request(one)
+	f.wake.wake() // a probe slot is free now
 	select {
 	case <-turn:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for f.absence.noticed() { // it would only find out, too
-		one.progress(0, 0) // it keeps its worker, or all would have one when the node is back
-		if !backoff.Sleep(ctx, awayLook) {
+	for f.outage.detected() { // the fetch would only fail as well
+		one.progress(0, 0) // avoid parking, or all fetches would run at once when the node is back
+		if !backoff.Sleep(ctx, outagePollInterval) {
 			return ctx.Err()
 		}
 	}
 	return nil
 }
 
-// get has the node fetch a pin: what is new in it, where it was made from another one that is
-// pinned here.
-func (f *fetcher) get(ctx context.Context, o *op) error {
+// fetchBlocks has the node fetch a pin. If the pin updates one that is complete on this peer, only
+// the difference is fetched.
+func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	asked := false
 	more := func(ctx context.Context) error {
 		if asked {
 			return nil
 		}
 		asked = true
-		return f.more(ctx, o.fetch)
+		return f.awaitWorker(ctx, o.fetch)
 	}
 	holders := f.holders(o.pin)
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
-		losses := f.ledger.lost()
-		was, whole, err := f.ledger.former(o.pin.PinUpdate)
+		losses := f.ledger.lossCount()
+		was, whole, err := f.ledger.basePinSize(o.pin.PinUpdate)
 		if err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (f *fetcher) get(ctx context.Context, o *op) error {
 			if err := f.updater.FetchUpdate(ctx, o.pin, was, holders, o.fetch.progress, more); err != nil {
 				return err
 			}
-			if f.ledger.lost() == losses { // else it may be that one, or a part of it
+			if f.ledger.lossCount() == losses { // otherwise the base pin may have lost blocks
 				return nil
 			}
 		}
@@ -240,46 +240,46 @@ func (f *fetcher) get(ctx context.Context, o *op) error {
 	return f.node.Fetch(ctx, o.pin, holders, o.fetch.progress, more)
 }
 
-// after is what users read of it, when so many blocks had come before.
-func (s stalled) after(came uint64) error {
-	text := s.Error() + ": no peer that is reachable has it"
-	if came > 0 {
-		text = fmt.Sprintf("%s came, and then none for %s: no peer that is reachable has the rest", english.Plural(int(came), "block", ""), time.Duration(s).Round(time.Second))
+// userError returns the error shown to users, given the number of blocks received before the stall.
+func (s stallError) userError(received uint64) error {
+	text := s.Error() + ": no reachable peer has the content"
+	if received > 0 {
+		text = fmt.Sprintf("received %s, then none for %s: no reachable peer has the rest", english.Plural(int(received), "block", ""), time.Duration(s).Round(time.Second))
 	}
-	return api.Errorf(api.CodeUnavailable, "%s", text).Because(api.ReasonOfSilence(came))
+	return api.Errorf(api.CodeUnavailable, "%s", text).Because(api.ReasonOfSilence(received))
 }
 
-// fetch runs one fetch, whose own context is fctx, and ends or passes on its
-// operation.
+// fetch runs one fetch under its own context fctx. It passes the operation to the pinner on success
+// and finishes it otherwise.
 func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	defer o.fetch.cancel(nil)
-	err := f.get(fctx, o)
-	if silence := stalled(0); err != nil && errors.As(context.Cause(fctx), &silence) {
-		err = silence.after(o.fetch.blocks.Load())
+	err := f.fetchBlocks(fctx, o)
+	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
+		err = stall.userError(o.fetch.blocks.Load())
 	}
-	away := f.absence.explains(fctx, err) && o.fetch.blocks.Load() == 0 // else it may be what brings the node down
-	off := !f.ledger.endFetch(o) || ctx.Err() != nil || away
-	if err == nil && !off {
+	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // a fetch that made progress may have caused the outage
+	cancelled := !f.ledger.endFetch(o) || ctx.Err() != nil || outage
+	if err == nil && !cancelled {
 		f.pinner.add(o)
 	}
 	if err != nil && api.CodeOf(err) == api.CodeNoSpace {
-		f.workers.pause(spacePause) // trying all others would only fail them, too
+		f.workers.pause(diskFullPause) // all other fetches would fail as well
 	}
 	f.workers.end(o.fetch)
 	f.wake.wake()
-	if err == nil && !off {
+	if err == nil && !cancelled {
 		return nil
 	}
-	return f.ledger.settle([]*op{o}, func(o *op, rec record.Record, now int64) record.Record {
+	return f.ledger.finish([]*op{o}, func(o *op, rec record.Record, now int64) record.Record {
 		had := rec.Blocks
-		o.observe(&rec)
-		if off {
+		o.copyProgress(&rec)
+		if cancelled {
 			return aborted(ctx, rec, now)
 		}
 		rec = f.ledger.policy.Failed(rec, api.StatusPinError, err, now)
-		if came := o.fetch.blocks.Load(); rec.Reason == api.ReasonNoProgress || rec.Reason == api.ReasonNoProviders {
-			rec.Reason = api.ReasonOfSilence(came)
-			if came > 0 && came <= had { // an earlier attempt got as far
+		if received := o.fetch.blocks.Load(); rec.Reason == api.ReasonNoProgress || rec.Reason == api.ReasonNoProviders {
+			rec.Reason = api.ReasonOfSilence(received)
+			if received > 0 && received <= had { // no further than an earlier attempt
 				rec.Reason = api.ReasonIncomplete
 			}
 		}

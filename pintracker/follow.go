@@ -13,53 +13,52 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// follower finds out which CIDs the ledger must look at: those that changed, and
-// where the feed of changes does not tell, those that differ.
+// follower passes the reconciler the CIDs that may need work: those in the pinset's change feed
+// and, when the feed has a gap, those found by a full diff.
 type follower struct {
 	ledger *ledger
 	source Source
 	logger *slog.Logger
-	wake   signal // to compare all
+	wake   signal // starts a full diff
 
-	// toCompare counts the reasons to compare all without which some changes stay unseen, and
-	// compared is how many of them were there when the last comparison that is over began.
-	toCompare, compared atomic.Uint64
+	// diffsRequested counts the requests for a full diff. diffsDone is the value it had when the last
+	// completed diff began. Changes may be missed while they differ.
+	diffsRequested, diffsDone atomic.Uint64
 }
 
-// looked is Tracker.Looked.
-func (f *follower) looked() uint64 {
-	index := f.ledger.store.Index() // first: a reason is counted before the index moves
-	if reasons := f.toCompare.Load(); reasons == 0 || f.compared.Load() != reasons {
+// reconciledIndex implements Tracker.Looked.
+func (f *follower) reconciledIndex() uint64 {
+	index := f.ledger.store.Index() // read first: a diff is requested before the index advances
+	if requests := f.diffsRequested.Load(); requests == 0 || f.diffsDone.Load() != requests {
 		return 0
 	}
 	return index
 }
 
-// compareAll has all compared soon.
-func (f *follower) compareAll() {
-	f.toCompare.Add(1)
+// requestDiff schedules a full diff.
+func (f *follower) requestDiff() {
+	f.diffsRequested.Add(1)
 	f.wake.wake()
 }
 
-// catchUp waits until the pinset is as far as it was when this tracker last
-// looked, and returns the index to follow from. After a crash of the machine a
-// pinset may come up behind, and then replays the log: what was pinned lately
-// is not in it for a moment. All peers unpinning that at once would lose it.
+// catchUp waits until the pinset has reached the last index that the tracker saw, and returns that
+// index. After a power failure the pinset may lack its latest pins until it has replayed the log.
+// If all peers unpinned those, the content would be lost.
 func (f *follower) catchUp(ctx context.Context) uint64 {
 	index := f.ledger.store.Index()
-	f.reached(ctx, index)
+	f.awaitIndex(ctx, index)
 	return index
 }
 
-func (f *follower) reached(ctx context.Context, index uint64) {
-	for told := false; ; told = true {
+func (f *follower) awaitIndex(ctx context.Context, index uint64) {
+	for logged := false; ; logged = true {
 		changed := f.source.Changed()
 		applied := f.source.Applied()
 		if applied >= index {
 			return
 		}
-		if !told {
-			f.logger.Warn("pin tracker waits for the pinset to catch up with what it has seen", "applied", applied, "seen", index)
+		if !logged {
+			f.logger.Warn("pin tracker is waiting for the pinset to catch up", "applied", applied, "seen", index)
 		}
 		select {
 		case <-changed:
@@ -69,26 +68,26 @@ func (f *follower) reached(ctx context.Context, index uint64) {
 	}
 }
 
-// gather is the least time between two looks at what changed. Each look has a price
-// of its own, whatever it looks at; a first change after a rest does not wait.
-const gather = 10 * time.Millisecond
+// followInterval is the minimum time between two reads of the change feed, which amortizes their
+// fixed cost. The first change after an idle period is not delayed.
+const followInterval = 10 * time.Millisecond
 
-// follow looks at every CID that changed since an index.
+// follow reconciles every CID that changes after the index since.
 func (f *follower) follow(ctx context.Context, since uint64) error {
 	for ctx.Err() == nil {
 		began := time.Now()
 		changed := f.source.Changed()
 		applied := f.source.Applied()
 		if applied < since {
-			f.reached(ctx, since)
+			f.awaitIndex(ctx, since)
 			continue
 		}
 		changes, ok := f.source.Changes(since)
-		since = applied // whatever Changes did not tell up to here, the diff will
+		since = applied // the diff covers whatever Changes omitted up to here
 		if !ok {
-			f.compareAll()
+			f.requestDiff()
 		}
-		some := f.collect(min(len(changes), chunk))
+		some := f.newBatch(min(len(changes), chunkSize))
 		for _, c := range changes {
 			since = max(since, c.Index)
 			some.index = since
@@ -97,81 +96,80 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 			}
 		}
 		some.index = since
-		if err := some.look(); err != nil {
+		if err := some.flush(); err != nil {
 			return err
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
-		if early := gather - time.Since(began); early > 0 {
+		if early := followInterval - time.Since(began); early > 0 {
 			backoff.Sleep(ctx, early)
 		}
 	}
 	return nil
 }
 
-// collected are CIDs for the ledger to look at, up to chunk of them at a time.
-type collected struct {
+// cidBatch buffers up to chunkSize CIDs for the reconciler.
+type cidBatch struct {
 	ledger *ledger
 	cids   []cid.Cid
-	index  uint64 // of the pinset up to which these are all; 0: they are not
+	index  uint64 // pinset index up to which all changes are included; 0 if unknown
 }
 
-func (f *follower) collect(most int) *collected {
-	return &collected{ledger: f.ledger, cids: make([]cid.Cid, 0, most)}
+func (f *follower) newBatch(limit int) *cidBatch {
+	return &cidBatch{ledger: f.ledger, cids: make([]cid.Cid, 0, limit)}
 }
 
-func (c *collected) add(one cid.Cid) error {
-	if c.cids = append(c.cids, one); len(c.cids) < chunk {
+func (c *cidBatch) add(one cid.Cid) error {
+	if c.cids = append(c.cids, one); len(c.cids) < chunkSize {
 		return nil
 	}
-	return c.look()
+	return c.flush()
 }
 
-func (c *collected) addKey(key string) error {
-	one, err := castKey(key)
+func (c *cidBatch) addKey(key string) error {
+	one, err := keyToCID(key)
 	if err != nil {
 		return err
 	}
 	return c.add(one)
 }
 
-func (c *collected) look() error {
-	err := c.ledger.look(c.cids, c.index)
+func (c *cidBatch) flush() error {
+	err := c.ledger.reconcile(c.cids, c.index)
 	c.cids = c.cids[:0]
 	return err
 }
 
-// diffs compares the whole pinset with all records whenever it is woken.
-func (f *follower) diffs(ctx context.Context) error {
+// runDiffs runs a full diff each time one is requested.
+func (f *follower) runDiffs(ctx context.Context) error {
 	for {
 		select {
 		case <-f.wake:
 		case <-ctx.Done():
 			return nil
 		}
-		reasons := f.toCompare.Load()
+		requests := f.diffsRequested.Load()
 		if err := f.diff(ctx); err != nil {
 			return err
 		}
 		if ctx.Err() == nil {
-			f.compared.Store(reasons)
+			f.diffsDone.Store(requests)
 		}
 	}
 }
 
-// diff merges two ordered lists, and looks closer at what differs. The rest of
-// the tracker works on meanwhile: looking at a CID needs to know nothing of what
-// else happens.
+// diff merges the ordered pinset with the ordered records and reconciles the CIDs that differ. It
+// runs concurrently with the rest of the tracker, which is safe because reconciling is idempotent.
 func (f *follower) diff(ctx context.Context) error {
-	records, differ := f.ledger.readAll(), f.collect(chunk)
+	records, changed := f.ledger.scanRecords(), f.newBatch(chunkSize)
 	for pin, err := range f.source.Pins(api.PinFilter{Peer: f.ledger.self}) {
 		if err != nil {
 			return fmt.Errorf("read pinset: %w", err)
 		}
 		key := pin.Cid.KeyString()
-		if err := records.before(ctx, key, differ.addKey); err != nil {
+		if err := records.eachBefore(ctx, key, changed.addKey); err != nil {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -181,15 +179,15 @@ func (f *follower) diff(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if known && f.ledger.same(rec, pin) {
+		if known && f.ledger.inSync(rec, pin) {
 			continue
 		}
-		if err := differ.add(pin.Cid.Cid); err != nil {
+		if err := changed.add(pin.Cid.Cid); err != nil {
 			return err
 		}
 	}
-	if err := records.before(ctx, "", differ.addKey); err != nil {
+	if err := records.eachBefore(ctx, "", changed.addKey); err != nil {
 		return err
 	}
-	return differ.look()
+	return changed.flush()
 }

@@ -17,37 +17,37 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// ledger holds the records against the pinset. Every record is changed here, and
-// at most one thing is under way for a CID.
+// reconciler keeps the status records in line with the pinset. All record changes go through it,
+// and it allows at most one operation per CID at a time.
 type ledger struct {
 	self     peer.ID
 	source   Source
 	store    *store.Store
 	clock    clock
 	outcomes *outcomes
-	repairs  repairs
+	repairs  recentRepairs
 
-	// Who has something to do when records change.
+	// These signals wake the goroutines that act on changed records.
 	toFetch, toUnpin, toDiff signal
-	toKeep                   signal            // on disk
-	repeated                 func(key string)  // pinned again, and wants to be looked at
-	mended                   func(key string)  // pinned, after something of it was lost
-	fetched                  func(began int64) // pinned; the first of their fetches began at that tick
+	toSync                   signal            // wakes syncLoop
+	onRepeated               func(key string)  // the pin was requested again and should be verified
+	onRepaired               func(key string)  // an incomplete pin is complete again
+	onPinned                 func(began int64) // a batch was pinned; began is the tick of its earliest fetch
 
-	mu     sync.Mutex // held while a record is read and written
-	policy record.Policy
-	ops    map[string]*op
-	looked []api.Pin // up to chunk of them, kept for their memory
-	newest time.Time // when the last new pin was seen
-	losses uint64    // see lost
+	mu         sync.Mutex // held across each read-modify-write of a record
+	policy     record.Policy
+	ops        map[string]*op
+	pinBuf     []api.Pin // reusable buffer of chunkSize pins
+	lastNewPin time.Time // when the last new pin was seen
+	losses     uint64    // see lossCount
 }
 
-// chunk bounds how many CIDs are looked at under one hold of mu.
-const chunk = 1024
+// chunkSize is the maximum number of CIDs reconciled under one hold of mu.
+const chunkSize = 1024
 
-// wanted reads what the pinset asks of this peer.
-func (l *ledger) wanted(key string) (api.Pin, bool, error) {
-	c, err := castKey(key)
+// desired reads a pin from the pinset and reports whether it is allocated to this peer.
+func (l *ledger) desired(key string) (api.Pin, bool, error) {
+	c, err := keyToCID(key)
 	if err != nil {
 		return api.Pin{}, false, err
 	}
@@ -55,28 +55,28 @@ func (l *ledger) wanted(key string) (api.Pin, bool, error) {
 	if err != nil {
 		return api.Pin{}, false, fmt.Errorf("read pinset: %w", err)
 	}
-	pin, wanted := l.asks(pin, found)
+	pin, wanted := l.normalize(pin, found)
 	return pin, wanted, nil
 }
 
-// asks says what a pin of the pinset asks of this peer.
-func (l *ledger) asks(pin api.Pin, found bool) (api.Pin, bool) {
+// normalize fills in the default mode and reports whether the pin is allocated to this peer.
+func (l *ledger) normalize(pin api.Pin, found bool) (api.Pin, bool) {
 	if pin.Mode == "" {
 		pin.Mode = api.ModeRecursive
 	}
 	return pin, found && pin.AllocatedTo(l.self)
 }
 
-func castKey(key string) (cid.Cid, error) {
+func keyToCID(key string) (cid.Cid, error) {
 	c, err := cid.Cast([]byte(key))
 	if err != nil {
-		return cid.Undef, fmt.Errorf("status record of no CID %x: %w", key, err)
+		return cid.Undef, fmt.Errorf("corrupt status record: invalid CID %x: %w", key, err)
 	}
 	return c, nil
 }
 
-// change runs do while nobody else changes a record, and writes its batch.
-func (l *ledger) change(do func(b *store.Batch) error) error {
+// update runs do with r.mu held and commits its batch.
+func (l *ledger) update(do func(b *store.Batch) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.store.Batch()
@@ -84,21 +84,21 @@ func (l *ledger) change(do func(b *store.Batch) error) error {
 		return err
 	}
 	if !b.Empty() {
-		l.toKeep.wake()
+		l.toSync.wake()
 	}
 	return b.Commit()
 }
 
-// keep has records on disk soon after they were written. Where nothing is pinned for days nothing
-// else does, and a crash would forget how often and why pins failed in that time.
-func (l *ledger) keep(ctx context.Context) error {
+// syncLoop syncs the store shortly after each write. Otherwise only pinning and unpinning would
+// sync it, and a crash could lose days of attempt counts and errors.
+func (l *ledger) syncLoop(ctx context.Context) error {
 	for {
 		select {
-		case <-l.toKeep:
+		case <-l.toSync:
 		case <-ctx.Done():
 			return nil
 		}
-		if !backoff.Sleep(ctx, keepWithin) {
+		if !backoff.Sleep(ctx, syncDelay) {
 			return nil
 		}
 		if err := l.store.Sync(l.latest(), l.latest); err != nil {
@@ -107,36 +107,36 @@ func (l *ledger) keep(ctx context.Context) error {
 	}
 }
 
-// latest returns the last tick, when all that was written until then is in the store.
+// latest returns the last tick. Every write up to that tick has been committed.
 func (l *ledger) latest() int64 {
-	l.mu.Lock() // whoever has taken a tick holds it until all is written
+	l.mu.Lock() // a writer holds mu from taking its tick until it commits
 	defer l.mu.Unlock()
 	return l.clock.latest()
 }
 
-// look makes the records of some CIDs what they must be; it orders them. index
-// is the pinset's, or 0. Everything is read in the order of the keys, with one
-// iterator on either side: after a bulk write this is most of the work.
-func (l *ledger) look(cids []cid.Cid, index uint64) error {
+// reconcile brings the records of cids in line with the pinset. It sorts cids in place. index is
+// the pinset index that they cover, or 0. Pins and records are read in key order with one iterator
+// each, because these reads dominate after a bulk write.
+func (l *ledger) reconcile(cids []cid.Cid, index uint64) error {
 	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
 	cids = slices.Compact(cids)
-	err := l.change(func(b *store.Batch) error {
-		if cap(l.looked) < len(cids) {
-			l.looked = make([]api.Pin, chunk)
+	err := l.update(func(b *store.Batch) error {
+		if cap(l.pinBuf) < len(cids) {
+			l.pinBuf = make([]api.Pin, chunkSize)
 		}
-		pins := l.looked[:len(cids)]
+		pins := l.pinBuf[:len(cids)]
 		defer clear(pins)
 		if err := l.source.GetMany(cids, pins); err != nil {
 			return fmt.Errorf("read pinset: %w", err)
 		}
-		b.Seen(index)
+		b.SetIndex(index)
 		if l.store.Present.Stale(l.store.Count(api.StatusUndefined)) {
 			l.store.Present.Forget()
-			l.toDiff.wake() // it reads all records
+			l.toDiff.wake() // the diff reads all records and so rebuilds the filter
 		}
 		now := l.clock.tick()
 		return l.store.Each(cids, func(i int, rec record.Record, known bool) error {
-			pin, wanted := l.asks(pins[i], pins[i].Revision != 0)
+			pin, wanted := l.normalize(pins[i], pins[i].Revision != 0)
 			return l.converge(b, cids[i].KeyString(), pin, wanted, rec, known, now)
 		})
 	})
@@ -148,13 +148,12 @@ func (l *ledger) look(cids []cid.Cid, index uint64) error {
 	return nil
 }
 
-// converge makes one record what it must be. With an operation under way it only
-// calls off a fetch that is for nothing: the end of an operation looks again.
-// Under mu.
+// converge brings one record in line with its pin. If an operation is in progress, it only cancels
+// an obsolete fetch; finish reconciles the record afterwards. r.mu must be held.
 func (l *ledger) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
 	if o := l.ops[key]; o != nil {
-		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || l.outranked(o, pin, now) || o.mayAskMore(pin) {
-			o.callOff()
+		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || l.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
+			o.cancelFetch()
 		}
 		return nil
 	}
@@ -163,18 +162,19 @@ func (l *ledger) converge(b *store.Batch, key string, pin api.Pin, wanted bool, 
 		return nil
 	}
 	if rec.Status == api.StatusPinned && next.Status == api.StatusPinned && rec.RepeatedBy(pin) {
-		l.repeated(key) // is it still all here?
+		l.onRepeated(key) // verify that it is still complete
 	}
 	old := &rec
 	if !known {
-		old, l.newest = nil, time.Now()
+		old, l.lastNewPin = nil, time.Now()
 	}
 	return b.Put(key, old, &next)
 }
 
-// outranked says whether a fetch that has no worker yet would wait in another queue by now. Under mu.
-func (l *ledger) outranked(o *op, pin api.Pin, now int64) bool {
-	if o.fetch == nil || o.fetch.is(large) {
+// classChanged reports whether a fetch without a worker now belongs in another queue class. r.mu
+// must be held.
+func (l *ledger) classChanged(o *op, pin api.Pin, now int64) bool {
+	if o.fetch == nil || o.fetch.inStage(stageWorking) {
 		return false
 	}
 	queued := record.Aborted(o.rec, now)
@@ -182,16 +182,16 @@ func (l *ledger) outranked(o *op, pin api.Pin, now int64) bool {
 	return next.Class != queued.Class
 }
 
-// newPinSince says whether a pin came in after some time.
+// newPinSince reports whether a new pin arrived after the given time.
 func (l *ledger) newPinSince(at time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.newest.After(at)
+	return l.lastNewPin.After(at)
 }
 
-// same says that a record needs nothing to agree with a pin.
-func (l *ledger) same(rec record.Record, pin api.Pin) bool {
-	pin, _ = l.asks(pin, true)
+// inSync reports whether rec already matches pin.
+func (l *ledger) inSync(rec record.Record, pin api.Pin) bool {
+	pin, _ = l.normalize(pin, true)
 	_, change := l.policy.Converge(rec, true, pin, true, l.clock.tick())
 	return !change
 }

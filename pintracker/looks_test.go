@@ -75,10 +75,10 @@ func TestOtherChangesDoNotLook(t *testing.T) {
 // asked for.
 func (r *rig) forgetAsked(c cid.Cid) {
 	r.t.Helper()
-	err := r.tracker.ledger.change(func(b *store.Batch) error {
+	err := r.tracker.ledger.update(func(b *store.Batch) error {
 		rec, _, err := r.tracker.ledger.store.Get(c.KeyString())
 		former := rec
-		former.Asked, former.Wishes = 0, 0
+		former.RequestedAt, former.OptionsHash = 0, 0
 		return errors.Join(err, b.Put(c.KeyString(), &rec, &former))
 	})
 	if err != nil {
@@ -105,10 +105,10 @@ func TestUpgradeLooksSlowly(t *testing.T) {
 		defer r.stop()
 		time.Sleep(4 * time.Second)
 		r.node.mu.Lock()
-		looks, most := len(r.node.checked), 5*32 // blocks in a second
+		looks, limit := len(r.node.checked), 5*32 // blocks in a second
 		r.node.mu.Unlock()
-		if looks == 0 || looks > most {
-			t.Fatalf("%d pins were looked at in 4 s; at most %d", looks, most)
+		if looks == 0 || looks > limit {
+			t.Fatalf("%d pins were looked at in 4 s; at most %d", looks, limit)
 		}
 		time.Sleep(time.Minute)
 		r.node.mu.Lock()

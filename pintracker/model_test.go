@@ -364,8 +364,8 @@ func (w *world) checkEnd() {
 			w.t.Errorf("name is %q, want %q", info.Name, pin.Name)
 		}
 	}
-	if told := w.tracker.Conditions(); len(told) > len(w.tracker.ledger.repairs.conditions()) {
-		w.t.Errorf("all is well, and it says %+v", told)
+	if logged := w.tracker.Conditions(); len(logged) > len(w.tracker.ledger.repairs.conditions()) {
+		w.t.Errorf("all is well, and it says %+v", logged)
 	}
 	w.node.mu.Lock()
 	defer w.node.mu.Unlock()

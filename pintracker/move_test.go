@@ -18,9 +18,9 @@ import (
 // one that was removed from the pinset is not asked about.
 func TestMovedPinIsKeptUntilOthersHaveIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var may atomic.Bool
+		var allowed atomic.Bool
 		r := newRig(t)
-		r.released = func(context.Context, api.Pin) bool { return may.Load() }
+		r.released = func(context.Context, api.Pin) bool { return allowed.Load() }
 		moved, removed := nthCid(1), nthCid(2)
 		r.source.pin(moved, api.ModeRecursive, "", self)
 		r.source.pin(removed, api.ModeRecursive, "", self)
@@ -41,8 +41,8 @@ func TestMovedPinIsKeptUntilOthersHaveIt(t *testing.T) {
 		defer r.stop()
 		time.Sleep(time.Minute)
 		r.want(moved, api.StatusUnpinQueued)
-		may.Store(true)
-		time.Sleep(2 * record.HandOver)
+		allowed.Store(true)
+		time.Sleep(2 * record.PostponeDelay)
 		if r.node.has(moved) != "" {
 			t.Fatal("still there")
 		}
@@ -144,11 +144,11 @@ func refuse(r *rig, c cid.Cid, code api.Code) {
 // asked again before the next attempt, and may have lost it by then.
 func TestMovedPinThatAFullNodeKeeps(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
-		var others atomic.Bool
-		others.Store(true)
-		r.released = func(context.Context, api.Pin) bool { return others.Load() }
+		var background atomic.Bool
+		background.Store(true)
+		r.released = func(context.Context, api.Pin) bool { return background.Load() }
 		r.node.unpinErr = func(cid.Cid) error {
-			others.Store(false)
+			background.Store(false)
 			return api.Errorf(api.CodeNoSpace, "no space left on device")
 		}
 		r.start()

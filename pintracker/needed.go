@@ -8,16 +8,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// unneeded postpones the unpins that Deps.Needed objects to, and returns the rest. Their records
-// stay queued, so the node keeps its pins across a restart, too (INV-LINKED).
-func (u *unpinner) unneeded(ctx context.Context, ops []*op) ([]*op, error) {
+// postponeNeeded postpones the unpins that Deps.Needed objects to, and returns the rest. Their
+// records stay queued, so the node keeps its pins across a restart, too (INV-LINKED).
+func (u *unpinner) postponeNeeded(ctx context.Context, ops []*op) ([]*op, error) {
 	if u.needed == nil || len(ops) == 0 {
 		return ops, nil
 	}
 	cids := make([]cid.Cid, len(ops))
 	for i, o := range ops {
 		var err error
-		if cids[i], err = castKey(o.cid); err != nil {
+		if cids[i], err = keyToCID(o.cid); err != nil {
 			return nil, err
 		}
 	}
@@ -32,9 +32,9 @@ func (u *unpinner) unneeded(ctx context.Context, ops []*op) ([]*op, error) {
 	if len(held) == 0 {
 		return free, nil
 	}
-	return free, u.ledger.settle(held, func(o *op, rec record.Record, now int64) record.Record {
-		rec = record.Held(rec, o.pin, now)
-		rec.ErrText = "kept until the pins that were accepted before the unpin are complete: they may link to it"
+	return free, u.ledger.finish(held, func(o *op, rec record.Record, now int64) record.Record {
+		rec = record.Postponed(rec, o.pin, now)
+		rec.ErrText = "unpin postponed until earlier pins are complete, because they may link to this content"
 		return rec
 	})
 }

@@ -42,7 +42,7 @@ func TestNeededPinStaysInTheNode(t *testing.T) {
 			t.Error("a pin that nothing needs is kept")
 		}
 		released.Store(true)
-		if time.Sleep(2 * record.HandOver); r.node.has(linked) != "" {
+		if time.Sleep(2 * record.PostponeDelay); r.node.has(linked) != "" {
 			t.Error("it is kept after it was released")
 		}
 	})

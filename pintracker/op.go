@@ -13,31 +13,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// op is what is under way for one CID: at any time at most one thing is.
+// op is a pin or unpin operation in progress. A CID has at most one.
 type op struct {
-	cid    string
-	rec    record.Record // as it stands; nobody else writes it while this is under way
-	queued int64         // the tick at which its record was queued
-	pin    api.Pin       // what is to be pinned
-	fetch  *fetch        // nil: it is an unpin
+	cid      string
+	rec      record.Record // current record; only this operation may change it
+	queuedAt int64         // tick at which the record was queued
+	pin      api.Pin       // the pin as read when the operation began
+	fetch    *fetch        // nil for an unpin
 
-	// These are guarded by ledger.mu.
-	fetched  bool // it can no longer be called off
-	obsolete bool // the pinset no longer asks for it
+	// Guarded by reconciler.mu.
+	fetched  bool // the fetch has ended and can no longer be cancelled
+	obsolete bool // cancelled because the pin changed or was removed
 }
 
-// callOff ends a fetch that has become pointless. Under ledger.mu.
-func (o *op) callOff() {
+// cancelFetch cancels an obsolete fetch. reconciler.mu must be held.
+func (o *op) cancelFetch() {
 	if o.fetch != nil && !o.fetched {
 		o.obsolete = true
 		o.fetch.cancel(errObsolete)
 	}
 }
 
-// mayAskMore says that a pin names origins which a fetch does not know, and to which no block
-// comes: it began with those whom to ask.
-func (o *op) mayAskMore(pin api.Pin) bool {
-	if o.fetch == nil || o.fetch.blocks.Load() > 0 && o.fetch.silent(time.Now()) < parkAfter {
+// hasNewOrigins reports whether the fetch is receiving nothing and pin names origins that it does
+// not know. A fetch uses only the origins that it started with.
+func (o *op) hasNewOrigins(pin api.Pin) bool {
+	if o.fetch == nil || o.fetch.blocks.Load() > 0 && o.fetch.idleFor(time.Now()) < parkAfter {
 		return false
 	}
 	return slices.ContainsFunc(pin.Origins, func(origin multiaddr.Multiaddr) bool {
@@ -45,22 +45,21 @@ func (o *op) mayAskMore(pin api.Pin) bool {
 	})
 }
 
-// observe copies the progress of a fetch into a record.
-func (o *op) observe(rec *record.Record) {
+// copyProgress copies the progress of the fetch, if any, into rec.
+func (o *op) copyProgress(rec *record.Record) {
 	if o.fetch != nil {
-		o.fetch.observe(rec)
+		o.fetch.copyProgress(rec)
 	}
 }
 
-// begin starts an operation on what stands in a place: with a fetch it shall be
-// pinned, without one unpinned. It is nil when the record has left that place, or
-// the pinset asks for the contrary by now. Under mu.
-func (l *ledger) begin(b *store.Batch, p store.Place, f *fetch, now int64) (*op, error) {
+// begin starts an operation for a queue item: a pin if f is not nil, otherwise an unpin. It returns
+// nil if the item is stale or the pinset now requires the opposite operation. r.mu must be held.
+func (l *ledger) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, error) {
 	rec, known, err := l.store.Get(p.Cid)
-	if err != nil || !known || !p.Has(rec) || l.ops[p.Cid] != nil {
+	if err != nil || !known || !p.Matches(rec) || l.ops[p.Cid] != nil {
 		return nil, err
 	}
-	pin, wanted, err := l.wanted(p.Cid)
+	pin, wanted, err := l.desired(p.Cid)
 	if err != nil {
 		return nil, err
 	}
@@ -73,31 +72,32 @@ func (l *ledger) begin(b *store.Batch, p store.Place, f *fetch, now int64) (*op,
 		}
 		return nil, b.Put(p.Cid, &rec, &next)
 	}
-	next = record.Begun(next, now)
+	next = record.Started(next, now)
 	if err := b.Put(p.Cid, &rec, &next); err != nil {
 		return nil, err
 	}
-	o := &op{cid: p.Cid, rec: next, queued: rec.Since, pin: pin, fetch: f}
+	o := &op{cid: p.Cid, rec: next, queuedAt: rec.Since, pin: pin, fetch: f}
 	l.ops[p.Cid] = o
 	return o, nil
 }
 
-// former says how much a pin is that another was made from, if all of it is pinned here.
-func (l *ledger) former(c api.Cid) (was api.Amount, whole bool, err error) {
+// basePinSize returns the size of the base of an updated pin, and whether it is pinned recursively
+// on this peer.
+func (l *ledger) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
 	rec, known, err := l.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
 		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Blocks > 0, err
 }
 
-// lost is how often pins turned out not to be whole.
-func (l *ledger) lost() uint64 {
+// lossCount returns how many times a pin was found incomplete.
+func (l *ledger) lossCount() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.losses
 }
 
-// endFetch says whether what was fetched is still asked for. From then on it
-// cannot be called off.
+// endFetch marks the fetch as ended, so that it can no longer be cancelled, and reports whether its
+// result is still wanted.
 func (l *ledger) endFetch(o *op) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -105,8 +105,8 @@ func (l *ledger) endFetch(o *op) bool {
 	return !o.obsolete
 }
 
-// aborted is what the record of an operation becomes that was called off, or that ended with ctx,
-// which is that of the whole tracker.
+// aborted returns the record of an operation that was cancelled, either individually or because
+// ctx, the tracker's context, is done.
 func aborted(ctx context.Context, rec record.Record, now int64) record.Record {
 	if ctx.Err() != nil {
 		return record.Interrupted(rec, now)
@@ -114,22 +114,21 @@ func aborted(ctx context.Context, rec record.Record, now int64) record.Record {
 	return record.Aborted(rec, now)
 }
 
-// sync makes durable that these operations were queued.
-func (l *ledger) sync(ops []*op) error {
+// syncQueued makes the queued records of ops durable.
+func (l *ledger) syncQueued(ops []*op) error {
 	var tick int64
 	for _, o := range ops {
-		tick = max(tick, o.queued)
+		tick = max(tick, o.queuedAt)
 	}
 	return l.store.Sync(tick, l.latest)
 }
 
-// settle ends operations: it writes what each came to, and then what the
-// pinset asks for by now.
-func (l *ledger) settle(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
-	err := l.change(func(b *store.Batch) error {
+// finish ends ops. It applies outcome to each record and reconciles the result with the current pinset.
+func (l *ledger) finish(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
+	err := l.update(func(b *store.Batch) error {
 		for _, o := range ops {
 			delete(l.ops, o.cid)
-			pin, wanted, err := l.wanted(o.cid)
+			pin, wanted, err := l.desired(o.cid)
 			if err != nil {
 				return err
 			}
@@ -159,17 +158,17 @@ func (l *ledger) settle(ops []*op, outcome func(*op, record.Record, int64) recor
 	}
 	l.toFetch.wake()
 	l.toUnpin.wake()
-	return l.outcomes.tell(ops)
+	return l.outcomes.report(ops)
 }
 
-// reset puts what was interrupted back into the queues, by a crash or by the end
-// of Run. It goes behind the others: should it be what ends the process, they have their turns.
-func (l *ledger) reset() error {
+// requeueInterrupted requeues the operations that a crash or the end of Run left in progress. They
+// go to the back of their queues, so that a pin that crashes the process cannot starve the others.
+func (l *ledger) requeueInterrupted() error {
 	l.mu.Lock()
 	clear(l.ops)
 	l.mu.Unlock()
 	for left := true; left; {
-		err := l.change(func(b *store.Batch) error {
+		err := l.update(func(b *store.Batch) error {
 			page, err := l.store.Page(api.StatusPinning|api.StatusUnpinning, "", store.PageSize)
 			for _, e := range page {
 				next := record.Aborted(e.Rec, l.clock.tick())

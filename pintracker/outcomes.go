@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// outcomes count what came of the attempts to pin and unpin, and tell of it.
+// outcomes counts the results of pin and unpin attempts and calls the Events callbacks.
 type outcomes struct {
 	self   peer.ID
 	events Events
@@ -17,15 +17,15 @@ type outcomes struct {
 	mu               sync.Mutex
 	pinned, unpinned uint64
 	failed           map[api.PinReason]uint64
-	queued           uint64 // what Events.QueueChanged was last told
+	queued           uint64 // last value passed to Events.QueueChanged
 }
 
 func newOutcomes(self peer.ID, events Events) *outcomes {
 	return &outcomes{self: self, events: events, failed: map[api.PinReason]uint64{}}
 }
 
-// tell takes operations that have ended, with the records that they left.
-func (c *outcomes) tell(ops []*op) error {
+// report counts finished operations and emits their events.
+func (c *outcomes) report(ops []*op) error {
 	c.mu.Lock()
 	for _, o := range ops {
 		switch o.rec.Status {
@@ -39,15 +39,15 @@ func (c *outcomes) tell(ops []*op) error {
 	}
 	c.mu.Unlock()
 	for _, o := range ops {
-		if err := c.event(o); err != nil {
+		if err := c.emit(o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// event calls the event that belongs to an outcome.
-func (c *outcomes) event(o *op) error {
+// emit calls the callback for the outcome of o.
+func (c *outcomes) emit(o *op) error {
 	var event func(api.PinInfo)
 	switch o.rec.Status {
 	case api.StatusPinned:
@@ -62,7 +62,7 @@ func (c *outcomes) event(o *op) error {
 	if event == nil {
 		return nil
 	}
-	at, err := castKey(o.cid)
+	at, err := keyToCID(o.cid)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,8 @@ func (c *outcomes) event(o *op) error {
 	return nil
 }
 
-// queue tells how many pins wait, when that has changed.
-func (c *outcomes) queue(queued uint64) {
+// reportQueued calls Events.QueueChanged if the queue length has changed.
+func (c *outcomes) reportQueued(queued uint64) {
 	if c.events.QueueChanged == nil {
 		return
 	}
@@ -84,7 +84,7 @@ func (c *outcomes) queue(queued uint64) {
 	}
 }
 
-// stats returns what was counted.
+// stats returns a copy of the counters.
 func (c *outcomes) stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,19 +11,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// pinner has the node pin what was fetched: what waits at that instant in one
-// call, which the node flushes once.
+// pinner pins fetched content in batches, so that the node syncs its disk once per batch.
 type pinner struct {
-	ledger  *ledger
-	node    Node
-	absence *absence
-	wake    signal
+	ledger *ledger
+	node   Node
+	outage *nodeOutage
+	wake   signal
 
 	mu      sync.Mutex
 	fetched []*op
 }
 
-// add takes an operation that was fetched.
+// add queues an operation whose fetch succeeded.
 func (p *pinner) add(o *op) {
 	p.mu.Lock()
 	p.fetched = append(p.fetched, o)
@@ -31,21 +30,21 @@ func (p *pinner) add(o *op) {
 	p.wake.wake()
 }
 
-// waiting is how many were fetched and are to be pinned.
-func (p *pinner) waiting() int {
+// pending returns the number of fetched operations that wait to be pinned.
+func (p *pinner) pending() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.fetched)
 }
 
-// drop forgets what could no longer be pinned; the ledger queues it again.
-func (p *pinner) drop() {
+// clear discards the pending operations at shutdown; the reconciler requeues them.
+func (p *pinner) clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fetched = nil
 }
 
-// take removes up to n of what was fetched.
+// take removes and returns up to n pending operations.
 func (p *pinner) take(n int) []*op {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +55,7 @@ func (p *pinner) take(n int) []*op {
 }
 
 func (p *pinner) run(ctx context.Context) error {
-	var since time.Time // when the last count began
+	var since time.Time // start of the interval that count covers
 	count := 0
 	for ctx.Err() == nil {
 		ops := p.take(batchSize)
@@ -67,45 +66,44 @@ func (p *pinner) run(ctx context.Context) error {
 			}
 			continue
 		}
-		if time.Since(since) > pinEvery {
+		if time.Since(since) > pinInterval {
 			since, count = time.Now(), 0
 		}
 		if err := p.pin(ctx, ops); err != nil {
 			return err
 		}
-		if count += len(ops); count < manyPins {
-			backoff.Sleep(ctx, breath)
-		} else if p.waiting() < batchSize {
-			backoff.Sleep(ctx, pinEvery)
+		if count += len(ops); count < busyPinCount {
+			backoff.Sleep(ctx, batchDelay)
+		} else if p.pending() < batchSize {
+			backoff.Sleep(ctx, pinInterval)
 		}
 	}
 	return nil
 }
 
-// pin has the node pin what was fetched whole, and only then calls it pinned
-// (INV-PINNED).
+// pin has the node pin the fetched content, and only then records it as pinned (INV-PINNED).
 func (p *pinner) pin(ctx context.Context, ops []*op) error {
-	if err := p.ledger.sync(ops); err != nil {
+	if err := p.ledger.syncQueued(ops); err != nil {
 		return err
 	}
 	pins, began := make([]api.Pin, len(ops)), ops[0].rec.Since
 	for i, o := range ops {
 		pins[i], began = o.pin, min(began, o.rec.Since)
 	}
-	failed := inParts(ctx, ops, func(ctx context.Context, from, to int) error {
+	failed := runBatch(ctx, ops, func(ctx context.Context, from, to int) error {
 		return p.node.Pin(ctx, pins[from:to])
 	})
-	away := p.absence.explainsAny(ctx, failed)
-	var mended []string
-	err := p.ledger.settle(ops, func(o *op, rec record.Record, now int64) record.Record {
-		o.observe(&rec)
+	outage := p.outage.causedAny(ctx, failed)
+	var repaired []string
+	err := p.ledger.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
+		o.copyProgress(&rec)
 		switch err := failed[o]; {
 		case err == nil:
-			if rec.Loss != "" && rec.Loss != errOtherRepository.Error() { // else all of it is new
-				mended = append(mended, o.cid)
+			if rec.Loss != "" && !isRepoChange(rec.Loss) { // in a new repository, everything was just fetched
+				repaired = append(repaired, o.cid)
 			}
 			return record.Pinned(rec, o.pin.Mode, now)
-		case ctx.Err() != nil, away:
+		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)
 		default:
 			return p.ledger.policy.Failed(rec, api.StatusPinError, err, now)
@@ -114,24 +112,23 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	if err != nil {
 		return err
 	}
-	p.ledger.fetched(began)
-	for _, key := range mended {
+	p.ledger.onPinned(began)
+	for _, key := range repaired {
 		p.ledger.repairs.add(key)
-		p.ledger.mended(key)
+		p.ledger.onRepaired(key)
 	}
 	return nil
 }
 
-// inParts calls f for all operations, and if that fails for one after the other,
-// so that one that cannot succeed does not fail the rest. When the first few all
-// fail it is not about them, and the rest are spared. When ctx ends, f may go on
-// for a while, since whether it succeeded would be unknown. It returns those that
-// failed.
-func inParts(ctx context.Context, ops []*op, f func(ctx context.Context, from, to int) error) map[*op]error {
+// runBatch calls f for all of ops and returns the errors by operation. If the batch fails, it
+// retries the operations one by one, so that one bad pin does not fail the rest. If the first few
+// retries all fail, the cause is not a single pin, and the rest fail without a retry. After ctx is
+// done, f gets shutdownGrace to finish, since its result would otherwise be unknown.
+func runBatch(ctx context.Context, ops []*op, f func(ctx context.Context, from, to int) error) map[*op]error {
 	const enough = 8
 	fctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, cancel) })
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(shutdownGrace, cancel) })
 	defer stop()
 	whole := f(fctx, 0, len(ops))
 	if whole == nil {

@@ -8,27 +8,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// reading goes through all records in order, page by page, so that a long diff
-// keeps nothing in the store from being cleaned up. From a whole reading the
-// store knows which CIDs have records.
-type reading struct {
+// recordScanner reads all records in order. It reads page by page, so that a long diff holds no
+// iterator that would block compaction. A complete scan rebuilds the store's Bloom filter.
+type recordScanner struct {
 	ledger *ledger
 	page   []store.Entry
 	after  string
-	ended  bool // page has the last ones
+	ended  bool // no page follows
 }
 
-func (l *ledger) readAll() *reading {
+func (l *ledger) scanRecords() *recordScanner {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.store.Present.Begin(l.store.Count(api.StatusUndefined))
-	return &reading{ledger: l}
+	return &recordScanner{ledger: l}
 }
 
-// next returns the next record, or nil after the last.
-func (r *reading) next() (*store.Entry, error) {
+// peek returns the next record without consuming it, or nil after the last.
+func (r *recordScanner) peek() (*store.Entry, error) {
 	if len(r.page) == 0 && !r.ended {
-		if err := r.read(); err != nil {
+		if err := r.readPage(); err != nil {
 			return nil, err
 		}
 	}
@@ -38,7 +37,7 @@ func (r *reading) next() (*store.Entry, error) {
 	return &r.page[0], nil
 }
 
-func (r *reading) read() error {
+func (r *recordScanner) readPage() error {
 	l := r.ledger
 	page, err := l.store.Page(api.StatusUndefined, r.after, store.PageSize)
 	if err != nil {
@@ -56,11 +55,11 @@ func (r *reading) read() error {
 	return nil
 }
 
-// before calls fn for the records before a CID, or for all that are left if there
-// is none. It ends early when ctx does.
-func (r *reading) before(ctx context.Context, key string, fn func(key string) error) error {
+// eachBefore consumes the records before key, or all remaining records if key is empty, and calls
+// fn for each. It stops early if ctx is cancelled.
+func (r *recordScanner) eachBefore(ctx context.Context, key string, fn func(key string) error) error {
 	for ctx.Err() == nil {
-		e, err := r.next()
+		e, err := r.peek()
 		if err != nil || e == nil || key != "" && e.Cid >= key {
 			return err
 		}
@@ -72,9 +71,9 @@ func (r *reading) before(ctx context.Context, key string, fn func(key string) er
 	return nil
 }
 
-// take returns the record of a CID if it is the next one.
-func (r *reading) take(key string) (rec record.Record, known bool, err error) {
-	e, err := r.next()
+// take consumes and returns the next record if it is that of key.
+func (r *recordScanner) take(key string) (rec record.Record, known bool, err error) {
+	e, err := r.peek()
 	if err != nil || e == nil || e.Cid != key {
 		return record.Record{}, false, err
 	}

@@ -10,14 +10,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// Recover makes a CID that failed due now, before others, as if it had not
-// failed before. One that is pinned is looked at, block by block, and queued if
-// something is missing; what takes longer than a moment is looked at beside. It
-// is false when there was nothing to recover.
+// Recover retries a failed CID at once, ahead of other pins and with its attempt count reset. For a
+// pinned CID it verifies the blocks and requeues the pin if any is missing; a check that takes more
+// than two seconds continues in the background. It reports whether there was anything to recover.
 func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	key := c.KeyString()
-	if !t.ledger.behind() { // T3
-		if err := t.ledger.look([]cid.Cid{c}, 0); err != nil {
+	if !t.ledger.pinsetLags() { // rule T3 in DESIGN.md
+		if err := t.ledger.reconcile([]cid.Cid{c}, 0); err != nil {
 			return false, err
 		}
 	}
@@ -26,11 +25,11 @@ func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 		return false, err
 	}
 	if rec.Status == api.StatusPinned {
-		if lost, err := t.scrubber.Ask(key, recoverFor); lost || err != nil {
+		if lost, err := t.scrubber.Verify(key, recoverTimeout); lost || err != nil {
 			return lost, err
 		}
 		rec, _, err = t.ledger.store.Get(key)
-		return rec.Loss != "", err // somebody else may have found it out just before
+		return rec.Loss != "", err // another check may have just found the loss
 	}
 	failed, err := t.ledger.retry(key)
 	if failed {
@@ -39,14 +38,13 @@ func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	return failed, err
 }
 
-// RecoverAll makes everything that failed due now, and returns each as it
-// stands then; all that is pinned is looked at soon. It recovers only as far as
-// the caller reads on, and a little more.
+// RecoverAll makes every failed pin and unpin due now, yields their new statuses, and schedules a
+// scrub of all pins. It works page by page, so it stops soon after the caller stops iterating.
 func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
-		t.scrubber.All()
+		t.scrubber.RequestFull()
 		for after := ""; ; {
-			page, err := t.ledger.retryNext(after)
+			page, err := t.ledger.retryPage(after)
 			if err != nil {
 				yield(api.PinInfo{}, err)
 				return
@@ -56,7 +54,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 			}
 			after = page[len(page)-1].Cid
 			t.resume()
-			infos, err := t.ledger.infos(page)
+			infos, err := t.ledger.pinInfos(page)
 			if err != nil {
 				yield(api.PinInfo{}, err)
 				return
@@ -70,12 +68,12 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 	}
 }
 
-// GiveUp ends the attempts to pin what finds no space, until Recover asks for it or the pin
-// changes, also after the next start. why takes the place of the error. It is false when the pin
-// did not fail so, or was here as a whole and lacks some blocks: these are few.
+// GiveUp stops retrying a pin that failed for lack of space, also across restarts, until Recover is
+// called or the pin changes. why replaces the error text. GiveUp reports false if the pin did not
+// fail for lack of space, or if it was once complete here and so needs only a few blocks.
 func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
 	l, key := t.ledger, c.KeyString()
-	err = l.change(func(b *store.Batch) error {
+	err = l.update(func(b *store.Batch) error {
 		rec, known, err := l.store.Get(key)
 		if err != nil || !known || rec.Status != api.StatusPinError || rec.Code != api.CodeNoSpace || rec.Loss != "" || l.ops[key] != nil {
 			return err
@@ -90,12 +88,13 @@ func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
 	return given && err == nil, err
 }
 
-// retryLarge makes due what was too large for this peer and may not be now: its limit may be
-// another since the last start. 0: there is none. That of the pin is the same.
-func (l *ledger) retryLarge(limit uint64) error {
+// retryTooLarge requeues the pins that were rejected as too large but may fit now, because this
+// peer's limit may have changed since the last start. A limit of 0 means none. A pin's own max-size
+// still applies.
+func (l *ledger) retryTooLarge(limit uint64) error {
 	for after := ""; ; {
 		var page []store.Entry
-		err := l.change(func(b *store.Batch) (err error) {
+		err := l.update(func(b *store.Batch) (err error) {
 			if page, err = l.store.Page(api.StatusPinError, after, store.PageSize); err != nil {
 				return err
 			}
@@ -103,11 +102,11 @@ func (l *ledger) retryLarge(limit uint64) error {
 				if e.Rec.Code != api.CodeTooLarge {
 					continue
 				}
-				pin, _, err := l.wanted(e.Cid)
+				pin, _, err := l.desired(e.Cid)
 				if err != nil {
 					return err
 				}
-				if most := pin.Most(limit); most > 0 && e.Rec.Bytes >= most {
+				if limit := pin.Most(limit); limit > 0 && e.Rec.Bytes >= limit {
 					continue
 				}
 				next := record.Due(e.Rec, l.clock.tick())
@@ -124,32 +123,30 @@ func (l *ledger) retryLarge(limit uint64) error {
 	}
 }
 
-// resume has what is due begin at once, also after the disk was full.
+// resume starts due work at once, ending any pause after a full disk.
 func (t *Tracker) resume() {
 	t.workers.pause(0)
 	t.ledger.toFetch.wake()
 	t.ledger.toUnpin.wake()
 }
 
-// retry makes a CID that failed due now, before others. It is false when it has
-// not failed.
+// retry makes a failed CID due now, ahead of other pins. It reports false if the CID has not failed.
 func (l *ledger) retry(key string) (failed bool, err error) {
-	err = l.change(func(b *store.Batch) error {
+	err = l.update(func(b *store.Batch) error {
 		rec, known, err := l.store.Get(key)
 		if err != nil || !known || !rec.Status.Match(api.StatusError) || l.ops[key] != nil {
 			return err
 		}
 		failed = true
-		next := record.Anew(rec, l.clock.tick())
+		next := record.Recovered(rec, l.clock.tick())
 		return b.Put(key, &rec, &next)
 	})
 	return failed && err == nil, err
 }
 
-// retryNext makes the next page of what failed due now, and returns it as it
-// stands then.
-func (l *ledger) retryNext(after string) (page []store.Entry, err error) {
-	err = l.change(func(b *store.Batch) error {
+// retryPage makes the page of failed records that follows after due now, and returns the updated records.
+func (l *ledger) retryPage(after string) (page []store.Entry, err error) {
+	err = l.update(func(b *store.Batch) error {
 		if page, err = l.store.Page(api.StatusError, after, store.PageSize); err != nil {
 			return err
 		}

@@ -10,19 +10,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// repairAge is how long a repaired pin is still reported. A repair can be faster than the next
-// report to the leader, and would then be in no alert and no history.
+// repairAge is how long a repaired pin is still reported. A repair can finish before the next
+// report to the leader, and would otherwise appear in no alert and no history.
 const repairAge = time.Minute
 
-// repairs counts the pins that lost blocks and were repaired recently.
-type repairs struct {
+// recentRepairs counts the pins that lost blocks and were repaired recently.
+type recentRepairs struct {
 	mu    sync.Mutex
 	count int
-	last  string // the bytes of its CID
+	last  string // binary CID of the last repaired pin
 	at    time.Time
 }
 
-func (r *repairs) add(key string) {
+func (r *recentRepairs) add(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.at) >= repairAge {
@@ -31,10 +31,10 @@ func (r *repairs) add(key string) {
 	r.count, r.last, r.at = r.count+1, key, time.Now()
 }
 
-func (r *repairs) conditions() []api.Condition {
+func (r *recentRepairs) conditions() []api.Condition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	last, err := castKey(r.last)
+	last, err := keyToCID(r.last)
 	if err != nil || time.Since(r.at) >= repairAge {
 		return nil
 	}

@@ -26,12 +26,12 @@ func TestFastRepairIsReported(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		r.want(a, api.StatusPinned)
-		if told := r.condition(api.AlertPinsLost); !strings.Contains(told, "repaired") || !strings.Contains(told, a.String()) {
-			t.Errorf("after the repair the condition is %q", told)
+		if logged := r.condition(api.AlertPinsLost); !strings.Contains(logged, "repaired") || !strings.Contains(logged, a.String()) {
+			t.Errorf("after the repair the condition is %q", logged)
 		}
 		time.Sleep(time.Minute)
-		if told := r.tracker.Conditions(); len(told) > 0 {
-			t.Errorf("a minute later the conditions are %+v", told)
+		if logged := r.tracker.Conditions(); len(logged) > 0 {
+			t.Errorf("a minute later the conditions are %+v", logged)
 		}
 	})
 }

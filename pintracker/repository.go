@@ -12,113 +12,118 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// errOtherRepository is why what was pinned is so no longer, as users read it.
-var errOtherRepository = api.Errorf(api.CodeNotFound, "the IPFS repository is another one than it was, or was emptied: its blocks are looked for and fetched again").
+// errRepoChanged is the reason shown for pins that are requeued because the repository changed. Its
+// text is stored in Record.Loss and compared by isRepoChange.
+var errRepoChanged = api.Errorf(api.CodeNotFound, "the IPFS repository was replaced or emptied; fetching the blocks again").
 	Because(api.ReasonIncomplete)
 
-var errNotRecognized = api.Errorf(api.CodeUnavailable, "this peer has just started, and has not looked yet whether its IPFS repository still has its pins; ask again in a moment")
+// isRepoChange reports whether a stored Record.Loss is errRepoChanged, in its current wording or
+// that of earlier releases.
+func isRepoChange(loss string) bool {
+	return loss == errRepoChanged.Error() ||
+		loss == "the IPFS repository is another one than it was, or was emptied: its blocks are looked for and fetched again"
+}
 
-// recognition finds out whether the records are about the repository that the
-// node has open. Before that nothing is called pinned.
-type recognition struct {
-	claims   claims
+var errRepoUnverified = api.Errorf(api.CodeUnavailable, "this peer has just started and has not yet verified that its IPFS repository still has its pins; try again shortly")
+
+// repoCheck verifies that the records describe the repository that the node has open. No pin is
+// reported as pinned until it has done so.
+type repoCheck struct {
+	pinned   pinnedRecords
 	node     Repository
 	scrubber *scrub.Scrubber
 	logger   *slog.Logger
 
-	known chan struct{} // closed when they are
-	once  sync.Once     // closes it
+	verified chan struct{} // closed once the repository is verified
+	once     sync.Once     // closes verified
 }
 
-// believe returns the records that read returns. Those that say pinned are an
-// error unless the repository was known before they were read: they may be about
-// another one (INV-PINNED).
-func (r *recognition) believe(read func() ([]store.Entry, error)) ([]store.Entry, error) {
+// readVerified returns the records from read. It fails if any of them is pinned and the repository
+// was not verified before the read, since the record may describe another repository (INV-PINNED).
+func (r *repoCheck) readVerified(read func() ([]store.Entry, error)) ([]store.Entry, error) {
 	known := false
 	select {
-	case <-r.known:
+	case <-r.verified:
 		known = true
 	default:
 	}
 	page, err := read()
 	for _, e := range page {
 		if !known && e.Rec.Status == api.StatusPinned {
-			return nil, errNotRecognized
+			return nil, errRepoUnverified
 		}
 	}
 	return page, err
 }
 
-// recognize compares the node's repository with the one that the records are
-// about. Of another one, or an emptied one, nothing is known: everything is
-// queued again, before anybody is told a status. Of the same one, the node's
-// own pins are looked for, as an older copy of it lacks some. That goes on
-// beside the rest of the work after a while: from the CID that is returned.
-func (r *recognition) recognize(ctx context.Context) (rest *string, err error) {
+// verify compares the node's repository ID with the stored one. If it differs, all pins are
+// requeued before any status is served. It also checks that the node still has its pins, because a
+// restored backup has the same ID but lacks some. If that check exceeds startupCheckTime, verify
+// returns the key after which it must continue in the background.
+func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
 	id, err := r.node.RepoID(ctx)
 	for ; err != nil; id, err = r.node.RepoID(ctx) {
-		r.logger.Warn("the IPFS repository cannot be asked for its ID", "err", err, "next_try", lookAgain)
-		if !backoff.Sleep(ctx, lookAgain) {
+		r.logger.Warn("cannot read the IPFS repository ID", "err", err, "next_try", nodePollInterval)
+		if !backoff.Sleep(ctx, nodePollInterval) {
 			return nil, nil
 		}
 	}
-	records := r.claims.store
-	known, err := records.Text(store.Repository)
+	records := r.pinned.store
+	known, err := records.Meta(store.MetaRepoID)
 	if err != nil {
 		return nil, err
 	}
-	// Without an ID it is a new tracker, or the records are of a release that did not
-	// ask. Their blocks are left to the slow scrub, which begins: an upgrade shall not
-	// be felt.
+	// Without a stored ID, the store is new or from a release that kept none. Its blocks are left to
+	// the full scrub, so that an upgrade causes no burst of work.
 	if known != "" && known != id {
-		if err := r.exchanged(ctx, known, id); err != nil {
+		if err := r.requeueAll(ctx, known, id); err != nil {
 			return nil, err
 		}
 	}
-	if rest, err = r.scrubber.Survey(ctx, "", time.Now().Add(surveyTime)); err != nil || ctx.Err() != nil {
+	if rest, err = r.scrubber.CheckPins(ctx, "", time.Now().Add(startupCheckTime)); err != nil || ctx.Err() != nil {
 		return nil, err
 	}
 	if known != id {
-		// Behind what was queued above: a crash in between begins anew.
-		if err := records.SetText(store.Repository, id, true); err != nil {
+		// Store the ID last, so that a crash before this point repeats the check.
+		if err := records.SetMeta(store.MetaRepoID, id, true); err != nil {
 			return nil, err
 		}
 	}
-	r.once.Do(func() { close(r.known) })
+	r.once.Do(func() { close(r.verified) })
 	return rest, nil
 }
 
-// exchanged queues everything again that was pinned in another repository.
-func (r *recognition) exchanged(ctx context.Context, was, is string) error {
-	r.logger.Error("the IPFS repository is another one than that of these pins; all are looked for and fetched again",
-		"pins", r.claims.store.Count(api.StatusPinned), "was", was, "is", is)
-	return r.claims.loseAll(ctx, errOtherRepository)
+// requeueAll requeues all pins after a change of repository.
+func (r *repoCheck) requeueAll(ctx context.Context, was, is string) error {
+	r.logger.Error("IPFS repository was replaced or emptied; fetching all pins again",
+		"pins", r.pinned.store.Count(api.StatusPinned), "was", was, "is", is)
+	return r.pinned.markAllLost(ctx, errRepoChanged)
 }
 
-// watch notices a repository that is exchanged or emptied while this peer runs, which
-// happens to a node that runs elsewhere.
-func (r *recognition) watch(ctx context.Context) error {
-	records := r.claims.store
-	for backoff.Sleep(ctx, lookAgain) {
+// watch detects a repository that is replaced or emptied while the peer runs, which can happen with
+// an external node.
+func (r *repoCheck) watch(ctx context.Context) error {
+	records := r.pinned.store
+	for backoff.Sleep(ctx, nodePollInterval) {
 		id, err := r.node.RepoID(ctx)
 		if err != nil {
-			continue // it is away, or closes
+			continue // the node is unavailable or closing
 		}
-		known, err := records.Text(store.Repository)
+		known, err := records.Meta(store.MetaRepoID)
 		if err != nil {
 			return err
 		}
 		if known == id {
 			continue
 		}
-		if err := r.exchanged(ctx, known, id); err != nil || ctx.Err() != nil {
+		if err := r.requeueAll(ctx, known, id); err != nil || ctx.Err() != nil {
 			return err
 		}
-		// Behind what was queued above, as at the start.
-		if err := records.SetText(store.Repository, id, true); err != nil {
+		// Store the ID last, as in verify.
+		if err := records.SetMeta(store.MetaRepoID, id, true); err != nil {
 			return err
 		}
-		r.claims.toFetch.wake()
+		r.pinned.toFetch.wake()
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // What was read before the repository was known is not believed, also when it is
 // known by the time it is shown: it may be about another repository (INV-PINNED).
 func TestOldRecordsAreNotBelieved(t *testing.T) {
-	r := &recognition{known: make(chan struct{})}
+	r := &repoCheck{verified: make(chan struct{})}
 	records := func(status api.TrackerStatus, meanwhile func()) func() ([]store.Entry, error) {
 		return func() ([]store.Entry, error) {
 			page := []store.Entry{{Rec: record.Record{Status: status}}}
@@ -19,13 +19,13 @@ func TestOldRecordsAreNotBelieved(t *testing.T) {
 			return page, nil
 		}
 	}
-	if _, err := r.believe(records(api.StatusPinQueued, func() {})); err != nil {
+	if _, err := r.readVerified(records(api.StatusPinQueued, func() {})); err != nil {
 		t.Errorf("what is queued: %v", err)
 	}
-	if _, err := r.believe(records(api.StatusPinned, func() { close(r.known) })); api.CodeOf(err) != api.CodeUnavailable {
+	if _, err := r.readVerified(records(api.StatusPinned, func() { close(r.verified) })); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("what was called pinned before: %v", err)
 	}
-	if page, err := r.believe(records(api.StatusPinned, func() {})); err != nil || len(page) != 1 {
+	if page, err := r.readVerified(records(api.StatusPinned, func() {})); err != nil || len(page) != 1 {
 		t.Errorf("what is called pinned now: %v", err)
 	}
 }

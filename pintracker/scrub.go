@@ -6,20 +6,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 )
 
-// Scrubbed is what scrubs have done since the process started, and how far the present
-// one is.
+// Scrubbed holds the scrub totals since the process started and the progress of the current scrub.
 type Scrubbed = scrub.Totals
 
-// Scrub starts or pauses the scrub of this peer's pins, if it is asked to, and tells
-// how that is. The error is invalid, or one of the store.
+// Scrub starts or pauses the scrub of this peer's pins as req specifies, and returns its state. It
+// fails with api.CodeInvalid or a store error.
 func (t *Tracker) Scrub(req api.ScrubRequest) (api.Scrub, error) {
-	out, err := t.scrubber.Steer(req)
-	out.Peer, out.PinsUnmended = t.ledger.self, t.ledger.store.Tally()[record.KindUnmended]
+	out, err := t.scrubber.Control(req)
+	out.Peer, out.PinsUnmended = t.ledger.self, t.ledger.store.Tally()[record.KindUnrepaired]
 	return out, err
 }
 
-// Scrubbed tells what scrubs have done, without disk access.
+// Scrubbed returns the scrub totals without disk access.
 func (t *Tracker) Scrubbed() Scrubbed { return t.scrubber.Total() }
 
-// Held is what this peer has pinned, from counters.
+// Held returns the totals of this peer's pinned content without disk access.
 func (t *Tracker) Held() api.Held { return t.ledger.store.Tally().Held() }

@@ -1,7 +1,6 @@
 package pintracker
 
-// signal tells a goroutine that there may be something for it; it is enough to
-// tell it once.
+// signal wakes a goroutine. Wake-ups never block, and pending ones coalesce.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }

@@ -2,32 +2,32 @@ package pintracker
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// Stats tell how the tracker stands, and count what it has done since it was made.
+// Stats holds the tracker's current gauges and its counters since New.
 type Stats struct {
-	Pins     map[api.TrackerStatus]uint64 // of this peer, by status, also where there are none
-	Parked   int                          // fetches that no block reaches now
-	Workers  int                          // that there are now for pins of more than one block
+	Pins     map[api.TrackerStatus]uint64 // this peer's pins by status, including zero counts
+	Parked   int                          // fetches that are currently receiving no blocks
+	Workers  int                          // current number of workers for multi-block pins
 	Pinned   uint64
 	Unpinned uint64
-	Failed   map[api.PinReason]uint64 // attempts to pin or unpin
+	Failed   map[api.PinReason]uint64 // failed pin and unpin attempts
 }
 
-// statuses are those that records have.
+// statuses lists the statuses that a record can have.
 var statuses = [...]api.TrackerStatus{api.StatusPinned, api.StatusPinning, api.StatusPinQueued, api.StatusPinError,
 	api.StatusUnpinning, api.StatusUnpinQueued, api.StatusUnpinError}
 
-// Stats returns a picture of now, without disk access. What is counted as done
-// also shows in the statuses: these are read later.
+// Stats returns a snapshot without disk access. The counters are read first, so every counted
+// operation also shows in Pins.
 func (t *Tracker) Stats() Stats {
 	out := t.ledger.outcomes.stats()
-	out.Parked, out.Workers, out.Pins = t.workers.stalled(), t.workers.crewed(), map[api.TrackerStatus]uint64{}
+	out.Parked, out.Workers, out.Pins = t.workers.parkedCount(), t.workers.size(), map[api.TrackerStatus]uint64{}
 	for _, status := range statuses {
 		out.Pins[status] = t.ledger.store.Count(status)
 	}
 	return out
 }
 
-// Counts returns how many records there are by status, from counters.
+// Counts returns the non-zero record counts by status, without disk access.
 func (t *Tracker) Counts() map[api.TrackerStatus]uint64 {
 	out := map[api.TrackerStatus]uint64{}
 	for _, status := range statuses {
@@ -38,18 +38,18 @@ func (t *Tracker) Counts() map[api.TrackerStatus]uint64 {
 	return out
 }
 
-// Queued returns how many pins wait for their first attempt or their next, or
-// are under way; those that failed and wait for their time do not count.
+// Queued returns the number of pins that are queued or in progress. Failed pins that wait for a
+// retry do not count.
 func (t *Tracker) Queued() uint64 { return t.ledger.queued() }
 
-// Known returns how many pins this peer shall have, as far as it has read the pinset.
+// Known returns the number of pins allocated to this peer, as far as it has read the pinset.
 func (t *Tracker) Known() uint64 {
 	return t.ledger.store.Count(api.StatusPinned | api.StatusPinning | api.StatusPinQueued | api.StatusPinError)
 }
 
-// Looked returns the index of the pinset up to which the records agree with it; 0: not all
-// pins were compared yet since Run began, or since the changes were too many to be told.
-func (t *Tracker) Looked() uint64 { return t.follower.looked() }
+// Looked returns the pinset index up to which the records match the pinset. It returns 0 until the
+// full diff after the start of Run, or after a gap in the change feed, has finished.
+func (t *Tracker) Looked() uint64 { return t.follower.reconciledIndex() }
 
-// queued is Queued, from counters.
+// queued implements Tracker.Queued.
 func (l *ledger) queued() uint64 { return l.store.Count(api.StatusPinQueued | api.StatusPinning) }

@@ -13,37 +13,36 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// Status returns how far this peer got with a CID. It considers the pinset as
-// it is now, even where the tracker has not come to it yet. It is false when
-// the pinset asks nothing of this peer and nothing is left to undo.
+// Status returns this peer's status for a CID. It reflects the current pinset even if the tracker
+// has not processed the change yet. It reports false if the CID is not allocated to this peer and
+// no unpin is pending.
 func (t *Tracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 	info, found, err := t.status(c.KeyString())
 	return info.PinInfoShort, found, err
 }
 
 func (t *Tracker) status(key string) (api.PinInfo, bool, error) {
-	infos, err := t.show(func() ([]store.Entry, error) { return t.ledger.now(key) })
+	infos, err := t.readStatuses(func() ([]store.Entry, error) { return t.ledger.preview(key) })
 	if err != nil || len(infos) == 0 {
 		return api.PinInfo{}, false, err
 	}
 	return infos[0], true, nil
 }
 
-// show reads records and turns them into what a user sees.
-func (t *Tracker) show(read func() ([]store.Entry, error)) ([]api.PinInfo, error) {
-	page, err := t.recognition.believe(read)
+// readStatuses converts the records from read into statuses for users.
+func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInfo, error) {
+	page, err := t.repoCheck.readVerified(read)
 	if err != nil {
 		return nil, err
 	}
-	infos, err := t.ledger.infos(page)
-	t.fetcher.absence.tell(infos)
+	infos, err := t.ledger.pinInfos(page)
+	t.fetcher.outage.annotate(infos)
 	return infos, err
 }
 
-// StatusAll returns the statuses of this peer that a query selects, in the
-// order of the CIDs' bytes. It costs what it returns, and holds nothing
-// between the pages it reads: one that changes meanwhile may be seen as it was
-// or as it became.
+// StatusAll yields this peer's statuses that match query, ordered by CID bytes. Its cost is
+// proportional to the result. It is not a snapshot: a status that changes during the iteration may
+// appear in its old or new state.
 func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		after := ""
@@ -54,9 +53,9 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 		if left <= 0 {
 			left = int(^uint(0) >> 1)
 		}
-		next := func() ([]api.PinInfo, error) { return t.page(query.Filter, &after, min(left, store.PageSize)) }
+		next := func() ([]api.PinInfo, error) { return t.statusPage(query.Filter, &after, min(left, store.PageSize)) }
 		if len(query.Cids) > 0 {
-			next = t.named(query, after)
+			next = t.statusesByCID(query, after)
 		}
 		for left > 0 {
 			infos, err := next()
@@ -77,9 +76,9 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	}
 }
 
-// page reads one page and moves the cursor.
-func (t *Tracker) page(filter api.TrackerStatus, after *string, limit int) ([]api.PinInfo, error) {
-	return t.show(func() ([]store.Entry, error) {
+// statusPage reads one page and advances the cursor after.
+func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int) ([]api.PinInfo, error) {
+	return t.readStatuses(func() ([]store.Entry, error) {
 		page, err := t.ledger.store.Page(filter, *after, limit)
 		if len(page) > 0 {
 			*after = page[len(page)-1].Cid
@@ -88,8 +87,9 @@ func (t *Tracker) page(filter api.TrackerStatus, after *string, limit int) ([]ap
 	})
 }
 
-// named reads the statuses of the CIDs that a query names, one after the other.
-func (t *Tracker) named(query api.StatusQuery, after string) func() ([]api.PinInfo, error) {
+// statusesByCID returns a function that yields the statuses of query.Cids one at a time, and nil at the
+// end.
+func (t *Tracker) statusesByCID(query api.StatusQuery, after string) func() ([]api.PinInfo, error) {
 	keys := make([]string, 0, len(query.Cids))
 	for _, c := range query.Cids {
 		if key := c.KeyString(); key > after {
@@ -113,56 +113,56 @@ func (t *Tracker) named(query api.StatusQuery, after string) func() ([]api.PinIn
 	}
 }
 
-// now returns the record of a CID as it must become by what the pinset asks for
-// now; nothing when there is none, and nothing is asked.
-func (l *ledger) now(key string) ([]store.Entry, error) {
+// preview returns the record of a CID as reconciling would leave it, without writing. The result is
+// empty if there is no record and the CID is not allocated to this peer.
+func (l *ledger) preview(key string) ([]store.Entry, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rec, known, err := l.store.Get(key)
 	if err != nil {
 		return nil, err
 	}
-	pin, wanted, err := l.wanted(key)
+	pin, wanted, err := l.desired(key)
 	if err != nil || !known && !wanted {
 		return nil, err
 	}
-	if l.ops[key] == nil && !(known && l.behind()) {
+	if l.ops[key] == nil && !(known && l.pinsetLags()) {
 		rec, _ = l.policy.Converge(rec, known, pin, wanted, l.clock.tick())
 	}
-	l.observe(key, &rec)
+	l.addProgress(key, &rec)
 	return []store.Entry{{Cid: key, Rec: rec}}, nil
 }
 
-// behind says that the pinset is not as far as this tracker has seen it, as
-// after a crash: what it asks for is not known then.
-func (l *ledger) behind() bool { return l.source.Applied() < l.store.Index() }
+// pinsetLags reports whether the pinset is behind the index that the tracker has seen, as after a
+// crash. The desired state is unknown during that time.
+func (l *ledger) pinsetLags() bool { return l.source.Applied() < l.store.Index() }
 
-// observe adds the progress of a fetch under way, and what it waits for. Under mu.
-func (l *ledger) observe(key string, rec *record.Record) {
+// addProgress adds to rec the progress of a running fetch and the reason why it waits. r.mu must be held.
+func (l *ledger) addProgress(key string, rec *record.Record) {
 	o := l.ops[key]
 	if o == nil || rec.Status != api.StatusPinning {
 		return
 	}
-	o.observe(rec)
-	if o.fetch != nil && rec.Reason == "" && rec.Blocks == 0 && o.fetch.silent(time.Now()) >= parkAfter {
-		rec.Reason = api.ReasonNoProviders // so far; the attempt goes on
+	o.copyProgress(rec)
+	if o.fetch != nil && rec.Reason == "" && rec.Blocks == 0 && o.fetch.idleFor(time.Now()) >= parkAfter {
+		rec.Reason = api.ReasonNoProviders // provisional; the attempt continues
 	}
-	if o.fetch != nil && o.fetch.is(waiting) {
-		rec.ErrText = strings.TrimPrefix(rec.ErrText+"; it waits until other pins are fetched (pins.concurrent)", "; ")
+	if o.fetch != nil && o.fetch.inStage(stageWaiting) {
+		rec.ErrText = strings.TrimPrefix(rec.ErrText+"; waiting for other pins to be fetched (pins.concurrent)", "; ")
 	}
 }
 
-// infos turns records into what a user sees.
-func (l *ledger) infos(page []store.Entry) ([]api.PinInfo, error) {
+// pinInfos converts records into statuses for users.
+func (l *ledger) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := make([]api.PinInfo, len(page))
 	for i, e := range page {
-		c, err := castKey(e.Cid)
+		c, err := keyToCID(e.Cid)
 		if err != nil {
 			return nil, err
 		}
-		l.observe(e.Cid, &e.Rec)
+		l.addProgress(e.Cid, &e.Rec)
 		out[i] = e.Rec.Info(api.NewCid(c), l.self)
 	}
 	return out, nil

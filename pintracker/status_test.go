@@ -172,18 +172,18 @@ func TestLooked(t *testing.T) {
 			r.source.pin(nthCid(i), api.ModeRecursive, "", self)
 		}
 		settle()
-		if looked, applied := r.tracker.Looked(), r.source.Applied(); looked != applied {
-			t.Errorf("it has looked up to %d of %d", looked, applied)
+		if scanned, applied := r.tracker.Looked(), r.source.Applied(); scanned != applied {
+			t.Errorf("it has looked up to %d of %d", scanned, applied)
 		}
 		r.source.mu.Lock() // the comparison cannot end
-		r.tracker.follower.compareAll()
-		if looked := r.tracker.Looked(); looked != 0 {
-			t.Errorf("while all is to be compared it has looked up to %d", looked)
+		r.tracker.follower.requestDiff()
+		if scanned := r.tracker.Looked(); scanned != 0 {
+			t.Errorf("while all is to be compared it has looked up to %d", scanned)
 		}
 		r.source.mu.Unlock()
 		settle()
-		if looked, applied := r.tracker.Looked(), r.source.Applied(); looked != applied {
-			t.Errorf("after that it has looked up to %d of %d", looked, applied)
+		if scanned, applied := r.tracker.Looked(), r.source.Applied(); scanned != applied {
+			t.Errorf("after that it has looked up to %d of %d", scanned, applied)
 		}
 		r.stop()
 	})

@@ -12,78 +12,79 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// strays finds pins that the cluster has made in the node and that have no record: those
-// of a peer whose records were lost, or whose repository another peer has taken over.
-// Nobody would ever let go of them. It looks once for each repository.
-type strays struct {
+// orphanScanner finds cluster pins in the node that have no record and so would never be unpinned.
+// They appear when a peer loses its status store or takes over another peer's repository. Each
+// repository is scanned once.
+type orphanScanner struct {
 	ledger  *ledger
 	node    Strays
 	current func(context.Context) error
 	logger  *slog.Logger
 }
 
-func (s *strays) run(ctx context.Context) error {
+func (s *orphanScanner) run(ctx context.Context) error {
 	if s.node == nil {
 		return nil
 	}
 	records := s.ledger.store
-	repository, err := records.Text(store.Repository)
+	repository, err := records.Meta(store.MetaRepoID)
 	if err != nil {
 		return err
 	}
-	looked, err := records.Text(store.Strays)
-	if err != nil || looked == repository {
+	scanned, err := records.Meta(store.MetaOrphanScan)
+	if err != nil || scanned == repository {
 		return err
 	}
-	// A new peer knows no pins yet, and everything would look like a stray.
+	// On a new peer with an empty pinset, every pin would look like an orphan.
 	for err := s.current(ctx); err != nil; err = s.current(ctx) {
-		if !backoff.Sleep(ctx, lookAgain) {
+		if !backoff.Sleep(ctx, nodePollInterval) {
 			return nil
 		}
 	}
 	for {
-		found, failed, err := s.find(ctx)
+		found, failed, err := s.scan(ctx)
 		switch {
 		case err != nil || ctx.Err() != nil:
 			return err
 		case failed != nil:
-			s.logger.Warn("the pins of the IPFS node cannot be listed", "err", failed, "next_try", lookAgain)
-			if !backoff.Sleep(ctx, lookAgain) {
+			s.logger.Warn("cannot list the pins of the IPFS node", "err", failed, "next_try", nodePollInterval)
+			if !backoff.Sleep(ctx, nodePollInterval) {
 				return nil
 			}
 			continue
 		case found > 0:
-			s.logger.Warn("the IPFS node has pins of the cluster that this peer knew nothing of. What others hold goes when they have it; "+
-				"what the cluster does not keep is listed by 'cluster-ctl ipfs pins' from now on", "pins", found)
+			s.logger.Warn("found cluster pins in the IPFS node that this peer has no record of; "+
+				"those allocated to other peers are unpinned once these have them, and ", "pins", found)
 		}
-		return records.SetText(store.Strays, repository, true)
+		return records.SetMeta(store.MetaOrphanScan, repository, true)
 	}
 }
 
-// find goes through the node's pins. It failed if the node did.
-func (s *strays) find(ctx context.Context) (found int, failed, err error) {
-	page := make([]cid.Cid, 0, chunk)
+// scan queues the orphans among the node's pins. nodeErr is an error of the node, which can be
+// retried; err is fatal.
+func (s *orphanScanner) scan(ctx context.Context) (found int, failed, err error) {
+	page := make([]cid.Cid, 0, chunkSize)
 	for c, failed := range s.node.ClusterPins(ctx) {
 		if failed != nil {
 			return found, failed, nil
 		}
-		if page = append(page, c); len(page) < chunk {
+		if page = append(page, c); len(page) < chunkSize {
 			continue
 		}
-		n, err := s.record(page)
+		n, err := s.queueOrphans(page)
 		if found += n; err != nil || ctx.Err() != nil {
 			return found, nil, err
 		}
 		page = page[:0]
 	}
-	n, err := s.record(page)
+	n, err := s.queueOrphans(page)
 	return found + n, nil, err
 }
 
-// record queues those for an unpin that have no record and that nobody asks this peer for.
-func (s *strays) record(cids []cid.Cid) (found int, err error) {
+// queueOrphans queues an unpin for each CID that has no record and is not allocated to this peer.
+func (s *orphanScanner) queueOrphans(cids []cid.Cid) (found int, err error) {
 	l := s.ledger
-	err = l.change(func(b *store.Batch) error {
+	err = l.update(func(b *store.Batch) error {
 		for _, c := range cids {
 			key := c.KeyString()
 			_, known, err := l.store.Get(key)
@@ -93,14 +94,14 @@ func (s *strays) record(cids []cid.Cid) (found int, err error) {
 			if known {
 				continue
 			}
-			if _, wanted, err := l.wanted(key); err != nil {
+			if _, wanted, err := l.desired(key); err != nil {
 				return err
 			} else if wanted {
-				continue // the diff is about to find it
+				continue // the diff will create its record
 			}
 			found++
-			stray := record.Stray(l.clock.tick())
-			if err := b.Put(key, nil, &stray); err != nil {
+			orphan := record.Orphan(l.clock.tick())
+			if err := b.Put(key, nil, &orphan); err != nil {
 				return err
 			}
 		}
@@ -110,28 +111,27 @@ func (s *strays) record(cids []cid.Cid) (found int, err error) {
 	return found, err
 }
 
-// letGo has the node unpin what the pinset no longer asks for. What it never asked for,
-// as far as this peer knows, is left to the node's user: it may be the only trace of a
-// pinset that was lost.
-func (u *unpinner) letGo(ctx context.Context, ops []*op) error {
-	if err := u.allowed(ctx); err != nil {
+// unpinInNode unpins ops in the node. An orphan pin that the pinset does not know becomes a user
+// pin instead, because it may be the only trace of a lost pinset.
+func (u *unpinner) unpinInNode(ctx context.Context, ops []*op) error {
+	if err := u.mayUnpin(ctx); err != nil {
 		return err
 	}
 	var gone, left []cid.Cid
 	for _, o := range ops {
-		c, err := castKey(o.cid)
+		c, err := keyToCID(o.cid)
 		if err != nil {
 			return err
 		}
-		if o.rec.IsStray() && o.pin.Revision == 0 {
+		if o.rec.IsOrphan() && o.pin.Revision == 0 {
 			left = append(left, c)
 		} else {
 			gone = append(gone, c)
 		}
 	}
-	if len(left) > 0 && u.strays != nil {
-		if err := u.strays.LeaveToUser(ctx, left); err != nil {
-			return fmt.Errorf("leave pins to the IPFS node's user: %w", err)
+	if len(left) > 0 && u.orphans != nil {
+		if err := u.orphans.LeaveToUser(ctx, left); err != nil {
+			return fmt.Errorf("convert orphan pins to user pins: %w", err)
 		}
 	}
 	return u.node.Unpin(ctx, gone)

@@ -57,7 +57,7 @@ func TestPinsWithoutRecords(t *testing.T) {
 			}
 			r.source.unpin(late)
 			released.Store(true)
-			time.Sleep(2 * record.HandOver)
+			time.Sleep(2 * record.PostponeDelay)
 			if r.node.has(moved) != "" || r.node.has(late) != "" || r.node.has(mine) == "" || len(r.node.left) != 1 {
 				t.Errorf("%s: in the end the node has %v, and its user %v", name, r.node.pins, r.node.left)
 			}
@@ -78,7 +78,7 @@ func TestHeldStrayIsRemoved(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.want(moved, api.StatusUnpinQueued)
 		r.source.unpin(moved)
-		time.Sleep(2 * record.HandOver)
+		time.Sleep(2 * record.PostponeDelay)
 		if r.node.has(moved) != "" || len(r.node.left) > 0 {
 			t.Errorf("the node has %v, and its user %v", r.node.pins, r.node.left)
 		}
@@ -102,7 +102,7 @@ func TestStraysElsewhere(t *testing.T) {
 			r.elsewhere = true
 			r.start()
 			defer r.stop()
-			time.Sleep(2 * record.HandOver)
+			time.Sleep(2 * record.PostponeDelay)
 			if r.node.has(unknown) == "" || len(r.node.left) > 0 {
 				t.Errorf("found %t: the node has %v, and its user %v", found, r.node.pins, r.node.left)
 			}

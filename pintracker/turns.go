@@ -7,98 +7,97 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// turns is whose turn it is to be asked first. Fresh pins get most, and nobody
-// starves. Whoever has nothing leaves its turn to the others, in their order.
-var turns = [...]record.Class{
+// schedule is the weighted round-robin order of the classes that are offered a turn first. Fresh
+// pins get most turns and no class starves. An empty class passes its turn on in classesByPriority order.
+var schedule = [...]record.Class{
 	record.Fresh, record.Fresh, record.Fresh, record.Backlog, record.Fresh, record.Fresh, record.Retry, record.Fresh,
 	record.Fresh, record.Backlog, record.Fresh, record.Fresh, record.Retry, record.Backlog, record.Fresh, record.Dead,
 }
 
-// best are the classes of fetches, those first that are served first.
-var best = [...]record.Class{record.High, record.Fresh, record.Backlog, record.Retry, record.Low, record.Dead}
+// classesByPriority lists the classes of fetches, highest priority first.
+var classesByPriority = [...]record.Class{record.High, record.Fresh, record.Backlog, record.Retry, record.Low, record.Dead}
 
-// While pins of high priority wait, every fifth turn is the others'. While others
-// wait, every seventeenth is for pins of low priority. The numbers have no common
-// divisor with one another and with that of turns, so nobody's turn is always lost.
+// High-priority pins yield every fifth turn to the other classes, and low-priority pins get every
+// seventeenth. Both numbers and len(schedule) are pairwise coprime, so no entry of schedule is
+// always overridden.
 const (
 	othersEvery = 5
 	lowEvery    = 17
 )
 
-// One of newestEvery fetches of a lane is that of the pin which came last, of those that somebody
-// waits for: who asks for one pin does not wait until all are fetched that another asked for before
-// under such a name. It is that share of the places and not of the turns: pins whose content nobody
-// has keep a place for long, and would else leave few turns to the others. While the oldest has
-// waited for less than soon, the order matters to nobody.
+// In the urgent classes, one in newestEvery fetches of a lane takes the newest pin, so that a
+// single pin does not wait behind a bulk request of the same group. The share is of slots, not
+// turns: unavailable content holds a slot for long and would otherwise crowd out the rest. The
+// order stays FIFO while the oldest pin has waited less than newestAfter.
 const (
 	newestEvery = 7
-	soon        = time.Second
+	newestAfter = time.Second
 )
 
-// inTurn are the classes in the order in which they are asked at a turn; some twice.
-func inTurn(turn uint) (order [2 + len(best)]record.Class) {
-	order[0], order[1] = record.High, turns[turn%uint(len(turns))]
+// classOrder returns the order in which the classes are tried at a turn. It contains duplicates.
+func classOrder(turn uint) (order [2 + len(classesByPriority)]record.Class) {
+	order[0], order[1] = record.High, schedule[turn%uint(len(schedule))]
 	if turn%othersEvery == 0 {
 		order[0] = order[1]
 	}
 	if turn%lowEvery == 0 {
 		order[0] = record.Low
 	}
-	copy(order[2:], best[:])
+	copy(order[2:], classesByPriority[:])
 	return order
 }
 
-// share is what a lane has of places and workers. Parked fetches do not count.
-type share struct {
-	active [stages]int
-	newest int  // those without a worker that went before older ones
-	served uint // the turn at which one had a worker last
-	turns  uint // how many had one
+// laneUsage counts the slots and workers that a lane uses. Parked fetches do not count.
+type laneUsage struct {
+	active   [stageCount]int
+	newest   int  // fetches without a worker that skipped the queue
+	lastTurn uint // turn at which the lane last got a worker
+	turns    uint // number of times it got one
 }
 
-// count adds a fetch, or takes it away.
-func (s *share) count(f *fetch, n int) {
+// count adds (n = 1) or removes (n = -1) a fetch.
+func (s *laneUsage) count(f *fetch, n int) {
 	s.active[f.stage.Load()] += n
-	if f.newest && !f.is(large) {
+	if f.newest && !f.inStage(stageWorking) {
 		s.newest += n
 	}
 }
 
-// unfinished is how many have no worker.
-func (s *share) unfinished() int { return s.active[small] + s.active[waiting] }
+// withoutWorker returns the number of probing and waiting fetches.
+func (s *laneUsage) withoutWorker() int { return s.active[stageProbing] + s.active[stageWaiting] }
 
-// compare says which of two has the next worker: the one with fewer, or that waits for longer.
-func (s *share) compare(other *share) int {
-	return cmp.Or(cmp.Compare(s.active[large], other.active[large]), cmp.Compare(s.served, other.served))
+// compare orders lanes for the next worker: fewest workers first, then least recently served.
+func (s *laneUsage) compare(other *laneUsage) int {
+	return cmp.Or(cmp.Compare(s.active[stageWorking], other.active[stageWorking]), cmp.Compare(s.lastTurn, other.lastTurn))
 }
 
-// share is that of a lane of a class. Under mu.
-func (w *workers) share(class record.Class, lane uint8) *share {
+// usage returns the counters of a lane. w.mu must be held.
+func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 	switch class {
 	case record.Fresh:
-		return &w.shares[lane]
+		return &w.lanes[lane]
 	case record.High:
-		return &w.shares[record.Lanes]
+		return &w.lanes[record.Lanes]
 	}
-	return &w.shares[record.Lanes+1] // nobody looks at it
+	return &w.lanes[record.Lanes+1] // written but never used for scheduling
 }
 
-// begun is how many fresh pins of a lane look for their first block, and whether another may, when
-// free says so of fresh pins. When all places are taken by what waits for a worker, there are some
-// more for lanes that have few of them.
-func (w *workers) begun(lane uint8) (n int, may bool) {
+// laneLoad returns the number of probing fetches in a fresh lane, and whether the lane may start
+// another, provided that startable allows fresh pins. When waiting fetches fill all slots, lanes
+// with few of them may use extra slots.
+func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	begun, _ := w.active[small].sum()
-	queued, _ := w.active[waiting].sum()
-	s := w.share(record.Fresh, lane)
-	return s.active[small], begun+queued < queuedPer*w.limit || s.unfinished() < w.few()
+	begun, _ := w.active[stageProbing].sum()
+	queued, _ := w.active[stageWaiting].sum()
+	s := w.usage(record.Fresh, lane)
+	return s.active[stageProbing], begun+queued < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots()
 }
 
-// newest says whether the next of a lane is the pin that came last.
-func (w *workers) newest(class record.Class, lane uint8) bool {
+// takeNewest reports whether the next fetch of a lane should take its newest pin.
+func (w *workerPool) takeNewest(class record.Class, lane uint8) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := w.share(class, lane)
-	return urgent(class) && s.newest*newestEvery < s.unfinished()
+	s := w.usage(class, lane)
+	return urgent(class) && s.newest*newestEvery < s.withoutWorker()
 }

@@ -14,28 +14,25 @@ import (
 )
 
 const (
-	// unpinRest is how many times as long as a batch took the unpinner rests after
-	// it, while pins come in. Letting go costs the node more than pinning does.
-	unpinRest = 7
-	// unpinRestMost is the longest rest.
-	unpinRestMost = 10 * time.Second
-	// unpinLate is how long an unpin may wait because of rests. While one waited for
-	// longer there are none, so that it never falls behind by more, and the disk does
-	// not fill.
-	unpinLate = 5 * time.Minute
+	// unpinPauseFactor is the pause after a batch of unpins while new pins arrive, as a multiple of the
+	// batch's duration. Unpinning costs the node more than pinning.
+	unpinPauseFactor = 7
+	maxUnpinPause    = 10 * time.Second
+	// maxUnpinDelay is how long pauses may delay an unpin. Beyond it the unpinner does not pause, so
+	// that the disk does not fill.
+	maxUnpinDelay = 5 * time.Minute
 )
 
-// unpinner has the node let go of what the pinset no longer asks for, in batches.
-// Nobody waits for that, so it leaves most of the time to pins that come in, as long
-// as it keeps up.
+// unpinner removes, in batches, the pins that are no longer allocated to this peer. Unpins are not
+// urgent, so it yields most of its time to new pins as long as it keeps up.
 type unpinner struct {
 	ledger   *ledger
 	node     Node
-	strays   Strays
+	orphans  Strays
 	released Released
-	allowed  func(context.Context) error             // Deps.MayUnpin
-	needed   func(context.Context, []cid.Cid) []bool // nil: none is
-	absence  *absence
+	mayUnpin func(context.Context) error             // Deps.MayUnpin
+	needed   func(context.Context, []cid.Cid) []bool // Deps.Needed; may be nil
+	outage   *nodeOutage
 	wake     signal
 }
 
@@ -44,8 +41,8 @@ func (u *unpinner) run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		if u.absence.lasts(ctx) {
-			backoff.Sleep(ctx, awayLook)
+		if u.outage.ongoing(ctx) {
+			backoff.Sleep(ctx, outagePollInterval)
 			continue
 		}
 		ops, waited, wait, err := u.start(queue)
@@ -57,8 +54,8 @@ func (u *unpinner) run(ctx context.Context) error {
 			if err := u.unpin(ctx, ops); err != nil {
 				return err
 			}
-			if took := time.Since(begun); waited < unpinLate && u.ledger.newPinSince(begun) {
-				backoff.Sleep(ctx, min(unpinRest*took, unpinRestMost))
+			if took := time.Since(begun); waited < maxUnpinDelay && u.ledger.newPinSince(begun) {
+				backoff.Sleep(ctx, min(unpinPauseFactor*took, maxUnpinPause))
 			}
 			continue
 		}
@@ -72,10 +69,10 @@ func (u *unpinner) run(ctx context.Context) error {
 	return nil
 }
 
-// start takes up to a batch of what is due, and says how long the last of it waited:
-// what is left waits no longer than that. Without any, wait is until more is due.
+// start begins up to batchSize due unpins. waited is the queueing delay of the last one, an upper
+// bound for those still queued. If none is due, wait is the time until one is.
 func (u *unpinner) start(queue *store.Queue) (ops []*op, waited, wait time.Duration, err error) {
-	err = u.ledger.change(func(b *store.Batch) error {
+	err = u.ledger.update(func(b *store.Batch) error {
 		now := u.ledger.clock.tick()
 		for len(ops) < batchSize {
 			p, found, err := queue.Peek(u.ledger.store, now, nil)
@@ -102,24 +99,24 @@ func (u *unpinner) start(queue *store.Queue) (ops []*op, waited, wait time.Durat
 }
 
 func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
-	ops, err := u.free(ctx, ops)
+	ops, err := u.postponeMoved(ctx, ops)
 	if err == nil {
-		ops, err = u.unneeded(ctx, ops)
+		ops, err = u.postponeNeeded(ctx, ops)
 	}
 	if err != nil || len(ops) == 0 {
 		return err
 	}
-	if err := u.ledger.sync(ops); err != nil {
+	if err := u.ledger.syncQueued(ops); err != nil {
 		return err
 	}
-	failed := inParts(ctx, ops, func(ctx context.Context, from, to int) error { return u.letGo(ctx, ops[from:to]) })
-	away := u.absence.explainsAny(ctx, failed)
-	return u.ledger.settle(ops, func(o *op, rec record.Record, now int64) record.Record {
+	failed := runBatch(ctx, ops, func(ctx context.Context, from, to int) error { return u.unpinInNode(ctx, ops[from:to]) })
+	outage := u.outage.causedAny(ctx, failed)
+	return u.ledger.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
 		switch err := failed[o]; {
 		case err == nil:
 			rec.Status = api.StatusUnpinned
 			return rec
-		case ctx.Err() != nil, away:
+		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)
 		default:
 			return u.ledger.policy.Failed(rec, api.StatusUnpinError, err, now)
@@ -127,24 +124,23 @@ func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 	})
 }
 
-// free puts aside the pins that moved and that their new holders do not have yet,
-// and returns the rest. So a copy is dropped only when enough others exist,
-// whoever moved it and whatever failed on the way.
-func (u *unpinner) free(ctx context.Context, ops []*op) ([]*op, error) {
+// postponeMoved postpones the unpins of moved pins that their new holders do not have yet, and
+// returns the rest. A replica is thus dropped only when enough others exist, whatever caused the move.
+func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) {
 	keep := make([]bool, len(ops))
 	var asking errgroup.Group
-	asking.SetLimit(askAtOnce)
+	asking.SetLimit(maxReleaseChecks)
 	for i, o := range ops {
-		// What the operation began with may be old by now.
-		pin, here, err := u.ledger.wanted(o.cid)
+		// o.pin may be stale by now.
+		pin, here, err := u.ledger.desired(o.cid)
 		if err != nil {
 			return nil, err
 		}
 		if pin.Revision != 0 && !here {
-			asking.Go(func() error { keep[i] = !u.refused(ctx, o) && !u.released(ctx, pin); return nil })
+			asking.Go(func() error { keep[i] = !u.rejected(ctx, o) && !u.released(ctx, pin); return nil })
 		}
 	}
-	_ = asking.Wait() // the questions have no errors
+	_ = asking.Wait() // the goroutines return no errors
 	var free, held []*op
 	for i, o := range ops {
 		if keep[i] {
@@ -156,17 +152,17 @@ func (u *unpinner) free(ctx context.Context, ops []*op) ([]*op, error) {
 	if len(held) == 0 {
 		return free, nil
 	}
-	return free, u.ledger.settle(held, func(o *op, rec record.Record, now int64) record.Record { return record.Held(rec, o.pin, now) })
+	return free, u.ledger.finish(held, func(o *op, rec record.Record, now int64) record.Record { return record.Postponed(rec, o.pin, now) })
 }
 
-// refused says that there is nothing to keep of a pin that moved: there is a part of it, which was
-// garbage before. Others may never have it. The node is asked, too, since it may have less of it
-// pinned, from before.
-func (u *unpinner) refused(ctx context.Context, o *op) bool {
-	if !o.rec.Refused() {
+// rejected reports whether a moved pin can be dropped at once because this peer rejected it. Its
+// partial data is already garbage, and its new holders may never get it. The node is checked as
+// well, since it may hold an earlier, shallower pin of the CID.
+func (u *unpinner) rejected(ctx context.Context, o *op) bool {
+	if !o.rec.Rejected() {
 		return false
 	}
-	id, err := castKey(o.cid)
+	id, err := keyToCID(o.cid)
 	if err != nil {
 		return false
 	}

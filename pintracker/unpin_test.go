@@ -27,7 +27,7 @@ func TestUnpinsRestWhilePinsCome(t *testing.T) {
 				r.source.unpin(nthCid(i))
 			}
 			begun := time.Now()
-			time.Sleep(gather) // until all are known of
+			time.Sleep(followInterval) // until all are known of
 			for next := many; r.tracker.Counts()[api.StatusUnpinQueued] > 0 || next == many; next++ {
 				if pins {
 					r.source.pin(nthCid(next), api.ModeRecursive, "", self)
@@ -65,7 +65,7 @@ func TestUnpinsDoNotFallBehind(t *testing.T) {
 			r.source.pin(nthCid(next), api.ModeRecursive, "", self)
 			time.Sleep(time.Second)
 		}
-		if took := time.Since(begun); took > unpinLate+batches*takes {
+		if took := time.Since(begun); took > maxUnpinDelay+batches*takes {
 			t.Errorf("the unpins took %s", took)
 		}
 	})

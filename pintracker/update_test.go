@@ -57,17 +57,17 @@ func TestUpdate(t *testing.T) {
 		}
 
 		lose := func(c cid.Cid) {
-			pinned := claims{ledger: r.tracker.ledger, logger: r.tracker.recognition.logger}
-			_, since, _, err := pinned.Claim(c.KeyString())
+			pinned := pinnedRecords{ledger: r.tracker.ledger, logger: r.tracker.repoCheck.logger}
+			_, since, _, err := pinned.Lookup(c.KeyString())
 			if err != nil {
 				t.Error(err)
 			}
-			if lost, err := pinned.Lose(c.KeyString(), since, api.Errorf(api.CodeNotFound, "a test")); err != nil || !lost {
+			if lost, err := pinned.MarkLost(c.KeyString(), since, api.Errorf(api.CodeNotFound, "a test")); err != nil || !lost {
 				t.Errorf("lost: %v, %v", lost, err)
 			}
 		}
 		updates.do = func() {
-			r.tracker.workers.pause(spacePause) // it is not fetched again meanwhile
+			r.tracker.workers.pause(diskFullPause) // it is not fetched again meanwhile
 			lose(second)
 		}
 		update(second, third)
@@ -86,7 +86,7 @@ func TestUpdate(t *testing.T) {
 		}
 
 		updates.do = func() {
-			r.tracker.workers.pause(spacePause)
+			r.tracker.workers.pause(diskFullPause)
 			lose(fourth)
 			r.source.unpin(fourth)
 			time.Sleep(time.Second) // by then there is no record of it any more

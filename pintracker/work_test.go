@@ -401,7 +401,7 @@ func TestStopWithHangingNode(t *testing.T) {
 		settle()
 		began := time.Now()
 		r.stop()
-		if took := time.Since(began); took > stopGrace+time.Second {
+		if took := time.Since(began); took > shutdownGrace+time.Second {
 			t.Fatalf("stopping took %s", took)
 		}
 		r.node.pinTakes = time.Second

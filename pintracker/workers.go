@@ -12,53 +12,53 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-var errObsolete = errors.New("the pinset no longer asks for it")
+var errObsolete = errors.New("pin was changed or removed")
 
-// stalled is why a fetch was called off to which no block came for so long.
-type stalled time.Duration
+// stallError is the cancellation cause of a fetch that received no block for the given time.
+type stallError time.Duration
 
-func (s stalled) Error() string {
-	return "no block came for " + time.Duration(s).Round(time.Second).String()
+func (s stallError) Error() string {
+	return "no block received for " + time.Duration(s).Round(time.Second).String()
 }
 
-// stage is how far a fetch is.
+// stage is the scheduling stage of a fetch.
 type stage uint32
 
 const (
-	small   stage = iota // it looks for the first block of its pin, and most pins have no other
-	waiting              // there is more, for which it needs a worker
-	large                // it has a worker
-	stages
+	stageProbing stage = iota // fetching the first block, which is the only one of most pins
+	stageWaiting              // has more blocks and waits for a worker
+	stageWorking              // has a worker
+	stageCount
 )
 
-// fetch is the work of getting the blocks of a pin.
+// fetch is the state of one attempt to fetch a pin.
 type fetch struct {
-	class  record.Class // in which it waited
-	lane   uint8        // of that class
-	newest bool         // it went before older ones
-	asked  time.Time    // since when it waited there
-	begun  time.Time
-	cancel context.CancelCauseFunc
+	class     record.Class // queue class that it came from
+	lane      uint8        // lane within that class
+	newest    bool         // it skipped the queue
+	dueAt     time.Time    // when it became due
+	startedAt time.Time
+	cancel    context.CancelCauseFunc
 
-	// These are written under workers.mu.
-	stage  atomic.Uint32
-	parked bool
-	turn   chan struct{} // closed when it has a worker
-	served time.Time     // when that was
+	// Written under workerPool.mu.
+	stage     atomic.Uint32
+	parked    bool
+	granted   chan struct{} // closed when the fetch gets a worker
+	grantedAt time.Time     // when it got the worker
 
-	counted struct{ blocks, bytes uint64 } // by crew
+	counted struct{ blocks, bytes uint64 } // totals already added to the autoscaler
 
-	// Progress comes from the node's goroutines.
+	// Written by the node's goroutines.
 	blocks, bytes atomic.Uint64
-	lastBlock     atomic.Pointer[time.Time] // nil: none came
-	waits         atomic.Pointer[time.Time] // when it last said that it waits for its turn; nil: never
+	lastBlock     atomic.Pointer[time.Time] // when the last block arrived; nil if none has
+	lastWait      atomic.Pointer[time.Time] // when it last got a worker or reported a deliberate wait; nil if never
 }
 
-// is says whether a fetch is at a stage now.
-func (f *fetch) is(s stage) bool { return stage(f.stage.Load()) == s }
+// inStage reports whether the fetch is at stage s.
+func (f *fetch) inStage(s stage) bool { return stage(f.stage.Load()) == s }
 
-// progress takes the totals so far. The same again say that the node waits by itself, and
-// for nobody else.
+// progress records the running totals. Unchanged totals mean that the node delays the fetch on
+// purpose, which does not count as idle time.
 func (f *fetch) progress(blocks, bytes uint64) {
 	now := time.Now()
 	if blocks > f.blocks.Load() || bytes > f.bytes.Load() {
@@ -66,197 +66,198 @@ func (f *fetch) progress(blocks, bytes uint64) {
 		f.bytes.Store(bytes)
 		f.lastBlock.Store(&now)
 	} else {
-		f.waits.Store(&now)
+		f.lastWait.Store(&now)
 	}
 }
 
-// silent says for how long no block came, by the time that passed: a clock that
-// is set does not call off every fetch, nor keep a dead one.
-func (f *fetch) silent(now time.Time) time.Duration {
-	if f.is(waiting) {
+// idleFor returns how long the fetch has gone without a block. It uses monotonic time, so a clock
+// change neither cancels live fetches nor keeps dead ones.
+func (f *fetch) idleFor(now time.Time) time.Duration {
+	if f.inStage(stageWaiting) {
 		return 0
 	}
-	silent := now.Sub(f.begun)
-	for _, sign := range []*time.Time{f.lastBlock.Load(), f.waits.Load()} {
+	idle := now.Sub(f.startedAt)
+	for _, sign := range []*time.Time{f.lastBlock.Load(), f.lastWait.Load()} {
 		if sign != nil {
-			silent = min(silent, now.Sub(*sign))
+			idle = min(idle, now.Sub(*sign))
 		}
 	}
-	return silent
+	return idle
 }
 
-// observe copies progress into a record.
-func (f *fetch) observe(rec *record.Record) {
+// copyProgress copies the totals into rec once a block has arrived.
+func (f *fetch) copyProgress(rec *record.Record) {
 	if last := f.lastBlock.Load(); last != nil {
 		rec.Blocks, rec.Bytes, rec.LastBlock = f.blocks.Load(), f.bytes.Load(), last.UnixNano()
 	}
 }
 
-// workers are shared by the fetches. A worker is for receiving what a pin has beyond its first
-// block. That one is looked for without a worker, for many pins at a time: it takes a
-// round trip and next to no memory. A fetch that no block reaches is parked, and takes no
-// worker until blocks come again. So dead content holds up nothing, however much of it there is.
-type workers struct {
-	limit    int           // the least number of workers, by which all other places go
-	patience time.Duration // a fetch that gets no block for so long has failed
+// workerPool limits concurrent fetches. A fetch needs a worker only beyond its first block. Probing
+// for that block takes one round trip and little memory, so many more fetches may probe at once. A
+// fetch that receives nothing is parked and frees its worker until blocks arrive again, so
+// unavailable content does not block other pins.
+type workerPool struct {
+	limit        int           // minimum number of workers; all slot limits derive from it
+	fetchTimeout time.Duration // Config.Patience
 
-	mu      sync.Mutex
-	running map[*fetch]struct{}
-	active  [stages]load // those that are not parked
-	parked  int
-	paused  time.Time                   // nothing new begins before
-	queues  [record.ClassCount][]*fetch // those that wait for a worker, the first first
-	turn    uint
-	crew    crew
-	shares  [record.Lanes + 2]share // of the lanes of fresh pins, of those of high priority, and of all others
+	mu          sync.Mutex
+	running     map[*fetch]struct{}
+	active      [stageCount]classCounts // fetches that are not parked
+	parked      int
+	pausedUntil time.Time                   // no fetch starts or gets a worker before this time
+	queues      [record.ClassCount][]*fetch // fetches waiting for a worker, oldest first
+	turn        uint
+	scaler      autoscaler
+	lanes       [record.Lanes + 2]laneUsage // one per fresh lane, one for high priority, one for all other classes
 }
 
-// load is how many fetches there are of each class.
-type load [record.ClassCount]int
+// classCounts counts fetches by class.
+type classCounts [record.ClassCount]int
 
-// sum is how many they are, and how many of these are of pins that nobody waits for.
-func (l *load) sum() (all, others int) {
+// sum returns the total and the part of it that is not urgent.
+func (l *classCounts) sum() (all, background int) {
 	for c, n := range l {
 		all += n
 		if !urgent(record.Class(c)) {
-			others += n
+			background += n
 		}
 	}
-	return all, others
+	return all, background
 }
 
-func newWorkers(limit int, patience time.Duration) *workers {
-	return &workers{limit: limit, patience: patience, running: map[*fetch]struct{}{}, crew: crew{number: limit, most: limit}}
+func newWorkerPool(limit int, timeout time.Duration) *workerPool {
+	return &workerPool{limit: limit, fetchTimeout: timeout, running: map[*fetch]struct{}{}, scaler: autoscaler{current: limit, max: limit}}
 }
 
-// most bounds the fetches of a class, at whatever stage: what failed before may not take all.
-func (w *workers) most(c record.Class) int {
+// classLimit returns the maximum number of fetches of a class across all stages, so that retries
+// cannot take every slot.
+func (w *workerPool) classLimit(c record.Class) int {
 	switch c {
 	case record.Retry:
 		return max(1, w.limit/2)
 	case record.Dead:
 		return max(1, w.limit/8)
 	}
-	return queuedPer * w.limit
+	return slotsPerWorker * w.limit
 }
 
-// quarter is the part of some places that is kept for pins that somebody waits for. What is
-// repaired can take days, and a new pin may need a moment only. A single place is everybody's.
-func quarter(places int) int { return min(max(1, places/4), places-1) }
+// reserved returns how many of the slots are reserved for urgent pins: a quarter, or none of a
+// single slot. A repair can take days and must not block new pins.
+func reserved(slots int) int { return min(max(1, slots/4), slots-1) }
 
-// urgent says whether somebody waits for the pins of a class.
+// urgent reports whether a user is likely to be waiting for the pins of a class.
 func urgent(c record.Class) bool { return c == record.High || c == record.Fresh }
 
-// free says which classes may begin another fetch; none when nothing may.
+// startable reports which classes may start another fetch, and whether any may.
 //
-// Parked fetches leave fewer places to begin, though never fewer than there are workers: else
-// content that nobody has would be tried so much more often. Those that wait for a worker take
-// no place, or large pins would hold up small ones, until there are very many of them.
-func (w *workers) free(now time.Time) (may [record.ClassCount]bool, some bool) {
+// Parked fetches reduce the probe slots, down to one per worker; otherwise unavailable content
+// would be retried far more often. Fetches that wait for a worker use no probe slot, so large pins
+// block small ones only when very many wait.
+func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, some bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now.Before(w.paused) {
-		return may, false
+	if now.Before(w.pausedUntil) {
+		return allowed, false
 	}
-	places, most := w.limit, queuedPer*w.limit
-	if now.Sub(w.paused) > spacePause { // else the disk was full a moment ago
-		places = max(places, smallPer*w.limit-w.parked)
+	slots, limit := w.limit, slotsPerWorker*w.limit
+	if now.Sub(w.pausedUntil) > diskFullPause { // otherwise the disk was full a moment ago
+		slots = max(slots, probesPerWorker*w.limit-w.parked)
 	}
-	begun, begunOthers := w.active[small].sum()
-	queued, queuedOthers := w.active[waiting].sum()
-	all := begun < places && begun+queued < most
-	others := begunOthers < places-quarter(places) && begunOthers+queuedOthers < most-quarter(most)
-	for c := range may {
+	begun, probingBackground := w.active[stageProbing].sum()
+	queued, waitingBackground := w.active[stageWaiting].sum()
+	all := begun < slots && begun+queued < limit
+	background := probingBackground < slots-reserved(slots) && probingBackground+waitingBackground < limit-reserved(limit)
+	for c := range allowed {
 		class := record.Class(c)
-		unfinished := w.active[small][c] + w.active[waiting][c]
-		may[c] = all && (others || urgent(class)) && unfinished+w.active[large][c] < w.most(class) ||
-			class == record.High && unfinished < w.few() || // there is always room for some
-			class == record.Fresh && begun < places && begun+queued < most+quarter(most) // as far as begun says
-		some = some || may[c]
+		unfinished := w.active[stageProbing][c] + w.active[stageWaiting][c]
+		allowed[c] = all && (background || urgent(class)) && unfinished+w.active[stageWorking][c] < w.classLimit(class) ||
+			class == record.High && unfinished < w.extraSlots() || // a few slots are always available
+			class == record.Fresh && begun < slots && begun+queued < limit+reserved(limit) // subject to laneLoad
+		some = some || allowed[c]
 	}
-	return may, some
+	return allowed, some
 }
 
-// few is how many pins may begin though very many wait for a worker.
-func (w *workers) few() int { return max(1, w.limit/4) }
+// extraSlots returns how many fetches may start even though the waiting limit is reached.
+func (w *workerPool) extraSlots() int { return max(1, w.limit/4) }
 
-func (w *workers) begin(f *fetch) {
+func (w *workerPool) begin(f *fetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.running[f] = struct{}{}
 	w.count(f, 1)
 }
 
-func (w *workers) end(f *fetch) {
+func (w *workerPool) end(f *fetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.running, f)
 	w.count(f, -1)
-	w.took(f)
-	if f.is(waiting) {
+	w.countReceived(f)
+	if f.inStage(stageWaiting) {
 		w.queues[f.class] = slices.DeleteFunc(w.queues[f.class], func(other *fetch) bool { return other == f })
 	}
-	w.serve()
+	w.dispatch()
 }
 
-// count adds a fetch to those of its kind, or takes it away. Under mu.
-func (w *workers) count(f *fetch, n int) {
+// count adds (n = 1) or removes (n = -1) a fetch in the counters. w.mu must be held.
+func (w *workerPool) count(f *fetch, n int) {
 	if f.parked {
 		w.parked += n
 	} else {
 		w.active[f.stage.Load()][f.class] += n
-		w.share(f.class, f.lane).count(f, n)
+		w.usage(f.class, f.lane).count(f, n)
 	}
 }
 
-// move changes what a fetch is. Under mu.
-func (w *workers) move(f *fetch, to stage, parked bool) {
+// setState changes the stage and the parked flag of f. w.mu must be held.
+func (w *workerPool) setState(f *fetch, to stage, parked bool) {
 	w.count(f, -1)
 	f.stage.Store(uint32(to))
 	f.parked = parked
 	w.count(f, 1)
 }
 
-// want has a fetch wait for a worker, which it has when the channel is closed. It waits until
-// then or until it ends.
-func (w *workers) want(f *fetch) <-chan struct{} {
+// request queues f for a worker and returns a channel that is closed when it has one. f stays
+// queued until then or until end is called.
+func (w *workerPool) request(f *fetch) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f.turn == nil {
-		f.turn = make(chan struct{})
-		w.move(f, waiting, false)
+	if f.granted == nil {
+		f.granted = make(chan struct{})
+		w.setState(f, stageWaiting, false)
 		w.queues[f.class] = append(w.queues[f.class], f)
-		w.serve()
+		w.dispatch()
 	}
-	return f.turn
+	return f.granted
 }
 
-// serve gives workers to those that wait, as far as there are any. Under mu.
-func (w *workers) serve() {
+// dispatch assigns free workers to waiting fetches. w.mu must be held.
+func (w *workerPool) dispatch() {
 	for {
-		taken, others := w.active[large].sum()
-		if queued, _ := w.active[waiting].sum(); queued == 0 || taken >= w.crew.number || time.Now().Before(w.paused) {
+		taken, background := w.active[stageWorking].sum()
+		if queued, _ := w.active[stageWaiting].sum(); queued == 0 || taken >= w.scaler.current || time.Now().Before(w.pausedUntil) {
 			return
 		}
-		f := w.next(others < w.crew.number-quarter(w.crew.number))
+		f := w.dequeue(background < w.scaler.current-reserved(w.scaler.current))
 		if f == nil {
 			return
 		}
 		now := time.Now()
-		f.served = now
-		f.waits.Store(&now)
-		w.move(f, large, false)
-		close(f.turn)
+		f.grantedAt = now
+		f.lastWait.Store(&now)
+		w.setState(f, stageWorking, false)
+		close(f.granted)
 	}
 }
 
-// next takes the first of those that wait, or the newest now and then, of the class and the lane
-// whose turn it is, or nil. others says whether it may be one that nobody waits for. Under mu.
-func (w *workers) next(others bool) *fetch {
+// dequeue removes and returns the waiting fetch whose turn it is, or nil. background allows classes
+// that are not urgent. w.mu must be held.
+func (w *workerPool) dequeue(background bool) *fetch {
 	w.turn++
-	for _, c := range inTurn(w.turn) {
-		if len(w.queues[c]) > 0 && (others || urgent(c)) {
-			f := w.first(c)
+	for _, c := range classOrder(w.turn) {
+		if len(w.queues[c]) > 0 && (background || urgent(c)) {
+			f := w.pick(c)
 			i := slices.Index(w.queues[c], f)
 			w.queues[c] = slices.Delete(w.queues[c], i, i+1)
 			return f
@@ -265,86 +266,85 @@ func (w *workers) next(others bool) *fetch {
 	return nil
 }
 
-// first is whose turn it is of a class in which some wait. Under mu.
-func (w *workers) first(c record.Class) *fetch {
+// pick selects the next fetch of a non-empty class. In an urgent class that is the oldest, or
+// occasionally the newest, of the lane with the fewest workers. w.mu must be held.
+func (w *workerPool) pick(c record.Class) *fetch {
 	if !urgent(c) {
 		return w.queues[c][0]
 	}
-	f := slices.MinFunc(w.queues[c], func(a, b *fetch) int { return w.share(c, a.lane).compare(w.share(c, b.lane)) })
-	s := w.share(c, f.lane)
-	s.served = w.turn
+	f := slices.MinFunc(w.queues[c], func(a, b *fetch) int { return w.usage(c, a.lane).compare(w.usage(c, b.lane)) })
+	s := w.usage(c, f.lane)
+	s.lastTurn = w.turn
 	if s.turns++; s.turns%newestEvery != 0 {
 		return f
 	}
 	for _, other := range w.queues[c] {
-		if other.lane == f.lane && other.asked.After(f.asked) {
+		if other.lane == f.lane && other.dueAt.After(f.dueAt) {
 			f = other
 		}
 	}
 	return f
 }
 
-// pause lets nothing new begin for a while; 0: it may begin at once.
-func (w *workers) pause(d time.Duration) {
+// pause stops new fetches for d. A d of 0 ends the pause.
+func (w *workerPool) pause(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.paused = (time.Time{}); d > 0 {
-		w.paused = time.Now().Add(d)
+	if w.pausedUntil = (time.Time{}); d > 0 {
+		w.pausedUntil = time.Now().Add(d)
 	}
 }
 
-// wait is how long it takes until the workers themselves are a reason to look
-// again, or most.
-func (w *workers) wait(now time.Time, most time.Duration) time.Duration {
+// nextWake returns the time until the pool needs attention, at most limit.
+func (w *workerPool) nextWake(now time.Time, limit time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.running) > 0 {
-		most = min(most, time.Second) // to park
+		limit = min(limit, time.Second) // to park idle fetches
 	}
-	if w.paused.After(now) {
-		most = min(most, w.paused.Sub(now))
+	if w.pausedUntil.After(now) {
+		limit = min(limit, w.pausedUntil.Sub(now))
 	}
-	return most
+	return limit
 }
 
-// park takes workers from fetches that no block reaches, gives them back when
-// blocks come again, and calls off those that have been silent for too long or,
-// when they are too many, for leastTry.
-func (w *workers) park(now time.Time) {
+// park parks idle fetches and unparks those that receive blocks again. It cancels fetches that have
+// been idle for fetchTimeout or, if too many are parked, for minParkedTime.
+func (w *workerPool) park(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	defer w.serve()
-	w.adapt(now)
+	defer w.dispatch()
+	w.rescale(now)
 	var parked []*fetch
 	for f := range w.running {
-		silent := f.silent(now)
-		if parked := silent >= parkAfter; parked != f.parked {
-			w.move(f, stage(f.stage.Load()), parked)
+		idle := f.idleFor(now)
+		if parked := idle >= parkAfter; parked != f.parked {
+			w.setState(f, stage(f.stage.Load()), parked)
 		}
-		if silent >= w.patience {
-			f.cancel(stalled(silent))
+		if idle >= w.fetchTimeout {
+			f.cancel(stallError(idle))
 		}
 		if f.parked {
 			parked = append(parked, f)
 		}
 	}
-	excess := len(parked) - parkedPer*w.limit
+	excess := len(parked) - parkedPerWorker*w.limit
 	if excess <= 0 {
 		return
 	}
-	slices.SortFunc(parked, func(a, b *fetch) int { // the worst class first, then the oldest
-		return cmp.Or(cmp.Compare(slices.Index(best[:], b.class), slices.Index(best[:], a.class)), a.begun.Compare(b.begun))
+	slices.SortFunc(parked, func(a, b *fetch) int { // lowest priority first, then oldest
+		return cmp.Or(cmp.Compare(slices.Index(classesByPriority[:], b.class), slices.Index(classesByPriority[:], a.class)), a.startedAt.Compare(b.startedAt))
 	})
 	for _, f := range parked {
-		if silent := f.silent(now); excess > 0 && silent >= leastTry {
-			f.cancel(stalled(silent))
+		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime {
+			f.cancel(stallError(idle))
 			excess--
 		}
 	}
 }
 
-// stalled is how many fetches no block reaches now.
-func (w *workers) stalled() int {
+// parkedCount returns the number of parked fetches.
+func (w *workerPool) parkedCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.parked

@@ -12,17 +12,17 @@ import (
 )
 
 // begun is a fetch that looks for the first block of its pin, and how it ends.
-func begun(w *workers, class record.Class) (*fetch, context.Context) {
+func begun(w *workerPool, class record.Class) (*fetch, context.Context) {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	f := &fetch{class: class, begun: time.Now(), cancel: cancel}
+	f := &fetch{class: class, startedAt: time.Now(), cancel: cancel}
 	w.begin(f)
 	return f, ctx
 }
 
 // served says whether a fetch that wants a worker has one.
-func served(w *workers, f *fetch) bool {
+func served(w *workerPool, f *fetch) bool {
 	select {
-	case <-w.want(f):
+	case <-w.request(f):
 		return true
 	default:
 		return false
@@ -33,7 +33,7 @@ func served(w *workers, f *fetch) bool {
 // and is called off in the end, or when too many are so.
 func TestWorkersArePaidInBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorkers(1, 2*time.Minute)
+		w := newWorkerPool(1, 2*time.Minute)
 		f, ctx := begun(w, record.Fresh)
 		next, _ := begun(w, record.Fresh)
 		if !served(w, f) || served(w, next) {
@@ -41,25 +41,25 @@ func TestWorkersArePaidInBlocks(t *testing.T) {
 		}
 		time.Sleep(parkAfter)
 		w.park(time.Now())
-		if !served(w, next) || w.stalled() != 1 {
+		if !served(w, next) || w.parkedCount() != 1 {
 			t.Fatal("a silent fetch keeps its worker")
 		}
 		w.end(next)
 		f.progress(1, 1)
 		w.park(time.Now())
 		next, _ = begun(w, record.Fresh)
-		if served(w, next) || w.stalled() != 0 {
+		if served(w, next) || w.parkedCount() != 0 {
 			t.Fatal("a fetch that receives has no worker")
 		}
 		w.end(next)
 		time.Sleep(2 * time.Minute)
 		w.park(time.Now())
-		if !errors.As(context.Cause(ctx), new(stalled)) {
+		if !errors.As(context.Cause(ctx), new(stallError)) {
 			t.Fatal("a silent fetch goes on for ever")
 		}
 		w.end(f)
 		dead, deadCtx := begun(w, record.Dead)
-		for range parkedPer {
+		for range parkedPerWorker {
 			begun(w, record.Fresh)
 		}
 		time.Sleep(parkAfter)
@@ -67,18 +67,18 @@ func TestWorkersArePaidInBlocks(t *testing.T) {
 		if deadCtx.Err() != nil {
 			t.Fatal("one is called off before most holders had time to answer")
 		}
-		time.Sleep(leastTry - parkAfter)
+		time.Sleep(minParkedTime - parkAfter)
 		w.park(time.Now())
-		if !errors.As(context.Cause(deadCtx), new(stalled)) {
+		if !errors.As(context.Cause(deadCtx), new(stallError)) {
 			t.Fatal("of too many silent ones, that of the worst class goes on")
 		}
 		w.end(dead)
-		if w.stalled() != parkedPer || len(w.running) != parkedPer {
-			t.Fatalf("%d of %d are parked", w.stalled(), len(w.running))
+		if w.parkedCount() != parkedPerWorker || len(w.running) != parkedPerWorker {
+			t.Fatalf("%d of %d are parked", w.parkedCount(), len(w.running))
 		}
 		for i := range 2 { // else what nobody has would be tried more often
-			if may, _ := w.free(time.Now()); may[record.Fresh] != (i == 0) {
-				t.Fatalf("beside as many silent ones as there may be, and %d others: another may begin: %v", i, may[record.Fresh])
+			if allowed, _ := w.startable(time.Now()); allowed[record.Fresh] != (i == 0) {
+				t.Fatalf("beside as many silent ones as there may be, and %d others: another may begin: %v", i, allowed[record.Fresh])
 			}
 			begun(w, record.Fresh)
 		}
@@ -97,11 +97,11 @@ func TestSharesOfWorkers(t *testing.T) {
 		2:  {{record.Backlog, 12, 1}, {record.Low, 0, 0}, {record.Fresh, 4, 1}, {record.High, 1, 0}},
 		1:  {{record.Backlog, 6, 1}, {record.Fresh, 2, 0}, {record.High, 1, 0}},
 	} {
-		w := newWorkers(limit, time.Minute)
+		w := newWorkerPool(limit, time.Minute)
 		var all []*fetch
 		for _, c := range shares {
 			got := 0
-			for may, _ := w.free(time.Now()); may[c.class]; may, _ = w.free(time.Now()) {
+			for allowed, _ := w.startable(time.Now()); allowed[c.class]; allowed, _ = w.startable(time.Now()) {
 				f, _ := begun(w, c.class)
 				all = append(all, f)
 				got++
@@ -129,9 +129,9 @@ func TestEveryClassHasItsTurn(t *testing.T) {
 	first := map[record.Class]int{}
 	const all = 16 * 5 * 17
 	for turn := range uint(all) {
-		first[inTurn(turn)[0]]++
+		first[classOrder(turn)[0]]++
 	}
-	for _, class := range best {
+	for _, class := range classesByPriority {
 		if first[class] < all/200 {
 			t.Errorf("class %d is first at %d of %d turns", class, first[class], all)
 		}
@@ -154,16 +154,16 @@ func TestSetClockCallsNothingOff(t *testing.T) {
 	if back := jumped(now, 2*time.Hour); back.Sub(now) != 0 || back.Unix()-now.Unix() != 7200 {
 		t.Fatalf("the test's own clock does not jump: %s, %s", now, back)
 	}
-	o := &fetch{begun: now}
+	o := &fetch{startedAt: now}
 	o.progress(1, 1)
 	for _, by := range []time.Duration{2 * time.Minute, -2 * time.Minute, 20 * 365 * 24 * time.Hour, -10 * 365 * 24 * time.Hour} {
-		if silent := o.silent(jumped(time.Now(), by)); silent < 0 || silent > time.Minute {
-			t.Errorf("after a jump by %s the fetch counts as silent for %s", by, silent)
+		if idle := o.idleFor(jumped(time.Now(), by)); idle < 0 || idle > time.Minute {
+			t.Errorf("after a jump by %s the fetch counts as silent for %s", by, idle)
 		}
 	}
 	late := jumped(time.Now().Add(3*time.Minute), -time.Hour)
-	if silent := o.silent(late); silent < 3*time.Minute {
-		t.Errorf("with the clock set back, a fetch without blocks for 3 minutes counts as silent for %s", silent)
+	if idle := o.idleFor(late); idle < 3*time.Minute {
+		t.Errorf("with the clock set back, a fetch without blocks for 3 minutes counts as silent for %s", idle)
 	}
 }
 
@@ -172,7 +172,7 @@ func TestSetClockCallsNothingOff(t *testing.T) {
 // waits for a worker.
 func TestWaitingIsNotSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorkers(1, 2*time.Minute)
+		w := newWorkerPool(1, 2*time.Minute)
 		f, ctx := begun(w, record.Fresh)
 		next, nextCtx := begun(w, record.Fresh)
 		if !served(w, f) || served(w, next) {
@@ -183,12 +183,12 @@ func TestWaitingIsNotSilence(t *testing.T) {
 			time.Sleep(time.Second)
 			w.park(time.Now())
 		}
-		if w.stalled() != 0 || ctx.Err() != nil || nextCtx.Err() != nil || f.lastBlock.Load() != nil {
-			t.Errorf("%d are parked, %v, %v", w.stalled(), ctx.Err(), nextCtx.Err())
+		if w.parkedCount() != 0 || ctx.Err() != nil || nextCtx.Err() != nil || f.lastBlock.Load() != nil {
+			t.Errorf("%d are parked, %v, %v", w.parkedCount(), ctx.Err(), nextCtx.Err())
 		}
 		w.end(f)
 		w.park(time.Now())
-		if !served(w, next) || w.stalled() != 0 {
+		if !served(w, next) || w.parkedCount() != 0 {
 			t.Error("the next one has no worker, or counts as silent for as long as it waited")
 		}
 	})

@@ -12,38 +12,36 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
-// rememberedBranches is how many blocks with links a descent knows again, at
-// least: those of six terabytes of large files. It takes 24 MB at most.
+// rememberedBranches is the minimum number of inner blocks that a Descent remembers. That covers 6
+// TB of large files and takes at most 24 MB.
 const rememberedBranches = 128 << 10
 
-// Descent looks for what lies below many roots, as far as the blocks are at
-// hand. What several roots share is looked at once. Unlike a Walk, it takes the
-// word of a block for the sizes of what it links to, and so reads no leaves: that
-// is a hundredth of the bytes of large files.
+// Descent lists the links below many roots, as far as the blocks are stored locally. Shared
+// subtrees are visited once. Unlike a Walk it trusts the sizes that links declare, so it reads no
+// leaves and only about 1% of a large file.
 type Descent struct {
-	// Read returns a block, or nil if it is not at hand; Size tells of how many
-	// bytes it is without reading it, negative if it is not.
+	// Read returns a block, or nil if it is not stored. Size returns its size without reading it, or a
+	// negative number if it is not stored.
 	Read func(context.Context, cid.Cid) (blocks.Block, error)
 	Size func(context.Context, cid.Cid) (int, error)
 
-	limit int // see rememberedBranches
+	limit int // defaults to rememberedBranches
 	seen  Recent
-	paths paths
+	guard revisitGuard
 }
 
-// paths are those to the blocks with links below one root. What is forgotten is looked at
-// again when it comes again, and a DAG can be made so that there are billions of paths to
-// a few blocks. Therefore a filter, which takes 2 to 4 bytes for each, notices when much is
-// looked at again. From then on that is not done, and one block in a few hundred is left
-// out by mistake.
-type paths struct {
-	looks, again int
-	known        bloom.Set
+// revisitGuard bounds the repeated visits below one root. Forgotten blocks are visited again, and a
+// crafted DAG can have billions of paths to a few blocks. A Bloom filter of 2 to 4 bytes per block
+// detects excessive revisits and then suppresses them, at the price of wrongly skipping about one
+// block in a few hundred.
+type revisitGuard struct {
+	visits, revisits int
+	known            bloom.Set
 }
 
-// tooMany says that a block is not to be looked at again.
-func (p *paths) tooMany(c cid.Cid, limit int) bool {
-	if p.looks++; p.looks <= limit {
+// skip counts a visit of c and reports whether to suppress it.
+func (p *revisitGuard) skip(c cid.Cid, limit int) bool {
+	if p.visits++; p.visits <= limit {
 		return false
 	}
 	if !p.known.Whole() {
@@ -55,30 +53,30 @@ func (p *paths) tooMany(c cid.Cid, limit int) bool {
 		p.known.Add(key)
 		return false
 	}
-	p.again++
-	return p.again > limit+p.looks/16
+	p.revisits++
+	return p.revisits > limit+p.visits/16
 }
 
-// branch is a link, and what the block that has it says of it.
+// branch is a link together with what its parent declares about it.
 type branch struct {
 	cid   cid.Cid
-	total uint64 // bytes of the block and of all below it; 0: not told
-	leaf  bool   // nothing is below it
-	// levels are those that matter from there on: see LevelsOf.
+	total uint64 // cumulative size; 0 if not declared
+	leaf  bool   // known to have no links
+	// levels is the number of levels to visit from here; see LevelsOf.
 	levels uint8
 }
 
-// known is what a descent remembers a branch by: below another number of levels there is
-// something else to be told.
-func (b *branch) known() cid.Cid {
+// key returns the CID under which a branch is remembered. It includes the levels, because another
+// depth reaches other links.
+func (b *branch) key() cid.Cid {
 	if b.levels == AllLevels {
 		return b.cid
 	}
-	return cid.NewCidV1(uint64(b.levels)<<32|b.cid.Type(), b.cid.Hash()) // no codec has so large a number
+	return cid.NewCidV1(uint64(b.levels)<<32|b.cid.Type(), b.cid.Hash()) // no real codec is this large
 }
 
-// Below calls visit with each link below a root, as far as a depth, until that returns false,
-// which it then returns too. -1 is all. A block may come more than once.
+// Below calls visit for each link down to depth levels below root; -1 means unlimited. If visit
+// returns false, Below stops and returns false. A link may be visited more than once.
 func (d *Descent) Below(ctx context.Context, root cid.Cid, depth int, visit func(cid.Cid) bool) (more bool, err error) {
 	if depth == 0 {
 		return true, nil
@@ -86,7 +84,7 @@ func (d *Descent) Below(ctx context.Context, root cid.Cid, depth int, visit func
 	if d.limit == 0 {
 		d.limit = rememberedBranches
 	}
-	d.seen.Limit, d.paths = d.limit, paths{}
+	d.seen.Limit, d.guard = d.limit, revisitGuard{}
 	for stack := []branch{{cid: root, levels: LevelsOf(depth)}}; len(stack) > 0; {
 		at := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
@@ -99,10 +97,10 @@ func (d *Descent) Below(ctx context.Context, root cid.Cid, depth int, visit func
 				return false, nil
 			}
 		}
-		if at.levels == 2 { // the links are the last level
+		if at.levels == 2 { // these links are the last level
 			continue
 		}
-		slices.Reverse(links) // the first is looked at first
+		slices.Reverse(links) // so that the first link is popped first
 		for _, link := range links {
 			if link.levels = at.levels; at.levels != AllLevels {
 				link.levels--
@@ -115,12 +113,12 @@ func (d *Descent) Below(ctx context.Context, root cid.Cid, depth int, visit func
 	return true, nil
 }
 
-// branches returns the links of a block, if it was not looked at before.
+// branches returns the links of a block, or nil if it was visited before.
 func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if at.cid.Type() == cid.Raw || CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.known()) || d.paths.tooMany(at.known(), d.limit) {
+	if at.cid.Type() == cid.Raw || CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.key()) || d.guard.skip(at.key(), d.limit) {
 		return nil, nil
 	}
 	b, ok := Identity(at.cid)
@@ -141,7 +139,7 @@ func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	}
 	links, err := Links(b)
 	if err != nil {
-		return nil, nil // it is no good by its codec, and has no links
+		return nil, nil // an undecodable block has no links
 	}
 	out := make([]branch, 0, len(links))
 	for _, c := range links {
@@ -150,9 +148,8 @@ func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	return out, nil
 }
 
-// shortestLink is what a link takes at least in a block of dag-pb, with a CID of
-// 20 bytes of hash.
-const shortestLink = 28
+// minLinkBytes is the minimum size of a dag-pb link with a 20-byte hash.
+const minLinkBytes = 28
 
 func protobufBranches(data []byte) []branch {
 	builder := dagpb.Type.PBNode.NewBuilder()
@@ -176,17 +173,16 @@ func protobufBranches(data []byte) []branch {
 			next.total = uint64(l.Tsize.Must().Int())
 		}
 		if len(parts) == int(node.Links.Length()) {
-			// A part of a file that takes hardly more than its content has no room for links.
+			// A file part that is barely larger than its content cannot contain a link.
 			part := parts[i]
-			next.leaf = next.total >= part && next.total-part < shortestLink
+			next.leaf = next.total >= part && next.total-part < minLinkBytes
 		}
 		out = append(out, next)
 	}
 	return out
 }
 
-// partSizes reads the sizes of a file's parts out of UnixFS data; none if it has
-// no parts.
+// partSizes returns the blocksizes field of UnixFS data, or nil if there is none.
 func partSizes(data []byte) []uint64 {
 	const blockSizes = 4
 	var sizes []uint64
@@ -197,7 +193,7 @@ func partSizes(data []byte) []uint64 {
 		}
 		data = data[n:]
 		if field == blockSizes && kind == protowire.VarintType {
-			size, _ := protowire.ConsumeVarint(data) // a broken one ends the loop below
+			size, _ := protowire.ConsumeVarint(data) // ConsumeFieldValue below rejects a malformed varint
 			sizes = append(sizes, size)
 		}
 		if n = protowire.ConsumeFieldValue(field, kind, data); n < 0 {

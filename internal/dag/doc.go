@@ -1,2 +1,3 @@
-// Package dag follows the links of content-addressed blocks.
+// Package dag decodes the links of IPLD blocks and traverses DAGs in bounded memory. Fetching,
+// scrubbing, GC and CAR import share it.
 package dag

@@ -9,113 +9,113 @@ import (
 )
 
 const (
-	// formerLimit is how many blocks a Former remembers of either kind. Beyond it a walk looks
-	// at everything.
-	formerLimit = 1 << 20
-	// formerSpare and formerTimes bound what is read of the former DAG, in bytes: the first, and so
-	// many times what is read of the new one. Two are usual. Who makes both DAGs could have
-	// the same large blocks compared with any number of small ones.
-	formerSpare = 64 << 20
-	formerTimes = 4
+	// baseLimit caps each of the two tables of a Base. Beyond it, the walk skips nothing further.
+	baseLimit = 1 << 20
+	// Reads of the base DAG are limited to baseReadAllowance bytes plus baseReadFactor times the bytes
+	// read of the new DAG; a factor of two is typical. Without a limit, crafted DAGs could have the
+	// same large blocks compared with any number of small ones.
+	baseReadAllowance = 64 << 20
+	baseReadFactor    = 4
 )
 
-// ErrFormer says that a Former could not be read, or is too much, so that nothing can be said beside it.
-var ErrFormer = errors.New("the former DAG is no help")
+// ErrBase reports that the base DAG cannot be used for comparison. The caller should walk the new
+// DAG in full.
+var ErrFormer = errors.New("cannot compare with the base DAG")
 
-// Former is a DAG that is here as a whole, and that another one was made from. A walk over the
-// new one leaves out the inner blocks that both have, with all that is below them, so that it
-// costs what has changed.
+// Base is a complete local DAG from which a new DAG was derived. A walk of the new DAG skips the
+// inner blocks that both share, with their subtrees, so its cost is proportional to the change.
 //
-// Blocks of both are compared from the roots down. Which with which is guessed from where
-// they stand among their siblings; what is left out is told by its CID alone, which a block of the
-// former DAG links to. So a wrong guess costs time, and nothing else.
+// The DAGs are compared from the roots down, pairing blocks by their position among siblings. A
+// block is skipped only if the base links to the same CID, so a wrong pairing costs time but not
+// correctness.
 type Former struct {
-	root cid.Cid
-	read func(cid.Cid) (blocks.Block, error)
-	may  int // bytes that may still be read
+	root       cid.Cid
+	read       func(cid.Cid) (blocks.Block, error)
+	readBudget int // bytes that may still be read from the base
 
-	beside map[string][]cid.Cid // by Key: what a block of the new DAG is to be compared with
-	kept   Set                  // what both have
-	limit  int
+	counterparts map[string][]cid.Cid // base blocks to compare with each new block, by Key
+	shared       Set                  // inner blocks that both DAGs share
+	limit        int
 }
 
-// NewFormer returns one for a walk that is to begin. read reads a block that is here.
+// NewBase returns a Base for one walk. read must read a local block.
 func NewFormer(root cid.Cid, read func(cid.Cid) (blocks.Block, error)) *Former {
-	return &Former{root: root, read: read, may: formerSpare, limit: formerLimit}
+	return &Former{root: root, read: read, readBudget: baseReadAllowance, limit: baseLimit}
 }
 
-// Beside has a walk of all, before it begins, leave out what a former DAG has as well.
+// SetBase makes the walk skip what it shares with a base DAG. The walk must be of unlimited depth
+// and not yet started.
 func (w *Walk) Beside(f *Former) {
-	w.former = f
-	f.beside = map[string][]cid.Cid{Key(w.root): {f.root}}
+	w.base = f
+	f.counterparts = map[string][]cid.Cid{Key(w.root): {f.root}}
 }
 
-// Gone is a walk over what the former DAG has and the new one has not, once the walk over that has
-// ended; nil when they have nothing in common. What the new one has is then what the former
-// one had, less this, and what was walked. That is exact unless a part that stayed
-// stands in a second place, too, where something has changed.
+// Removed returns a walk of the blocks that only the base has, or nil if the DAGs share nothing.
+// Call it after the walk of the new DAG has ended. The size of the new DAG is that of the base,
+// minus this walk, plus that walk. The result is exact unless a shared subtree also appears under a
+// changed block.
 func (f *Former) Gone() (*Walk, error) {
-	if f.kept.Len() == 0 {
+	if f.shared.Len() == 0 {
 		return nil, nil
 	}
 	w, err := NewWalk(f.root, -1)
 	if err != nil {
 		return nil, err
 	}
-	f.beside, w.former = nil, f
+	f.counterparts, w.base = nil, f
 	return w, nil
 }
 
-// compare finds out what a block of the new DAG has in common with the former one.
+// compare finds the links that a block of the new DAG shares with its counterpart in the base.
 func (f *Former) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
-	f.may += formerTimes * len(from.RawData())
-	with := f.beside[Key(from.Cid())]
-	if len(with) == 0 {
+	f.readBudget += baseReadFactor * len(from.RawData())
+	candidates := f.counterparts[Key(from.Cid())]
+	if len(candidates) == 0 {
 		return nil
 	}
-	delete(f.beside, Key(from.Cid()))
-	here := inner(links)
-	if here.Len() == 0 || f.kept.Len() > f.limit || f.may <= 0 {
+	delete(f.counterparts, Key(from.Cid()))
+	inNew := innerLinks(links)
+	if inNew.Len() == 0 || f.shared.Len() > f.limit || f.readBudget <= 0 {
 		return nil
 	}
-	var there Set
+	var inBase Set
 	var old []cid.Cid
-	most := -1
-	for _, c := range with {
+	maxCommon := -1
+	for _, c := range candidates {
 		found, err := f.links(c)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrFormer, err)
 		}
 		common := 0
 		for _, l := range found {
-			if here.Has(l) {
+			if inNew.Has(l) {
 				common++
 			}
 		}
-		if common > most {
-			most, old, there = common, found, inner(found)
+		if common > maxCommon {
+			maxCommon, old, inBase = common, found, innerLinks(found)
 		}
 	}
-	var changed, gone []cid.Cid
+	var changed, removed []cid.Cid
 	for _, l := range links {
 		switch {
-		case !here.Has(l): // a leaf
-		case !there.Has(l):
+		case !inNew.Has(l): // a leaf
+		case !inBase.Has(l):
 			changed = append(changed, l)
-		case !seen.Has(l): // or it was walked, and counted
-			f.kept.Visit(l)
+		case !seen.Has(l): // otherwise it has already been walked and counted
+			f.shared.Visit(l)
 		}
 	}
 	for _, l := range old {
-		if there.Has(l) && !here.Has(l) {
-			gone = append(gone, l)
+		if inBase.Has(l) && !inNew.Has(l) {
+			removed = append(removed, l)
 		}
 	}
-	f.guess(changed, gone)
+	f.pair(changed, removed)
 	return nil
 }
 
-// links are those of a block of the former DAG.
+// links returns the links of a block of the base.
 func (f *Former) links(c cid.Cid) ([]cid.Cid, error) {
 	b, ok := Identity(c)
 	if !ok {
@@ -124,32 +124,32 @@ func (f *Former) links(c cid.Cid) ([]cid.Cid, error) {
 			return nil, err
 		}
 	}
-	f.may -= len(b.RawData())
+	f.readBudget -= len(b.RawData())
 	return Links(b)
 }
 
-// guess notes which of the former blocks each changed one may have come from. They are in the
-// same order, but for those that came or went, so it is counted from both ends.
-func (f *Former) guess(changed, gone []cid.Cid) {
+// pair records which removed blocks each changed block may replace. Insertions and deletions shift
+// positions, so it aligns the lists from both ends.
+func (f *Former) pair(changed, removed []cid.Cid) {
 	for i, c := range changed {
-		if len(f.beside) > f.limit {
+		if len(f.counterparts) > f.limit {
 			return
 		}
-		var with []cid.Cid
-		if i < len(gone) {
-			with = append(with, gone[i])
+		var candidates []cid.Cid
+		if i < len(removed) {
+			candidates = append(candidates, removed[i])
 		}
-		if j := i + len(gone) - len(changed); j >= 0 && j != i {
-			with = append(with, gone[j])
+		if j := i + len(removed) - len(changed); j >= 0 && j != i {
+			candidates = append(candidates, removed[j])
 		}
-		if len(with) > 0 {
-			f.beside[Key(c)] = with
+		if len(candidates) > 0 {
+			f.counterparts[Key(c)] = candidates
 		}
 	}
 }
 
-// inner are those of some links that may have links themselves.
-func inner(links []cid.Cid) (out Set) {
+// innerLinks returns the links that may have links of their own.
+func innerLinks(links []cid.Cid) (out Set) {
 	for _, c := range links {
 		if c.Type() != cid.Raw {
 			out.Visit(c)

@@ -129,9 +129,9 @@ func TestFormer(t *testing.T) {
 		s, next := &shelf{blocks: map[cid.Cid]blocks.Block{}}, 0
 		tree := grow(4, 6, &next)
 		before := tree.write(t, s).Cid()
-		there := map[cid.Cid]bool{}
+		inBase := map[cid.Cid]bool{}
 		for c := range s.blocks {
-			there[c] = true
+			inBase[c] = true
 		}
 		hadBlocks, hadBytes := s.count(t, before)
 		for range 1 + r.IntN(3) {
@@ -157,18 +157,18 @@ func TestFormer(t *testing.T) {
 			looked[c] = true
 		}
 		for _, c := range all {
-			if !there[c] && !looked[c] {
+			if !inBase[c] && !looked[c] {
 				t.Fatalf("seed %d: %s is new, and was not looked at", seed, c)
 			}
 		}
 		blocks, bytes := w.Progress()
-		gone, err := former.Gone()
+		removed, err := former.Gone()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if gone != nil {
-			s.walk(t, gone)
-			goneBlocks, goneBytes := gone.Progress()
+		if removed != nil {
+			s.walk(t, removed)
+			goneBlocks, goneBytes := removed.Progress()
 			blocks, bytes = hadBlocks+blocks-goneBlocks, hadBytes+bytes-goneBytes
 		}
 		if after != before && (blocks != wantBlocks || bytes != wantBytes) {
@@ -195,9 +195,9 @@ func TestFormerCost(t *testing.T) {
 	former := NewFormer(before, s.read)
 	w.Beside(former)
 	s.walk(t, w)
-	if gone, err := former.Gone(); err != nil {
+	if removed, err := former.Gone(); err != nil {
 		t.Fatal(err)
-	} else if s.walk(t, gone); s.reads > 50 {
+	} else if s.walk(t, removed); s.reads > 50 {
 		t.Errorf("%d reads", s.reads)
 	}
 }
@@ -252,7 +252,7 @@ func TestFormerHostile(t *testing.T) {
 		reads++
 		return s.read(c)
 	}))
-	if looked := len(s.walk(t, w)); looked != 2<<depth-1 || reads > formerSpare/size+1 {
+	if looked := len(s.walk(t, w)); looked != 2<<depth-1 || reads > baseReadAllowance/size+1 {
 		t.Errorf("%d blocks were looked at, and %d large ones read beside them", looked, reads)
 	}
 }

@@ -27,9 +27,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// CheckCodec says whether the links of such a CID's block can be found; if not
-// the error is invalid. Kubo's garbage collection decodes with the same
-// codecs; a DAG that it could not follow must never be pinned.
+// CheckCodec fails with api.CodeInvalid if the links of c's codec cannot be decoded. Kubo's GC uses
+// the same codecs, and a DAG that it cannot traverse must never be pinned.
 func CheckCodec(c cid.Cid) error {
 	switch c.Prefix().Codec {
 	case cid.Raw, cid.DagProtobuf:
@@ -43,21 +42,22 @@ func decoder(c cid.Cid) (codec.Decoder, error) {
 	code := c.Prefix().Codec
 	decode, err := prime.LookupDecoder(code)
 	if err != nil {
-		return nil, api.Errorf(api.CodeInvalid, "%s: blocks of codec %s (0x%x) cannot be decoded, so what they link to cannot be kept; pin it in mode direct to keep the one block",
+		return nil, api.Errorf(api.CodeInvalid, "%s: blocks of codec %s (0x%x) cannot be decoded, so their links cannot be followed; "+
+			"use mode direct to pin only this block",
 			c, multicodec.Code(code), code)
 	}
 	return decode, nil
 }
 
-// Links returns what a block links to, in order. The error is invalid when the
-// block is not what its codec says.
+// Links returns the links of a block in order. It fails with api.CodeInvalid if the block cannot be
+// decoded.
 func Links(b blocks.Block) ([]cid.Cid, error) {
 	links, _, err := Decode(b.Cid(), b.RawData())
 	return links, err
 }
 
-// Decode is Links, and tells the size of all that is below the block and of the
-// block itself, as far as it says so: what is linked twice counts twice.
+// Decode is like Links and also returns the cumulative size that the block declares, including its
+// own. A block linked twice counts twice.
 func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 	size = uint64(len(data))
 	switch c.Prefix().Codec {
@@ -77,7 +77,7 @@ func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 	}
 	found, err := traversal.SelectLinks(builder.Build())
 	if err != nil {
-		return nil, 0, api.Errorf(api.CodeInvalid, "links of block %s: %w", c, err)
+		return nil, 0, api.Errorf(api.CodeInvalid, "read links of block %s: %w", c, err)
 	}
 	links = make([]cid.Cid, 0, len(found))
 	for _, l := range found {
@@ -88,7 +88,7 @@ func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 	return links, size, nil
 }
 
-// protobufLinks also adds up the sizes that the links tell.
+// protobufLinks returns the links of a dag-pb block and the sum of their declared sizes.
 func protobufLinks(c cid.Cid, data []byte) (links []cid.Cid, below uint64, err error) {
 	builder := dagpb.Type.PBNode.NewBuilder()
 	if err := dagpb.DecodeBytes(builder, data); err != nil {
@@ -111,13 +111,13 @@ func protobufLinks(c cid.Cid, data []byte) (links []cid.Cid, below uint64, err e
 func appendLink(out []cid.Cid, l datamodel.Link) ([]cid.Cid, error) {
 	link, ok := l.(cidlink.Link)
 	if !ok {
-		return nil, api.Errorf(api.CodeInvalid, "link %s is no CID", l)
+		return nil, api.Errorf(api.CodeInvalid, "link %s is not a CID", l)
 	}
 	return append(out, link.Cid), nil
 }
 
-// IsLeaf says, without decoding a block, that it surely links to nothing. Files
-// consist of such blocks: raw ones, or of dag-pb with data alone.
+// IsLeaf reports, without decoding, whether a block certainly has no links: it is raw, or dag-pb
+// with only data. Most blocks of a file are.
 func IsLeaf(b blocks.Block) bool {
 	data := b.RawData()
 	switch b.Cid().Prefix().Codec {
@@ -129,11 +129,11 @@ func IsLeaf(b blocks.Block) bool {
 	return false
 }
 
-// HeadBytes of a block of dag-pb are enough for DataAlone.
+// HeadBytes is the length of the prefix that IsDataOnly needs.
 const HeadBytes = 1 + binary.MaxVarintLen64
 
-// DataAlone says, of a block of dag-pb that begins so and has so many bytes, that it surely
-// links to nothing.
+// IsDataOnly reports whether a dag-pb block with the given prefix and size has only a data field,
+// and so no links.
 func DataAlone(head []byte, size int) bool {
 	const dataField = 1<<3 | 2
 	if len(head) == 0 || head[0] != dataField {
@@ -143,21 +143,21 @@ func DataAlone(head []byte, size int) bool {
 	return n > 0 && data == uint64(size-1-n)
 }
 
-// Key is what blocks are stored by: the same bytes under two codecs are one block.
+// Key returns the storage key of a block, its multihash. The same bytes under two codecs are one block.
 func Key(c cid.Cid) string { return string(c.Hash()) }
 
-// EmptyRaw is the CID of no bytes as a raw block, by SHA2-256.
+// EmptyRaw is the SHA2-256 CID of the empty raw block.
 var EmptyRaw = cid.NewCidV1(cid.Raw, multihash.Multihash("\x12\x20\xe3\xb0\xc4\x42\x98\xfc\x1c\x14\x9a\xfb\xf4\xc8\x99\x6f\xb9\x24\x27\xae\x41\xe4\x64\x9b\x93\x4c\xa4\x95\x99\x1b\x78\x52\xb8\x55"))
 
-// Nothing says whether a CID, of whatever codec and hash, is that of no bytes at
-// all. Such a block is in every store too: bitswap does not send it.
+// IsEmpty reports whether c, under any codec and hash, is the CID of zero bytes. Every store is
+// considered to have that block, because Bitswap does not send it.
 func Nothing(c cid.Cid) bool {
 	sum, err := c.Prefix().Sum(nil)
 	return err == nil && string(sum.Hash()) == string(c.Hash())
 }
 
-// Identity returns the block that an identity CID itself holds, if it is one:
-// such a block is in every store.
+// Identity returns the block embedded in c, if c is an identity CID. Every store is considered to
+// have such a block.
 func Identity(c cid.Cid) (blocks.Block, bool) {
 	if c.Prefix().MhType != multihash.IDENTITY {
 		return nil, false

@@ -6,22 +6,21 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Set remembers CIDs, in the 32 bytes of a digest each. With what a map of Go's
-// takes for itself that is 45 to 92 bytes.
+// Set is a compact set of CIDs. It stores a 32-byte digest per CID, or 45 to 92 bytes with map overhead.
 type Set struct {
 	kinds map[kind]map[digest]struct{}
 	count int
 }
 
-// kind is what CIDs of the same digest may differ in.
+// kind distinguishes CIDs that have the same digest.
 type kind struct {
 	codec, hash uint64
-	other       bool // of another length than 32 bytes: the hash of the multihash stands for it
+	other       bool // the digest is not 32 bytes long, so the SHA-256 of the multihash is stored
 }
 
 type digest [sha256.Size]byte
 
-// Visit adds a CID, of whatever version; false when it is there already.
+// Visit adds c, ignoring its CID version, and reports whether it is new.
 func (s *Set) Visit(c cid.Cid) bool {
 	k, d := entry(c)
 	of, ok := s.kinds[k]
@@ -41,14 +40,14 @@ func (s *Set) Visit(c cid.Cid) bool {
 	return true
 }
 
-// Has says whether a CID was added.
+// Has reports whether c is in the set.
 func (s *Set) Has(c cid.Cid) bool {
 	k, d := entry(c)
 	_, ok := s.kinds[k][d]
 	return ok
 }
 
-// Len is how many CIDs there are.
+// Len returns the number of CIDs.
 func (s *Set) Len() int { return s.count }
 
 func entry(c cid.Cid) (kind, digest) {
@@ -59,14 +58,13 @@ func entry(c cid.Cid) (kind, digest) {
 	return kind{codec: codec, hash: p.MhType}, digest(hash[len(hash)-sha256.Size:])
 }
 
-// Recent remembers the CIDs that came last: Limit at least, and twice as many at
-// most.
+// Recent remembers between Limit and twice Limit of the most recently added CIDs.
 type Recent struct {
 	Limit        int
 	newer, older Set
 }
 
-// Visit adds a CID; false when it is remembered already.
+// Visit adds c and reports whether it is new.
 func (r *Recent) Visit(c cid.Cid) bool {
 	if r.Has(c) {
 		return false
@@ -77,5 +75,5 @@ func (r *Recent) Visit(c cid.Cid) bool {
 	return r.newer.Visit(c)
 }
 
-// Has says whether a CID is remembered.
+// Has reports whether c is remembered.
 func (r *Recent) Has(c cid.Cid) bool { return r.newer.Has(c) || r.older.Has(c) }

@@ -10,47 +10,45 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What a walk may remember. The content of a pin is chosen by others: chains of
-// nodes with many links each would fill the memory of every peer that holds it.
+// Memory limits of a walk. Pinned content is untrusted: a chain of nodes with many links each could
+// otherwise exhaust the memory of every holder.
 const (
-	// stackLimit is for the CIDs still to be looked at, of some 40 bytes each. It
-	// is seven million links at once. (Growing takes up to 2.25 times as much for a moment.)
+	// stackLimit caps the bytes of pending CIDs: about seven million links of 40 bytes. Growing the
+	// stack briefly takes up to 2.25 times as much.
 	stackLimit = 256 << 20
-	// seenLimit is how many inner blocks one pin may have: with leaves of dag-pb
-	// that is 4 TiB in chunks of 256 KiB, with raw ones the 174-fold of it.
+	// seenLimit caps the non-raw blocks of one pin. With 256 KiB chunks that is 4 TiB with dag-pb
+	// leaves, or 174 times as much with raw leaves.
 	seenLimit = 16 << 20
 )
 
-// Walk is a traversal of a DAG whose blocks may be met in any order. It holds
-// the CIDs still to be looked at (depth first, so that they stay few) and those
-// of inner blocks that were seen. Raw leaves are not remembered, as they are
-// nearly all of a DAG: one that is linked from several parents is looked at,
-// and counted, each time.
+// Walk is a DAG traversal whose blocks may be visited in any order. It holds the pending CIDs,
+// depth first to keep them few, and the inner blocks already seen. Raw leaves, the bulk of most
+// DAGs, are not remembered, so a leaf with several parents is visited and counted each time.
 //
-// One that ends at a depth may give out an inner block again, when it has found a shorter way
-// to it, and goes on below it from there. It counts each once.
+// A depth-limited walk may return an inner block again after finding a shorter path to it, and then
+// continues deeper from there. It counts the block once.
 type Walk struct {
-	root   cid.Cid
-	levels uint8   // see LevelsOf
-	stack  []byte  // each CID's bytes, then its levels unless it is a walk of all, then the number of its bytes in four
-	seen   Set     // of a walk of all
-	former *Former // of a walk of all; nil: nothing is left out
-	reach  Reach   // of one that ends at a depth
-	blocks uint64
-	bytes  uint64
+	root     cid.Cid
+	levels   uint8   // see LevelsOf
+	stack    []byte  // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
+	seen     Set     // unlimited walks only
+	base     *Former // unlimited walks only; may be nil
+	levelSet Reach   // depth-limited walks only
+	blocks   uint64
+	bytes    uint64
 
 	stackLimit, seenLimit int
 }
 
-// NewWalk begins at a root, and ends so many levels below it; -1: where there are no more
-// links. The error is invalid when the root is undefined, or its links are needed and cannot
-// be found.
+// NewWalk returns a walk down to depth levels below root; -1 means unlimited. It fails with
+// api.CodeInvalid if root is undefined or malformed, or if its links are needed and its codec is
+// unsupported.
 func NewWalk(root cid.Cid, depth int) (*Walk, error) {
 	if !root.Defined() {
-		return nil, api.Errorf(api.CodeInvalid, "the CID of the pin is missing")
+		return nil, api.Errorf(api.CodeInvalid, "the pin has no CID")
 	}
 	if _, err := cid.Cast(root.Bytes()); err != nil {
-		return nil, api.Errorf(api.CodeInvalid, "the CID of the pin is none: %w", err)
+		return nil, api.Errorf(api.CodeInvalid, "the pin has an invalid CID: %w", err)
 	}
 	w := &Walk{root: root, levels: LevelsOf(depth), stackLimit: stackLimit, seenLimit: seenLimit}
 	if w.levels != 1 {
@@ -80,51 +78,51 @@ func (w *Walk) pop() (c cid.Cid, levels uint8) {
 	}
 	c, err := cid.Cast(w.stack[end-size : end])
 	if err != nil {
-		panic(err) // it was a CID
+		panic(err) // push stored a valid CID
 	}
 	w.stack = w.stack[:end-size]
 	return c, levels
 }
 
-// Progress tells how many blocks were found present, and their bytes.
+// Progress returns the number and total size of the blocks visited so far.
 func (w *Walk) Progress() (blocks, bytes uint64) { return w.blocks, w.bytes }
 
-// Next takes the CID to look at next; false when there is none now.
+// Next returns the next CID to visit. It reports false if none is pending; Visit may add more.
 func (w *Walk) Next() (cid.Cid, bool) {
 	for len(w.stack) > 0 {
 		c, levels := w.pop()
-		if w.former != nil && w.former.kept.Has(c) {
+		if w.base != nil && w.base.shared.Has(c) {
 			continue
 		}
-		if c.Prefix().Codec == cid.Raw || w.asks(c, levels) {
+		if c.Prefix().Codec == cid.Raw || w.markSeen(c, levels) {
 			return c, true
 		}
 	}
 	return cid.Undef, false
 }
 
-// asks notes a block that may have links; false when it is known already.
-func (w *Walk) asks(c cid.Cid, levels uint8) bool {
+// markSeen records a block that may have links, and reports whether it needs a visit.
+func (w *Walk) markSeen(c cid.Cid, levels uint8) bool {
 	if w.levels == AllLevels {
 		return w.seen.Visit(c)
 	}
-	return w.reach.Ask(c, levels)
+	return w.levelSet.Ask(c, levels)
 }
 
-// NeedsContent says whether the block of c may have links to follow; if not,
-// Leaf does for it.
+// NeedsContent reports whether the block of c may have links to follow. If not, Leaf can be called
+// instead of Visit.
 func (w *Walk) NeedsContent(c cid.Cid) bool {
-	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.reach.Asked(c) > 1)
+	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.levelSet.Asked(c) > 1)
 }
 
-// Leaf counts a block that is present and whose content does not matter.
+// Leaf counts a stored block whose content is not needed.
 func (w *Walk) Leaf(c cid.Cid, size int) { w.count(c, size) }
 
-// count counts a block, unless it was before. It returns how many levels are needed from it
-// on, and how many were followed already; in a walk of all neither is said.
+// count counts a block unless it was counted before. It returns the levels needed from the block
+// and those already followed; both are 0 in an unlimited walk.
 func (w *Walk) count(c cid.Cid, size int) (levels, followed uint8) {
 	if w.levels != AllLevels && c.Prefix().Codec != cid.Raw {
-		if levels, followed = w.reach.Follow(c); followed > 0 {
+		if levels, followed = w.levelSet.Follow(c); followed > 0 {
 			return levels, followed
 		}
 	}
@@ -133,8 +131,8 @@ func (w *Walk) count(c cid.Cid, size int) (levels, followed uint8) {
 	return levels, followed
 }
 
-// Visit counts a block that is present and schedules what it links to. The error
-// is invalid when its links cannot be known, or the DAG is beyond the limits.
+// Visit counts a stored block and schedules its links. It fails with api.CodeInvalid if the links
+// cannot be decoded or the DAG exceeds the limits.
 func (w *Walk) Visit(b blocks.Block) error {
 	levels, followed := w.count(b.Cid(), len(b.RawData()))
 	if !w.NeedsContent(b.Cid()) || followed > 0 && followed == levels {
@@ -144,32 +142,32 @@ func (w *Walk) Visit(b blocks.Block) error {
 	if err != nil {
 		return err
 	}
-	if w.former != nil {
-		if err := w.former.compare(b, links, &w.seen); err != nil {
+	if w.base != nil {
+		if err := w.base.compare(b, links, &w.seen); err != nil {
 			return err
 		}
 	}
 	var previous cid.Cid
-	for i := len(links) - 1; i >= 0; i-- { // the first link is looked at first
+	for i := len(links) - 1; i >= 0; i-- { // in reverse, so that the first link is popped first
 		c := links[i]
-		if c == previous { // a run of equal blocks, as of zeroes
+		if c == previous { // a run of identical blocks, such as zeroes
 			continue
 		}
 		previous = c
-		if levels != 2 { // else the walk ends there
+		if levels != 2 { // otherwise the links of c are not needed
 			if err := CheckCodec(c); err != nil {
 				return fmt.Errorf("link of %s: %w", b.Cid(), err)
 			}
 		}
-		if followed < 2 || c.Prefix().Codec != cid.Raw { // leaves were given out the last time
+		if followed < 2 || c.Prefix().Codec != cid.Raw { // raw leaves were scheduled by the previous visit
 			w.push(c, levels-1)
 		}
 	}
 	switch {
 	case len(w.stack) > w.stackLimit:
-		return api.Errorf(api.CodeInvalid, "the DAG has more links side by side and below each other than %d MiB of CIDs; pin its parts one by one", w.stackLimit>>20)
-	case w.seen.Len()+w.reach.Len() > w.seenLimit:
-		return api.Errorf(api.CodeInvalid, "the DAG has more than %d blocks with links; pin its parts one by one", w.seenLimit)
+		return api.Errorf(api.CodeInvalid, "DAG is too wide and deep: its pending links exceed %d MiB; pin its parts separately", w.stackLimit>>20)
+	case w.seen.Len()+w.levelSet.Len() > w.seenLimit:
+		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}
 	return nil
 }

@@ -105,7 +105,7 @@ func TestWalkMemory(t *testing.T) {
 	t.Run("a million blocks", func(t *testing.T) {
 		w := newWalk()
 		const width = 1000
-		most := 0
+		maxCommon := 0
 		level := func(from int) []cid.Cid {
 			out := make([]cid.Cid, width)
 			for i := range out {
@@ -117,7 +117,7 @@ func TestWalkMemory(t *testing.T) {
 			if err := w.Visit(linking(take(w), links...)); err != nil {
 				t.Fatal(err)
 			}
-			most = max(most, len(w.stack))
+			maxCommon = max(maxCommon, len(w.stack))
 		}
 		visit(level(1)...)
 		for i := range width {
@@ -126,8 +126,8 @@ func TestWalkMemory(t *testing.T) {
 				visit()
 			}
 		}
-		if _, ok := w.Next(); ok || most > 2*width*perLink || w.seen.Len() != 1+width+width*width {
-			t.Errorf("at most %d bytes, %d blocks seen", most, w.seen.Len())
+		if _, ok := w.Next(); ok || maxCommon > 2*width*perLink || w.seen.Len() != 1+width+width*width {
+			t.Errorf("at most %d bytes, %d blocks seen", maxCommon, w.seen.Len())
 		}
 	})
 	t.Run("too many links", func(t *testing.T) {

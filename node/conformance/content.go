@@ -30,7 +30,7 @@ func raw(format string, args ...any) blocks.Block {
 	return block(cid.Raw, fmt.Appendf(nil, format, args...))
 }
 
-// inner is a dag-pb block with these links.
+// inner returns a dag-pb block with the given links.
 func inner(data string, links ...cid.Cid) blocks.Block {
 	node, err := qp.BuildMap(dagpb.Type.PBNode, 2, func(m datamodel.MapAssembler) {
 		qp.MapEntry(m, "Links", qp.List(int64(len(links)), func(l datamodel.ListAssembler) {
@@ -52,8 +52,8 @@ func inner(data string, links ...cid.Cid) blocks.Block {
 	return block(cid.DagProtobuf, encoded)
 }
 
-// tree is a root over width inner blocks over width raw leaves each; parents
-// come before what they link to.
+// tree returns a root with width inner blocks of width raw leaves each. Parents precede their
+// children in all.
 func tree(name string, width int) (root cid.Cid, all []blocks.Block) {
 	var tops []cid.Cid
 	var below []blocks.Block
@@ -71,7 +71,7 @@ func tree(name string, width int) (root cid.Cid, all []blocks.Block) {
 	return r.Cid(), append([]blocks.Block{r}, below...)
 }
 
-// chain is depth inner blocks, each linking to the next.
+// chain returns depth inner blocks, each linking to the next, and a final leaf.
 func chain(name string, depth int) (root cid.Cid, all []blocks.Block) {
 	last := raw("%s: end", name)
 	all = append(all, last)

@@ -19,22 +19,22 @@ func repoID(e *env) {
 	a, b := e.start(Options{}), e.start(Options{})
 	first := id(a)
 	if id(b) == first {
-		e.Error("two repositories have one ID")
+		e.Error("two repositories have the same ID")
 	}
-	e.collect(a) // takes nothing of it away
+	e.collect(a) // GC must not change the ID
 	a.stop()
 	a = e.startOn(a.store, Options{})
 	if again := id(a); again != first {
-		e.Errorf("the repository was %s, and is %s after a restart", first, again)
+		e.Errorf("repository ID changed from %s to %s in a restart", first, again)
 	}
 	a.stop()
 	a.store.Wipe(e.T)
 	if again := id(e.startOn(a.store, Options{})); again == first {
-		e.Error("an emptied repository has its ID still")
+		e.Error("an emptied repository kept its ID")
 	}
 }
 
-func damagedBlock(e *env) {
+func corruptBlock(e *env) {
 	a, b := e.start(Options{}), e.start(Options{})
 	root, all := tree("damaged", 4)
 	pin := recursive(root)
@@ -42,25 +42,25 @@ func damagedBlock(e *env) {
 		e.ok(n.PutBlocks(e.Context(), all))
 		e.ok(n.Pin(e.Context(), []api.Pin{pin}))
 	}
-	leaf, top := all[2].Cid(), all[1].Cid() // one is below the other
+	leaf, top := all[2].Cid(), all[1].Cid() // leaf is a child of top
 	damage := func(c cid.Cid) {
 		e.Helper()
 		b.store.Damage(e.T, b.Node, c)
 		select {
 		case <-b.DamageFound():
 		case <-e.Context().Done():
-			e.Fatal("nothing tells of the damage")
+			e.Fatal("DamageFound did not signal")
 		}
 		if got := b.Damaged(); len(got) != 1 || got[0].Hash().String() != c.Hash().String() {
-			e.Fatalf("damaged are %v; want %s", got, c)
+			e.Fatalf("Damaged = %v; want %s", got, c)
 		}
 		e.complete(b, pin, false)
 		e.complete(b, direct(c), false)
 	}
-	mended := func() {
+	repaired := func() {
 		e.Helper()
 		if got := b.Damaged(); len(got) != 0 {
-			e.Fatalf("still damaged: %v", got)
+			e.Fatalf("Damaged = %v after the repair", got)
 		}
 		e.complete(b, pin, true)
 	}
@@ -71,18 +71,18 @@ func damagedBlock(e *env) {
 	select {
 	case <-b.DamageFound():
 	case <-e.Context().Done():
-		e.Fatal("after a restart nothing tells of the damage")
+		e.Fatal("DamageFound did not signal after a restart")
 	}
 	e.complete(b, pin, false)
 	e.ok(b.Fetch(e.Context(), pin, a.holder(), nil, nil))
-	mended()
+	repaired()
 	damage(top)
 	e.ok(b.PutBlocks(e.Context(), []blocks.Block{all[1]}))
-	mended()
+	repaired()
 	damage(leaf)
 	e.ok(b.Unpin(e.Context(), []cid.Cid{root}))
 	e.collect(b)
 	if got := b.Damaged(); len(got) != 0 {
-		e.Errorf("damaged are %v, which nothing needs any longer", got)
+		e.Errorf("Damaged = %v after unpin and GC", got)
 	}
 }

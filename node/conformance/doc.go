@@ -1,2 +1,2 @@
-// Package conformance holds the tests that every implementation of the IPFS node passes.
+// Package conformance is the test suite that every implementation of contract.Node must pass.
 package conformance

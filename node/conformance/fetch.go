@@ -47,9 +47,9 @@ func fetchTree(e *env) {
 		blocks, bytes = bl, by
 	}, nil))
 	if blocks != uint64(len(all)) || bytes != uint64(size) {
-		e.Errorf("progress told of %d blocks, %d bytes; the tree has %d, %d", blocks, bytes, len(all), size)
+		e.Errorf("progress reported %d blocks, %d bytes; want %d, %d", blocks, bytes, len(all), size)
 	}
-	a.stop() // b has it all by itself
+	a.stop() // b must not depend on a
 	e.complete(b, recursive(root), true)
 	for _, blk := range all {
 		e.complete(b, direct(blk.Cid()), true)
@@ -63,7 +63,7 @@ func fetchLocal(e *env) {
 	var blocks uint64
 	e.ok(a.Fetch(e.Context(), recursive(root), nil, func(b, _ uint64) { blocks = b }, nil))
 	if blocks != uint64(len(all)) {
-		e.Errorf("progress told of %d blocks of %d", blocks, len(all))
+		e.Errorf("progress reported %d blocks; want %d", blocks, len(all))
 	}
 }
 
@@ -115,8 +115,8 @@ func fetchMany(e *env) {
 	}
 }
 
-// fetchLargest has a pin that is larger than it may be, here and elsewhere.
-func fetchLargest(e *env) {
+// fetchMaxSize tests a pin that exceeds its MaxSize, with local and with remote blocks.
+func fetchMaxSize(e *env) {
 	a, b := e.start(Options{}), e.start(Options{})
 	e.connect(a, b)
 	root, all := tree("largest", 20)
@@ -133,10 +133,10 @@ func fetchLargest(e *env) {
 		e.ok(n.Fetch(e.Context(), pin, a.holder(), nil, nil))
 		e.ok(n.Pin(e.Context(), []api.Pin{pin}))
 		e.complete(n, pin, true)
-		e.ok(n.Fetch(e.Context(), small, a.holder(), nil, nil)) // what is pinned is mended whatever its size
+		e.ok(n.Fetch(e.Context(), small, a.holder(), nil, nil)) // an existing pin is repaired regardless of its size
 		e.pinned(n, root, true)
 	}
-	// What is too large to be kept whole leaves the pin of its root alone.
+	// Rejecting a recursive pin leaves a direct pin of the same root alone.
 	c := e.start(Options{})
 	e.connect(a, c)
 	e.ok(c.Fetch(e.Context(), direct(root), a.holder(), nil, nil))
@@ -163,17 +163,17 @@ func fetchResumes(e *env) {
 	e.complete(b, recursive(root), true)
 }
 
-// impatient is for a node that gives up on some blocks and receives others: it waits for as long as
-// a busy machine may take to bring one.
-func impatient() Options { return Options{StallTimeout: 1500 * time.Millisecond, StallLimit: 2} }
+// shortStall returns options for a node that must give up on some blocks, yet wait long enough for
+// others on a busy machine.
+func shortStall() Options { return Options{StallTimeout: 1500 * time.Millisecond, StallLimit: 2} }
 
-func fetchNobody(e *env) {
-	a, b := e.start(Options{}), e.start(impatient())
+func fetchUnavailable(e *env) {
+	a, b := e.start(Options{}), e.start(shortStall())
 	e.connect(a, b)
 	err := b.Fetch(e.Context(), recursive(raw("nowhere").Cid()), a.holder(), nil, nil)
 	e.code(err, api.CodeUnavailable)
 	e.reason(err, api.ReasonNoProviders)
-	// A tree of which one leaf is lost.
+	// A tree with one leaf missing.
 	root, all := tree("incomplete", 5)
 	e.ok(a.PutBlocks(e.Context(), all[:len(all)-1]))
 	err = b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil)
@@ -182,7 +182,7 @@ func fetchNobody(e *env) {
 	_, missing, err := b.Complete(e.Context(), recursive(root))
 	e.ok(err)
 	if want := all[len(all)-1].Cid(); missing != want {
-		e.Errorf("missing is %s; want %s", missing, want)
+		e.Errorf("missing block is %s; want %s", missing, want)
 	}
 }
 
@@ -200,10 +200,10 @@ func fetchWaits(e *env) {
 		return nil
 	}))
 	if calls != 1 {
-		e.Errorf("it asked %d times whether it may go on", calls)
+		e.Errorf("more was called %d times; want 1", calls)
 	}
 	e.complete(b, recursive(root), true)
-	// One that waits ends with its node.
+	// Closing the node ends a fetch that is blocked in more.
 	other, all := tree("waits in vain", 2)
 	e.ok(a.PutBlocks(e.Context(), all))
 	ended, waits := make(chan error, 1), make(chan struct{})
@@ -247,12 +247,12 @@ func fetchCancelled(e *env) {
 	ctx, cancel := context.WithTimeout(e.Context(), 200*time.Millisecond)
 	defer cancel()
 	if err := b.Fetch(ctx, recursive(raw("never").Cid()), a.holder(), nil, nil); err == nil {
-		e.Fatal("a fetch of nothing succeeded")
+		e.Fatal("fetching an unavailable block succeeded")
 	}
 	if ctx.Err() == nil {
 		e.Fatal("the fetch ended before its context")
 	}
-	// A node that closes ends its fetches.
+	// Closing the node ends its fetches.
 	ended := make(chan error, 1)
 	go func() { ended <- b.Fetch(e.Context(), recursive(raw("never").Cid()), a.holder(), nil, nil) }()
 	b.stop()
@@ -272,13 +272,13 @@ func fetchUndecodable(e *env) {
 	broken := block(cid.DagProtobuf, []byte("this is no protobuf"))
 	e.ok(a.PutBlocks(e.Context(), []blocks.Block{broken}))
 	e.reason(b.Fetch(e.Context(), recursive(broken.Cid()), a.holder(), nil, nil), api.ReasonUndecodable)
-	// As single blocks they are fine.
+	// Direct pins need no decoding.
 	for _, blk := range []blocks.Block{odd, broken} {
 		e.ok(b.Fetch(e.Context(), direct(blk.Cid()), a.holder(), nil, nil))
 		e.ok(b.Pin(e.Context(), []api.Pin{direct(blk.Cid())}))
 	}
-	if removed := e.collect(b); removed != 1 { // parent
-		e.Errorf("collection removed %d blocks", removed)
+	if removed := e.collect(b); removed != 1 { // only parent is garbage
+		e.Errorf("GC removed %d blocks; want 1", removed)
 	}
 	e.complete(b, direct(odd.Cid()), true)
 }
@@ -302,7 +302,7 @@ func fetchFull(e *env) {
 	if free > capacity {
 		e.Errorf("%d bytes are free of %d", free, capacity)
 	}
-	// Unpinning and collecting work nevertheless.
+	// Unpin and GC still work on a full disk.
 	e.ok(b.Unpin(e.Context(), []cid.Cid{root.Cid()}))
 	e.collect(b)
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// levels is a pin of so many levels below a root.
+// levels returns a pin of c limited to depth levels below the root.
 func levels(e *env, c cid.Cid, depth int) api.Pin {
 	mode, err := api.ModeOfDepth(depth)
 	e.ok(err)
 	return api.Pin{Cid: api.NewCid(c), PinOptions: api.PinOptions{Mode: mode}}
 }
 
-// has says how many of some blocks a node has.
+// has returns how many of the blocks the node has.
 func (e *env) has(a *instance, all []blocks.Block) (count int) {
 	cids := make([]cid.Cid, len(all))
 	for i, b := range all {
@@ -37,17 +37,17 @@ func fetchLevels(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all))
 	for depth, want := range []int{1, 1 + width, 1 + width + width*width} {
 		pin := levels(e, root, depth)
-		var told uint64
-		e.ok(b.Fetch(e.Context(), pin, a.holder(), func(blocks, _ uint64) { told = blocks }, nil))
-		if got := e.has(b, all); got != want || int(told) != want {
-			e.Errorf("%d levels: %d blocks came and %d were told of, want %d", depth, got, told, want)
+		var reported uint64
+		e.ok(b.Fetch(e.Context(), pin, a.holder(), func(blocks, _ uint64) { reported = blocks }, nil))
+		if got := e.has(b, all); got != want || int(reported) != want {
+			e.Errorf("depth %d: %d blocks fetched and %d reported; want %d", depth, got, reported, want)
 		}
 		e.complete(b, pin, true)
-		e.complete(b, levels(e, root, depth+1), depth == 2) // there are no more levels
+		e.complete(b, levels(e, root, depth+1), depth == 2) // the tree has no more levels
 	}
 }
 
-// pinLevels changes a pin from each mode to each other one, and restarts the node between.
+// pinLevels changes a pin between all modes, with restarts in between.
 func pinLevels(e *env) {
 	const width = 3
 	root, all := tree("levels", width)
@@ -80,7 +80,7 @@ func pinLevels(e *env) {
 			e.Errorf("%q: %d blocks are left", path, got)
 		}
 	}
-	// Of several in one batch the last counts.
+	// The last pin of a CID in a batch wins.
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root), levels(e, root, 1), recursive(root)}))
 	e.collect(a)
@@ -93,8 +93,8 @@ func pinLevels(e *env) {
 	}
 }
 
-// pinLowestLevel has a block that comes first at the end of a long way, and then of a short one.
-func pinLowestLevel(e *env) {
+// pinShortestPath tests a block that is reached first by a long path and then by a short one.
+func pinShortestPath(e *env) {
 	last, beyond := raw("lowest: last"), raw("lowest: beyond")
 	below := inner("below", last.Cid())
 	shared := inner("shared", below.Cid())
@@ -106,7 +106,7 @@ func pinLowestLevel(e *env) {
 	a, b := e.start(Options{}), e.start(Options{})
 	e.connect(a, b)
 	e.ok(a.PutBlocks(e.Context(), all))
-	pin := levels(e, root.Cid(), 3) // last is three links below, by the way over shared
+	pin := levels(e, root.Cid(), 3) // last is three links below the root through shared
 	e.ok(b.Fetch(e.Context(), pin, a.holder(), nil, nil))
 	e.ok(b.Pin(e.Context(), []api.Pin{pin}))
 	e.collect(b)
@@ -115,7 +115,7 @@ func pinLowestLevel(e *env) {
 	}
 	e.complete(b, recursive(root.Cid()), true)
 	below3 := map[cid.Cid]bool{}
-	for _, depth := range []int{1, 3, -1} { // what is told of for one pin is looked at again for one that has more
+	for _, depth := range []int{1, 3, -1} { // a deeper pin must revisit the blocks of a shallower one
 		e.ok(b.Below(e.Context(), func(yield func(api.Pin, error) bool) {
 			_ = yield(levels(e, root.Cid(), 0), nil) && yield(levels(e, root.Cid(), depth), nil)
 		}, func(_, c cid.Cid) bool {
@@ -126,10 +126,10 @@ func pinLowestLevel(e *env) {
 			e.Errorf("%d levels: %d blocks are below the root, want %d", depth, len(below3), want)
 		}
 	}
-	// Another pin of fewer levels takes nothing away from it, whichever is looked at first.
+	// A shallower pin does not shorten a deeper one, in either order.
 	e.ok(a.Pin(e.Context(), []api.Pin{levels(e, root.Cid(), 1), levels(e, shared.Cid(), 1), levels(e, whole.Cid(), 2), levels(e, inner("more", beyond.Cid()).Cid(), 1)}))
 	e.collect(a)
-	if got := e.has(a, all); got != len(all)-2 { // longer and last
+	if got := e.has(a, all); got != len(all)-2 { // all but longer and last
 		e.Errorf("%d blocks of %d are kept by several pins", got, len(all))
 	}
 }
@@ -149,7 +149,7 @@ func pinLevelsOfUser(e *env) {
 		e.complete(a, ours, true)
 		e.complete(a, recursive(root), user == api.ModeRecursive)
 		if got := a.store.PinnedByUser(e.T, a.Node, root); got != user {
-			e.Errorf("the user's %s pin is %q beside ours", user, got)
+			e.Errorf("the user's %s pin is %q after the cluster pinned the CID", user, got)
 		}
 		if dropped, err := a.DropUserPins(e.Context(), []cid.Cid{root}); err != nil || dropped != 1 {
 			e.Errorf("%d pins of the user were dropped, %v", dropped, err)
@@ -164,7 +164,7 @@ func pinLevelsOfUser(e *env) {
 		e.pinned(a, root, false)
 		e.collect(a)
 		if got := a.store.PinnedByUser(e.T, a.Node, root); got != api.ModeDirect || e.has(a, all) != 1 {
-			e.Errorf("the user's pin is %q when ours has gone, and %d blocks are there", got, e.has(a, all))
+			e.Errorf("after the cluster's unpin the user's pin is %q and %d blocks remain", got, e.has(a, all))
 		}
 		a.stop()
 	}

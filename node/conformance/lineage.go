@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// lineage looks below roots of which one is not whole and two share a part.
+// lineage tests Has and Below with two roots that share a subtree, one of them incomplete.
 func lineage(e *env) {
 	a := e.start(Options{})
 	root, all := tree("lineage", 3)
@@ -21,7 +21,7 @@ func lineage(e *env) {
 
 	has, err := a.Has(e.Context(), []cid.Cid{root, raw("nowhere").Cid(), all[2].Cid()})
 	if err != nil || !slices.Equal(has, []bool{true, false, true}) {
-		e.Fatalf("there are %v, %v", has, err)
+		e.Fatalf("Has = %v, %v", has, err)
 	}
 	through := map[cid.Cid]cid.Cid{}
 	e.ok(a.Below(e.Context(), each(root, other.Cid()), func(root, c cid.Cid) bool {
@@ -41,12 +41,12 @@ func lineage(e *env) {
 	seen := 0
 	e.ok(a.Below(e.Context(), each(root, other.Cid()), func(cid.Cid, cid.Cid) bool { seen++; return seen < 2 }))
 	if seen != 2 {
-		e.Errorf("%d blocks were told of after the second was enough", seen)
+		e.Errorf("visit was called %d times; want it to stop after 2", seen)
 	}
 	ctx, cancel := context.WithCancel(e.Context())
 	cancel()
 	if err := a.Below(ctx, each(root), func(cid.Cid, cid.Cid) bool { return true }); err == nil {
-		e.Error("a search whose caller is gone ends well")
+		e.Error("Below succeeded with a cancelled context")
 	}
 	a.stop()
 	_, err = a.Has(e.Context(), []cid.Cid{root})

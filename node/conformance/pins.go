@@ -64,19 +64,19 @@ func pinChangesMode(e *env) {
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root)}))
 	e.pinned(a, root, true)
 	if removed := e.collect(a); removed != 0 {
-		e.Fatalf("collection removed %d blocks of a recursive pin", removed)
+		e.Fatalf("GC removed %d blocks of a recursive pin", removed)
 	}
 	e.ok(a.Pin(e.Context(), []api.Pin{direct(root)}))
 	e.pinned(a, root, true)
 	if removed := e.collect(a); removed != len(all)-1 {
-		e.Fatalf("collection removed %d blocks; all but the root are %d", removed, len(all)-1)
+		e.Fatalf("GC removed %d blocks; want %d, all but the root", removed, len(all)-1)
 	}
 	e.complete(a, direct(root), true)
 }
 
-// pinOutlivesFailure: while a pin cannot become recursive it stays direct.
+// pinOutlivesFailure tests that a direct pin stays when its change to recursive fails.
 func pinOutlivesFailure(e *env) {
-	a, b := e.start(Options{}), e.start(impatient())
+	a, b := e.start(Options{}), e.start(shortStall())
 	e.connect(a, b)
 	root, all := tree("outlives", 3)
 	last := len(all) - 1
@@ -86,7 +86,7 @@ func pinOutlivesFailure(e *env) {
 	e.reason(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil), api.ReasonNoProgress)
 	e.pinned(b, root, true)
 	if removed := e.collect(b); removed != last-1 {
-		e.Errorf("collection removed %d blocks; %d came beside the root", removed, last-1)
+		e.Errorf("GC removed %d blocks; want %d, all fetched ones but the root", removed, last-1)
 	}
 	e.pinned(b, root, true)
 	e.complete(b, direct(root), true)
@@ -95,7 +95,7 @@ func pinOutlivesFailure(e *env) {
 	e.ok(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil))
 	e.ok(b.Pin(e.Context(), []api.Pin{recursive(root)}))
 	if removed := e.collect(b); removed != 0 {
-		e.Errorf("collection removed %d blocks of a recursive pin", removed)
+		e.Errorf("GC removed %d blocks of a recursive pin", removed)
 	}
 	e.complete(b, recursive(root), true)
 }
@@ -107,7 +107,7 @@ func userPins(e *env) {
 			root, all := tree("shared", 2)
 			e.ok(a.PutBlocks(e.Context(), all))
 			a.store.PinByUser(e.T, a.Node, root, user)
-			e.pinned(a, root, false) // it is not ours
+			e.pinned(a, root, false) // a user pin does not count
 			e.ok(a.Pin(e.Context(), []api.Pin{ours(root)}))
 			e.pinned(a, root, true)
 			e.collect(a)
@@ -115,14 +115,14 @@ func userPins(e *env) {
 			e.ok(a.Unpin(e.Context(), []cid.Cid{root}))
 			e.pinned(a, root, false)
 			if got := a.store.PinnedByUser(e.T, a.Node, root); got != user {
-				e.Errorf("the user's %s pin is %q after ours (%s) came and went", user, got, ours(root).Mode)
+				e.Errorf("the user's %s pin is %q after the cluster pinned (%s) and unpinned the CID", user, got, ours(root).Mode)
 			}
 			e.collect(a)
 			e.complete(a, api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: user}}, true)
 			a.stop()
 		}
 	}
-	// The user removes a pin that ours rested on: collection keeps ours.
+	// Removing the user's pin of the same CID does not affect the cluster's.
 	a := e.start(Options{})
 	root, all := tree("rests", 2)
 	e.ok(a.PutBlocks(e.Context(), all))
@@ -131,17 +131,17 @@ func userPins(e *env) {
 	a.store.PinByUser(e.T, a.Node, root, "")
 	e.collect(a)
 	e.complete(a, recursive(root), true)
-	// Unpinning what only the user pinned touches nothing.
+	// Unpin ignores a CID that only the user pinned.
 	mine := raw("the user's")
 	e.ok(a.PutBlocks(e.Context(), []blocks.Block{mine}))
 	a.store.PinByUser(e.T, a.Node, mine.Cid(), api.ModeRecursive)
 	e.ok(a.Unpin(e.Context(), []cid.Cid{mine.Cid()}))
 	if got := a.store.PinnedByUser(e.T, a.Node, mine.Cid()); got != api.ModeRecursive {
-		e.Errorf("the user's pin is %q after an unpin of ours", got)
+		e.Errorf("the user's pin is %q after Unpin", got)
 	}
 }
 
-// userPinsDropped drops the pin of a user beside each kind of ours, and beside none.
+// userPinsDropped drops a user pin with each mode of cluster pin on the same CID, and with none.
 func userPinsDropped(e *env) {
 	modeOf := func(a *instance, root cid.Cid) api.PinMode {
 		for pin, err := range a.UserPins(e.Context()) {
@@ -161,9 +161,9 @@ func userPinsDropped(e *env) {
 				e.ok(a.Pin(e.Context(), []api.Pin{ours(root)}))
 			}
 			if got := modeOf(a, root); got != user {
-				e.Errorf("beside ours (%s) the user's %s pin is shown as %q", name, user, got)
+				e.Errorf("with cluster pin %s, the user's %s pin is listed as %q", name, user, got)
 			}
-			for _, there := range []int{1, 0} { // a repeat changes nothing
+			for _, there := range []int{1, 0} { // idempotent
 				dropped, err := a.DropUserPins(e.Context(), []cid.Cid{root})
 				if e.ok(err); dropped != there {
 					e.Errorf("%d pins were dropped, want %d", dropped, there)
@@ -188,12 +188,12 @@ func userPinsDropped(e *env) {
 	}
 }
 
-// leftToUser has a pin of ours become the user's.
+// leftToUser converts a cluster pin into a user pin.
 func leftToUser(e *env) {
 	a := e.start(Options{})
 	pins, can := a.Node.(contract.ClusterPinner)
 	if !can {
-		e.Fatal("it does not tell of the cluster's pins")
+		e.Fatal("the node does not implement ClusterPinner")
 	}
 	ours := func() (all []cid.Cid) {
 		for c, err := range pins.ClusterPins(e.Context()) {
@@ -207,12 +207,12 @@ func leftToUser(e *env) {
 	e.ok(a.PutBlocks(e.Context(), append(leftAll, keptAll...)))
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(left), recursive(kept)}))
 	if all := ours(); len(all) != 2 || !slices.Contains(all, left) || !slices.Contains(all, kept) {
-		e.Errorf("%v are the cluster's", all)
+		e.Errorf("ClusterPins = %v", all)
 	}
-	for range 2 { // a repeat changes nothing
+	for range 2 { // idempotent
 		e.ok(pins.LeaveToUser(e.Context(), []cid.Cid{left}))
 		if all := ours(); len(all) != 1 || all[0] != kept {
-			e.Errorf("%v are the cluster's, want %s", all, kept)
+			e.Errorf("ClusterPins = %v; want %s", all, kept)
 		}
 		users := 0
 		for pin, err := range a.UserPins(e.Context()) {
@@ -221,7 +221,7 @@ func leftToUser(e *env) {
 			}
 		}
 		if users != 1 {
-			e.Errorf("the user has %d pins of what was left", users)
+			e.Errorf("the user has %d pins of the converted CID; want 1", users)
 		}
 	}
 	e.ok(a.Unpin(e.Context(), []cid.Cid{left, kept}))
@@ -245,7 +245,7 @@ func gcRemoves(e *env) {
 	before, err := a.RepoStat(e.Context())
 	e.ok(err)
 	if removed := e.collect(a); removed != len(garbage) {
-		e.Errorf("collection removed %d blocks of %d", removed, len(garbage))
+		e.Errorf("GC removed %d blocks; want %d", removed, len(garbage))
 	}
 	after, err := a.RepoStat(e.Context())
 	e.ok(err)
@@ -258,7 +258,7 @@ func gcRemoves(e *env) {
 	}
 	e.ok(a.Unpin(e.Context(), []cid.Cid{kept}))
 	if removed := e.collect(a); removed != len(all) {
-		e.Errorf("collection removed %d blocks of %d", removed, len(all))
+		e.Errorf("GC removed %d blocks; want %d", removed, len(all))
 	}
 	e.ok(a.GC(e.Context(), nil))
 }
@@ -271,17 +271,17 @@ func gcKeepsFetch(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all[:last]))
 	partly, fetched := make(chan struct{}), make(chan error, 1)
 	go func() {
-		told := false
+		reported := false
 		fetched <- b.Fetch(e.Context(), recursive(root), a.holder(), func(blocks, _ uint64) {
-			if blocks == uint64(last) && !told {
-				told = true
+			if blocks == uint64(last) && !reported {
+				reported = true
 				close(partly)
 			}
 		}, nil)
 	}()
 	<-partly
-	if removed := e.collect(b); removed != 0 { // and it does not wait for the fetch
-		e.Errorf("collection removed %d blocks of a fetch", removed)
+	if removed := e.collect(b); removed != 0 { // GC must not wait for the fetch
+		e.Errorf("GC removed %d blocks of a running fetch", removed)
 	}
 	e.ok(a.PutBlocks(e.Context(), all[last:]))
 	e.ok(<-fetched)
@@ -295,18 +295,17 @@ func gcKeepsFetched(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.ok(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil))
 	if removed := e.collect(b); removed != 0 {
-		e.Errorf("collection removed %d blocks between fetch and pin", removed)
+		e.Errorf("GC removed %d blocks between Fetch and Pin", removed)
 	}
 	e.ok(b.Pin(e.Context(), []api.Pin{recursive(root)}))
 	e.complete(b, recursive(root), true)
 	e.ok(b.Unpin(e.Context(), []cid.Cid{root}))
 	if removed := e.collect(b); removed != len(all) {
-		e.Errorf("collection removed %d blocks of %d", removed, len(all))
+		e.Errorf("GC removed %d blocks; want %d", removed, len(all))
 	}
 }
 
-// gcSparesAdds: what an add writes is there when its pin comes, whatever is collected
-// meanwhile, also where it was garbage before.
+// gcSparesAdds tests that the blocks of an add survive a concurrent GC, even if they were garbage before.
 func gcSparesAdds(e *env) {
 	a := e.start(Options{})
 	root, all := tree("added", 3)
@@ -316,10 +315,10 @@ func gcSparesAdds(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all[:5]))
 	collected := make(chan error, 1)
 	go func() { collected <- a.GC(e.Context(), nil) }()
-	e.ok(a.PutBlocks(e.Context(), all[5:])) // an add goes on
+	e.ok(a.PutBlocks(e.Context(), all[5:])) // the add continues during GC
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root)}))
 	release()
-	release() // harmless
+	release() // idempotent
 	e.ok(<-collected)
 	e.complete(a, recursive(root), true)
 }
@@ -335,15 +334,15 @@ func gcWaits(e *env) {
 	e.ok(a.PutBlocks(e.Context(), all[5:]))
 	select {
 	case err := <-collected:
-		e.Fatalf("collection did not wait: %v", err)
+		e.Fatalf("GC did not wait: %v", err)
 	default:
 	}
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root)}))
 	release()
-	release() // harmless
+	release() // idempotent
 	e.ok(<-collected)
 	e.complete(a, recursive(root), true)
-	// One that is not to wait for ever ends with its context.
+	// A waiting GC ends with its context.
 	e.ok(a.PutBlocks(e.Context(), []blocks.Block{raw("garbage")}))
 	release, err = a.HoldOff(e.Context())
 	e.ok(err)
@@ -351,9 +350,9 @@ func gcWaits(e *env) {
 	ctx, cancel := context.WithTimeout(e.Context(), 100*time.Millisecond)
 	defer cancel()
 	if err := a.GC(ctx, nil); err == nil {
-		e.Fatal("collection ran while it was held off")
+		e.Fatal("GC ran despite HoldOff")
 	}
-	e.ok(a.PutBlocks(e.Context(), all)) // and holds nobody up afterwards
+	e.ok(a.PutBlocks(e.Context(), all)) // the cancelled GC blocks nothing
 	second, err := a.HoldOff(e.Context())
 	e.ok(err)
 	second()
@@ -368,7 +367,7 @@ func gcKeepsWanted(e *env) {
 	}})
 	e.ok(a.PutBlocks(e.Context(), append(all[:len(all)-1:len(all)-1], one, raw("unwanted"))))
 	if removed := e.collect(a); removed != 1 {
-		e.Errorf("collection removed %d blocks", removed)
+		e.Errorf("GC removed %d blocks; want 1", removed)
 	}
 }
 

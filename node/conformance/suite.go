@@ -14,46 +14,46 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Node is what the suite asks of an implementation.
+// Node is the interface that the suite tests.
 type Node interface {
 	contract.Node
 	Pinned(ctx context.Context, c cid.Cid) (bool, error)
 	Complete(ctx context.Context, pin api.Pin) (bool, cid.Cid, error)
 }
 
-// Store is what survives one node, and makes the next on it.
+// Store is the persistent state of a node, which survives restarts.
 type Store interface {
-	// New makes a node on the store; the one before has ended.
+	// New returns a node on the store. The previous node must have stopped.
 	New(t *testing.T, o Options) Node
-	// Info is how others reach a running node of this store.
+	// Info returns the addresses of a running node of this store.
 	Info(n Node) peer.AddrInfo
-	// PinByUser pins as a user of the running node would, past the cluster;
-	// mode "" unpins. PinnedByUser is the mode of such a pin, or "".
+	// PinByUser pins as a user of the running node would, bypassing the cluster; an empty mode unpins.
+	// PinnedByUser returns the mode of such a pin, or "".
 	PinByUser(t *testing.T, n Node, c cid.Cid, mode api.PinMode)
 	PinnedByUser(t *testing.T, n Node, c cid.Cid) api.PinMode
-	// Damage spoils a block's bytes on the disk and has the running node find it.
+	// Damage corrupts a block on disk and makes the running node detect it.
 	Damage(t *testing.T, n Node, c cid.Cid)
-	// Wipe empties the store; no node runs on it.
+	// Wipe empties the store. No node may be running on it.
 	Wipe(t *testing.T)
 }
 
-// Options of a node.
+// Options configures a node under test.
 type Options struct {
 	StallTimeout time.Duration
 	StallLimit   int
 	LeaseLinger  time.Duration
-	StorageMax   uint64 // 0: none
+	StorageMax   uint64 // 0 means no limit
 	Wanted       contract.Wanted
 }
 
-// Suite runs the tests on the implementation whose fresh stores newStore makes.
-// run runs one test, in the surroundings that it needs. What the implementation lacks,
-// with the reason, is left out.
+// Suite runs the conformance tests. newStore creates an empty store of the implementation. run
+// wraps each test in the environment that it needs. Tests that need a capability in lacks are
+// skipped, with the given reason.
 func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.T, test func(t *testing.T)), lacks map[contract.Capability]string) {
 	for _, test := range []struct {
 		name  string
 		body  func(*env)
-		needs contract.Capability // "": none that a node may lack
+		needs contract.Capability // empty if the test applies to every node
 	}{
 		{"not open", notOpen, ""},
 		{"fetch a tree", fetchTree, ""},
@@ -62,41 +62,41 @@ func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.
 		{"fetch an identity CID", fetchIdentity, ""},
 		{"fetch many small pins at once", fetchMany, ""},
 		{"fetch goes on from what is local", fetchResumes, ""},
-		{"fetch what nobody has", fetchNobody, ""},
+		{"fetch unavailable content", fetchUnavailable, ""},
 		{"fetch waits before it gets more than the first block", fetchWaits, ""},
 		{"fetch starts again when the block appears", fetchAppears, ""},
 		{"fetch ends with its context", fetchCancelled, ""},
-		{"fetch no more than a pin may have", fetchLargest, ""},
+		{"fetch respects max-size", fetchMaxSize, ""},
 		{"fetch what cannot be decoded", fetchUndecodable, ""},
 		{"fetch into a full store", fetchFull, contract.BoundSpace},
 		{"fetch a deep tree", fetchDeep, ""},
 		{"pins survive a restart", pinsSurvive, ""},
 		{"pin and unpin are idempotent", pinIdempotent, ""},
 		{"pin changes its mode", pinChangesMode, ""},
-		{"fetch some levels", fetchLevels, contract.KeepLevels},
-		{"a pin of some levels keeps these and no more", pinLevels, contract.KeepLevels},
-		{"the lowest level of a block counts", pinLowestLevel, contract.KeepLevels},
-		{"a pin of some levels beside the user's", pinLevelsOfUser, contract.KeepLevels},
+		{"fetch to a depth", fetchLevels, contract.KeepLevels},
+		{"a depth-limited pin keeps exactly its levels", pinLevels, contract.KeepLevels},
+		{"the shortest path to a block counts", pinShortestPath, contract.KeepLevels},
+		{"a depth-limited pin with a user pin", pinLevelsOfUser, contract.KeepLevels},
 		{"direct pin outlives the failure of a recursive one", pinOutlivesFailure, ""},
-		{"pins of the user are not touched", userPins, ""},
-		{"pins of the user are shown, and dropped when the cluster keeps them", userPinsDropped, ""},
-		{"pins of the cluster are shown, and left to the user", leftToUser, contract.LeavePins},
-		{"collection removes what nothing keeps", gcRemoves, ""},
-		{"collection keeps what is being fetched", gcKeepsFetch, contract.CollectBesideFetch},
-		{"collection keeps what was fetched and not pinned yet", gcKeepsFetched, ""},
-		{"collection spares what adds write", gcSparesAdds, ""},
-		{"collection waits where it is held off", gcWaits, ""},
-		{"collection keeps what is wanted", gcKeepsWanted, contract.KeepWanted},
-		{"what is kept is looked at", check, ""},
-		{"what leads to what", lineage, ""},
+		{"user pins are not touched", userPins, ""},
+		{"user pins are listed and dropped", userPinsDropped, ""},
+		{"cluster pins are listed and converted to user pins", leftToUser, contract.LeavePins},
+		{"GC removes unpinned blocks", gcRemoves, ""},
+		{"GC keeps a running fetch", gcKeepsFetch, contract.CollectBesideFetch},
+		{"GC keeps fetched blocks until they are pinned", gcKeepsFetched, ""},
+		{"GC keeps the blocks of a running add", gcSparesAdds, ""},
+		{"GC waits for HoldOff", gcWaits, ""},
+		{"GC keeps wanted pins", gcKeepsWanted, contract.KeepWanted},
+		{"check and read pinned blocks", check, ""},
+		{"list the links below roots", lineage, ""},
 		{"the repository has an ID", repoID, ""},
-		{"a damaged block is missing until it is replaced", damagedBlock, contract.FindDamage},
+		{"a corrupt block is missing until it is replaced", corruptBlock, contract.FindDamage},
 		{"resolve", resolve, ""},
 		{"bad CIDs", badCids, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if why, lacking := lacks[test.needs]; lacking {
-				t.Skipf("it cannot %s: %s", test.needs, why)
+				t.Skipf("lacks capability %q: %s", test.needs, why)
 			}
 			run(t, func(t *testing.T) {
 				e := &env{T: t, newStore: newStore}
@@ -107,7 +107,7 @@ func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.
 	}
 }
 
-// env is one test.
+// env is the environment of one test.
 type env struct {
 	*testing.T
 	newStore func(*testing.T) Store
@@ -163,7 +163,7 @@ func (e *env) stopAll() {
 	}
 }
 
-// connect makes nodes peers of one another.
+// connect adds the nodes to each other's peering sets.
 func (e *env) connect(nodes ...*instance) {
 	var infos []peer.AddrInfo
 	for _, n := range nodes {
@@ -219,7 +219,7 @@ func (e *env) pinned(n Node, c cid.Cid, want bool) {
 	}
 }
 
-// collect returns how many blocks were removed, and that none failed.
+// collect runs GC, fails the test on any error, and returns the number of blocks removed.
 func (e *env) collect(n Node) (removed int) {
 	e.Helper()
 	var failed error

@@ -1,17 +1,17 @@
 package contract
 
-// Capability is something that a node can do for a peer, and that some kinds of node
-// cannot. All that has no name here every node can do.
+// Capability names a feature that some kinds of node lack. Every node supports everything not
+// listed here.
 type Capability string
 
 // The capabilities.
 const (
-	CollectBesideFetch Capability = "collect beside fetches" // GC does not wait for fetches, nor they for it
-	KeepWanted         Capability = "keep what is wanted"    // GC keeps the blocks of what is not pinned yet
-	BoundSpace         Capability = "bound space"            // blocks for which there is no room are refused
-	FindDamage         Capability = "find damage"            // every block that is read from the disk is compared with its CID, and mended
-	KeepLevels         Capability = "keep some levels"       // a pin can have the first levels of a DAG without what is below them
-	LeavePins          Capability = "leave pins"             // pins of the cluster's that no peer knows of are found, and left to the node's user
-	Mounts             Capability = "mount"                  // content appears in the machine's file system
-	ServeGateway       Capability = "serve a gateway"        // the gateway of the peer has the node's content
+	CollectBesideFetch Capability = "collect beside fetches" // GC and fetches do not block each other
+	KeepWanted         Capability = "keep what is wanted"    // GC keeps the blocks of pins that are not pinned yet
+	BoundSpace         Capability = "bound space"            // writes beyond the capacity are rejected
+	FindDamage         Capability = "find damage"            // blocks are verified on every read, and corrupt ones repaired
+	KeepLevels         Capability = "keep some levels"       // pins can be limited to a depth
+	LeavePins          Capability = "leave pins"             // orphan pins can be listed and converted to user pins
+	Mounts             Capability = "mount"                  // content can be mounted with FUSE
+	ServeGateway       Capability = "serve a gateway"        // the peer's gateway serves the node's content
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Node is all of it. The embedded Kubo and the fake are held to it by the same
-// suite, conformance; who uses a node declares the part that it calls.
+// Node is the complete interface of an IPFS node. Package conformance tests each implementation
+// against it. Callers should declare only the methods that they use.
 type Node interface {
 	Runner
 	Neighbour
@@ -30,107 +30,107 @@ type Node interface {
 	Mounter
 }
 
-// Runner has the node's life. Before Ready and after Run has ended everything else
-// is unavailable.
+// Runner controls the node's lifetime. All other methods are unavailable before Ready is closed and
+// after Run has returned.
 type Runner interface {
 	Run(ctx context.Context) error
 	Ready() <-chan struct{}
 }
 
-// Neighbour is one node among others.
+// Neighbour is the node's network identity and connections.
 type Neighbour interface {
 	ID() peer.ID
 	Addresses() []multiaddr.Multiaddr
-	// Peer replaces the nodes to stay connected with.
+	// Peer replaces the set of nodes to stay connected to.
 	Peer(infos []peer.AddrInfo)
 	Reaches(id peer.ID) bool
 }
 
-// Pinner keeps what is pinned.
+// Pinner fetches, pins and unpins content for the cluster.
 type Pinner interface {
-	// Fetch returns when all that the pin keeps is in the local store. Before it asks others
-	// for more than the first block it calls more, once, which may let it wait; nil: it need not.
+	// Fetch returns once all blocks of the pin are stored locally. Before it requests more than the
+	// first block from other nodes, it calls more once, which may block. more may be nil.
 	Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error
-	// Pin and Unpin are durable when they return, for all or with an error.
+	// Pin and Unpin either apply all changes durably or return an error.
 	Pin(ctx context.Context, pins []api.Pin) error
 	Unpin(ctx context.Context, cids []cid.Cid) error
-	// Kept says which of these are pinned, in their order.
+	// Kept reports for each CID whether the cluster has pinned it.
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
 }
 
-// UserPinner has the pins that the cluster did not make: those of a repository that
-// was taken over from Kubo.
+// UserPinner manages the pins that the cluster did not make, such as the pre-existing pins of an
+// adopted Kubo repository.
 type UserPinner interface {
 	UserPins(ctx context.Context) iter.Seq2[api.NodePin, error]
-	// DropUserPins leaves to the cluster what it keeps of these, and nothing of the others.
+	// DropUserPins removes the user pins of cids. Cluster pins of the same CIDs stay.
 	DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error)
 }
 
-// ClusterPinner tells what was pinned for the cluster, be it by another peer. Only a node
-// that can leave pins is one.
+// ClusterPinner lists the pins made for the cluster, including by another peer. Only nodes with the
+// capability LeavePins implement it.
 type ClusterPinner interface {
 	ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error]
-	// LeaveToUser makes such pins the user's. What is none stays as it is, without error.
+	// LeaveToUser converts cluster pins into user pins. It ignores other CIDs.
 	LeaveToUser(ctx context.Context, cids []cid.Cid) error
 }
 
-// Repository is where blocks lie, which can be lost, exchanged or damaged.
+// Repository is the node's block storage, which can be lost, replaced or corrupted.
 type Repository interface {
-	// RepoID names it: an emptied or another one has another name.
+	// RepoID identifies the repository. The ID changes when the repository is emptied or replaced.
 	RepoID(ctx context.Context) (string, error)
-	// Check returns the first block of a pin that is not there, or the undefined CID.
-	// It does not read the first from blocks, if it can do without.
+	// Check returns the first missing block of a pin, or cid.Undef. It avoids reading the first from
+	// blocks where possible. pace receives the blocks and bytes read since its last call, and may block.
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
-	// Damaged blocks count as missing. DamageFound receives when there are more.
+	// Damaged returns the corrupt blocks, which count as missing. DamageFound signals when more are found.
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}
-	// GC removes what nothing keeps, and tells of each block.
+	// GC removes the blocks that nothing keeps, and calls report for each.
 	GC(ctx context.Context, report func(api.RepoGCKey)) error
 }
 
-// Lineage tells what leads to what, of what is in the local store.
+// Lineage inspects the links between locally stored blocks.
 type Lineage interface {
-	// Has says which of some blocks are there, without reading them.
+	// Has reports for each CID whether its block is stored, without reading it.
 	Has(ctx context.Context, cids []cid.Cid) ([]bool, error)
-	// Below calls visit with what some pins keep below their roots, until that returns false.
-	// What is linked more than once may come more than once.
+	// Below calls visit for each link within the pins roots, until visit returns false. A block that is
+	// linked more than once may be visited more than once.
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 }
 
-// Tree is what users have put into the node's tree of files (MFS).
+// Tree exposes the node's MFS.
 type Tree interface {
-	// Files is a root that leads to all of it, and that no other node has;
-	// undefined: there is nothing.
+	// Files returns a root that links to all of MFS and is unique to this node, or cid.Undef if MFS is empty.
 	Files(ctx context.Context) (cid.Cid, error)
-	// FilesChanged receives after it was changed.
+	// FilesChanged signals after MFS has changed.
 	FilesChanged() <-chan struct{}
 }
 
-// BlockWriter takes blocks that were compared with their CIDs.
+// BlockWriter stores blocks that the caller has verified against their CIDs.
 type BlockWriter interface {
 	PutBlocks(ctx context.Context, batch []blocks.Block) error
-	// Sync makes them survive a crash.
+	// Sync makes the written blocks durable.
 	Sync(ctx context.Context) error
-	// Lease has GC leave alone what PutBlocks writes until a moment after release.
+	// Lease protects the blocks that PutBlocks writes from GC until shortly after release.
 	Lease(ctx context.Context) (release func(), err error)
-	// HoldOff holds off GC until a moment after release, for who writes past PutBlocks.
+	// HoldOff delays GC until shortly after release, for writers that bypass PutBlocks.
 	HoldOff(ctx context.Context) (release func(), err error)
 }
 
-// Resolver finds what paths and CIDs stand for.
+// Resolver resolves paths and reads blocks.
 type Resolver interface {
 	Resolve(ctx context.Context, path api.Path) (cid.Cid, error)
-	// Block reads one block: of this node, or else of a connected one.
+	// Block reads a block from this node, or else from a connected one.
 	Block(ctx context.Context, c cid.Cid) ([]byte, error)
-	// LocalBlock reads one of this node alone; not_found: it is not here. The bytes are the
-	// caller's, to write over.
+	// LocalBlock reads a block from this node only, or fails with api.CodeNotFound. The caller may
+	// modify the returned bytes.
 	LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error)
-	// LentBlocks yields those of some blocks that are here, in their order, for who compares
-	// them with their CIDs. An error is the last. The bytes are as those of LocalBlock.
+	// LentBlocks yields, in order, the wanted blocks that are stored locally, for transfer to another
+	// peer. The receiver must verify them. An error ends the sequence. The caller may modify the
+	// returned bytes.
 	LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error]
 }
 
-// EachBlock is LentBlocks of a node that reads one block at a time, as LocalBlock does.
+// EachBlock implements LentBlocks with a function that reads one block, such as LocalBlock.
 func EachBlock(ctx context.Context, wanted []api.Cid, read func(context.Context, cid.Cid) ([]byte, error)) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		for _, c := range wanted {
@@ -145,39 +145,38 @@ func EachBlock(ctx context.Context, wanted []api.Cid, read func(context.Context,
 	}
 }
 
-// Meter tells how the node is.
+// Meter reports the node's size, health and statistics.
 type Meter interface {
-	RepoStat(ctx context.Context) (api.RepoStat, error) // counts every block
+	RepoStat(ctx context.Context) (api.RepoStat, error) // expensive: counts every block
 	RepoSize(ctx context.Context) (uint64, error)       // cheap
-	Free(ctx context.Context) (uint64, error)           // bytes of blocks that can still be written
-	Conditions() []api.Condition                        // what is wrong now
+	Free(ctx context.Context) (uint64, error)           // free space for blocks in bytes
+	Conditions() []api.Condition                        // current alert conditions
 	Stats() Stats
-	// Announcing is nil where nothing is announced, or not known.
+	// Announcing returns nil if the node does not announce or its state is unknown.
 	Announcing(ctx context.Context) *Announcing
 }
 
-// Handlers serve HTTP: Kubo's RPC commands that are the node's, the web UI that uses
-// them, and the gateway.
+// Handlers provides the node's HTTP handlers: its share of Kubo's RPC API, the web UI and the gateway.
 type Handlers interface {
 	RPC() http.Handler
 	WebUI() http.Handler
-	// Gateway calls elsewhere, which may be nil, for each request, and reads through
-	// it what the node does not have.
+	// Gateway calls elsewhere, which may be nil, once per request, and uses the result to read blocks
+	// that the node does not have.
 	Gateway(elsewhere func() Reading) http.Handler
 }
 
-// Mounter shows the node's content in the file system of its machine.
+// Mounter mounts the node's content in the local file system.
 type Mounter interface {
-	// Mount makes the folders ipfs, ipns and mfs in a folder, where nothing else may be,
-	// until Unmount or the node's end; "" is that of its config, or /. What was mounted before is not any more.
+	// Mount mounts ipfs, ipns and mfs in the directory folder, which must contain nothing else, until
+	// Unmount or shutdown. An empty folder means the configured one, or /. Earlier mounts are removed.
 	Mount(ctx context.Context, folder string) (api.Mounts, error)
 	Unmount(ctx context.Context) error
 }
 
-// Reading yields blocks in any order, which were compared with their CIDs. An error
-// ends it: with code not_found nobody has a block, with another one that is not known.
+// Reading yields verified blocks in any order. An error ends the sequence: api.CodeNotFound means
+// that no peer has one of the blocks, any other code that this is unknown.
 type Reading = func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
 
-// Wanted calls keep with everything that a peer is asked to keep, pinned yet or not, until that
-// returns false. An error says that this is not known; nothing may be collected then.
+// Wanted supplies GC roots: it calls keep for each pin allocated to the peer, pinned yet or not,
+// until keep returns false. After an error the roots are unknown, and GC must remove nothing.
 type Wanted func(ctx context.Context, keep func(api.Pin) bool) error

@@ -1,2 +1,3 @@
-// Package contract says what an IPFS node can do for a peer, by capability.
+// Package contract defines the interfaces of a peer's IPFS node. The embedded node, package remote
+// and package fake implement them.
 package contract

@@ -6,30 +6,30 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Stats count what a node has done since it was made.
+// Stats holds a node's gauges and its counters since it was created.
 type Stats struct {
-	Connected    []peer.ID // nodes that it is connected with now
-	Verified     uint64    // blocks that were read from the disk and are whole
-	Damaged      int       // blocks that are damaged now
-	DamageFound  uint64    // blocks that turned out to be damaged
-	FetchedCount uint64    // blocks that came from other nodes
+	Connected    []peer.ID // currently connected nodes
+	Verified     uint64    // blocks read from disk that matched their hash
+	Damaged      int       // blocks that are currently corrupt
+	DamageFound  uint64    // blocks found corrupt in total
+	FetchedCount uint64    // blocks received from other nodes
 	FetchedBytes uint64
-	FetchHeld    int64         // bytes that have come and are not written yet
-	FetchWaited  time.Duration // that fetches waited for their turn within their budget, together
+	FetchHeld    int64         // bytes received but not yet written
+	FetchWaited  time.Duration // total time that fetches waited for the rate limiter
 
-	Collections       uint64        // of garbage, also those that failed
-	CollectionsFailed uint64        // of these
-	CollectionTime    time.Duration // that they took together
+	Collections       uint64        // GC runs, including failed ones
+	CollectionsFailed uint64        // failed GC runs
+	CollectionTime    time.Duration // total duration of GC runs
 	CollectedBlocks   uint64
-	CollectedBytes    uint64 // of these blocks
+	CollectedBytes    uint64 // total size of the collected blocks
 }
 
-// Announcing tells how far a node is with announcing to the public network what it has.
+// Announcing is the progress of announcing the node's content to the public network.
 type Announcing struct {
-	Online    bool          // it reaches that network
-	Scheduled uint64        // CIDs that are announced again and again
-	Waiting   uint64        // CIDs that were never announced
-	Late      time.Duration // since the oldest of what is to be announced again was due, about
-	Announced uint64        // CIDs, each time counted
-	Failed    uint64        // attempts, by CID
+	Online    bool          // the node is connected to that network
+	Scheduled uint64        // CIDs that are reannounced periodically
+	Waiting   uint64        // CIDs not announced yet
+	Late      time.Duration // approximately how overdue the oldest reannouncement is
+	Announced uint64        // announcements, counting each repeat of a CID
+	Failed    uint64        // failed announcements, counted per CID
 }

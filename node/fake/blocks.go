@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// Fetch is as that of the embedded node. Content comes from holders first, then
-// from the peering set, as far as they can be reached.
+// Fetch behaves like that of the embedded node. It gets blocks from the reachable holders first,
+// then from the peering set.
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
@@ -32,7 +32,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	defer done()
 	unprotect, err := n.protect(ctx, c)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	if progress == nil {
 		progress = func(uint64, uint64) {}
@@ -42,19 +42,19 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	}
 	n.disk.mu.Lock()
 	if mode, kept := n.disk.own[c]; kept && mode.Covers(pin.Mode) {
-		pin.MaxSize = 0 // it was whole
+		pin.MaxSize = 0 // an existing pin is repaired regardless of its size
 	}
 	n.disk.mu.Unlock()
 	err = n.fetch(ctx, w, holders, func(blocks, bytes uint64) error {
 		progress(blocks, bytes)
 		if pin.MaxSize > 0 && bytes > uint64(pin.MaxSize) {
-			return api.Errorf(api.CodeTooLarge, "it has more than the %s that it may have (max-size)", pin.MaxSize)
+			return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", pin.MaxSize)
 		}
 		return nil
 	}, more)
 	unprotect(err == nil)
 	if err != nil {
-		return fmt.Errorf("fetch %s: %w", c, ended(ctx, err))
+		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
 	}
 	return nil
 }
@@ -126,14 +126,15 @@ func (n *works) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo,
 	}
 }
 
-// await returns a block as soon as a reachable peer has it. had is how many of the pin are here.
+// await returns a block as soon as a reachable peer has it. had is the number of the pin's blocks
+// already stored.
 func (n *works) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, had uint64) ([]byte, error) {
-	patience := time.Duration(n.config.StallLimit) * n.config.StallTimeout
-	give := time.NewTimer(patience)
-	defer give.Stop()
+	timeout := time.Duration(n.config.StallLimit) * n.config.StallTimeout
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
 	for {
 		changed := n.config.World.change()
-		if data, ok := n.config.World.find(n.disk.id, n.known(holders), dag.Key(c)); ok {
+		if data, ok := n.config.World.find(n.disk.id, n.sources(holders), dag.Key(c)); ok {
 			if n.config.World.latency > 0 {
 				if err := gclock.Sleep(ctx, n.config.World.latency); err != nil {
 					return nil, err
@@ -143,15 +144,15 @@ func (n *works) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, h
 		}
 		select {
 		case <-changed:
-		case <-give.C:
-			return nil, api.Errorf(api.CodeUnavailable, "no peer sent block %s within %s", c, patience).Because(api.ReasonOfSilence(had))
+		case <-timer.C:
+			return nil, api.Errorf(api.CodeUnavailable, "no peer sent block %s within %s", c, timeout).Because(api.ReasonOfSilence(had))
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
 }
 
-func (n *works) known(holders []peer.AddrInfo) []peer.ID {
+func (n *works) sources(holders []peer.AddrInfo) []peer.ID {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var out []peer.ID
@@ -161,7 +162,7 @@ func (n *works) known(holders []peer.AddrInfo) []peer.ID {
 	return append(out, n.peers...)
 }
 
-// local reads a block of the disk.
+// local reads a block from the disk.
 func (n *works) local(c cid.Cid) (blocks.Block, bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return b, true, nil
@@ -177,7 +178,7 @@ func (n *works) local(c cid.Cid) (blocks.Block, bool, error) {
 	return b, err == nil, err
 }
 
-// store writes blocks, all or none.
+// store writes blocks atomically.
 func (n *works) store(ctx context.Context, bs []blocks.Block) error {
 	release, err := n.gate.Touch(ctx)
 	if err != nil {
@@ -210,33 +211,33 @@ func (n *works) store(ctx context.Context, bs []blocks.Block) error {
 	return err
 }
 
-// PutBlocks writes blocks, all or none.
+// PutBlocks writes blocks atomically.
 func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	ctx, done, err := n.begin(ctx, "put", cid.Undef)
 	if err != nil {
 		return err
 	}
 	defer done()
-	return ended(ctx, n.store(ctx, bs))
+	return withCause(ctx, n.store(ctx, bs))
 }
 
-// Block reads a block of this node's disk, or else of a connected node's.
+// Block reads a block from this node's disk, or else from a connected node.
 func (n *Node) Block(ctx context.Context, c cid.Cid) ([]byte, error) {
 	data, err := n.LocalBlock(ctx, c)
 	if api.CodeOf(err) == api.CodeNotFound {
-		if of, found := n.config.World.find(n.ID(), n.known(nil), dag.Key(c)); found {
+		if of, found := n.config.World.find(n.ID(), n.sources(nil), dag.Key(c)); found {
 			return of, nil
 		}
 	}
 	return data, err
 }
 
-// LentBlocks is LocalBlock of each.
+// LentBlocks yields the wanted blocks that the node has, using LocalBlock.
 func (n *Node) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return contract.EachBlock(ctx, wanted, n.LocalBlock)
 }
 
-// LocalBlock reads a block of this node's disk.
+// LocalBlock reads a block from this node's disk.
 func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	_, done, err := n.begin(ctx, "read", c)
 	if err != nil {
@@ -245,12 +246,12 @@ func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	defer done()
 	block, here, err := n.local(c)
 	if err != nil || !here {
-		return nil, api.Errorf(api.CodeNotFound, "block %s is not here: %w", c, err)
+		return nil, api.Errorf(api.CodeNotFound, "block %s is not stored locally: %w", c, err)
 	}
 	return slices.Clone(block.RawData()), nil
 }
 
-// Sync makes the blocks that were written durable.
+// Sync makes the written blocks durable.
 func (n *Node) Sync(ctx context.Context) error {
 	_, done, err := n.begin(ctx, "sync", cid.Undef)
 	if err != nil {
@@ -263,7 +264,7 @@ func (n *Node) Sync(ctx context.Context) error {
 	})
 }
 
-// Lease holds off garbage collection until released, and LeaseLinger longer.
+// Lease delays GC until LeaseLinger after release is called.
 func (n *works) Lease(ctx context.Context) (release func(), err error) {
 	ctx, done, err := n.begin(ctx, "lease", cid.Undef)
 	if err != nil {
@@ -271,13 +272,13 @@ func (n *works) Lease(ctx context.Context) (release func(), err error) {
 	}
 	defer done()
 	release, err = n.gate.Lease(ctx, "add", n.config.LeaseLinger)
-	return release, ended(ctx, err)
+	return release, withCause(ctx, err)
 }
 
-// HoldOff is Lease.
+// HoldOff is the same as Lease.
 func (n *works) HoldOff(ctx context.Context) (release func(), err error) { return n.Lease(ctx) }
 
-// Kept says of each CID whether the cluster has pinned it.
+// Kept reports for each CID whether the cluster has pinned it.
 func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	_, done, err := n.begin(ctx, "kept", cid.Undef)
 	if err != nil {
@@ -293,8 +294,8 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return kept, nil
 }
 
-// Check walks what is local of a pin; missing is the first block that is not. Of the
-// first from blocks it tells nothing.
+// Check returns the first missing block of a pin, or cid.Undef. It does not report the first from
+// blocks to pace.
 func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
 	w, err := dag.NewWalk(pin.Cid.Cid, pin.Mode.MaxDepth())
 	if err != nil {
@@ -305,18 +306,18 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ct
 		return cid.Undef, err
 	}
 	defer done()
-	for toldBlocks, toldBytes := uint64(0), uint64(0); ; {
+	for reportedBlocks, reportedBytes := uint64(0), uint64(0); ; {
 		c, ok := w.Next()
 		blocks, bytes := w.Progress()
 		if blocks <= from {
-			toldBlocks, toldBytes = blocks, bytes
+			reportedBlocks, reportedBytes = blocks, bytes
 		}
 		if pace != nil {
-			if err := pace(ctx, int(blocks-toldBlocks), bytes-toldBytes); err != nil {
-				return cid.Undef, ended(ctx, err)
+			if err := pace(ctx, int(blocks-reportedBlocks), bytes-reportedBytes); err != nil {
+				return cid.Undef, withCause(ctx, err)
 			}
 		}
-		toldBlocks, toldBytes = blocks, bytes
+		reportedBlocks, reportedBytes = blocks, bytes
 		if !ok {
 			return cid.Undef, nil
 		}
@@ -330,14 +331,13 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ct
 	}
 }
 
-// Complete is Check without a pace.
+// Complete is like Check without rate limiting.
 func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
 	missing, err = n.Check(ctx, pin, 0, nil)
 	return err == nil && !missing.Defined(), missing, err
 }
 
-// Resolve takes /ipfs/ followed by a CID; the fake knows no names and no paths
-// below a root.
+// Resolve accepts only /ipfs/CID. The fake supports neither IPNS nor paths below a root.
 func (n *Node) Resolve(ctx context.Context, path api.Path) (cid.Cid, error) {
 	c, beneath, err := api.ParsePath(string(path))
 	if err != nil {
@@ -349,7 +349,7 @@ func (n *Node) Resolve(ctx context.Context, path api.Path) (cid.Cid, error) {
 	}
 	defer done()
 	if beneath != "" {
-		return cid.Undef, api.Errorf(api.CodeNotFound, "resolve %s: there is no such thing", path)
+		return cid.Undef, api.Errorf(api.CodeNotFound, "resolve %s: no such path", path)
 	}
 	return c.Cid, nil
 }

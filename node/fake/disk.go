@@ -13,40 +13,38 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// Disk is what survives a node: identity, blocks and pins. It belongs to one
-// running node at a time.
+// Disk is the persistent state of a node: identity, blocks and pins. Only one running node can use
+// it at a time.
 type Disk struct {
 	id peer.ID
 
 	mu       sync.Mutex
-	wipes    int    // how often it was emptied
-	capacity uint64 // bytes of blocks; 0: no limit
+	wipes    int    // number of calls of Wipe
+	capacity uint64 // in bytes; 0 means no limit
 	used     uint64
 	blocks   map[string][]byte // by multihash
 	unsynced map[string]bool   // blocks that a crash loses
 	own      map[cid.Cid]api.PinMode
 	user     map[cid.Cid]api.PinMode
-	damaged  map[string]bool // blocks that were found damaged, and count as missing
-	holder   *works          // the node that runs on it
+	damaged  map[string]bool // blocks found corrupt, which count as missing
+	holder   *works          // the running node, or nil
 }
 
-// NewDisk makes an empty disk of a node with this identity.
+// NewDisk returns an empty disk for a node with the given identity.
 func NewDisk(id peer.ID) *Disk {
 	return &Disk{id: id, blocks: map[string][]byte{}, unsynced: map[string]bool{}, damaged: map[string]bool{},
 		own: map[cid.Cid]api.PinMode{}, user: map[cid.Cid]api.PinMode{}}
 }
 
-// SetCapacity sets how many bytes of blocks fit; 0 is no limit. A disk that
-// already holds more is full.
+// SetCapacity sets the capacity in bytes; 0 means no limit. A disk that already holds more is full.
 func (d *Disk) SetCapacity(bytes uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.capacity = bytes
 }
 
-// Crash takes the disk from the node that runs on it, as a power failure
-// would: blocks written since the last Pin or Unpin are lost. The node can
-// write no more; end its Run then.
+// Crash simulates a power failure: blocks written since the last Sync, Pin or Unpin are lost, and
+// the running node can no longer write. The caller should then stop the node.
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,15 +56,15 @@ func (d *Disk) Crash() {
 	d.holder = nil
 }
 
-// Lose removes a block behind everybody's back, as a bad sector would.
+// Lose removes a block silently, as a bad sector would.
 func (d *Disk) Lose(c cid.Cid) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.remove(dag.Key(c))
 }
 
-// Damage spoils a block, and the node that runs on the disk finds it: from now
-// on the block is missing, and among those that the node calls damaged.
+// Damage corrupts a block and lets the running node detect it at once. The block is then missing
+// and listed by Damaged.
 func (d *Disk) Damage(c cid.Cid) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,8 +75,7 @@ func (d *Disk) Damage(c cid.Cid) {
 	}
 }
 
-// Spoil changes a block's bytes behind everybody's back. Whoever reads it finds
-// out: it is damaged from then on.
+// Spoil corrupts a block silently. The next read detects it, with the same effect as Damage.
 func (d *Disk) Spoil(c cid.Cid) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -88,7 +85,7 @@ func (d *Disk) Spoil(c cid.Cid) {
 	}
 }
 
-// Scrub reads all blocks.
+// Scrub reads all blocks, which detects the corrupt ones.
 func (d *Disk) Scrub() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,8 +94,8 @@ func (d *Disk) Scrub() {
 	}
 }
 
-// Wipe makes the disk what one with a new repository is: empty, and of another
-// RepoID. The node's identity stays. No node runs on it meanwhile.
+// Wipe empties the disk and changes its RepoID, but keeps the node's identity. No node may be
+// running on it.
 func (d *Disk) Wipe() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -111,7 +108,7 @@ func (d *Disk) Wipe() {
 	clear(d.user)
 }
 
-// PinByUser pins as a user of the node would, past the cluster; mode "" unpins.
+// PinByUser pins as a user of the node would, bypassing the cluster. An empty mode unpins.
 func (d *Disk) PinByUser(c cid.Cid, mode api.PinMode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -129,15 +126,14 @@ func (d *Disk) PinnedByUser(c cid.Cid) api.PinMode {
 	return d.user[c]
 }
 
-// Pins returns what the cluster has pinned, ordered by the CIDs' bytes.
+// Pins returns the cluster's pins, ordered by CID bytes.
 func (d *Disk) Pins() []cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(d.own), func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
 }
 
-// Has says whether a block is there, with the bytes of its CID. It is no read: what
-// is spoilt stays unnoticed.
+// Has reports whether a block is stored intact. Unlike a read, it does not mark a corrupt block.
 func (d *Disk) Has(c cid.Cid) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -151,7 +147,7 @@ func (d *Disk) block(key string) ([]byte, bool) {
 	return d.read(key)
 }
 
-// read returns a block, or marks it as damaged if its bytes are others (INV-BYTES).
+// read returns a block, or marks it corrupt if its hash does not match (INV-BYTES).
 func (d *Disk) read(key string) ([]byte, bool) {
 	data, ok := d.blocks[key]
 	if !ok || hasHash(key, data) {
@@ -181,7 +177,7 @@ func (d *Disk) acquire(n *works) bool {
 	return true
 }
 
-// release syncs what an orderly stop would, and lets go.
+// release syncs the disk, as a clean shutdown would, and detaches the node.
 func (d *Disk) release(n *works) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -205,12 +201,12 @@ func (d *Disk) free() uint64 {
 	return d.capacity - min(d.capacity, d.used)
 }
 
-// write changes the disk for a node, unless it was taken from it.
+// write applies change for n, unless Crash has detached n.
 func (d *Disk) write(n *works, change func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.holder != n {
-		return api.Errorf(api.CodeUnavailable, "the disk is gone")
+		return api.Errorf(api.CodeUnavailable, "the disk is detached")
 	}
 	return change()
 }

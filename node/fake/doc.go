@@ -1,2 +1,3 @@
-// Package fake is an IPFS node in memory, for simulation: deterministic, without network or disk, and with faults on demand.
+// Package fake implements contract.Node in memory for simulations. It is deterministic, uses no
+// real network or disk, and supports fault injection.
 package fake

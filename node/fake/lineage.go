@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// Has says which blocks are on the disk.
+// Has reports for each CID whether its block is on the disk.
 func (n *works) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	_, done, err := n.begin(ctx, "has", cid.Undef)
 	if err != nil {
@@ -27,7 +27,7 @@ func (n *works) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return has, nil
 }
 
-// Below is as that of the embedded node.
+// Below behaves like that of the embedded node.
 func (n *works) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
 	ctx, done, err := n.begin(ctx, "below", cid.Undef)
 	if err != nil {
@@ -51,14 +51,14 @@ func (n *works) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visi
 		}
 		more, err := descent.Below(ctx, pin.Cid.Cid, pin.Mode.MaxDepth(), func(c cid.Cid) bool { return visit(pin.Cid.Cid, c) })
 		if err != nil || !more {
-			return ended(ctx, err)
+			return withCause(ctx, err)
 		}
 	}
 	return nil
 }
 
-// Files is nothing: a fake node has no commands that would put files into a tree.
+// Files returns cid.Undef: a fake node has no MFS.
 func (n *works) Files(context.Context) (cid.Cid, error) { return cid.Undef, nil }
 
-// FilesChanged never receives.
+// FilesChanged returns a channel that never receives.
 func (n *works) FilesChanged() <-chan struct{} { return nil }

@@ -20,55 +20,53 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// Op is one operation of a node, as a fault hook sees it.
+// Op describes an operation of a node to Config.Fault.
 type Op struct {
 	Name string  // fetch, write, pin, unpin, pinned, complete, put, sync, lease, resolve, read, stat, free, gc, repoid
-	N    int     // the how-manieth operation of this node, from 1
-	Cid  cid.Cid // undefined where there is none, or many
+	N    int     // sequence number on this node, starting at 1
+	Cid  cid.Cid // undefined unless the operation concerns exactly one CID
 }
 
-// Config of a fake node.
+// Config configures a fake node.
 type Config struct {
 	World *World
 	Disk  *Disk
-	// StallTimeout, StallLimit and LeaseLinger are as those of the embedded
-	// node: 20 s, 3 and 10 s when 0.
+	// StallTimeout, StallLimit and LeaseLinger are as in the embedded node. The defaults are 20s, 3 and 10s.
 	StallTimeout time.Duration
 	StallLimit   int
 	LeaseLinger  time.Duration
-	// Wanted is as that of the embedded node.
+	// Wanted supplies additional GC roots, as in the embedded node.
 	Wanted contract.Wanted
 	// Opening is how long the node takes to open.
 	Opening time.Duration
-	// Fault, when set, is asked before every operation (and before every write
-	// within a fetch); its error fails it.
+	// Fault, if set, is called before every operation and before every write within a fetch. Its error
+	// fails the operation.
 	Fault func(Op) error
 }
 
-// Node is a fake node.
+// Node is an in-memory IPFS node.
 type Node struct{ works }
 
-// works is what a node has, and has to do.
 type works struct {
 	config Config
 	disk   *Disk
 	gate   *gclock.Gate
 	ready  chan struct{}
-	damage chan struct{} // has room for one
+	damage chan struct{} // capacity 1
 
 	mu       sync.Mutex
 	open     bool
-	ops      int                             // operations so far
-	working  map[int]context.CancelCauseFunc // those at work
-	running  sync.WaitGroup                  // likewise
+	ops      int                             // number of operations so far
+	cancels  map[int]context.CancelCauseFunc // running operations by number
+	running  sync.WaitGroup                  // counts the running operations
 	peers    []peer.ID
 	fetching map[cid.Cid]int
 	fetched  map[cid.Cid]bool
 
-	collections atomic.Uint64 // of garbage, that succeeded
+	collections atomic.Uint64 // successful GC runs
 }
 
-// New makes a node; Run brings it to life.
+// New returns a Node, which is unavailable until Run is called.
 func New(c Config) (*Node, error) {
 	if c.World == nil || c.Disk == nil {
 		return nil, api.Errorf(api.CodeInvalid, "a fake node needs a World and a Disk")
@@ -83,10 +81,10 @@ func New(c Config) (*Node, error) {
 		c.LeaseLinger = 10 * time.Second
 	}
 	return &Node{works{config: c, disk: c.Disk, gate: gclock.New(), ready: make(chan struct{}), damage: make(chan struct{}, 1),
-		working: map[int]context.CancelCauseFunc{}, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]bool{}}}, nil
+		cancels: map[int]context.CancelCauseFunc{}, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]bool{}}}, nil
 }
 
-// Run keeps the node at work until ctx ends. It runs once.
+// Run opens the node and keeps it available until ctx is cancelled. It may be called only once.
 func (n *Node) Run(ctx context.Context) error {
 	if !n.disk.acquire(&n.works) {
 		return api.Errorf(api.CodeConflict, "another node runs on this disk")
@@ -109,7 +107,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.config.World.leave(n)
 	n.mu.Lock()
 	n.open = false
-	for _, end := range n.working {
+	for _, end := range n.cancels {
 		end(errClosing)
 	}
 	n.mu.Unlock()
@@ -119,8 +117,8 @@ func (n *Node) Run(ctx context.Context) error {
 
 var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 
-// begin admits an operation, unless a fault says otherwise. Its context also
-// ends when the node closes.
+// begin registers an operation, unless Config.Fault fails it. Closing the node cancels the returned
+// context.
 func (n *works) begin(parent context.Context, name string, c cid.Cid) (context.Context, func(), error) {
 	n.mu.Lock()
 	if !n.open {
@@ -130,33 +128,33 @@ func (n *works) begin(parent context.Context, name string, c cid.Cid) (context.C
 	n.ops++
 	op := Op{Name: name, N: n.ops, Cid: c}
 	ctx, cancel := context.WithCancelCause(parent)
-	n.working[op.N] = cancel
+	n.cancels[op.N] = cancel
 	n.running.Add(1)
 	n.mu.Unlock()
 	done := sync.OnceFunc(func() {
 		cancel(nil)
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		delete(n.working, op.N)
+		delete(n.cancels, op.N)
 		n.running.Done()
 	})
-	if err := n.ask(op); err != nil {
+	if err := n.callFault(op); err != nil {
 		done()
 		return nil, nil, err
 	}
 	return ctx, done, nil
 }
 
-// fault asks the hook about a step within an operation.
+// fault calls Config.Fault for a step within an operation.
 func (n *works) fault(name string, c cid.Cid) error {
 	n.mu.Lock()
 	n.ops++
 	op := Op{Name: name, N: n.ops, Cid: c}
 	n.mu.Unlock()
-	return n.ask(op)
+	return n.callFault(op)
 }
 
-func (n *works) ask(op Op) error {
+func (n *works) callFault(op Op) error {
 	if n.config.Fault == nil {
 		return nil
 	}
@@ -166,21 +164,21 @@ func (n *works) ask(op Op) error {
 	return nil
 }
 
-// ended makes an error of an ended context say why it ended.
-func ended(ctx context.Context, err error) error {
+// withCause adds the cancellation cause of ctx, if any, to err.
+func withCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); ctx.Err() != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return err
 }
 
-// Ready is closed when the node can be used.
+// Ready returns a channel that is closed when the node is open.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
-// ID is the node's identity.
+// ID returns the node's peer ID.
 func (n *Node) ID() peer.ID { return n.disk.id }
 
-// RepoID names what is on the disk: a wiped one has another.
+// RepoID identifies the disk's content. Wipe changes it.
 func (n *Node) RepoID(ctx context.Context) (string, error) {
 	_, done, err := n.begin(ctx, "repoid", cid.Undef)
 	if err != nil {
@@ -192,8 +190,7 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s-%d", n.disk.id, n.disk.wipes), nil
 }
 
-// Damaged lists the blocks that were found damaged and not replaced or
-// collected since.
+// Damaged returns the blocks that were found corrupt and have not been replaced or collected since.
 func (n *Node) Damaged() []cid.Cid {
 	n.mu.Lock()
 	open := n.open
@@ -210,23 +207,22 @@ func (n *Node) Damaged() []cid.Cid {
 	return out
 }
 
-// DamageFound receives after Damaged has grown, and once when the node opened
-// on a disk with damaged blocks.
+// DamageFound signals when Damaged grows, and once when the node opens a disk with corrupt blocks.
 func (n *Node) DamageFound() <-chan struct{} { return n.damage }
 
-// Stats counts only what is damaged.
+// Stats counts only corrupt blocks and GC runs.
 func (n *Node) Stats() contract.Stats {
 	return contract.Stats{Damaged: len(n.Damaged()), Collections: n.collections.Load()}
 }
 
-// Announcing is nil: there is no public network.
+// Announcing returns nil: there is no public network.
 func (w *works) Announcing(context.Context) *contract.Announcing { return nil }
 
-// Conditions tells of each damaged block.
+// Conditions returns one condition per corrupt block.
 func (n *Node) Conditions() []api.Condition {
 	var out []api.Condition
 	for _, c := range n.Damaged() {
-		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: "block " + c.String() + " is damaged"})
+		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: "block " + c.String() + " is corrupt"})
 	}
 	return out
 }
@@ -238,7 +234,7 @@ func (n *works) signalDamage() {
 	}
 }
 
-// Addresses is one made-up address while the node is open.
+// Addresses returns one fictitious address while the node is open.
 func (n *Node) Addresses() []multiaddr.Multiaddr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -259,15 +255,15 @@ func (n *Node) Peer(infos []peer.AddrInfo) {
 	slices.Sort(n.peers)
 }
 
-// Reaches says whether another node runs and no cut lies between.
+// Reaches reports whether the node id is running and not cut off from this one.
 func (n *Node) Reaches(id peer.ID) bool { return n.config.World.reaches(n.ID(), id) }
 
 // RPC answers every request with 501.
 func (n *Node) RPC() http.Handler { return http.HandlerFunc(notImplemented) }
 
-// Mount is refused: a fake node has no machine.
+// Mount always fails.
 func (n *works) Mount(context.Context, string) (api.Mounts, error) {
-	return api.Mounts{}, api.Errorf(api.CodeUnavailable, "a fake node mounts nothing")
+	return api.Mounts{}, api.Errorf(api.CodeUnavailable, "a fake node does not support mounts")
 }
 
 // Unmount does nothing.
@@ -280,5 +276,5 @@ func (n *works) WebUI() http.Handler { return http.HandlerFunc(notImplemented) }
 func (n *Node) Gateway(func() contract.Reading) http.Handler { return http.HandlerFunc(notImplemented) }
 
 func notImplemented(w http.ResponseWriter, _ *http.Request) {
-	http.Error(w, "a fake IPFS node serves no HTTP", http.StatusNotImplemented)
+	http.Error(w, "a fake node does not serve HTTP", http.StatusNotImplemented)
 }

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	gcPatience = 5 * time.Second
-	gcLimit    = 2 * time.Minute
+	gcBlockLimit = 5 * time.Second
+	gcWaitLimit  = 2 * time.Minute
 )
 
-var errUndefined = api.Errorf(api.CodeInvalid, "the CID of the pin is missing")
+var errUndefined = api.Errorf(api.CodeInvalid, "the pin has no CID")
 
-// Pin records pins, all or none, and syncs the disk.
+// Pin records pins atomically and syncs the disk.
 func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	for _, p := range pins {
 		if !p.Cid.Defined() {
@@ -34,12 +34,12 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	return n.change(ctx, "pin", len(pins), func() {
 		for _, p := range pins {
 			n.disk.own[p.Cid.Cid] = cmp.Or(p.Mode, api.ModeRecursive)
-			n.settled(p.Cid.Cid)
+			n.clearFetched(p.Cid.Cid)
 		}
 	})
 }
 
-// Unpin removes pins, all or none, and syncs the disk.
+// Unpin removes pins atomically and syncs the disk.
 func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if slices.Contains(cids, cid.Undef) {
 		return errUndefined
@@ -47,12 +47,12 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	return n.change(ctx, "unpin", len(cids), func() {
 		for _, c := range cids {
 			delete(n.disk.own, c)
-			n.settled(c)
+			n.clearFetched(c)
 		}
 	})
 }
 
-// UserPins yields the pins that tests have made as a user would, by their CIDs.
+// UserPins yields the pins made with Disk.PinByUser, ordered by CID.
 func (n *works) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
 		_, done, err := n.begin(ctx, "list the pins of users", cid.Undef)
@@ -72,7 +72,7 @@ func (n *works) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	}
 }
 
-// DropUserPins removes pins of users, all or none, and syncs the disk.
+// DropUserPins removes user pins atomically and syncs the disk.
 func (n *works) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error) {
 	err = n.change(ctx, "drop pins of users", len(cids), func() {
 		before := len(n.disk.user)
@@ -84,7 +84,7 @@ func (n *works) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, 
 	return dropped, err
 }
 
-// ClusterPins yields the pins of the cluster, by their CIDs.
+// ClusterPins yields the cluster's pins, ordered by CID.
 func (n *works) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
 		_, done, err := n.begin(ctx, "list the pins of the cluster", cid.Undef)
@@ -104,13 +104,13 @@ func (n *works) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	}
 }
 
-// LeaveToUser makes pins of the cluster's the user's, all or none, and syncs the disk.
+// LeaveToUser converts cluster pins into user pins atomically and syncs the disk.
 func (n *works) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	return n.change(ctx, "leave pins to the user", len(cids), func() {
 		for _, c := range cids {
 			if mode, ours := n.disk.own[c]; ours {
 				if mode != api.ModeRecursive {
-					mode = api.ModeDirect // a user's pin keeps one block or all
+					mode = api.ModeDirect // user pins have no depth limit
 				}
 				if has, pinned := n.disk.user[c]; !pinned || mode.Covers(has) {
 					n.disk.user[c] = mode
@@ -121,7 +121,7 @@ func (n *works) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	})
 }
 
-func (n *works) settled(c cid.Cid) {
+func (n *works) clearFetched(c cid.Cid) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.fetched, c)
@@ -138,7 +138,7 @@ func (n *works) change(ctx context.Context, name string, count int, apply func()
 	defer done()
 	release, err := n.gate.Touch(ctx)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer release()
 	return n.disk.write(n, func() error {
@@ -148,7 +148,7 @@ func (n *works) change(ctx context.Context, name string, count int, apply func()
 	})
 }
 
-// Pinned says whether a CID is pinned by the cluster.
+// Pinned reports whether the cluster has pinned c.
 func (n *Node) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	if !c.Defined() {
 		return false, errUndefined
@@ -164,19 +164,19 @@ func (n *Node) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	return ok, nil
 }
 
-// GC is as that of the embedded node.
+// GC behaves like that of the embedded node.
 func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	ctx, done, err := n.begin(ctx, "gc", cid.Undef)
 	if err != nil {
 		return err
 	}
 	defer done()
-	reopen, err := n.gate.Exclude(ctx, gcPatience, gcLimit)
+	reopen, err := n.gate.Exclude(ctx, gcBlockLimit, gcWaitLimit)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer reopen()
-	keep, err := n.marked(ctx)
+	keep, err := n.liveBlocks(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,8 +203,8 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	return nil
 }
 
-// marked returns the keys of all blocks that must stay.
-func (n *works) marked(ctx context.Context) (map[string]bool, error) {
+// liveBlocks returns the keys of all blocks that GC must keep.
+func (n *works) liveBlocks(ctx context.Context) (map[string]bool, error) {
 	roots := map[cid.Cid]api.PinMode{}
 	add := func(c cid.Cid, mode api.PinMode) {
 		if has, known := roots[c]; !known || mode.Covers(has) {
@@ -232,7 +232,7 @@ func (n *works) marked(ctx context.Context) (map[string]bool, error) {
 			return true
 		})
 		if err != nil {
-			return nil, fmt.Errorf("list what is wanted: %w", err)
+			return nil, fmt.Errorf("list GC roots: %w", err)
 		}
 	}
 	keep := map[string]bool{}
@@ -270,7 +270,7 @@ func (n *works) mark(root cid.Cid, depth int, keep map[string]bool) error {
 	}
 }
 
-// RepoStat is the size of the disk's content.
+// RepoStat returns the size of the disk's content.
 func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	_, done, err := n.begin(ctx, "stat", cid.Undef)
 	if err != nil {
@@ -282,13 +282,13 @@ func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	return api.RepoStat{RepoSize: n.disk.used, StorageMax: n.disk.used + n.disk.free(), NumObjects: uint64(len(n.disk.blocks))}, nil
 }
 
-// RepoSize is how many bytes the blocks take.
+// RepoSize returns the total size of the blocks in bytes.
 func (n *Node) RepoSize(ctx context.Context) (uint64, error) {
 	stat, err := n.RepoStat(ctx)
 	return stat.RepoSize, err
 }
 
-// Free is how many bytes of blocks may still be written.
+// Free returns the free space in bytes.
 func (n *Node) Free(ctx context.Context) (uint64, error) {
 	_, done, err := n.begin(ctx, "free", cid.Undef)
 	if err != nil {

@@ -7,22 +7,22 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// World is the network between fake nodes. Two nodes can exchange blocks while
-// both are running and no cut lies between them.
+// World is the network between fake nodes. Two nodes can exchange blocks while both are running and
+// their link is not cut.
 type World struct {
 	mu      sync.Mutex
 	latency time.Duration
-	nodes   map[peer.ID]*Node // those that are running
+	nodes   map[peer.ID]*Node // running nodes
 	cuts    map[[2]peer.ID]bool
 	changed chan struct{}
 }
 
-// NewWorld makes a network in which a block takes latency to come (0: none).
+// NewWorld returns a network in which each block transfer takes latency.
 func NewWorld(latency time.Duration) *World {
 	return &World{latency: latency, nodes: map[peer.ID]*Node{}, cuts: map[[2]peer.ID]bool{}, changed: make(chan struct{})}
 }
 
-// Cut severs two nodes, or with cut false joins them again.
+// Cut disconnects two nodes, or reconnects them if cut is false.
 func (w *World) Cut(a, b peer.ID, cut bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -45,7 +45,7 @@ func pair(a, b peer.ID) [2]peer.ID {
 	return [2]peer.ID{b, a}
 }
 
-// signal wakes fetches that wait for something to change.
+// signal wakes the fetches that wait for a change. w.mu must be held.
 func (w *World) signal() {
 	close(w.changed)
 	w.changed = make(chan struct{})
@@ -85,8 +85,7 @@ func (w *World) reaches(from, to peer.ID) bool {
 	return w.nodes[to] != nil && !w.cuts[pair(from, to)]
 }
 
-// find returns a block from one of the peers that from can reach, the first in
-// the order given.
+// find returns a block from the first of peers that has it and that from can reach.
 func (w *World) find(from peer.ID, peers []peer.ID, key string) ([]byte, bool) {
 	w.mu.Lock()
 	var asked []*Node

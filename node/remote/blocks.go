@@ -19,18 +19,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// dropEvery is how often it is looked which pins of former adds can go.
-const dropEvery = time.Minute
+// tempPinInterval is how often expired temporary pins are removed.
+const tempPinInterval = time.Minute
 
-// writing puts blocks into the node.
 type writing struct {
-	*link
+	*conn
 	pins *pinning
-	held *holding
+	held *tempPins
 }
 
-// PutBlocks writes blocks that were compared with their CIDs. Those of an add
-// are pinned at once, all together, until the add's own pin has come.
+// PutBlocks writes blocks that the caller has verified. During an add, it protects each batch with
+// a temporary pin until the add's own pin exists.
 func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	if len(batch) == 0 {
 		return nil
@@ -42,82 +41,84 @@ func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	defer done()
 	release, err := w.gate.Touch(ctx)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer release()
-	if now, err := w.reached(); err != nil {
+	if now, err := w.healthy(); err != nil {
 		return err
-	} else if now.most > 0 && now.used >= now.most {
-		return api.Errorf(api.CodeNoSpace, "%s has %s and may take %s (Datastore.StorageMax): raise that limit there with 'ipfs config Datastore.StorageMax SIZE', and restart the node",
-			w.name, humanize.Bytes(now.used), humanize.Bytes(now.most))
+	} else if now.capacity > 0 && now.used >= now.capacity {
+		return api.Errorf(api.CodeNoSpace, "%s uses %s and its limit is %s (Datastore.StorageMax): "+
+			"raise the limit there with 'ipfs config Datastore.StorageMax SIZE' and restart the node",
+			w.name, humanize.Bytes(now.used), humanize.Bytes(now.capacity))
 	}
 	if !w.held.adding() {
-		return ended(ctx, w.put(ctx, batch))
+		return withCause(ctx, w.put(ctx, batch))
 	}
 	top, err := bundle(batch)
 	if err != nil {
 		return err
 	}
 	made := time.Now()
-	const tries = 3 // a collection of the node's may come between writing and pinning
+	const tries = 3 // the node's GC may run between writing and pinning
 	for try := 1; ; try++ {
 		if err = w.put(ctx, append([]blocks.Block{top}, batch...)); err != nil {
-			return ended(ctx, err)
+			return withCause(ctx, err)
 		}
-		if err = w.bridge(ctx, top.Cid(), made); err == nil {
+		if err = w.addTempPin(ctx, top.Cid(), made); err == nil {
 			return nil
 		}
 		if try == tries || ctx.Err() != nil {
-			return ended(ctx, fmt.Errorf("keep what an add has written: %w", err))
+			return withCause(ctx, fmt.Errorf("pin the added blocks temporarily: %w", err))
 		}
 	}
 }
 
-// bridge pins what an add has written, and notes that.
-func (w *writing) bridge(ctx context.Context, top cid.Cid, made time.Time) error {
-	w.held.pinning.RLock()
-	defer w.held.pinning.RUnlock()
-	err := w.pins.add(ctx, top, api.NoteAdded, func(uint64, uint64) {})
+// addTempPin pins a bundle of added blocks and records the temporary pin.
+func (w *writing) addTempPin(ctx context.Context, top cid.Cid, made time.Time) error {
+	w.held.pinMu.RLock()
+	defer w.held.pinMu.RUnlock()
+	err := w.pins.pinAdd(ctx, top, api.NoteAdded, func(uint64, uint64) {})
 	if err == nil {
-		w.held.hold(top, made)
+		w.held.track(top, made)
 	}
 	return err
 }
 
-// bundle is a block that leads to some others, as blocks without links.
+// bundle returns a block that links to each block of batch under the raw codec, so that their own
+// links are not followed.
 func bundle(batch []blocks.Block) (blocks.Block, error) {
 	top := merkledag.NodeWithData(nil)
 	if err := top.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {
 		return nil, fmt.Errorf("bundle blocks: %w", err)
 	}
 	for _, b := range batch {
-		if err := top.AddRawLink("", &ipld.Link{Cid: alone(b.Cid())}); err != nil {
+		if err := top.AddRawLink("", &ipld.Link{Cid: asRaw(b.Cid())}); err != nil {
 			return nil, fmt.Errorf("bundle blocks: %w", err)
 		}
 	}
 	return top, nil
 }
 
-// put sends blocks, one request for those of each hash function. All go under the raw
-// codec: a block is found by its hash, and nothing is to decode it. 'dag import' would be
-// quicker, but tells nobody who waits for a block that it is there.
+// put uploads blocks, with one request per hash function. All use the raw codec, since blocks are
+// stored by hash and need no decoding. 'dag import' would be faster, but does not notify readers
+// that wait for a block.
 func (w *writing) put(ctx context.Context, batch []blocks.Block) error {
 	kinds := map[cid.Prefix][]files.DirEntry{}
 	for i, b := range batch {
 		if _, within := dag.Identity(b.Cid()); within {
 			continue
 		}
-		kind := alone(b.Cid()).Prefix()
+		kind := asRaw(b.Cid()).Prefix()
 		kinds[kind] = append(kinds[kind], files.FileEntry(strconv.Itoa(i), files.NewBytesFile(b.RawData())))
 	}
 	for kind, entries := range kinds {
 		written := 0
-		err := send(ctx, w.request("block/put", nil, options{"cid-codec": "raw", "mhtype": multihash.Codes[kind.MhType], "mhlen": kind.MhLength, "pin": false,
+		err := streamRequest(ctx, w.request("block/put", nil, options{"cid-codec": "raw", "mhtype": multihash.Codes[kind.MhType], "mhlen": kind.MhLength, "pin": false,
 			"allow-big-block": true}).
 			Body(files.NewMultiFileReader(files.NewSliceDirectory(entries), false, false)), &w.client, "block/put",
 			func(struct{ Key string }) error { written++; return nil })
 		if err == nil && written < len(entries) {
-			err = api.Errorf(api.CodeUnavailable, "%s %w: it has written %d blocks of %d", w.name, api.ErrNodeAway, written, len(entries))
+			err = api.Errorf(api.CodeUnavailable, "%s %w: it wrote only %d of %d blocks", w.name, api.ErrNodeAway, written, len(entries))
 		}
 		if err != nil {
 			return err
@@ -126,8 +127,8 @@ func (w *writing) put(ctx context.Context, batch []blocks.Block) error {
 	return nil
 }
 
-// Sync does nothing: the pins that PutBlocks makes for an add have the node write all
-// that they keep, as far as its datastore does so at all.
+// Sync does nothing. The temporary pins of PutBlocks already make the node sync the blocks, as far
+// as its datastore supports that.
 func (w *writing) Sync(ctx context.Context) error {
 	_, done, err := w.begin(ctx, "sync blocks")
 	if err != nil {
@@ -137,53 +138,53 @@ func (w *writing) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Lease begins an add. Collections of this peer's wait for its end; what it writes is
-// pinned, for the node's own do not.
+// Lease starts an add. GC runs started by this peer wait until it is released. The node's own GC
+// does not, so PutBlocks pins the blocks temporarily.
 func (w *writing) Lease(ctx context.Context) (release func(), err error) {
-	ctx, done, err := w.begin(ctx, "begin an add")
+	ctx, done, err := w.begin(ctx, "start an add")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	open, err := w.gate.Lease(ctx, "add", w.config.LeaseLinger)
 	if err != nil {
-		return nil, ended(ctx, err)
+		return nil, withCause(ctx, err)
 	}
-	end := w.held.add()
+	end := w.held.beginAdd()
 	return func() { open(); end() }, nil
 }
 
-// HoldOff has collections of this peer's wait until a moment after release. Those of the
-// node itself do not.
+// HoldOff delays GC runs started by this peer until shortly after release. It does not affect the
+// node's own GC.
 func (w *writing) HoldOff(ctx context.Context) (release func(), err error) {
-	ctx, done, err := w.begin(ctx, "hold off garbage collection")
+	ctx, done, err := w.begin(ctx, "delay garbage collection")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	release, err = w.gate.Lease(ctx, "put", w.config.LeaseLinger)
-	return release, ended(ctx, err)
+	return release, withCause(ctx, err)
 }
 
-// run lets go of the pins of former adds, also of those that a crash has left behind.
-func (w *writing) run(ctx context.Context) {
+// expireTempPins periodically removes the temporary pins of finished adds, including those left by a crash.
+func (w *writing) expireTempPins(ctx context.Context) {
 	for found := false; ; {
 		if !found {
-			found = w.find(ctx) == nil
+			found = w.loadTempPins(ctx) == nil
 		}
-		w.held.drop(time.Now(), func() bool { return w.config.Current == nil || w.config.Current(ctx) == nil },
-			func(root cid.Cid) error { return w.pins.remove(ctx, root) })
-		if gclock.Sleep(ctx, dropEvery) != nil {
+		w.held.removeExpired(time.Now(), func() bool { return w.config.Current == nil || w.config.Current(ctx) == nil },
+			func(root cid.Cid) error { return w.pins.pinRemove(ctx, root) })
+		if gclock.Sleep(ctx, tempPinInterval) != nil {
 			return
 		}
 	}
 }
 
-// find notes the pins of adds that the node has from before.
-func (w *writing) find(ctx context.Context) error {
-	begun := time.Now()
-	return w.list(ctx, "recursive", options{"name": api.NoteAdded}, func(pin listed) error {
-		w.held.hold(pin.c, begun)
+// loadTempPins records the temporary pins that the node has from earlier runs.
+func (w *writing) loadTempPins(ctx context.Context) error {
+	start := time.Now()
+	return w.listPins(ctx, "recursive", options{"name": api.NoteAdded}, func(pin listedPin) error {
+		w.held.track(pin.c, start)
 		return nil
 	})
 }

@@ -41,10 +41,10 @@ func (k *stubKubo) RoundTrip(r *http.Request) (*http.Response, error) {
 		_, _ = io.WriteString(w, `{"Version":"0.43.1"}`)
 	case command == "id":
 		_, _ = fmt.Fprintf(w, `{"ID":%q}`, testPeer)
-	case command == "pin/ls" && arg == deed.String():
+	case command == "pin/ls" && arg == ownerMarker.String():
 		_, _ = fmt.Fprintf(w, `{"Keys":{%q:{"Name":%q}}}`, arg, api.NoteOwner+testPeer+" repository")
 	case command == "pin/ls":
-		_, _ = fmt.Fprintf(w, `{"Keys":{%q:{"Name":%q}}}`, arg, nameOurs)
+		_, _ = fmt.Fprintf(w, `{"Keys":{%q:{"Name":%q}}}`, arg, clusterPinName)
 	case command == "pin/verify":
 		_, _ = io.WriteString(w, k.verify)
 	case command == "repo/stat":
@@ -88,12 +88,12 @@ func TestBusyIsNotDown(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			k := &stubKubo{}
 			n := withStub(t, k)
-			if err := n.look(t.Context()); err != nil {
+			if err := n.checkHealth(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			k.blocked = c.blocked
-			for begun := time.Now(); time.Since(begun) < 2*time.Minute; time.Sleep(time.Second) {
-				_ = n.look(t.Context())
+			for start := time.Now(); time.Since(start) < 2*time.Minute; time.Sleep(time.Second) {
+				_ = n.checkHealth(t.Context())
 				free, err := n.Free(t.Context())
 				id, _ := n.RepoID(t.Context())
 				if errors.Is(err, api.ErrNodeAway) != c.down || !c.down && (err != nil || free != 9 || id != "repository") {
@@ -109,11 +109,11 @@ func TestBusyAtStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := &stubKubo{blocked: []string{"pin/ls"}}
 		n := withStub(t, k)
-		if err := n.look(t.Context()); err == nil || errors.Is(err, api.ErrNodeAway) || !strings.Contains(err.Error(), "busy") {
+		if err := n.checkHealth(t.Context()); err == nil || errors.Is(err, api.ErrNodeAway) || !strings.Contains(err.Error(), "busy") {
 			t.Errorf("while the owner cannot be read: %v", err)
 		}
 		k.blocked = nil
-		if err := n.look(t.Context()); err != nil {
+		if err := n.checkHealth(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -125,9 +125,9 @@ func TestTruncatedVerify(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for listed, want := range map[cid.Cid]bool{root: true, deed: false} {
+	for listed, want := range map[cid.Cid]bool{root: true, ownerMarker: false} {
 		n := withStub(t, &stubKubo{verify: fmt.Sprintf(`{"Cid":%q,"Ok":true}`, listed)})
-		n.road.cluster.Store(true)
+		n.transport.cluster.Store(true)
 		complete, missing, err := n.Complete(t.Context(), api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: api.ModeRecursive}})
 		if complete != want || missing.Defined() || (err == nil) != want {
 			t.Errorf("complete is %v, missing %v, %v; want %v", complete, missing, err, want)

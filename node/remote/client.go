@@ -19,29 +19,29 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// dialTime is how long a connection with the node may take to be made.
-const dialTime = 10 * time.Second
+// dialTimeout limits connecting to the node.
+const dialTimeout = 10 * time.Second
 
-// client speaks with the node. No request has a time of its own: a pin may take days.
+// client calls the node's RPC API. It sets no overall request timeout, because a pin may take days.
 type client struct {
-	name    string   // of the node, in messages
-	base    *url.URL // to which requests go
-	road    *road
-	rpc     *rpc.HttpApi
-	patient time.Duration // for answers that take no time
+	name         string   // names the node in messages
+	base         *url.URL // base URL of requests
+	transport    *authTransport
+	rpc          *rpc.HttpApi
+	quickTimeout time.Duration // for commands that should return at once
 }
 
-// lookTime is how long the node may take to say who and how it is. One that hangs is found
-// out about as soon as one that is gone.
-const lookTime = 5 * time.Second
+// healthTimeout limits each request of a health check, so that a hung node is detected about as
+// fast as a stopped one.
+const healthTimeout = 5 * time.Second
 
 func newClient(c Config) (*client, error) {
 	at, err := parseURL(c.URL)
 	if err != nil {
 		return nil, err
 	}
-	dialer := &net.Dialer{Timeout: dialTime}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: dialTime,
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: dialTimeout,
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute}
 	if at.Scheme == "unix" {
 		socket := at.Path
@@ -50,8 +50,8 @@ func newClient(c Config) (*client, error) {
 		}
 		at = &url.URL{Scheme: "http", Host: "unix"}
 	}
-	out := &client{name: c.String(), base: at, road: &road{next: transport, name: c.String(), authorization: authorization(c.Authorization)}, patient: 30 * time.Second}
-	out.rpc, err = rpc.NewURLApiWithClient(strings.TrimSuffix(at.String(), "/"), &http.Client{Transport: strict{out.road}})
+	out := &client{name: c.String(), base: at, transport: &authTransport{next: transport, name: c.String(), authorization: authorization(c.Authorization)}, quickTimeout: 30 * time.Second}
+	out.rpc, err = rpc.NewURLApiWithClient(strings.TrimSuffix(at.String(), "/"), &http.Client{Transport: statusTransport{out.transport}})
 	return out, err
 }
 
@@ -77,134 +77,136 @@ func authorization(secret string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(secret))
 }
 
-// road takes requests to the node, with the peer's credentials and no others.
-type road struct {
+// authTransport sends requests to the node with the peer's credentials, replacing any others.
+type authTransport struct {
 	next          *http.Transport
 	name          string
 	authorization string
-	cluster       atomic.Bool // a cluster answers in the node's place
+	cluster       atomic.Bool // the node is another cluster's IPFS API proxy
 }
 
-func (t *road) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Del("Authorization")
 	if t.authorization != "" {
 		r.Header.Set("Authorization", t.authorization)
 	}
-	answer, err := t.next.RoundTrip(r)
+	resp, err := t.next.RoundTrip(r)
 	if err != nil {
 		if r.Context().Err() != nil {
 			return nil, err
 		}
 		return nil, api.Errorf(api.CodeUnavailable, "%s %w: %s", t.name, api.ErrNodeAway, err)
 	}
-	if strings.Contains(answer.Header.Get("Server"), "ipfsproxy") {
+	if strings.Contains(resp.Header.Get("Server"), "ipfsproxy") {
 		t.cluster.Store(true)
 	}
-	return answer, nil
+	return resp, nil
 }
 
-// strict tells refusals from failures of commands, which Kubo answers with 500.
-type strict struct{ *road }
+// statusTransport turns HTTP rejections into errors. It passes on statuses 400 and 500, with which
+// Kubo reports failed commands.
+type statusTransport struct{ *authTransport }
 
-func (t strict) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := t.road.RoundTrip(r)
-	if err != nil || answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusInternalServerError || answer.StatusCode == http.StatusBadRequest {
-		return answer, err
+func (t statusTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.authTransport.RoundTrip(r)
+	if err != nil || resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusInternalServerError || resp.StatusCode == http.StatusBadRequest {
+		return resp, err
 	}
-	said := reason(answer.Body)
-	_ = answer.Body.Close() // the answer was read
+	message := errorMessage(resp.Body)
+	_ = resp.Body.Close() // already read
 	command := strings.TrimPrefix(r.URL.Path, t.prefix())
-	switch answer.StatusCode {
+	switch resp.StatusCode {
 	case http.StatusUnauthorized:
-		return nil, api.Errorf(api.CodeUnauthorized, "%s %w: it wants other credentials; set ipfs.node_auth", t.name, api.ErrNodeAway)
+		return nil, api.Errorf(api.CodeUnauthorized, "%s %w: it rejected the credentials; set ipfs.node_auth", t.name, api.ErrNodeAway)
 	case http.StatusForbidden:
-		return nil, api.Errorf(api.CodeForbidden, "%s refuses '%s': %s", t.name, command, said)
+		return nil, api.Errorf(api.CodeForbidden, "%s denied '%s': %s", t.name, command, message)
 	case http.StatusNotFound:
-		return nil, api.Errorf(api.CodeUnsupported, "%s has no command '%s': is this the RPC API of a Kubo (port 5001), or the IPFS API proxy of a cluster (port 9095)?", t.name, command)
+		return nil, api.Errorf(api.CodeUnsupported, "%s has no command '%s': check that the address is Kubo's RPC API (port 5001) "+
+			"or a cluster's IPFS API proxy (port 9095)", t.name, command)
 	}
-	return nil, api.Errorf(api.CodeUnavailable, "%s %w: it answers '%s' with %s: %s", t.name, api.ErrNodeAway, command, answer.Status, said)
+	return nil, api.Errorf(api.CodeUnavailable, "%s %w: '%s' returned %s: %s", t.name, api.ErrNodeAway, command, resp.Status, message)
 }
 
-func (*road) prefix() string { return "/api/v0/" }
+func (*authTransport) prefix() string { return "/api/v0/" }
 
-// reason reads why a request was refused, in the form of Kubo's errors or as text.
-func reason(body io.Reader) string {
+// errorMessage reads an error response, in Kubo's JSON format or as plain text.
+func errorMessage(body io.Reader) string {
 	text, err := io.ReadAll(io.LimitReader(body, 4<<10))
 	if err != nil {
 		return err.Error()
 	}
-	var said struct{ Message string }
-	if json.Unmarshal(text, &said) == nil && said.Message != "" {
-		return said.Message
+	var message struct{ Message string }
+	if json.Unmarshal(text, &message) == nil && message.Message != "" {
+		return message.Message
 	}
 	return strings.TrimSpace(string(text))
 }
 
-// options of a command, by name.
+// options holds the options of a command by name.
 type options map[string]any
 
-func (c *client) request(command string, args []string, with options) rpc.RequestBuilder {
+func (c *client) request(command string, args []string, opts options) rpc.RequestBuilder {
 	request := c.rpc.Request(command, args...)
-	for name, value := range with {
+	for name, value := range opts {
 		request.Option(name, value)
 	}
 	return request
 }
 
-// ask runs a command that takes no time, and reads its one output.
-func (c *client) ask(ctx context.Context, command string, args []string, with options, into any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.patient, api.Errorf(api.CodeUnavailable, "%s has not answered '%s' within %s", c.name, command, c.patient).Because(api.ReasonTimeout))
+// quickCall is call with a timeout, for commands that should return at once.
+func (c *client) quickCall(ctx context.Context, command string, args []string, opts options, into any) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, c.quickTimeout, api.Errorf(api.CodeUnavailable, "%s did not respond to '%s' within %s", c.name, command, c.quickTimeout).Because(api.ReasonTimeout))
 	defer cancel()
-	return c.call(ctx, command, args, with, into)
+	return c.call(ctx, command, args, opts, into)
 }
 
 // call runs a command that has one output, without a time limit. into may be nil. A response
 // without that output is an error.
-func (c *client) call(ctx context.Context, command string, args []string, with options, into any) error {
+func (c *client) call(ctx context.Context, command string, args []string, opts options, into any) error {
 	if into == nil {
 		into = new(json.RawMessage)
 	}
-	err := c.request(command, args, with).Exec(ctx, into)
+	err := c.request(command, args, opts).Exec(ctx, into)
 	if errors.Is(err, io.EOF) && !errors.As(err, new(*api.Error)) {
 		err = io.ErrUnexpectedEOF
 	}
-	return c.coded(ctx, command, err)
+	return c.classify(ctx, command, err)
 }
 
-// each runs a command and hands over its outputs as they come. An error of take ends it.
+// stream runs a command and calls take for each output as it arrives, stopping at the first error.
 //
 // A nil error does not show that the stream is complete: Kubo reports a late error in an HTTP
 // trailer, which many reverse proxies drop. The caller must check the command's final record.
-func each[T any](ctx context.Context, c *client, command string, args []string, with options, take func(T) error) error {
-	return send(ctx, c.request(command, args, with), c, command, take)
+func stream[T any](ctx context.Context, c *client, command string, args []string, opts options, take func(T) error) error {
+	return streamRequest(ctx, c.request(command, args, opts), c, command, take)
 }
 
-// send is each for a request that is made already.
-func send[T any](ctx context.Context, request rpc.RequestBuilder, c *client, command string, take func(T) error) error {
-	answer, err := request.Send(ctx)
-	if err == nil && answer.Error != nil {
-		err = answer.Error
+// streamRequest is like stream for a prepared request.
+func streamRequest[T any](ctx context.Context, request rpc.RequestBuilder, c *client, command string, take func(T) error) error {
+	resp, err := request.Send(ctx)
+	if err == nil && resp.Error != nil {
+		err = resp.Error
 	}
 	if err != nil {
-		return c.coded(ctx, command, err)
+		return c.classify(ctx, command, err)
 	}
-	defer func() { _ = answer.Cancel() }() // it was read, or is not wanted
-	for outputs := json.NewDecoder(answer.Output); ; {
+	defer func() { _ = resp.Cancel() }() // the rest of the body is not needed
+	for outputs := json.NewDecoder(resp.Output); ; {
 		var line json.RawMessage
 		if err := outputs.Decode(&line); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return c.coded(ctx, command, err)
+			return c.classify(ctx, command, err)
 		}
-		// A cluster tells of an error among the outputs, and cuts the connection.
+		// A cluster reports an error as an output and then closes the connection.
 		var failure struct{ Message, Type string }
 		if json.Unmarshal(line, &failure) == nil && failure.Type == "error" && failure.Message != "" {
-			return c.coded(ctx, command, errors.New(failure.Message))
+			return c.classify(ctx, command, errors.New(failure.Message))
 		}
 		var output T
 		if err := json.Unmarshal(line, &output); err != nil {
-			return api.Errorf(api.CodeUnavailable, "%s answers '%s' with what is none of its outputs: %w", c.name, command, err).Because(api.ReasonInternal)
+			return api.Errorf(api.CodeUnavailable, "%s sent an invalid response to '%s': %w", c.name, command, err).Because(api.ReasonInternal)
 		}
 		if err := take(output); err != nil {
 			return err
@@ -212,31 +214,31 @@ func send[T any](ctx context.Context, request rpc.RequestBuilder, c *client, com
 	}
 }
 
-// meanings are what Kubo's errors say, which have no codes.
-var meanings = []struct {
+// errorCodes maps substrings of Kubo's errors, which have no codes, to codes.
+var errorCodes = []struct {
 	text string
 	code api.Code
 }{
 	{"no space left on device", api.CodeNoSpace},
 	{"disk quota exceeded", api.CodeNoSpace},
-	{"free space", api.CodeNoSpace}, // of a cluster
+	{"free space", api.CodeNoSpace}, // sent by a cluster
 	{"ipld: could not find", api.CodeNotFound},
 	{"not pinned", api.CodeNotFound},
 	{"not found", api.CodeNotFound},
 	{"no link named", api.CodeNotFound},
 	{"no decoder registered", api.CodeInvalid},
-	{"cannot be decoded", api.CodeInvalid}, // of a cluster
+	{"cannot be decoded", api.CodeInvalid}, // sent by a cluster
 	{"unexpected content type", api.CodeInvalid},
 	{"protobuf", api.CodeInvalid},
 }
 
-// coded gives an error of a command its code.
-func (c *client) coded(ctx context.Context, command string, err error) error {
+// classify wraps the error of a command with the matching code.
+func (c *client) classify(ctx context.Context, command string, err error) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	var known *api.Error
 	if errors.As(err, &known) {
@@ -244,13 +246,13 @@ func (c *client) coded(ctx context.Context, command string, err error) error {
 	}
 	var broken *url.Error
 	if errors.As(err, &broken) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
-		return api.Errorf(api.CodeUnavailable, "%s %w: its answer to '%s' ended early: %s", c.name, api.ErrNodeAway, command, err)
+		return api.Errorf(api.CodeUnavailable, "%s %w: its response to '%s' ended early: %s", c.name, api.ErrNodeAway, command, err)
 	}
 	text := strings.TrimSpace(err.Error())
 	if strings.Contains(text, blockstore.ErrHashMismatch.Error()) {
 		return api.Errorf(api.CodeUnavailable, "%s: '%s': %s", c.name, command, text).Because(api.ReasonBadBlock)
 	}
-	for _, m := range meanings {
+	for _, m := range errorCodes {
 		if strings.Contains(text, m.text) {
 			return api.Errorf(m.code, "%s: '%s': %s", c.name, command, text)
 		}

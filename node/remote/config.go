@@ -12,38 +12,37 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Config says where the node is, and for whom it keeps blocks.
+// Config configures the connection to an external node.
 type Config struct {
-	// URL is that of the node's RPC API without /api/v0: http://host:5001, https://…, or
-	// unix:///path/of/socket.
+	// URL is the address of the node's RPC API without /api/v0: http://host:5001, https://…, or
+	// unix:///path/to/socket.
 	URL string
-	// Authorization is user:password, a token, or one of Kubo's forms bearer:TOKEN,
-	// basic:user:password and basic:BASE64; "": the node asks for none.
+	// Authorization is user:password, a token, or one of Kubo's forms bearer:TOKEN, basic:user:password
+	// and basic:BASE64. It is empty if the node needs no credentials.
 	Authorization string
-	// Owner is the peer of the cluster whose blocks the node keeps.
+	// Owner is the cluster peer that uses the node.
 	Owner peer.ID
-	// Origins are web pages that may use the RPC handler; "*" is all of them.
+	// Origins lists the CORS origins allowed to use the RPC handler; "*" allows all.
 	Origins []string
-	// Elsewhere returns a way to read blocks of the other peers, for a node that does not
-	// reach theirs. It is called for each fetch, and may be nil.
+	// Elsewhere returns a reader of other peers' blocks, used when the node cannot reach their nodes.
+	// It is called once per fetch, and may be nil.
 	Elsewhere func() contract.Reading
-	// Current returns nil when the peer has come to the pins of earlier adds. Until it does, what
-	// adds wrote stays pinned by itself (INV-KEPT). It may be nil.
+	// Current returns nil if the peer has caught up with the pins of earlier adds. Until then their
+	// temporary pins stay (INV-KEPT). It may be nil.
 	Current func(ctx context.Context) error
-	// StallTimeout is how long a fetch may get no block before it is begun again, and after
-	// StallLimit times without any it is given up; 0: 20 s and 3.
+	// A fetch that receives no block for StallTimeout is restarted, and fails after StallLimit
+	// consecutive stalls. The defaults are 20s and 3.
 	StallTimeout time.Duration
 	StallLimit   int
-	// LeaseLinger is how long an ended lease still holds off a collection of this peer's;
-	// 0: 10 s.
+	// LeaseLinger is how long a released lease still delays this peer's GC. The default is 10s.
 	LeaseLinger time.Duration
-	// HoldFor is how long what an add wrote stays pinned by itself, for the add's own pin
-	// to come; 0: an hour.
+	// HoldFor is how long the temporary pins of a finished add stay, to give the add's own pin time to
+	// arrive. The default is one hour.
 	HoldFor time.Duration
-	// LookEvery is how often the node is asked how it is; 0: 2 s.
+	// LookEvery is the interval of health checks. The default is 2s.
 	LookEvery time.Duration
-	// SurveyEvery is how often it is looked whether the node still has the cluster's pins;
-	// 0: 3 minutes. With many pins it is less often.
+	// SurveyEvery is the interval of checks that the node still has the cluster's pins. It grows with
+	// the number of pins. The default is 3 minutes.
 	SurveyEvery time.Duration
 }
 
@@ -64,18 +63,18 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// parseURL checks where the node is.
+// parseURL parses and validates the node's address.
 func parseURL(text string) (*url.URL, error) {
 	at, err := url.Parse(text)
 	if err != nil {
-		return nil, api.Errorf(api.CodeInvalid, "the address of the IPFS node: %w", err)
+		return nil, api.Errorf(api.CodeInvalid, "invalid IPFS node address: %w", err)
 	}
 	web := (at.Scheme == "http" || at.Scheme == "https") && at.Host != ""
 	if !web && (at.Scheme != "unix" || at.Path == "") {
-		return nil, api.Errorf(api.CodeInvalid, "%q is no address of an IPFS node such as http://127.0.0.1:5001 or unix:///run/ipfs.sock", text)
+		return nil, api.Errorf(api.CodeInvalid, "invalid IPFS node address %q; use for example http://127.0.0.1:5001 or unix:///run/ipfs.sock", text)
 	}
 	if at.User != nil {
-		return nil, api.Errorf(api.CodeInvalid, "the address of the IPFS node has credentials in it, where others can read them; set ipfs.node_auth")
+		return nil, api.Errorf(api.CodeInvalid, "the IPFS node address must not contain credentials, because it is shown to others; set ipfs.node_auth instead")
 	}
 	return at, nil
 }

@@ -1,2 +1,3 @@
-// Package remote is an IPFS node that runs elsewhere: a Kubo, or another cluster, behind Kubo's RPC API.
+// Package remote implements contract.Node for an external node: a Kubo daemon, or another cluster's
+// IPFS API proxy, reached through Kubo's RPC API. Lacks lists what such a node cannot do.
 package remote

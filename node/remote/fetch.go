@@ -14,46 +14,45 @@ import (
 )
 
 const (
-	// carryWindow is how many blocks are asked of other peers at a time, and carryBytes
-	// about how much of them goes to the node at once.
-	carryWindow = 256
-	carryBytes  = 8 << 20
+	// relayWindow is the number of blocks requested from other peers at a time. relayBytes is the
+	// approximate size of one write to the node.
+	relayWindow = 256
+	relayBytes  = 8 << 20
 )
 
-// fetching has the node get what pins need.
 type fetching struct {
-	*link
+	*conn
 	pins   *pinning
 	blocks *writing
 	looks  *looking
-	others *neighbours
+	others *peering
 }
 
-// Fetch returns when the node has all that a pin keeps, which it has pinned then: Kubo
-// fetches what it is to pin. A node that reaches none of the holders, such as a cluster in
-// a network of its own, gets the blocks through the peers. It calls more before anything is
-// fetched: Kubo does not say what is the first block and what is the rest.
+// Fetch returns once the node has all blocks of a pin. The node has then also pinned it, because
+// Kubo fetches by pinning. If the node reaches none of the holders, as with a cluster in a private
+// network, the peer relays the blocks. more is called before anything is fetched, because Kubo
+// cannot pause after the first block.
 func (f *fetching) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	if pin.MaxSize > 0 {
-		return f.fetchWithin(ctx, pin, holders, progress, more)
+		return f.fetchLimited(ctx, pin, holders, progress, more)
 	}
 	return f.fetch(ctx, pin, holders, progress, more)
 }
 
-// fetchWithin is fetch for a pin that may have so many bytes. Kubo tells how many came, and is
-// interrupted. What it has pinned already is mended whatever its size.
-func (f *fetching) fetchWithin(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
+// fetchLimited is fetch for a pin with a MaxSize. It cancels the request when Kubo's progress
+// exceeds the limit. A pin that the node already has is repaired regardless of its size.
+func (f *fetching) fetchLimited(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	ctx, done, err := f.begin(ctx, "fetch "+pin.Cid.String())
 	if err != nil {
 		return err
 	}
 	defer done()
-	if _, pinned, err := f.pins.root(ctx, pin); err != nil {
-		return ended(ctx, err)
+	if _, pinned, err := f.pins.rootFor(ctx, pin); err != nil {
+		return withCause(ctx, err)
 	} else if pinned {
 		return f.fetch(ctx, pin, holders, progress, more)
 	}
-	tooLarge := error(api.Errorf(api.CodeTooLarge, "fetch %s: it has more than the %s that it may have (max-size)", pin.Cid, pin.MaxSize))
+	tooLarge := error(api.Errorf(api.CodeTooLarge, "fetch %s: pin exceeds its max-size of %s", pin.Cid, pin.MaxSize))
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	err = f.fetch(bounded, pin, holders, func(blocks, bytes uint64) {
@@ -67,8 +66,8 @@ func (f *fetching) fetchWithin(ctx context.Context, pin api.Pin, holders []peer.
 	if context.Cause(bounded) != tooLarge {
 		return err
 	}
-	if err := f.pins.undo(ctx, pin); err != nil { // it may have been quicker
-		return ended(ctx, err)
+	if err := f.pins.undoFetch(ctx, pin); err != nil { // the pin may have completed before the cancellation
+		return withCause(ctx, err)
 	}
 	return tooLarge
 }
@@ -76,7 +75,7 @@ func (f *fetching) fetchWithin(ctx context.Context, pin api.Pin, holders []peer.
 func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	if pin.Mode.MaxDepth() > 0 {
-		return lacking(contract.KeepLevels)
+		return unsupported(contract.KeepLevels)
 	}
 	walk, err := dag.NewWalk(c, pin.Mode.MaxDepth())
 	if err != nil {
@@ -89,12 +88,12 @@ func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrIn
 	defer done()
 	if more != nil {
 		if err := more(ctx); err != nil {
-			return ended(ctx, err)
+			return withCause(ctx, err)
 		}
 	}
 	release, err := f.gate.Lease(ctx, "fetch "+c.String(), 0)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer release()
 	defer f.pins.held.begin()()
@@ -105,35 +104,35 @@ func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrIn
 	if f.config.Elsewhere != nil {
 		read = f.config.Elsewhere()
 	}
-	carried := false
-	if read != nil && !f.others.meet(ctx, holders) {
-		carried = f.carry(ctx, walk, read, progress) == nil
+	relayed := false
+	if read != nil && !f.others.connectAny(ctx, holders) {
+		relayed = f.relay(ctx, walk, read, progress) == nil
 	}
-	err = f.pins.keep(ctx, pin, progress)
-	if err != nil && read != nil && !carried && api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil {
+	err = f.pins.ensurePinned(ctx, pin, progress)
+	if err != nil && read != nil && !relayed && api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil {
 		if walk, err = dag.NewWalk(c, pin.Mode.MaxDepth()); err == nil {
-			err = f.carry(ctx, walk, read, progress)
+			err = f.relay(ctx, walk, read, progress)
 		}
 		if err == nil {
-			err = f.pins.keep(ctx, pin, progress)
+			err = f.pins.ensurePinned(ctx, pin, progress)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("fetch %s: %w", c, ended(ctx, err))
+		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
 	}
 	f.pins.mu.Lock()
 	defer f.pins.mu.Unlock()
-	f.pins.fetched[key(pin)] = true
+	f.pins.fetched[pinKey(pin)] = true
 	return nil
 }
 
-// carry brings the blocks of a pin from other peers to the node, as far as it lacks them.
-func (f *fetching) carry(ctx context.Context, walk *dag.Walk, read contract.Reading, progress func(blocks, bytes uint64)) error {
-	end := f.pins.held.add() // what it writes is to stay until the pin is there
+// relay copies the blocks of a pin that the node lacks from other peers to the node.
+func (f *fetching) relay(ctx context.Context, walk *dag.Walk, read contract.Reading, progress func(blocks, bytes uint64)) error {
+	end := f.pins.held.beginAdd() // keep the written blocks until the pin exists
 	defer end()
 	for {
 		var wanted []cid.Cid
-		for len(wanted) < carryWindow {
+		for len(wanted) < relayWindow {
 			c, more := walk.Next()
 			if !more {
 				break
@@ -143,19 +142,19 @@ func (f *fetching) carry(ctx context.Context, walk *dag.Walk, read contract.Read
 		if len(wanted) == 0 {
 			return nil
 		}
-		missing, err := f.skip(ctx, walk, wanted)
+		missing, err := f.visitLocal(ctx, walk, wanted)
 		if err != nil {
 			return err
 		}
-		if err := f.bring(ctx, walk, missing, read); err != nil {
+		if err := f.copyBlocks(ctx, walk, missing, read); err != nil {
 			return err
 		}
 		progress(walk.Progress())
 	}
 }
 
-// skip visits those of some blocks that the node has, and returns the rest.
-func (f *fetching) skip(ctx context.Context, walk *dag.Walk, wanted []cid.Cid) (missing []cid.Cid, err error) {
+// visitLocal visits the wanted blocks that the node has, and returns the rest.
+func (f *fetching) visitLocal(ctx context.Context, walk *dag.Walk, wanted []cid.Cid) (missing []cid.Cid, err error) {
 	sizes, err := f.looks.sizes(ctx, wanted)
 	if err != nil {
 		return nil, err
@@ -183,13 +182,13 @@ func (f *fetching) skip(ctx context.Context, walk *dag.Walk, wanted []cid.Cid) (
 	return missing, nil
 }
 
-// bring reads blocks of other peers and writes them into the node.
-func (f *fetching) bring(ctx context.Context, walk *dag.Walk, missing []cid.Cid, read contract.Reading) error {
+// copyBlocks reads blocks from other peers and writes them to the node.
+func (f *fetching) copyBlocks(ctx context.Context, walk *dag.Walk, missing []cid.Cid, read contract.Reading) error {
 	if len(missing) == 0 {
 		return nil
 	}
 	var batch []blocks.Block
-	size, came := 0, 0
+	size, received := 0, 0
 	write := func() error {
 		if err := f.blocks.PutBlocks(ctx, batch); err != nil {
 			return err
@@ -206,18 +205,18 @@ func (f *fetching) bring(ctx context.Context, walk *dag.Walk, missing []cid.Cid,
 		if err != nil {
 			return err
 		}
-		came++
+		received++
 		batch, size = append(batch, b), size+len(b.RawData())
-		if size >= carryBytes {
+		if size >= relayBytes {
 			if err := write(); err != nil {
 				return err
 			}
 		}
 	}
-	if came < len(missing) {
+	if received < len(missing) {
 		had, _ := walk.Progress()
-		return api.Errorf(api.CodeUnavailable, "the other peers have %d of %d blocks that are missing", came, len(missing)).
-			Because(api.ReasonOfSilence(had + uint64(came)))
+		return api.Errorf(api.CodeUnavailable, "other peers have only %d of the %d missing blocks", received, len(missing)).
+			Because(api.ReasonOfSilence(had + uint64(received)))
 	}
 	return write()
 }

@@ -26,10 +26,10 @@ func TestNodeHangs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.road.next.DialContext = hangs
-		begun := time.Now()
-		err = n.look(t.Context())
-		if took := time.Since(begun); !errors.Is(err, api.ErrNodeAway) || api.CodeOf(err) != api.CodeUnavailable || took > lookTime {
+		n.transport.next.DialContext = hangs
+		start := time.Now()
+		err = n.checkHealth(t.Context())
+		if took := time.Since(start); !errors.Is(err, api.ErrNodeAway) || api.CodeOf(err) != api.CodeUnavailable || took > healthTimeout {
 			t.Errorf("after %s: %v", took, err)
 		}
 		if _, err := n.RepoID(t.Context()); !errors.Is(err, api.ErrNodeAway) {
@@ -52,12 +52,12 @@ func TestReasons(t *testing.T) {
 			"no decoder registered for multicodec code 144 (0x90)": api.ReasonUndecodable,
 			"something else": api.ReasonInternal,
 		} {
-			if reason := api.ReasonOf(c.coded(t.Context(), "pin/add", errors.New(text))); reason != want {
+			if reason := api.ReasonOf(c.classify(t.Context(), "pin/add", errors.New(text))); reason != want {
 				t.Errorf("%s: the reason is %q, want %q", text, reason, want)
 			}
 		}
-		c.road.next.DialContext = hangs
-		if err := c.ask(t.Context(), "pin/ls", nil, nil, nil); api.ReasonOf(err) != api.ReasonTimeout {
+		c.transport.next.DialContext = hangs
+		if err := c.quickCall(t.Context(), "pin/ls", nil, nil, nil); api.ReasonOf(err) != api.ReasonTimeout {
 			t.Errorf("without an answer the reason is %q: %v", api.ReasonOf(err), err)
 		}
 	})

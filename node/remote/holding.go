@@ -7,43 +7,42 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// holding knows which pins only bridge the time until what an add has written is pinned
-// itself: the node may collect garbage at any moment, and cannot be held off.
-type holding struct {
+// tempPins tracks the temporary pins that protect added blocks until the add's own pin exists. They
+// are needed because the node may run GC at any time.
+type tempPins struct {
 	linger time.Duration
-	// pinning is held for reading while an add pins what it has written and notes that,
-	// and for writing while such a pin is removed.
-	pinning sync.RWMutex
+	// pinMu is read-locked while a temporary pin is made and recorded, and write-locked while one is removed.
+	pinMu sync.RWMutex
 
 	mu      sync.Mutex
 	next    uint64
-	working map[uint64]time.Time // adds and pins at work: since when
-	adds    int                  // of these
-	held    map[cid.Cid]held
+	running map[uint64]time.Time // start times of running adds, fetches and pins
+	adds    int                  // how many of those are adds
+	pins    map[cid.Cid]tempPin
 }
 
-// held is one such pin, by its root.
-type held struct {
-	made  time.Time
-	until time.Time // zero: an add that may need it is at work
+// tempPin is the state of one temporary pin.
+type tempPin struct {
+	created time.Time
+	expires time.Time // expiry; zero while an operation that may need the pin is running
 }
 
-// begin notes a piece of work that may need what is held.
-func (h *holding) begin() (done func()) {
+// begin registers an operation that may rely on temporary pins.
+func (h *tempPins) begin() (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	id := h.next
 	h.next++
-	h.working[id] = time.Now()
+	h.running[id] = time.Now()
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		delete(h.working, id)
+		delete(h.running, id)
 	}
 }
 
-// add is begin for an add.
-func (h *holding) add() (done func()) {
+// beginAdd is begin for an add.
+func (h *tempPins) beginAdd() (done func()) {
 	end := h.begin()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -56,65 +55,66 @@ func (h *holding) add() (done func()) {
 	})
 }
 
-// adding says whether an add is at work.
-func (h *holding) adding() bool {
+// adding reports whether an add is running.
+func (h *tempPins) adding() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.adds > 0
 }
 
-// hold notes a pin. One that was found from before and made again is as new.
-func (h *holding) hold(root cid.Cid, made time.Time) {
+// track records a temporary pin. Recording it again with a later time resets its expiry.
+func (h *tempPins) track(root cid.Cid, made time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if made.After(h.held[root].made) {
-		h.held[root] = held{made: made}
+	if made.After(h.pins[root].created) {
+		h.pins[root] = tempPin{created: made}
 	}
 }
 
-// drop removes what is due, one at a time. An add may write the same again meanwhile: it
-// pins that before or after, and never between, when it would lose its pin. A peer that is not
-// current may not have heard of the add's own pin, and waits for it all over again.
-func (h *holding) drop(now time.Time, current func() bool, remove func(root cid.Cid) error) {
-	due := h.due(now)
+// removeExpired removes the expired pins one at a time. pinMu keeps a concurrent add of the same
+// blocks from losing its pin. If the peer is not current, it may not have seen the add's own pin,
+// so the expiry starts over.
+func (h *tempPins) removeExpired(now time.Time, current func() bool, remove func(root cid.Cid) error) {
+	due := h.takeExpired(now)
 	if len(due) > 0 && !current() {
 		for _, root := range due {
-			h.hold(root, now)
+			h.track(root, now)
 		}
 		return
 	}
 	for _, root := range due {
-		h.pinning.Lock()
+		h.pinMu.Lock()
 		h.mu.Lock()
-		_, again := h.held[root]
+		_, again := h.pins[root]
 		h.mu.Unlock()
 		if !again && remove(root) != nil {
-			h.hold(root, time.Now())
+			h.track(root, time.Now())
 		}
-		h.pinning.Unlock()
+		h.pinMu.Unlock()
 	}
 }
 
-// due takes the pins that nobody needs any longer: the adds of their time have ended,
-// linger has passed since, and so has every pin that began before that.
-func (h *holding) due(now time.Time) []cid.Cid {
+// takeExpired forgets and returns the pins that are no longer needed: the operations running at
+// their creation have ended, linger has passed since, and every operation that began before then
+// has ended too.
+func (h *tempPins) takeExpired(now time.Time) []cid.Cid {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	oldest := now
-	for _, since := range h.working {
+	for _, since := range h.running {
 		if since.Before(oldest) {
 			oldest = since
 		}
 	}
 	var due []cid.Cid
-	for root, one := range h.held {
-		if one.until.IsZero() && oldest.After(one.made) {
-			one.until = now.Add(h.linger)
-			h.held[root] = one
+	for root, one := range h.pins {
+		if one.expires.IsZero() && oldest.After(one.created) {
+			one.expires = now.Add(h.linger)
+			h.pins[root] = one
 		}
-		if !one.until.IsZero() && !oldest.Before(one.until) {
+		if !one.expires.IsZero() && !oldest.Before(one.expires) {
 			due = append(due, root)
-			delete(h.held, root)
+			delete(h.pins, root)
 		}
 	}
 	return due

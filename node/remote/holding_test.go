@@ -11,19 +11,19 @@ import (
 // TestHolding: what an add has written is held while the add is at work, for some time
 // after, and until the pins that began by then have ended.
 func TestHolding(t *testing.T) {
-	h := &holding{linger: time.Hour, working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
+	h := &tempPins{linger: time.Hour, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
-	at := func(after time.Duration) []cid.Cid { return h.due(began.Add(after)) }
-	h.hold(deed, began.Add(-time.Second)) // by a process that was killed
-	end := h.add()
+	at := func(after time.Duration) []cid.Cid { return h.takeExpired(began.Add(after)) }
+	h.track(ownerMarker, began.Add(-time.Second)) // by a process that was killed
+	end := h.beginAdd()
 	if !h.adding() {
 		t.Error("an add at work is not noticed")
 	}
-	root, err := beside(deed)
+	root, err := wrapperOf(ownerMarker)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.hold(root, time.Now())
+	h.track(root, time.Now())
 	if due := at(5 * time.Hour); len(due) != 0 {
 		t.Errorf("%v go while an add is at work", due)
 	}
@@ -47,22 +47,22 @@ func TestHolding(t *testing.T) {
 
 // TestHeldAgain: what an add pins again while old pins are removed stays.
 func TestHeldAgain(t *testing.T) {
-	h := &holding{working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
+	h := &tempPins{running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
-	root, err := beside(deed)
+	root, err := wrapperOf(ownerMarker)
 	if err != nil {
 		t.Fatal(err)
 	}
-	roots := []cid.Cid{deed, root}
+	roots := []cid.Cid{ownerMarker, root}
 	for _, c := range roots {
-		h.hold(c, began)
+		h.track(c, began)
 	}
 	var removed []cid.Cid
-	h.drop(began.Add(time.Hour), func() bool { return true }, func(c cid.Cid) error {
+	h.removeExpired(began.Add(time.Hour), func() bool { return true }, func(c cid.Cid) error {
 		removed = append(removed, c)
 		for _, other := range roots {
 			if other != c {
-				h.hold(other, began.Add(time.Hour)) // by an add that has just pinned it
+				h.track(other, began.Add(time.Hour)) // by an add that has just pinned it
 			}
 		}
 		return nil
@@ -74,12 +74,12 @@ func TestHeldAgain(t *testing.T) {
 
 // TestHeldWithoutLeader: a peer that may not have heard of an add's pin keeps what the add wrote (INV-KEPT).
 func TestHeldWithoutLeader(t *testing.T) {
-	h := &holding{linger: time.Hour, working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
+	h := &tempPins{linger: time.Hour, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
-	h.hold(deed, began)
+	h.track(ownerMarker, began)
 	heard, removed := began.Add(150*time.Minute), time.Time{}
 	for now := began; removed.IsZero() && now.Sub(began) < 24*time.Hour; now = now.Add(time.Minute) {
-		h.drop(now, func() bool { return now.After(heard) }, func(cid.Cid) error { removed = now; return nil })
+		h.removeExpired(now, func() bool { return now.After(heard) }, func(cid.Cid) error { removed = now; return nil })
 	}
 	if !removed.After(heard) || removed.Sub(heard) > time.Hour+2*time.Minute {
 		t.Errorf("there is a leader after %s, and the pin goes after %s", heard.Sub(began), removed.Sub(began))

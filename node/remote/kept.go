@@ -7,50 +7,50 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Kept says of each CID whether the node has a pin of the cluster's for it.
+// Kept reports for each CID whether the node has pinned it for the cluster.
 func (p *pinning) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	ctx, done, err := p.begin(ctx, "look up pins")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	names, err := p.names(ctx, cids)
+	names, err := p.pinNames(ctx, cids)
 	if err != nil {
-		return nil, ended(ctx, err)
+		return nil, withCause(ctx, err)
 	}
 	kept := make([]bool, len(cids))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(maxConcurrent)
 	for i, c := range cids {
-		if kept[i] = names[c] == nameOurs; kept[i] {
+		if kept[i] = names[c] == clusterPinName; kept[i] {
 			continue
 		}
 		group.Go(func() error {
-			root, err := p.rootBeside(ctx, c)
+			root, err := p.pinnedWrapper(ctx, c)
 			kept[i] = root.Defined()
-			return ended(ctx, err)
+			return withCause(ctx, err)
 		})
 	}
 	return kept, group.Wait()
 }
 
-// rootOf is the pin that the node has for one of the cluster's; undefined: none.
+// rootOf returns the root under which the node has pinned c for the cluster, or cid.Undef.
 func (p *pinning) rootOf(ctx context.Context, c cid.Cid) (cid.Cid, error) {
-	names, err := p.names(ctx, []cid.Cid{c})
-	if err != nil || names[c] == nameOurs {
+	names, err := p.pinNames(ctx, []cid.Cid{c})
+	if err != nil || names[c] == clusterPinName {
 		return c, err
 	}
-	return p.rootBeside(ctx, c)
+	return p.pinnedWrapper(ctx, c)
 }
 
-// rootBeside is the root of ours that leads to a CID; undefined: there is none.
-func (p *pinning) rootBeside(ctx context.Context, c cid.Cid) (cid.Cid, error) {
-	for _, to := range []cid.Cid{c, alone(c)} {
-		root, err := beside(to)
+// pinnedWrapper returns the pinned wrapper of c, or cid.Undef.
+func (p *pinning) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error) {
+	for _, to := range []cid.Cid{c, asRaw(c)} {
+		root, err := wrapperOf(to)
 		if err != nil {
-			continue // then there is none
+			continue // c cannot be wrapped
 		}
-		names, err := p.names(ctx, []cid.Cid{root})
+		names, err := p.pinNames(ctx, []cid.Cid{root})
 		if err != nil {
 			return cid.Undef, err
 		}

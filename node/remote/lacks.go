@@ -5,19 +5,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Lacks says what a node that runs elsewhere cannot do for a peer, each with why and
-// what to do instead. The tests of the contract leave out these parts and no others.
+// Lacks lists the capabilities that an external node does not have, each with the reason and an
+// alternative. The conformance suite skips exactly these.
 var Lacks = map[contract.Capability]string{
-	contract.CollectBesideFetch: "Kubo's collection and its pins wait for one another; the peer begins a collection when no fetch is at work",
-	contract.KeepWanted:         "Kubo keeps what is pinned and nothing else; what an add writes is pinned until the add's own pin is there",
-	contract.BoundSpace:         "Kubo's Datastore.StorageMax bounds nothing by itself; a peer whose node is above it is given no further pins",
-	contract.FindDamage:         "the disk is the node's; look at it there with 'ipfs repo verify', which can also mend it (--heal)",
-	contract.KeepLevels:         "Kubo's pins keep a whole DAG or one block; have the pin held by peers whose IPFS node is their own",
-	contract.LeavePins:          "its pins may be anybody's, and Kubo names a pin anew by removing it first; see them there with 'ipfs pin ls --names'",
-	contract.Mounts:             "the peer's IPFS node runs elsewhere; mount its content there, with 'ipfs mount'",
-	contract.ServeGateway:       "the peer's IPFS node runs elsewhere; use the gateway of that node",
+	contract.CollectBesideFetch: "Kubo's GC and its pinning block each other; the peer starts GC only when no fetch is running",
+	contract.KeepWanted:         "Kubo keeps only pinned blocks; added blocks are pinned temporarily until the add's own pin exists",
+	contract.BoundSpace:         "Kubo does not enforce Datastore.StorageMax; a peer whose node exceeds it is allocated no more pins",
+	contract.FindDamage:         "the external node manages its own disk; check it there with 'ipfs repo verify', which can also repair it (--heal)",
+	contract.KeepLevels:         "Kubo can pin only a whole DAG or a single block; allocate the pin to peers with an embedded IPFS node",
+	contract.LeavePins: "an external node may hold pins of others, and Kubo unpins a CID to rename its pin; " +
+		"list the pins there with 'ipfs pin ls --names'",
+	contract.Mounts:       "this peer uses an external IPFS node; mount its content there with 'ipfs mount'",
+	contract.ServeGateway: "this peer uses an external IPFS node; use the gateway of that node",
 }
 
-func lacking(what contract.Capability) error {
+func unsupported(what contract.Capability) error {
 	return api.Errorf(api.CodeUnsupported, "%s", Lacks[what])
 }

@@ -28,9 +28,9 @@ func TestSlowCluster(t *testing.T) {
 	}
 	n.operations.admit()
 	defer n.operations.close()
-	n.road.cluster.Store(true)
+	n.transport.cluster.Store(true)
 	before := time.Now().UnixNano()
-	n.looking.missed.Store(before)
+	n.looking.lastMiss.Store(before)
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}.Sum([]byte("on its way"))
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestSlowCluster(t *testing.T) {
 	if _, err := n.LocalBlock(t.Context(), c); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("a block that does not come: %v", err)
 	}
-	if n.looking.missed.Load() != before {
+	if n.looking.lastMiss.Load() != before {
 		t.Error("a block that did not come at once counts as another miss")
 	}
 }
@@ -54,7 +54,7 @@ func TestMendedInCluster(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path.Base(r.URL.Path) {
 		case "ls":
-			_, _ = fmt.Fprintf(w, `{"Keys":{%q:{"Type":"recursive","Name":%q}}}`, c, nameOurs)
+			_, _ = fmt.Fprintf(w, `{"Keys":{%q:{"Type":"recursive","Name":%q}}}`, c, clusterPinName)
 		case "add":
 			_, _ = fmt.Fprintf(w, `{"Pins":[%q]}`, c)
 		case "verify":
@@ -69,7 +69,7 @@ func TestMendedInCluster(t *testing.T) {
 	}
 	n.operations.admit()
 	defer n.operations.close()
-	n.road.cluster.Store(true)
+	n.transport.cluster.Store(true)
 	pin := api.Pin{Cid: api.NewCid(c), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 	mend := func() {
 		if err := n.Fetch(t.Context(), pin, nil, nil, nil); err != nil {
@@ -83,11 +83,11 @@ func TestMendedInCluster(t *testing.T) {
 		}
 	}
 	check("at first", c)
-	n.survey.until = time.Now().Add(time.Hour) // the answer is good enough for so long
+	n.pinAudit.cachedUntil = time.Now().Add(time.Hour) // the answer is good enough for so long
 	mend()
 	check("mended", cid.Undef)
-	n.survey.until = time.Time{}
+	n.pinAudit.cachedUntil = time.Time{}
 	check("lost again", c)
-	n.survey.until, meanwhile = time.Time{}, mend
+	n.pinAudit.cachedUntil, meanwhile = time.Time{}, mend
 	check("mended meanwhile", cid.Undef)
 }

@@ -21,117 +21,118 @@ import (
 
 var _ contract.Node = (*Node)(nil)
 
-// Node is an IPFS node that runs elsewhere. Its methods may be called by anybody at any
-// time; what needs the node is unavailable while that is not reached.
+// Node is an external IPFS node. Its methods are safe for concurrent use. Those that need the node
+// fail with api.CodeUnavailable while it is unreachable.
 type Node struct {
-	*link
+	*conn
 	pinning
 	fetching
 	writing
 	looking
-	neighbours
+	peering
 	userPins
-	serving
+	proxy
 	repository
-	survey
+	pinAudit
 	ready chan struct{}
 }
 
-// link is what all parts work with: the way to the node, and what was last heard of it.
-type link struct {
+// conn is the state that all parts of a Node share: the RPC client and the result of the last
+// health check.
+type conn struct {
 	operations
 	client
 	config Config
 	logger *slog.Logger
 	gate   *gclock.Gate
 
-	heardMu sync.Mutex
-	heard   heard
+	healthMu sync.Mutex
+	health   health
 }
 
-// heard is how the node was when it was last asked.
-type heard struct {
-	greeting
-	repository string // its ID; "": the node was never reached
-	used, most uint64 // bytes
-	away       error  // why it cannot be used; nil: it can
+// health is the result of the last health check.
+type health struct {
+	identity
+	repository     string // repository ID; empty until the node has been reached
+	used, capacity uint64 // repository size and limit in bytes
+	err            error  // why the node is unusable, or nil
 }
 
-// New makes a node; nothing is sent before Run. The logger may be nil.
+// New returns a Node. No request is sent before Run. logger may be nil.
 func New(c Config, logger *slog.Logger) (*Node, error) {
 	c = c.withDefaults()
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	way, err := newClient(c)
+	client, err := newClient(c)
 	if err != nil {
 		return nil, err
 	}
-	l := &link{operations: operations{running: map[uint64]context.CancelCauseFunc{}}, client: *way, config: c, logger: logger, gate: gclock.New()}
-	n := &Node{link: l, ready: make(chan struct{})}
-	held := &holding{linger: c.HoldFor, working: map[uint64]time.Time{}, held: map[cid.Cid]held{}}
-	n.survey = survey{link: l, changed: make(chan struct{}, 1), seen: map[cid.Cid]uint32{}, gone: map[cid.Cid]bool{}, turn: make(chan struct{}, 1)}
-	n.pinning = pinning{link: l, held: held, survey: &n.survey, fetched: map[string]bool{}}
-	n.writing = writing{link: l, pins: &n.pinning, held: held}
-	n.looking = looking{link: l, pins: &n.pinning, missed: &atomic.Int64{}}
-	n.neighbours = neighbours{link: l, changed: make(chan struct{}, 1), connected: map[peer.ID]bool{}, missed: map[peer.ID]time.Time{}}
-	n.fetching = fetching{link: l, pins: &n.pinning, blocks: &n.writing, looks: &n.looking, others: &n.neighbours}
-	n.userPins, n.repository = userPins{link: l, pins: &n.pinning}, repository{link: l, changed: make(chan struct{}, 1)}
-	n.serving = serving{link: l, repository: &n.repository}
+	l := &conn{operations: operations{running: map[uint64]context.CancelCauseFunc{}}, client: *client, config: c, logger: logger, gate: gclock.New()}
+	n := &Node{conn: l, ready: make(chan struct{})}
+	held := &tempPins{linger: c.HoldFor, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
+	n.pinAudit = pinAudit{conn: l, changed: make(chan struct{}, 1), seen: map[cid.Cid]uint32{}, missing: map[cid.Cid]bool{}, verifySem: make(chan struct{}, 1)}
+	n.pinning = pinning{conn: l, held: held, survey: &n.pinAudit, fetched: map[string]bool{}}
+	n.writing = writing{conn: l, pins: &n.pinning, held: held}
+	n.looking = looking{conn: l, pins: &n.pinning, lastMiss: &atomic.Int64{}}
+	n.peering = peering{conn: l, changed: make(chan struct{}, 1), connected: map[peer.ID]bool{}, failedAt: map[peer.ID]time.Time{}}
+	n.fetching = fetching{conn: l, pins: &n.pinning, blocks: &n.writing, looks: &n.looking, others: &n.peering}
+	n.userPins, n.repository = userPins{conn: l, pins: &n.pinning}, repository{conn: l, changed: make(chan struct{}, 1)}
+	n.proxy = proxy{conn: l, repository: &n.repository}
 	return n, nil
 }
 
-// Ready is closed when the node was reached for the first time.
+// Ready returns a channel that is closed after the first successful health check.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
-// ID is the node's own; "" before it was reached.
-func (l *link) ID() peer.ID { return l.now().id }
+// ID returns the node's peer ID, or "" before it has been reached.
+func (l *conn) ID() peer.ID { return l.lastHealth().id }
 
-// Addresses are where other nodes can dial it.
-func (l *link) Addresses() []multiaddr.Multiaddr { return l.now().addresses }
+// Addresses returns the addresses at which other nodes can dial the node.
+func (l *conn) Addresses() []multiaddr.Multiaddr { return l.lastHealth().addresses }
 
-func (l *link) now() heard {
-	l.heardMu.Lock()
-	defer l.heardMu.Unlock()
-	return l.heard
+func (l *conn) lastHealth() health {
+	l.healthMu.Lock()
+	defer l.healthMu.Unlock()
+	return l.health
 }
 
-// errNotAsked is what stands for an answer before the first.
-var errNotAsked = errors.New("it was not asked yet")
+// errNotChecked is the state of the node before the first health check.
+var errNotChecked = errors.New("the IPFS node has not been contacted yet")
 
-// Run keeps in touch with the node until ctx ends. A node that is not reached, or cannot
-// be used, is asked again and again.
+// Run checks the node's health and runs its background tasks until ctx is cancelled. It retries an
+// unreachable or unusable node indefinitely.
 func (n *Node) Run(ctx context.Context) error {
 	defer n.operations.close()
 	closing, stop := context.WithCancel(ctx)
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	defer stop()
-	told := api.Code("") // why the node cannot be used, as last logged
+	logged := api.Code("") // code of the last logged failure
 	for look := 0; ctx.Err() == nil; look++ {
-		err := n.look(ctx)
+		err := n.checkHealth(ctx)
 		switch {
 		case ctx.Err() != nil:
-		case err == nil && told != "":
-			n.logger.Info("the IPFS node is back", "node", n.config.URL)
-			told = ""
-		case err != nil && told != api.CodeOf(err):
-			n.logger.Warn("the IPFS node cannot be used; it is asked again and again", "err", err)
-			told = api.CodeOf(err)
+		case err == nil && logged != "":
+			n.logger.Info("IPFS node is available again", "node", n.config.URL)
+			logged = ""
+		case err != nil && logged != api.CodeOf(err):
+			n.logger.Warn("IPFS node is unavailable; retrying", "err", err)
+			logged = api.CodeOf(err)
 		}
 		select {
 		case <-n.ready:
 		default:
 			if err != nil {
-				n.operations.wait(err)
+				n.operations.reject(err)
 				break
 			}
 			n.operations.admit()
-			loops.Go(func() { n.neighbours.run(closing) })
-			loops.Go(func() { n.writing.run(closing) })
-			loops.Go(func() { n.survey.run(closing) })
+			loops.Go(func() { n.peering.run(closing) })
+			loops.Go(func() { n.writing.expireTempPins(closing) })
+			loops.Go(func() { n.pinAudit.run(closing) })
 			close(n.ready)
-			n.logger.Info("the IPFS node is reached", "node", n.config.URL, "id", n.ID(), "version", n.now().version)
+			n.logger.Info("connected to the IPFS node", "node", n.config.URL, "id", n.ID(), "version", n.lastHealth().version)
 		}
 		if gclock.Sleep(ctx, n.config.LookEvery) != nil {
 			break
@@ -140,49 +141,49 @@ func (n *Node) Run(ctx context.Context) error {
 	return nil
 }
 
-// greetSoon is greet, which costs the node nothing: one that does not answer soon hangs.
-func (l *link) greetSoon(ctx context.Context) (greeting, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, lookTime, api.Errorf(api.CodeUnavailable, "%s %w: it has not answered within %s", l.name, api.ErrNodeAway, lookTime))
+// ping is identify with healthTimeout. The requests are trivial, so a node that misses the timeout is hung.
+func (l *conn) ping(ctx context.Context) (identity, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, healthTimeout, api.Errorf(api.CodeUnavailable, "%s %w: no response within %s", l.name, api.ErrNodeAway, healthTimeout))
 	defer cancel()
-	found, err := l.greet(ctx)
+	found, err := l.identify(ctx)
 	if err != nil && ctx.Err() != nil {
-		err = context.Cause(ctx) // without the request that it has met
+		err = context.Cause(ctx) // omit which request timed out
 	}
 	return found, err
 }
 
-// look asks the node who and how it is.
-func (l *link) look(ctx context.Context) error {
-	next := l.now()
-	found, err := l.greetSoon(ctx)
+// checkHealth queries the node and stores the result.
+func (l *conn) checkHealth(ctx context.Context) error {
+	next := l.lastHealth()
+	found, err := l.ping(ctx)
 	if err == nil {
 		err = l.inspect(ctx, found.id, &next)
 	}
 	if err == nil {
-		next.greeting = found // else who it was is still of use
+		next.identity = found // on failure, the last known identity is still useful
 	} else if !errors.Is(err, api.ErrNodeAway) && !errors.Is(err, errBusy) {
 		err = api.Errorf(api.CodeOf(err), "the IPFS node %w: %s", api.ErrNodeAway, err)
 	}
-	next.away = err
-	l.heardMu.Lock()
-	defer l.heardMu.Unlock()
-	l.heard = next
+	next.err = err
+	l.healthMu.Lock()
+	defer l.healthMu.Unlock()
+	l.health = next
 	return err
 }
 
-// errBusy marks a node that serves blocks but has not yet said which peer it belongs to.
+// errBusy marks a node that serves blocks but has not yet reported which peer owns it.
 var errBusy = errors.New("is busy")
 
-// inspect updates the repository's ID and size. Kubo answers both late while a slow command of a
-// user holds a lock, such as 'ipfs pin ls CID'. Such a node is busy and not down, provided that it
-// still looks up blocks, and its last answers stay valid.
-func (l *link) inspect(ctx context.Context, id peer.ID, state *heard) error {
-	known, wait := id == state.id && state.repository != "", lookTime
+// inspect updates the repository's ID and size. Kubo answers both late while a user's slow command,
+// such as 'ipfs pin ls CID', holds a lock. If it still looks up blocks, it is busy rather than
+// down, and its last answers stay valid.
+func (l *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
+	known, wait := id == state.id && state.repository != "", healthTimeout
 	if !known {
-		wait = l.patient
+		wait = l.quickTimeout
 	}
 	late, err := l.unlessBusy(ctx, wait, func(ctx context.Context) error {
-		repository, err := l.claim(ctx, l.config.Owner)
+		repository, err := l.takeOwnership(ctx, l.config.Owner)
 		if api.CodeOf(err) == api.CodeConflict {
 			state.repository = ""
 		}
@@ -193,47 +194,47 @@ func (l *link) inspect(ctx context.Context, id peer.ID, state *heard) error {
 			state.repository = repository
 		}
 		var size struct{ RepoSize, StorageMax uint64 }
-		if err := l.ask(ctx, "repo/stat", nil, options{"size-only": true}, &size); err != nil {
+		if err := l.quickCall(ctx, "repo/stat", nil, options{"size-only": true}, &size); err != nil {
 			return err
 		}
-		state.repository, state.used, state.most = repository, size.RepoSize, size.StorageMax
+		state.repository, state.used, state.capacity = repository, size.RepoSize, size.StorageMax
 		return nil
 	})
 	if err == nil && late && !known {
-		return api.Errorf(api.CodeUnavailable, "%s %w: it has not reported its pins and its size within %s; the peer waits for it", l.name, errBusy, wait).Because(api.ReasonTimeout)
+		return api.Errorf(api.CodeUnavailable, "%s %w: it did not report its pins and size within %s; still waiting", l.name, errBusy, wait).Because(api.ReasonTimeout)
 	}
 	return err
 }
 
 // unlessBusy runs request for at most wait. A timeout is no error if the node still looks up
 // blocks, which takes no lock.
-func (l *link) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
+func (l *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
 	deadline := time.Now().Add(wait)
 	short, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	// The clock decides: a timeout inside request may fire at the same instant, before this one.
+	// Compare with the clock: a timeout inside request may fire at the same instant, before this one.
 	if err := request(short); err == nil || time.Now().Before(deadline) {
 		return false, err
 	}
-	// A random CID is in no cache, so the node has to ask its disk.
+	// A random CID is in no cache, so the node has to access its disk.
 	absent, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum([]byte(rand.Text()))
 	if err != nil {
 		return true, err
 	}
-	probe, cancel := context.WithTimeoutCause(ctx, lookTime, api.Errorf(api.CodeUnavailable, "%s %w: it has not looked up a block within %s", l.name, api.ErrNodeAway, lookTime))
+	probe, cancel := context.WithTimeoutCause(ctx, healthTimeout, api.Errorf(api.CodeUnavailable, "%s %w: it did not look up a block within %s", l.name, api.ErrNodeAway, healthTimeout))
 	defer cancel()
-	err = l.ask(probe, "block/stat", []string{absent.String()}, options{"offline": true}, nil)
+	err = l.quickCall(probe, "block/stat", []string{absent.String()}, options{"offline": true}, nil)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return true, nil
 	}
 	return true, err
 }
 
-// reached is an error while the node is not.
-func (l *link) reached() (heard, error) {
-	now := l.now()
-	if now.away == nil && now.repository == "" {
-		now.away = errNotAsked
+// healthy returns the last health check, and an error if the node is unusable.
+func (l *conn) healthy() (health, error) {
+	now := l.lastHealth()
+	if now.err == nil && now.repository == "" {
+		now.err = errNotChecked
 	}
-	return now, now.away
+	return now, now.err
 }

@@ -9,25 +9,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var errClosing = api.Errorf(api.CodeUnavailable, "the peer closes its way to the IPFS node")
+var errClosing = api.Errorf(api.CodeUnavailable, "the peer is closing its connection to the IPFS node")
 
-// operations knows what is at work, and ends it when the peer does.
+// operations tracks the running operations, so that shutdown can cancel them and wait.
 type operations struct {
 	mu      sync.Mutex
 	open    bool
-	why     error // why it is not open; nil: it has not begun
+	notOpen error // why the node is not open yet; may be nil
 	next    uint64
 	running map[uint64]context.CancelCauseFunc
 	idle    sync.WaitGroup
 }
 
-// begin admits an operation. Its context also ends when the peer closes.
+// begin registers an operation and returns its context, which shutdown also cancels, and a function
+// that ends it.
 func (w *operations) begin(parent context.Context, what string) (context.Context, func(), error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.open {
-		if w.why != nil {
-			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, w.why)
+		if w.notOpen != nil {
+			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, w.notOpen)
 		}
 		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", what)
 	}
@@ -45,24 +46,24 @@ func (w *operations) begin(parent context.Context, what string) (context.Context
 	}), nil
 }
 
-// admit lets operations begin.
+// admit allows operations to begin.
 func (w *operations) admit() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.open, w.why = true, nil
+	w.open, w.notOpen = true, nil
 }
 
-// wait says why none is admitted yet.
-func (w *operations) wait(why error) {
+// reject sets the error with which begin fails until admit is called.
+func (w *operations) reject(why error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.why = why
+	w.notOpen = why
 }
 
-// close ends what is at work, and returns when it has ended.
+// close cancels all operations and waits for them to end.
 func (w *operations) close() {
 	w.mu.Lock()
-	w.open, w.why = false, nil
+	w.open, w.notOpen = false, nil
 	for _, end := range w.running {
 		end(errClosing)
 	}
@@ -70,8 +71,8 @@ func (w *operations) close() {
 	w.idle.Wait()
 }
 
-// ended makes an error of an ended context say why it ended.
-func ended(ctx context.Context, err error) error {
+// withCause adds the cancellation cause of ctx, if any, to a non-nil err.
+func withCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}

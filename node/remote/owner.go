@@ -14,58 +14,58 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// oldest is the first Kubo 0.x that tells the name of a pin that is asked for by its CID.
-const oldest = 38
+// minKuboMinor is the first Kubo 0.x that returns the name of a pin looked up by CID.
+const minKuboMinor = 38
 
-// nameOurs is the name of the pins that the cluster asks for. Notes are ours, too; all others are
-// the node's users'.
-const nameOurs = "holdfast"
+// clusterPinName is the name of the cluster's pins in the node. Pins for which api.IsNote is true
+// belong to the cluster too; all others are user pins.
+const clusterPinName = "holdfast"
 
-func isOurs(name string) bool {
-	return name == nameOurs || api.IsNote(name)
+func isClusterPin(name string) bool {
+	return name == clusterPinName || api.IsNote(name)
 }
 
-// deed is a CID that holds its content itself. The name of its pin says for which peer
-// the node keeps blocks. A pin is what a Kubo and a cluster have in common, and it goes
-// with the others when the repository is emptied.
-var deed = func() cid.Cid {
+// ownerMarker is an identity CID whose pin name records the peer that owns the node. A pin works
+// with both Kubo and a cluster, and disappears with the other pins when the repository is emptied.
+// The inline text determines the CID and must not change.
+var ownerMarker = func() cid.Cid {
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.IDENTITY, MhLength: -1}.Sum([]byte("the node of a holdfast peer"))
 	if err != nil {
-		panic(err) // the text is short
+		panic(err) // cannot fail for a short text
 	}
 	return c
 }()
 
-// greeting is what the node says of itself.
-type greeting struct {
+// identity is what the node reports about itself.
+type identity struct {
 	id        peer.ID
 	addresses []multiaddr.Multiaddr
 	version   string
 }
 
-// greet asks who the node is, and whether it can be used.
-func (c *client) greet(ctx context.Context) (greeting, error) {
+// identify queries the node's identity and checks that its version is supported.
+func (c *client) identify(ctx context.Context) (identity, error) {
 	var program struct{ Version string }
-	if err := c.ask(ctx, "version", nil, nil, &program); err != nil {
-		return greeting{}, err
+	if err := c.quickCall(ctx, "version", nil, nil, &program); err != nil {
+		return identity{}, err
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(program.Version, "%d.%d", &major, &minor); err != nil {
-		return greeting{}, api.Errorf(api.CodeUnsupported, "%s says that its version is %q, which is none of Kubo's", c.name, program.Version)
+		return identity{}, api.Errorf(api.CodeUnsupported, "%s reports version %q, which is not a Kubo version", c.name, program.Version)
 	}
-	if major == 0 && minor < oldest {
-		return greeting{}, api.Errorf(api.CodeUnsupported, "%s is Kubo %s; 0.%d or later is needed, for the names of pins", c.name, program.Version, oldest)
+	if major == 0 && minor < minKuboMinor {
+		return identity{}, api.Errorf(api.CodeUnsupported, "%s is Kubo %s; 0.%d or later is required for named pins", c.name, program.Version, minKuboMinor)
 	}
 	var self struct {
 		ID        string
 		Addresses []string
 	}
-	if err := c.ask(ctx, "id", nil, nil, &self); err != nil {
-		return greeting{}, err
+	if err := c.quickCall(ctx, "id", nil, nil, &self); err != nil {
+		return identity{}, err
 	}
-	out, err := greeting{version: program.Version}, error(nil)
+	out, err := identity{version: program.Version}, error(nil)
 	if out.id, err = peer.Decode(self.ID); err != nil {
-		return out, api.Errorf(api.CodeUnsupported, "%s has no ID: %w", c.name, err)
+		return out, api.Errorf(api.CodeUnsupported, "%s reports an invalid peer ID: %w", c.name, err)
 	}
 	for _, text := range self.Addresses {
 		if addr, err := multiaddr.NewMultiaddr(text); err == nil {
@@ -75,51 +75,50 @@ func (c *client) greet(ctx context.Context) (greeting, error) {
 	return out, nil
 }
 
-// owner is for whom the node keeps blocks, and the ID of its repository; "": nobody.
+// owner returns the peer that owns the node, or "" if none does, and the repository ID.
 func (c *client) owner(ctx context.Context) (peer.ID, string, error) {
-	names, err := c.names(ctx, []cid.Cid{deed})
+	names, err := c.pinNames(ctx, []cid.Cid{ownerMarker})
 	if err != nil {
 		return "", "", err
 	}
-	whose, repository, _ := strings.Cut(strings.TrimPrefix(names[deed], api.NoteOwner), " ")
-	if whose == "" {
+	ownerID, repository, _ := strings.Cut(strings.TrimPrefix(names[ownerMarker], api.NoteOwner), " ")
+	if ownerID == "" {
 		return "", "", nil
 	}
-	id, err := peer.Decode(whose)
+	id, err := peer.Decode(ownerID)
 	if err != nil {
-		return "", "", api.Errorf(api.CodeConflict, "the pin %s in %s has the name %q, and not that of a peer; remove it there ('ipfs pin rm')", deed, c.name, names[deed])
+		return "", "", api.Errorf(api.CodeConflict, "the owner pin %s in %s has the name %q, which contains no valid peer ID; remove it there with 'ipfs pin rm'", ownerMarker, c.name, names[ownerMarker])
 	}
 	return id, repository, nil
 }
 
-// Probe looks whether a new peer may use the node, and returns the node's ID and version.
+// Probe checks that a new peer can use the node, and returns the node's ID and version.
 func Probe(ctx context.Context, c Config) (id peer.ID, version string, err error) {
 	client, err := newClient(c)
 	if err != nil {
 		return "", "", err
 	}
-	defer client.road.next.CloseIdleConnections()
-	node, err := client.greet(ctx)
+	defer client.transport.next.CloseIdleConnections()
+	node, err := client.identify(ctx)
 	if err != nil {
 		return "", "", err
 	}
 	owner, _, err := client.owner(ctx)
 	if err == nil && owner != "" && owner != c.Owner {
-		err = client.taken(owner)
+		err = client.ownedError(owner)
 	}
 	return node.id, node.version, err
 }
 
-// taken says that the node keeps the blocks of another peer.
-func (c *client) taken(by peer.ID) error {
-	return api.Errorf(api.CodeConflict, "%s keeps the blocks of peer %s already, and one copy would count as two: give each peer a node of its own. "+
-		"If that peer is gone for good, let go of the node there with 'ipfs pin rm %s'", c.name, by, deed)
+// ownedError returns the error for a node that another peer owns.
+func (c *client) ownedError(by peer.ID) error {
+	return api.Errorf(api.CodeConflict, "%s is already used by peer %s, and one copy would count as two: give each peer its own node. "+
+		"If that peer is permanently gone, release the node there with 'ipfs pin rm %s'", c.name, by, ownerMarker)
 }
 
-// claim makes the node this peer's, unless it is another's, and returns the ID of its
-// repository. Of two peers that claim it at once the later one has it, which the other
-// finds out with its next look.
-func (c *client) claim(ctx context.Context, self peer.ID) (repository string, err error) {
+// takeOwnership marks the node as owned by self, unless another peer owns it, and returns the
+// repository ID. If two peers race, the later one wins, and the other notices at its next health check.
+func (c *client) takeOwnership(ctx context.Context, self peer.ID) (repository string, err error) {
 	owner, repository, err := c.owner(ctx)
 	switch {
 	case err != nil:
@@ -127,15 +126,15 @@ func (c *client) claim(ctx context.Context, self peer.ID) (repository string, er
 	case owner == self && repository != "":
 		return repository, nil
 	case owner != "" && owner != self:
-		return "", c.taken(owner)
+		return "", c.ownedError(owner)
 	}
 	name := fmt.Sprintf("%s%s %s", api.NoteOwner, self, strings.ToLower(rand.Text()))
-	if err := c.ask(ctx, "pin/add", []string{deed.String()}, options{"name": name}, nil); err != nil {
+	if err := c.quickCall(ctx, "pin/add", []string{ownerMarker.String()}, options{"name": name}, nil); err != nil {
 		return "", err
 	}
 	owner, repository, err = c.owner(ctx)
 	if err == nil && owner != self {
-		err = c.taken(owner)
+		err = c.ownedError(owner)
 	}
 	return repository, err
 }

@@ -49,10 +49,10 @@ func TestPages(t *testing.T) {
 		"//debug/vars":                  http.StatusNotFound,
 		"/debug/../ipfs/../debug/pprof": http.StatusNotFound,
 	} {
-		answer := httptest.NewRecorder()
-		n.WebUI().ServeHTTP(answer, httptest.NewRequest(http.MethodGet, path, nil))
-		if answer.Code != status || (answer.Body.String() == "the node's page") != (status == http.StatusOK) {
-			t.Errorf("%s answers %d %s", path, answer.Code, answer.Body)
+		resp := httptest.NewRecorder()
+		n.WebUI().ServeHTTP(resp, httptest.NewRequest(http.MethodGet, path, nil))
+		if resp.Code != status || (resp.Body.String() == "the node's page") != (status == http.StatusOK) {
+			t.Errorf("%s answers %d %s", path, resp.Code, resp.Body)
 		}
 	}
 }

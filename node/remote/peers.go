@@ -13,32 +13,31 @@ import (
 )
 
 const (
-	// dialEvery is how often it is looked which other nodes are connected, and those who
-	// are not are dialled.
-	dialEvery = 10 * time.Second
-	dialWait  = 5 * time.Second
-	// theirTurn is for how long a node whose part it is to dial is waited for, and
-	// missedFor how long one that was not met is not waited for again.
-	theirTurn = 1500 * time.Millisecond
-	missedFor = time.Minute
-	// holdersAtOne is how many holders are dialled for one fetch.
-	holdersAtOne = 4
+	// dialInterval is how often the connections are listed and missing ones dialled.
+	dialInterval    = 10 * time.Second
+	peerDialTimeout = 5 * time.Second
+	// inboundWait is how long to wait for a node that is expected to dial this one. unreachableFor is
+	// how long an unreachable holder is skipped.
+	inboundWait    = 1500 * time.Millisecond
+	unreachableFor = time.Minute
+	// maxHolderDials is the number of holders tried for one fetch.
+	maxHolderDials = 4
 )
 
-// neighbours are the nodes that this one is to stay connected with.
-type neighbours struct {
-	*link
-	changed chan struct{} // has room for one
+// peering keeps the node connected to the nodes of the other peers.
+type peering struct {
+	*conn
+	changed chan struct{} // capacity 1
 
 	peersMu   sync.Mutex
 	wanted    []peer.AddrInfo
-	connected map[peer.ID]bool // as last asked; never changed in place
-	missed    map[peer.ID]time.Time
+	connected map[peer.ID]bool // as of the last query; copy on write
+	failedAt  map[peer.ID]time.Time
 }
 
-// Peer replaces the nodes to stay connected with. Of each pair the one with the lower ID
-// dials, as embedded nodes do it.
-func (n *neighbours) Peer(infos []peer.AddrInfo) {
+// Peer replaces the set of nodes to stay connected to. In each pair the node with the lower ID
+// dials, as with embedded nodes.
+func (n *peering) Peer(infos []peer.AddrInfo) {
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
 	n.wanted = slices.Clone(infos)
@@ -48,26 +47,26 @@ func (n *neighbours) Peer(infos []peer.AddrInfo) {
 	}
 }
 
-// Reaches says whether the node is connected with another.
-func (n *neighbours) Reaches(id peer.ID) bool {
+// Reaches reports whether the node is connected to the node id.
+func (n *peering) Reaches(id peer.ID) bool {
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
 	return n.connected[id]
 }
 
-// Connected are the nodes that it is connected with.
-func (n *neighbours) Connected() []peer.ID {
+// Connected returns the IDs of the connected nodes.
+func (n *peering) Connected() []peer.ID {
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
 	return slices.Sorted(maps.Keys(n.connected))
 }
 
-// run keeps the connections until ctx ends.
-func (n *neighbours) run(ctx context.Context) {
-	again := time.NewTicker(dialEvery)
+// run maintains the connections until ctx is cancelled.
+func (n *peering) run(ctx context.Context) {
+	again := time.NewTicker(dialInterval)
 	defer again.Stop()
 	for {
-		n.count(ctx)
+		n.refresh(ctx)
 		n.peersMu.Lock()
 		wanted, self := n.wanted, n.ID()
 		n.peersMu.Unlock()
@@ -87,9 +86,9 @@ func (n *neighbours) run(ctx context.Context) {
 	}
 }
 
-// count looks which nodes are connected.
-func (n *neighbours) count(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, n.patient)
+// refresh updates the set of connected nodes.
+func (n *peering) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, n.quickTimeout)
 	defer cancel()
 	peers, err := n.rpc.Swarm().Peers(ctx)
 	now := make(map[peer.ID]bool, len(peers))
@@ -97,22 +96,22 @@ func (n *neighbours) count(ctx context.Context) {
 		now[one.ID()] = true
 	}
 	if err != nil {
-		n.logger.Debug("the IPFS node does not tell whom it is connected with", "err", err)
+		n.logger.Debug("cannot list the connections of the IPFS node", "err", err)
 	}
 	n.peersMu.Lock()
 	defer n.peersMu.Unlock()
 	n.connected = now
 }
 
-// dial has the node connect with another, and says whether it did.
-func (n *neighbours) dial(ctx context.Context, info peer.AddrInfo) bool {
+// dial connects the node to another and reports whether it succeeded.
+func (n *peering) dial(ctx context.Context, info peer.AddrInfo) bool {
 	if len(info.Addrs) == 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialWait)
+	ctx, cancel := context.WithTimeout(ctx, peerDialTimeout)
 	defer cancel()
 	if err := n.rpc.Swarm().Connect(ctx, info); err != nil {
-		n.logger.Debug("the IPFS node did not connect", "with", info.ID, "err", err)
+		n.logger.Debug("IPFS node failed to connect to another node", "with", info.ID, "err", err)
 		return false
 	}
 	n.peersMu.Lock()
@@ -122,40 +121,40 @@ func (n *neighbours) dial(ctx context.Context, info peer.AddrInfo) bool {
 	return true
 }
 
-// meet says whether the node is connected with one of those who have something, or can be.
-// Who could not be met a short time ago costs no time.
-func (n *neighbours) meet(ctx context.Context, holders []peer.AddrInfo) bool {
+// connectAny reports whether the node is, or can be, connected to one of the holders. It skips
+// those that were recently unreachable.
+func (n *peering) connectAny(ctx context.Context, holders []peer.AddrInfo) bool {
 	if slices.ContainsFunc(holders, func(h peer.AddrInfo) bool { return n.Reaches(h.ID) }) {
 		return true
 	}
-	for _, h := range holders[:min(len(holders), holdersAtOne)] {
+	for _, h := range holders[:min(len(holders), maxHolderDials)] {
 		n.peersMu.Lock()
-		wait := time.Since(n.missed[h.ID]) < missedFor
+		wait := time.Since(n.failedAt[h.ID]) < unreachableFor
 		n.peersMu.Unlock()
 		if wait || h.ID == "" {
 			continue
 		}
-		if n.reach(ctx, h) {
+		if n.connect(ctx, h) {
 			return true
 		}
 		n.peersMu.Lock()
-		n.missed[h.ID] = time.Now()
+		n.failedAt[h.ID] = time.Now()
 		n.peersMu.Unlock()
 	}
 	return false
 }
 
-// reach has the node connect with another. The dials of two that dial each other at the same
-// moment can both fail, so one whose part it is to dial is waited for.
-func (n *neighbours) reach(ctx context.Context, h peer.AddrInfo) bool {
+// connect connects the node to h. Simultaneous dials can both fail, so if h is expected to dial,
+// connect waits for it instead.
+func (n *peering) connect(ctx context.Context, h peer.AddrInfo) bool {
 	n.peersMu.Lock()
-	theirs := h.ID < n.ID() && slices.ContainsFunc(n.wanted, func(w peer.AddrInfo) bool { return w.ID == h.ID })
+	inbound := h.ID < n.ID() && slices.ContainsFunc(n.wanted, func(w peer.AddrInfo) bool { return w.ID == h.ID })
 	n.peersMu.Unlock()
-	if !theirs {
+	if !inbound {
 		return n.dial(ctx, h)
 	}
-	for until := time.Now().Add(theirTurn); time.Now().Before(until) && gclock.Sleep(ctx, theirTurn/10) == nil; {
-		if n.count(ctx); n.Reaches(h.ID) {
+	for until := time.Now().Add(inboundWait); time.Now().Before(until) && gclock.Sleep(ctx, inboundWait/10) == nil; {
+		if n.refresh(ctx); n.Reaches(h.ID) {
 			return true
 		}
 	}

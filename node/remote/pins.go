@@ -18,54 +18,52 @@ import (
 )
 
 const (
-	// atOnce is how many requests about pins or blocks go at a time.
-	atOnce = 16
-	// askPins is how many pins one request asks about. Their CIDs are in its address.
-	askPins = 100
+	// maxConcurrent limits concurrent requests for pins or blocks.
+	maxConcurrent = 16
+	// pinsPerRequest limits the CIDs of one pin/ls request, which are sent in its URL.
+	pinsPerRequest = 100
 )
 
-// pinning has the node keep what the cluster asks for.
-//
-// A recursive pin of the cluster's is one of the node's, by the name of nameOurs. Where a
-// user of the node has pinned the same CID, the user's pin stays as it is and ours is a
-// root beside it, which lies within its own CID and leads there. The same is done for
-// direct pins: that root leads to the block under the raw codec, by which it has no links.
+// A recursive cluster pin is a recursive pin in the node named clusterPinName. If a user has pinned
+// the same CID, that pin is left alone and the cluster pins a wrapper instead: an identity CID that
+// links to the CID. Direct pins always use a wrapper, which links to the block under the raw codec
+// so that its links are not followed.
 type pinning struct {
-	*link
-	held   *holding
-	survey *survey
+	*conn
+	held   *tempPins
+	survey *pinAudit
 
 	mu      sync.Mutex
-	fetched map[string]bool // pins that Fetch has made and Pin has not heard of
+	fetched map[string]bool // pins made by Fetch that Pin has not confirmed yet
 }
 
-// beside is a root that keeps what a CID keeps.
-func beside(c cid.Cid) (cid.Cid, error) {
+// wrapperOf returns an identity CID whose only link is c.
+func wrapperOf(c cid.Cid) (cid.Cid, error) {
 	root, err := inlinecid.Root(c)
 	if err != nil {
-		return cid.Undef, api.Errorf(api.CodeInvalid, "%s cannot be pinned in a node that runs elsewhere: %w", c, err)
+		return cid.Undef, api.Errorf(api.CodeInvalid, "%s cannot be pinned in an external IPFS node: %w", c, err)
 	}
 	return root, nil
 }
 
-// alone is a block's CID by which it has no links.
-func alone(c cid.Cid) cid.Cid { return cid.NewCidV1(cid.Raw, c.Hash()) }
+// asRaw returns the CID of the same block under the raw codec, which has no links.
+func asRaw(c cid.Cid) cid.Cid { return cid.NewCidV1(cid.Raw, c.Hash()) }
 
-// isDirect says whether a pin keeps less than a recursive one would.
+// isDirect reports whether a pin keeps less than a recursive pin of its CID would.
 func isDirect(pin api.Pin) bool { return pin.Mode == api.ModeDirect && pin.Cid.Type() != cid.Raw }
 
-// root is what the node is to pin for a pin of the cluster's, and whether it has done so.
-func (p *pinning) root(ctx context.Context, pin api.Pin) (root cid.Cid, pinned bool, err error) {
+// rootFor returns the root that the node must pin for a cluster pin, and whether it is pinned.
+func (p *pinning) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinned bool, err error) {
 	c := pin.Cid.Cid
 	if isDirect(pin) {
-		c = alone(c)
+		c = asRaw(c)
 	} else {
-		names, err := p.names(ctx, []cid.Cid{c})
+		names, err := p.pinNames(ctx, []cid.Cid{c})
 		if err != nil {
 			return cid.Undef, false, err
 		}
 		name, taken := names[c]
-		if name == nameOurs {
+		if name == clusterPinName {
 			return c, true, nil
 		}
 		if !taken {
@@ -75,19 +73,19 @@ func (p *pinning) root(ctx context.Context, pin api.Pin) (root cid.Cid, pinned b
 			return c, false, err
 		}
 	}
-	if root, err = beside(c); err != nil {
+	if root, err = wrapperOf(c); err != nil {
 		return cid.Undef, false, err
 	}
-	names, err := p.names(ctx, []cid.Cid{root})
+	names, err := p.pinNames(ctx, []cid.Cid{root})
 	_, pinned = names[root]
 	return root, pinned, err
 }
 
-// names are those of the recursive pins among some CIDs; of others there is none.
-func (c *client) names(ctx context.Context, cids []cid.Cid) (map[cid.Cid]string, error) {
+// pinNames returns the names of those cids that are pinned recursively.
+func (c *client) pinNames(ctx context.Context, cids []cid.Cid) (map[cid.Cid]string, error) {
 	out := make(map[cid.Cid]string, len(cids))
 	for len(cids) > 0 {
-		part := cids[:min(len(cids), askPins)]
+		part := cids[:min(len(cids), pinsPerRequest)]
 		args, at := make([]string, len(part)), make(map[string]int, len(part))
 		for i, one := range part {
 			args[i] = one.String()
@@ -96,7 +94,7 @@ func (c *client) names(ctx context.Context, cids []cid.Cid) (map[cid.Cid]string,
 		var found struct {
 			Keys map[string]struct{ Name string }
 		}
-		err := c.ask(ctx, "pin/ls", args, options{"type": "recursive", "names": true}, &found)
+		err := c.quickCall(ctx, "pin/ls", args, options{"type": "recursive", "names": true}, &found)
 		if absent, is := notPinned(err); is {
 			i, asked := at[absent]
 			if !asked {
@@ -111,7 +109,7 @@ func (c *client) names(ctx context.Context, cids []cid.Cid) (map[cid.Cid]string,
 		for text, pin := range found.Keys {
 			one, err := cid.Decode(text)
 			if err != nil {
-				return nil, api.Errorf(api.CodeUnavailable, "%s lists a pin of %q: %w", c.name, text, err)
+				return nil, api.Errorf(api.CodeUnavailable, "%s listed a pin with the invalid CID %q: %w", c.name, text, err)
 			}
 			out[one] = pin.Name
 		}
@@ -120,7 +118,7 @@ func (c *client) names(ctx context.Context, cids []cid.Cid) (map[cid.Cid]string,
 	return out, nil
 }
 
-// notPinned says whether an answer means that a CID is not pinned, and which.
+// notPinned reports whether err means that a CID is not pinned, and returns that CID.
 func notPinned(err error) (which string, is bool) {
 	if api.CodeOf(err) != api.CodeNotFound {
 		return "", false
@@ -131,146 +129,144 @@ func notPinned(err error) (which string, is bool) {
 }
 
 func (p *pinning) pinnedDirectly(ctx context.Context, c cid.Cid) (bool, error) {
-	err := p.ask(ctx, "pin/ls", []string{c.String()}, options{"type": "direct"}, nil)
+	err := p.quickCall(ctx, "pin/ls", []string{c.String()}, options{"type": "direct"}, nil)
 	if _, is := notPinned(err); is {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-var errStalled = errors.New("no block came")
+var errStalled = errors.New("no block received")
 
-// leastQuiet is how long the node may say nothing new at least: it tells twice a second
-// how far it is.
-const leastQuiet = 1500 * time.Millisecond
+// minStallTimeout is the lower bound of the stall timeout. Kubo reports progress twice a second.
+const minStallTimeout = 1500 * time.Millisecond
 
-// add pins a root. The node fetches what it lacks, as long as blocks come: tell hears how
-// many there are. Where none comes it is asked again, for an exchange between two nodes may
-// hang, and given up when that has not helped.
-func (p *pinning) add(ctx context.Context, root cid.Cid, name string, tell func(blocks, bytes uint64)) error {
-	most := uint64(0)
+// pinAdd pins root, which makes the node fetch the missing blocks, and passes the totals to
+// progress. A Bitswap exchange can hang, so a stalled request is restarted, up to StallLimit times
+// without progress.
+func (p *pinning) pinAdd(ctx context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) error {
+	reached := uint64(0)
 	for stalls := 0; ; {
-		came, err := p.tryAdd(ctx, root, name, func(blocks, bytes uint64) {
-			if blocks > most { // what there was before is told of again
-				tell(blocks, bytes)
+		received, err := p.tryPinAdd(ctx, root, name, func(blocks, bytes uint64) {
+			if blocks > reached { // a restarted request counts earlier blocks again
+				progress(blocks, bytes)
 			}
 		})
 		if err == nil {
-			p.survey.made(root)
+			p.survey.markComplete(root)
 		}
 		if !errors.Is(err, errStalled) || ctx.Err() != nil {
 			return err
 		}
-		if stalls++; came > most {
-			most, stalls = came, 1
+		if stalls++; received > reached {
+			reached, stalls = received, 1
 		}
 		if stalls >= p.config.StallLimit {
-			return api.Errorf(api.CodeUnavailable, "%w for %s, %d came before: %s finds the rest nowhere", errStalled, root, most, p.name).Because(api.ReasonOfSilence(most))
+			return api.Errorf(api.CodeUnavailable, "%w for %s after %d blocks: %s cannot find the rest", errStalled, root, reached, p.name).Because(api.ReasonOfSilence(reached))
 		}
 	}
 }
 
-// tryAdd asks the node once, and says how many blocks it had in the end.
-func (p *pinning) tryAdd(parent context.Context, root cid.Cid, name string, tell func(blocks, bytes uint64)) (came uint64, err error) {
+// tryPinAdd makes one pin/add request and returns the number of blocks that it reached.
+func (p *pinning) tryPinAdd(parent context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) (received uint64, err error) {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	quiet := max(p.config.StallTimeout, leastQuiet)
-	stall := time.AfterFunc(quiet, func() { cancel(errStalled) })
+	timeout := max(p.config.StallTimeout, minStallTimeout)
+	stall := time.AfterFunc(timeout, func() { cancel(errStalled) })
 	defer stop(stall)
 	type output struct {
 		Pins            []string
 		Progress, Bytes uint64
 	}
 	done := false
-	err = each(ctx, &p.client, "pin/add", []string{root.String()}, options{"recursive": true, "name": name, "progress": true}, func(out output) error {
+	err = stream(ctx, &p.client, "pin/add", []string{root.String()}, options{"recursive": true, "name": name, "progress": true}, func(out output) error {
 		done = done || len(out.Pins) > 0
-		if out.Progress > came {
-			came = out.Progress
-			stall.Reset(quiet)
-			tell(out.Progress, out.Bytes)
+		if out.Progress > received {
+			received = out.Progress
+			stall.Reset(timeout)
+			progress(out.Progress, out.Bytes)
 		}
 		return nil
 	})
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errStalled):
-		return came, errStalled
+		return received, errStalled
 	case err == nil && !done:
-		err = api.Errorf(api.CodeUnavailable, "%s %w: its answer to 'pin/add' ended early", p.name, api.ErrNodeAway)
+		err = api.Errorf(api.CodeUnavailable, "%s %w: its response to 'pin/add' ended early", p.name, api.ErrNodeAway)
 	}
-	return came, err
+	return received, err
 }
 
 func stop(timer *time.Timer) { timer.Stop() }
 
-// remove lets go of a pin, if there is one.
-func (p *pinning) remove(ctx context.Context, root cid.Cid) error {
-	err := p.ask(ctx, "pin/rm", []string{root.String()}, nil, nil)
+// pinRemove removes a pin if it exists.
+func (p *pinning) pinRemove(ctx context.Context, root cid.Cid) error {
+	err := p.quickCall(ctx, "pin/rm", []string{root.String()}, nil, nil)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return nil
 	}
 	return err
 }
 
-var errUndefined = api.Errorf(api.CodeInvalid, "the CID of the pin is missing")
+var errUndefined = api.Errorf(api.CodeInvalid, "the pin has no CID")
 
-func key(pin api.Pin) string { return string(pin.Mode) + pin.Cid.KeyString() }
+func pinKey(pin api.Pin) string { return string(pin.Mode) + pin.Cid.KeyString() }
 
-// keep pins what a pin of the cluster's asks for, and has the node fetch what it lacks.
-func (p *pinning) keep(ctx context.Context, pin api.Pin, tell func(blocks, bytes uint64)) error {
-	root, pinned, err := p.root(ctx, pin)
+// ensurePinned makes the node pin a cluster pin and fetch its missing blocks.
+func (p *pinning) ensurePinned(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
+	root, pinned, err := p.rootFor(ctx, pin)
 	if err != nil {
 		return err
 	}
 	if root != pin.Cid.Cid {
-		tell = without(root, tell)
+		progress = excludeWrapper(root, progress)
 	}
-	if pinned && !p.road.cluster.Load() { // a cluster's pins stay while they are made again
-		if over, unfit := beside(root); unfit == nil {
-			return p.mend(ctx, pin, over, without(over, tell))
+	if pinned && !p.transport.cluster.Load() { // a cluster keeps a pin while it is being pinned again
+		if wrapper, wrapErr := wrapperOf(root); wrapErr == nil {
+			return p.repair(ctx, pin, wrapper, excludeWrapper(wrapper, progress))
 		}
 	}
-	return p.add(ctx, root, nameOurs, tell)
+	return p.pinAdd(ctx, root, clusterPinName, progress)
 }
 
-// mend has the node fetch what it lacks of a pin that it has. Kubo lets go of a pin that
-// is to be made again until every block is there, and with it of all that it kept. So the
-// pin stays as it is, and another root leads there for the time of the fetch.
-func (p *pinning) mend(ctx context.Context, pin api.Pin, over cid.Cid, tell func(blocks, bytes uint64)) error {
-	p.held.hold(over, time.Now()) // who is interrupted leaves it behind
-	if err := p.add(ctx, over, api.NoteAdded, tell); err != nil {
+// repair makes the node fetch the missing blocks of an existing pin. When a CID is pinned again,
+// Kubo drops its pin until every block is present, which exposes the rest to GC. So repair leaves
+// the pin alone and fetches through a temporary wrapper.
+func (p *pinning) repair(ctx context.Context, pin api.Pin, wrapper cid.Cid, progress func(blocks, bytes uint64)) error {
+	p.held.track(wrapper, time.Now()) // removed later if the repair is interrupted
+	if err := p.pinAdd(ctx, wrapper, api.NoteAdded, progress); err != nil {
 		return err
 	}
-	root, pinned, err := p.root(ctx, pin) // a user may have removed or replaced it meanwhile
+	root, pinned, err := p.rootFor(ctx, pin) // a user may have removed or replaced the pin meanwhile
 	if err == nil && !pinned {
-		err = p.add(ctx, root, nameOurs, func(uint64, uint64) {})
+		err = p.pinAdd(ctx, root, clusterPinName, func(uint64, uint64) {})
 	}
 	if err != nil {
 		return err
 	}
-	return p.remove(ctx, over)
+	return p.pinRemove(ctx, wrapper)
 }
 
-// without leaves a root that lies in its own CID out of what is told: it counts as a
-// block, and is none of the pin's.
-func without(root cid.Cid, tell func(blocks, bytes uint64)) func(blocks, bytes uint64) {
+// excludeWrapper subtracts the wrapper root, which Kubo counts as a block, from the progress.
+func excludeWrapper(root cid.Cid, progress func(blocks, bytes uint64)) func(blocks, bytes uint64) {
 	size := uint64(len(inlinecid.Block(root)))
-	return func(blocks, bytes uint64) { tell(max(blocks, 1)-1, bytes-min(bytes, size)) }
+	return func(blocks, bytes uint64) { progress(max(blocks, 1)-1, bytes-min(bytes, size)) }
 }
 
-// undo removes what Fetch has made for a pin that is refused then. One of the same CID in another
-// mode was there before, and stays.
-func (p *pinning) undo(ctx context.Context, pin api.Pin) error {
+// undoFetch removes the pin that Fetch made for a pin that is then rejected. An earlier pin of the
+// CID in another mode stays.
+func (p *pinning) undoFetch(ctx context.Context, pin api.Pin) error {
 	p.mu.Lock()
-	delete(p.fetched, key(pin))
+	delete(p.fetched, pinKey(pin))
 	p.mu.Unlock()
-	root, pinned, err := p.root(ctx, pin)
+	root, pinned, err := p.rootFor(ctx, pin)
 	if err != nil || !pinned {
 		return err
 	}
-	return p.remove(ctx, root)
+	return p.pinRemove(ctx, root)
 }
 
-// Pin records pins as the cluster's. Most were made by Fetch.
+// Pin makes the node hold pins for the cluster. Fetch has usually pinned them already.
 func (p *pinning) Pin(ctx context.Context, pins []api.Pin) error {
 	if len(pins) == 0 {
 		return nil
@@ -279,7 +275,7 @@ func (p *pinning) Pin(ctx context.Context, pins []api.Pin) error {
 		return errUndefined
 	}
 	if slices.ContainsFunc(pins, func(pin api.Pin) bool { return pin.Mode.MaxDepth() > 0 }) {
-		return lacking(contract.KeepLevels)
+		return unsupported(contract.KeepLevels)
 	}
 	ctx, done, err := p.begin(ctx, "pin")
 	if err != nil {
@@ -288,44 +284,44 @@ func (p *pinning) Pin(ctx context.Context, pins []api.Pin) error {
 	defer done()
 	defer p.held.begin()()
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(maxConcurrent)
 	for _, pin := range pins {
 		group.Go(func() error {
 			p.mu.Lock()
-			made := p.fetched[key(pin)]
-			delete(p.fetched, key(pin))
+			made := p.fetched[pinKey(pin)]
+			delete(p.fetched, pinKey(pin))
 			p.mu.Unlock()
 			if !made {
-				if err := p.keep(ctx, pin, func(uint64, uint64) {}); err != nil {
-					return fmt.Errorf("pin %s: %w", pin.Cid, ended(ctx, err))
+				if err := p.ensurePinned(ctx, pin, func(uint64, uint64) {}); err != nil {
+					return fmt.Errorf("pin %s: %w", pin.Cid, withCause(ctx, err))
 				}
 			}
-			p.survey.note(pin.Cid.Cid)
+			p.survey.track(pin.Cid.Cid)
 			if !isDirect(pin) {
-				return nil // a direct pin of before keeps no more than this one
+				return nil // an earlier direct pin can stay: it keeps nothing extra
 			}
-			return ended(ctx, p.drop(ctx, pin.Cid.Cid))
+			return withCause(ctx, p.unpinRecursive(ctx, pin.Cid.Cid))
 		})
 	}
 	return group.Wait()
 }
 
-// drop removes the recursive pins of ours that a CID has.
-func (p *pinning) drop(ctx context.Context, c cid.Cid) error {
-	names, err := p.names(ctx, []cid.Cid{c})
-	if err == nil && names[c] == nameOurs {
-		err = p.remove(ctx, c)
+// unpinRecursive removes the cluster's recursive pins of c.
+func (p *pinning) unpinRecursive(ctx context.Context, c cid.Cid) error {
+	names, err := p.pinNames(ctx, []cid.Cid{c})
+	if err == nil && names[c] == clusterPinName {
+		err = p.pinRemove(ctx, c)
 	}
 	if err != nil {
 		return err
 	}
-	if root, err := beside(c); err == nil {
-		return p.remove(ctx, root)
+	if root, err := wrapperOf(c); err == nil {
+		return p.pinRemove(ctx, root)
 	}
 	return nil
 }
 
-// Unpin removes pins of the cluster's; what else is pinned is left alone, without error.
+// Unpin removes the cluster's pins of cids. It ignores user pins and CIDs that are not pinned.
 func (p *pinning) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
@@ -339,19 +335,19 @@ func (p *pinning) Unpin(ctx context.Context, cids []cid.Cid) error {
 	}
 	defer done()
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(maxConcurrent)
 	for _, c := range cids {
 		group.Go(func() error {
 			p.mu.Lock()
 			delete(p.fetched, string(api.ModeRecursive)+c.KeyString())
 			delete(p.fetched, string(api.ModeDirect)+c.KeyString())
 			p.mu.Unlock()
-			err := p.drop(ctx, c)
-			if root, unfit := beside(alone(c)); err == nil && unfit == nil && c.Type() != cid.Raw {
-				err = p.remove(ctx, root)
+			err := p.unpinRecursive(ctx, c)
+			if root, wrapErr := wrapperOf(asRaw(c)); err == nil && wrapErr == nil && c.Type() != cid.Raw {
+				err = p.pinRemove(ctx, root)
 			}
 			if err != nil {
-				return fmt.Errorf("unpin %s: %w", c, ended(ctx, err))
+				return fmt.Errorf("unpin %s: %w", c, withCause(ctx, err))
 			}
 			return nil
 		})

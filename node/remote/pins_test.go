@@ -58,11 +58,11 @@ func TestMendKeepsPin(t *testing.T) {
 			t.Errorf("with a user's pin %q: pinned is %v after a fetch in vain, %v", user, kept, err)
 		}
 		have[leaves[1].Cid()] = leaves[1]
-		var told uint64
-		ok(t, n.Fetch(t.Context(), pin, nil, func(b, _ uint64) { told = b }, nil))
-		whole, missing, err := n.Complete(t.Context(), pin)
-		if kept, unknown := n.Pinned(t.Context(), top.Cid()); err != nil || !whole || unknown != nil || !kept || told != 4 {
-			t.Errorf("with a user's pin %q: after a fetch %s is missing, %v; pinned is %v, %v; progress told of %d blocks", user, missing, err, kept, unknown, told)
+		var logged uint64
+		ok(t, n.Fetch(t.Context(), pin, nil, func(b, _ uint64) { logged = b }, nil))
+		complete, missing, err := n.Complete(t.Context(), pin)
+		if kept, unknown := n.Pinned(t.Context(), top.Cid()); err != nil || !complete || unknown != nil || !kept || logged != 4 {
+			t.Errorf("with a user's pin %q: after a fetch %s is missing, %v; pinned is %v, %v; progress told of %d blocks", user, missing, err, kept, unknown, logged)
 		}
 	}
 }
@@ -83,19 +83,19 @@ func TestPinTaken(t *testing.T) {
 	}
 	user(taken, api.ModeRecursive)
 	user(removed, "")
-	told := map[cid.Cid]bool{}
+	logged := map[cid.Cid]bool{}
 	await(t, func() bool {
 		select {
 		case <-n.DamageFound():
 		default:
 		}
 		for _, c := range n.Damaged() {
-			told[c] = true
+			logged[c] = true
 		}
-		return told[taken.Cid()] && told[removed.Cid()]
+		return logged[taken.Cid()] && logged[removed.Cid()]
 	})
-	if len(told) != 2 {
-		t.Errorf("%d pins are said to be gone", len(told))
+	if len(logged) != 2 {
+		t.Errorf("%d pins are said to be gone", len(logged))
 	}
 	ok(t, n.Pin(t.Context(), []api.Pin{pinOf(taken)}))
 	user(taken, "") // and ours stays
@@ -122,17 +122,17 @@ func TestClusterLosesBlocks(t *testing.T) {
 		t.Fatalf("%s is missing, %v", missing, err)
 	}
 	ok(t, k.node.Blockstore.DeleteBlock(t.Context(), top.Cid())) // Kubo's 'pin verify' overlooks leaves
-	told := map[cid.Cid]bool{}
+	logged := map[cid.Cid]bool{}
 	await(t, func() bool {
 		for _, c := range n.Damaged() {
-			told[c] = true
+			logged[c] = true
 		}
-		return told[top.Cid()]
+		return logged[top.Cid()]
 	})
 	if missing, err := n.Check(t.Context(), pinOf(top), 0, nil); err != nil || missing != top.Cid() {
 		t.Errorf("%s is missing of a pin that lacks a block, %v", missing, err)
 	}
-	if missing, err := n.Check(t.Context(), pinOf(leaves[0]), 0, nil); err != nil || missing.Defined() || told[leaves[0].Cid()] {
+	if missing, err := n.Check(t.Context(), pinOf(leaves[0]), 0, nil); err != nil || missing.Defined() || logged[leaves[0].Cid()] {
 		t.Errorf("%s is missing of a whole pin, %v", missing, err)
 	}
 	ok(t, n.PutBlocks(t.Context(), []blocks.Block{top}))

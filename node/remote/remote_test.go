@@ -110,10 +110,10 @@ func TestOverSocket(t *testing.T) {
 	if kept, err := n.Pinned(t.Context(), b.Cid()); err != nil || !kept {
 		t.Fatalf("pinned is %v, %v", kept, err)
 	}
-	answer := httptest.NewRecorder()
-	n.RPC().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/api/v0/cat/"+b.Cid().String(), nil))
-	if answer.Code != http.StatusOK || answer.Body.String() != "through a socket" {
-		t.Errorf("cat answers %d %s", answer.Code, answer.Body)
+	resp := httptest.NewRecorder()
+	n.RPC().ServeHTTP(resp, httptest.NewRequest(http.MethodPost, "/api/v0/cat/"+b.Cid().String(), nil))
+	if resp.Code != http.StatusOK || resp.Body.String() != "through a socket" {
+		t.Errorf("cat answers %d %s", resp.Code, resp.Body)
 	}
 }
 
@@ -297,8 +297,8 @@ func TestCarry(t *testing.T) {
 	var blocks uint64
 	ok(t, n.Fetch(t.Context(), pinOf(top), nil, func(b, _ uint64) { blocks = b }, nil))
 	ok(t, n.Pin(t.Context(), []api.Pin{pinOf(top)}))
-	if whole, missing, err := n.Complete(t.Context(), pinOf(top)); err != nil || !whole {
-		t.Errorf("complete is %v, missing %s, %v", whole, missing, err)
+	if complete, missing, err := n.Complete(t.Context(), pinOf(top)); err != nil || !complete {
+		t.Errorf("complete is %v, missing %s, %v", complete, missing, err)
 	}
 	if blocks != 41 {
 		t.Errorf("progress told of %d blocks", blocks)
@@ -332,10 +332,10 @@ func TestRPC(t *testing.T) {
 		if test.origin != "" {
 			r.Header.Set("Origin", test.origin)
 		}
-		answer := httptest.NewRecorder()
-		n.RPC().ServeHTTP(answer, r)
-		if answer.Code != test.status || !strings.Contains(answer.Body.String(), test.says) {
-			t.Errorf("%s from %q: %d %s", test.path, test.origin, answer.Code, answer.Body)
+		resp := httptest.NewRecorder()
+		n.RPC().ServeHTTP(resp, r)
+		if resp.Code != test.status || !strings.Contains(resp.Body.String(), test.says) {
+			t.Errorf("%s from %q: %d %s", test.path, test.origin, resp.Code, resp.Body)
 		}
 	}
 	select {

@@ -12,41 +12,41 @@ import (
 )
 
 const (
-	gcPatience = 5 * time.Second // keeps adds and fetches waiting at most so long at a time
-	gcLimit    = 2 * time.Minute // then the collection is given up
+	gcBlockLimit = 5 * time.Second // longest time for which a waiting GC blocks adds and fetches
+	gcWaitLimit  = 2 * time.Minute // total wait after which the GC fails
 )
 
-// repository is where the node keeps its blocks.
 type repository struct {
-	*link
-	changed chan struct{} // of the tree of files; has room for one
+	*conn
+	changed chan struct{} // signals changes of MFS; capacity 1
 }
 
-// RepoID names the repository: it goes with the pins when that is emptied.
+// RepoID identifies the repository. The ID is stored in a pin, so it changes when the repository is
+// emptied.
 func (r *repository) RepoID(context.Context) (string, error) {
-	now, err := r.reached()
+	now, err := r.healthy()
 	return now.repository, err
 }
 
-// GC has the node remove what nothing keeps. It begins when no add and no fetch of this
-// peer's is at work, as those would wait for it, and it for them.
+// GC runs the node's garbage collection. It first waits until this peer has no add or fetch
+// running, because in Kubo those and GC block each other.
 func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	ctx, done, err := r.begin(ctx, "collect garbage")
 	if err != nil {
 		return err
 	}
 	defer done()
-	release, err := r.gate.Exclude(ctx, gcPatience, gcLimit)
+	release, err := r.gate.Exclude(ctx, gcBlockLimit, gcWaitLimit)
 	if err != nil {
-		return ended(ctx, err)
+		return withCause(ctx, err)
 	}
 	defer release()
 	type removed struct {
 		Key   cid.Cid
 		Error string
 	}
-	failure := "" // the first one
-	err = each(ctx, &r.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
+	failure := "" // the first error reported
+	err = stream(ctx, &r.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
 		failure = cmp.Or(failure, out.Error)
 		if report != nil {
 			report(api.RepoGCKey{Key: api.NewCid(out.Key), Error: out.Error})
@@ -57,48 +57,48 @@ func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		err = api.Errorf(api.CodeUnavailable, "%s: 'repo/gc': %s", r.name, failure).Because(api.ReasonInternal)
 	}
 	if err == nil { // the stream has no final record: it also ends when the node stops
-		err = r.ask(ctx, "version", nil, nil, nil)
+		err = r.quickCall(ctx, "version", nil, nil, nil)
 	}
-	return ended(ctx, err)
+	return withCause(ctx, err)
 }
 
-// RepoStat is the size of the repository. It counts every block.
+// RepoStat returns the size of the repository. The node counts every block for it.
 func (r *repository) RepoStat(ctx context.Context) (api.RepoStat, error) {
-	ctx, done, err := r.begin(ctx, "repository statistics")
+	ctx, done, err := r.begin(ctx, "read repository statistics")
 	if err != nil {
 		return api.RepoStat{}, err
 	}
 	defer done()
 	var out struct{ RepoSize, StorageMax, NumObjects uint64 }
 	if err := r.call(ctx, "repo/stat", nil, nil, &out); err != nil {
-		return api.RepoStat{}, ended(ctx, err)
+		return api.RepoStat{}, withCause(ctx, err)
 	}
 	return api.RepoStat{RepoSize: out.RepoSize, StorageMax: out.StorageMax, NumObjects: out.NumObjects}, nil
 }
 
-// StorageMax is the node's Datastore.StorageMax when it was last asked.
-func (r *repository) StorageMax() uint64 { return r.now().most }
+// StorageMax returns the node's Datastore.StorageMax as of the last health check.
+func (r *repository) StorageMax() uint64 { return r.lastHealth().capacity }
 
-// RepoSize is how many bytes the repository took when the node was last asked.
+// RepoSize returns the repository size in bytes as of the last health check.
 func (r *repository) RepoSize(context.Context) (uint64, error) {
-	now, err := r.reached()
+	now, err := r.healthy()
 	return now.used, err
 }
 
-// Free is how much is left of what the repository may take.
+// Free returns the bytes left below StorageMax.
 func (r *repository) Free(ctx context.Context) (uint64, error) {
-	_, done, err := r.begin(ctx, "ask for free space")
+	_, done, err := r.begin(ctx, "read available space")
 	if err != nil {
 		return 0, err
 	}
 	done()
-	now, err := r.reached()
-	return now.most - min(now.most, now.used), err
+	now, err := r.healthy()
+	return now.capacity - min(now.capacity, now.used), err
 }
 
-// Files is a root that leads to the node's tree of files; undefined: it is empty.
+// Files returns a root that links to the node's MFS, or cid.Undef if MFS is empty.
 func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
-	ctx, done, err := r.begin(ctx, "read the tree of files")
+	ctx, done, err := r.begin(ctx, "read the MFS root")
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -108,8 +108,8 @@ func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
 		CumulativeSize uint64
 		Blocks         int
 	}
-	if err := r.ask(ctx, "files/stat", []string{"/"}, nil, &top); err != nil {
-		return cid.Undef, ended(ctx, err)
+	if err := r.quickCall(ctx, "files/stat", []string{"/"}, nil, &top); err != nil {
+		return cid.Undef, withCause(ctx, err)
 	}
 	root, err := cid.Decode(top.Hash)
 	if err != nil || top.Blocks == 0 {
@@ -118,7 +118,7 @@ func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
 	return inlinecid.Folder(r.ID().String(), root, top.CumulativeSize)
 }
 
-// FilesChanged receives after the tree was changed through this peer.
+// FilesChanged signals changes of MFS that were made through this peer.
 func (r *repository) FilesChanged() <-chan struct{} { return r.changed }
 
 func (r *repository) touched() {

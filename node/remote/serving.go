@@ -14,33 +14,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// serving passes requests of users on to the node.
-type serving struct {
-	*link
+// proxy forwards users' HTTP requests to the node.
+type proxy struct {
+	*conn
 	repository *repository
 }
 
-// RPC serves the commands of Kubo's /api/v0 that are the node's, by the same table as an
-// embedded node. Only the canonical form of a request leaves.
-func (s serving) RPC() http.Handler {
+// RPC serves the node's share of Kubo's /api/v0, using the same command table as the embedded node.
+// It forwards only the canonical form of a request.
+func (s proxy) RPC() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r, admitted := s.admit(w, r)
+		r, admitted := s.checkOrigin(w, r)
 		if !admitted {
 			return
 		}
 		call, ok := kuborpc.Resolve(r)
 		switch {
 		case r.Method != http.MethodPost:
-			s.pass(w, kuborpc.Harmless(r))
+			s.forward(w, kuborpc.Harmless(r))
 		case !ok:
 			kuborpc.NotFound(w)
 		case call.By == kuborpc.Node:
-			s.pass(w, call.Request(r))
+			s.forward(w, call.Request(r))
 			if call.Locks && strings.HasPrefix(call.Name, "files/") {
 				s.repository.touched()
 			}
 		case call.By == kuborpc.Cluster:
-			call.Why = "the cluster decides what its nodes keep; ask the IPFS API proxy"
+			call.Why = "the cluster manages the pins of its nodes; use the IPFS API proxy"
 			call.Refuse(w)
 		default:
 			call.Refuse(w)
@@ -48,65 +48,65 @@ func (s serving) RPC() http.Handler {
 	})
 }
 
-// WebUI serves that of the node, and the content that it shows. All else at the address of
-// the node's API is for whoever runs that node: memory, stacks and settings of its process.
-func (s serving) WebUI() http.Handler {
+// WebUI serves the node's web UI and the content that it shows. Other paths on the node's API port
+// expose its memory, stacks and settings, and are not forwarded.
+func (s proxy) WebUI() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			http.Error(w, "405 method not allowed", http.StatusMethodNotAllowed)
 			return
 		}
-		if !isPage(r.URL.Path) || !isPage(path.Clean(r.URL.Path)) {
+		if !isWebUIPath(r.URL.Path) || !isWebUIPath(path.Clean(r.URL.Path)) {
 			http.NotFound(w, r)
 			return
 		}
-		s.pass(w, r)
+		s.forward(w, r)
 	})
 }
 
-// isPage says whether a path is the web UI's, or that of content.
-func isPage(at string) bool {
+// isWebUIPath reports whether a path belongs to the web UI or to content.
+func isWebUIPath(at string) bool {
 	return at == "/webui" || strings.HasPrefix(at, "/webui/") || strings.HasPrefix(at, "/ipfs/") || strings.HasPrefix(at, "/ipns/")
 }
 
-// Gateway is not offered; see Lacks.
-func (s serving) Gateway(func() contract.Reading) http.Handler {
+// Gateway returns a handler that responds with 501; see Lacks.
+func (s proxy) Gateway(func() contract.Reading) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, Lacks[contract.ServeGateway], http.StatusNotImplemented)
 	})
 }
 
-// Mount and Unmount are not offered; see Lacks.
-func (s serving) Mount(context.Context, string) (api.Mounts, error) {
-	return api.Mounts{}, lacking(contract.Mounts)
+// Mount and Unmount are not supported; see Lacks.
+func (s proxy) Mount(context.Context, string) (api.Mounts, error) {
+	return api.Mounts{}, unsupported(contract.Mounts)
 }
-func (s serving) Unmount(context.Context) error { return lacking(contract.Mounts) }
+func (s proxy) Unmount(context.Context) error { return unsupported(contract.Mounts) }
 
-// pass gives a request to the node and its answer to the client.
-func (s serving) pass(w http.ResponseWriter, r *http.Request) {
-	ctx, done, err := s.begin(r.Context(), "pass on "+r.URL.Path)
+// forward proxies a request to the node.
+func (s proxy) forward(w http.ResponseWriter, r *http.Request) {
+	ctx, done, err := s.begin(r.Context(), "forward "+r.URL.Path)
 	if err != nil {
-		refuse(w, api.CodeOf(err).HTTPStatus(), err.Error())
+		writeError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		return
 	}
 	defer done()
-	(&httputil.ReverseProxy{Transport: s.road, FlushInterval: -1,
+	(&httputil.ReverseProxy{Transport: s.transport, FlushInterval: -1,
 		Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(s.base) },
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			refuse(w, api.CodeOf(err).HTTPStatus(), err.Error())
+			writeError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		}}).ServeHTTP(w, r.WithContext(ctx))
 }
 
-// refuse answers as Kubo does.
-func refuse(w http.ResponseWriter, status int, message string) {
+// writeError writes an error response in Kubo's format.
+func writeError(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"Message": message, "Code": 0, "Type": "error"}) // nobody is left to tell
+	_ = json.NewEncoder(w).Encode(map[string]any{"Message": message, "Code": 0, "Type": "error"}) // fails only if the client is gone
 }
 
-// admit decides which web pages may use the API: the node would judge them by settings of
-// its own. What is let in has no marks of a browser any more.
-func (s serving) admit(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
+// checkOrigin applies Config.Origins to browser requests. It strips the browser headers from an
+// allowed request, so that the node does not apply its own CORS settings.
+func (s proxy) checkOrigin(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	origin := r.Header.Get("Origin")
 	if origin == "" && r.Referer() == "" && !strings.HasPrefix(r.UserAgent(), "Mozilla") {
 		return r, true

@@ -7,11 +7,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Stats has what the peer knows of its node without asking it.
-func (n *Node) Stats() contract.Stats { return contract.Stats{Connected: n.neighbours.Connected()} }
+// Stats returns the statistics that are known without calling the node.
+func (n *Node) Stats() contract.Stats { return contract.Stats{Connected: n.peering.Connected()} }
 
-// Announcing is nil: the node's own metrics tell of it.
+// Announcing returns nil; the node's own metrics cover announcing.
 func (n *Node) Announcing(context.Context) *contract.Announcing { return nil }
 
-// Conditions are none: that a node is not reached is told with the peer's reports.
+// Conditions returns nil; the peer's health reports cover an unreachable node.
 func (n *Node) Conditions() []api.Condition { return nil }

@@ -13,30 +13,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// listed is a pin as the node lists it.
-type listed struct {
+// listedPin is a pin as the node lists it.
+type listedPin struct {
 	c    cid.Cid
 	name string
 }
 
-// list goes through the pins of a type. It asks for one JSON document, because a stream of pins has
-// no final record and a truncated one would pass for complete.
-func (c *client) list(ctx context.Context, kind string, with options, take func(listed) error) error {
-	with = maps.Clone(with)
-	if with == nil {
-		with = options{}
+// listPins calls take for each pin of a type. It requests one JSON document, because a stream of
+// pins has no final record and a truncated one would look complete.
+func (c *client) listPins(ctx context.Context, kind string, opts options, take func(listedPin) error) error {
+	opts = maps.Clone(opts)
+	if opts == nil {
+		opts = options{}
 	}
-	with["type"], with["names"] = kind, true
+	opts["type"], opts["names"] = kind, true
 	var found struct {
 		Keys map[string]struct{ Name string }
 	}
-	if err := c.call(ctx, "pin/ls", nil, with, &found); err != nil {
+	if err := c.call(ctx, "pin/ls", nil, opts, &found); err != nil {
 		return err
 	}
 	for _, text := range slices.Sorted(maps.Keys(found.Keys)) {
 		one, err := c.listedCid(text)
 		if err == nil {
-			err = take(listed{one, found.Keys[text].Name})
+			err = take(listedPin{one, found.Keys[text].Name})
 		}
 		if err != nil {
 			return err
@@ -49,69 +49,69 @@ func (c *client) list(ctx context.Context, kind string, with options, take func(
 func (c *client) listedCid(text string) (cid.Cid, error) {
 	one, err := cid.Decode(text)
 	if err != nil {
-		return cid.Undef, api.Errorf(api.CodeUnavailable, "%s lists a pin of %q: %w", c.name, text, err)
+		return cid.Undef, api.Errorf(api.CodeUnavailable, "%s listed a pin with the invalid CID %q: %w", c.name, text, err)
 	}
 	return one, nil
 }
 
-// userPins are the pins in the node that the cluster did not make.
+// userPins gives access to the pins in the node that the cluster did not make.
 type userPins struct {
-	*link
+	*conn
 	pins *pinning
 }
 
-var errEnough = errors.New("enough")
+var errStopped = errors.New("enough")
 
-// UserPins yields them. An error ends it.
+// UserPins yields the user pins. An error ends the sequence.
 func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
-		ctx, done, err := u.begin(ctx, "list the pins of users")
+		ctx, done, err := u.begin(ctx, "list user pins")
 		if err != nil {
 			yield(api.NodePin{}, err)
 			return
 		}
 		defer done()
 		for kind, mode := range map[string]api.PinMode{"recursive": api.ModeRecursive, "direct": api.ModeDirect} {
-			err := u.list(ctx, kind, nil, func(pin listed) error {
-				if !isOurs(pin.name) && !yield(api.NodePin{Cid: api.NewCid(pin.c), Mode: mode, Name: pin.name}, nil) {
-					return errEnough
+			err := u.listPins(ctx, kind, nil, func(pin listedPin) error {
+				if !isClusterPin(pin.name) && !yield(api.NodePin{Cid: api.NewCid(pin.c), Mode: mode, Name: pin.name}, nil) {
+					return errStopped
 				}
 				return nil
 			})
-			if errors.Is(err, errEnough) {
+			if errors.Is(err, errStopped) {
 				return
 			}
 			if err != nil {
-				yield(api.NodePin{}, fmt.Errorf("list the pins of users: %w", ended(ctx, err)))
+				yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, err)))
 				return
 			}
 		}
 	}
 }
 
-// DropUserPins removes such pins, and says how many there were. What the cluster keeps is
-// kept by pins of its own.
+// DropUserPins removes the user pins of cids and returns how many there were. The cluster's own
+// pins are not affected.
 func (u userPins) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error) {
-	ctx, done, err := u.begin(ctx, "drop pins of users")
+	ctx, done, err := u.begin(ctx, "remove user pins")
 	if err != nil {
 		return 0, err
 	}
 	defer done()
-	names, err := u.names(ctx, cids)
+	names, err := u.pinNames(ctx, cids)
 	if err != nil {
-		return 0, ended(ctx, err)
+		return 0, withCause(ctx, err)
 	}
 	for _, c := range cids {
 		name, pinned := names[c]
 		if !pinned {
 			pinned, err = u.pins.pinnedDirectly(ctx, c)
 		}
-		if err == nil && pinned && !isOurs(name) {
+		if err == nil && pinned && !isClusterPin(name) {
 			dropped++
-			err = u.pins.remove(ctx, c)
+			err = u.pins.pinRemove(ctx, c)
 		}
 		if err != nil {
-			return dropped, fmt.Errorf("drop pins of users: %w", ended(ctx, err))
+			return dropped, fmt.Errorf("remove user pins: %w", withCause(ctx, err))
 		}
 	}
 	return dropped, nil

@@ -17,17 +17,17 @@ type totals struct{ NumBlocks, Size uint64 }
 
 // pacer reports the progress of a walk to the pace function of Check.
 type pacer struct {
-	pace      func(ctx context.Context, blocks int, bytes uint64) error
-	from      uint64 // so many blocks at the start are not reported
-	now, told totals
+	pace          func(ctx context.Context, blocks int, bytes uint64) error
+	from          uint64 // number of initial blocks that are not reported
+	now, reported totals
 }
 
 // advance records progress, and reports it every checkStep blocks.
 func (p *pacer) advance(ctx context.Context, now totals) error {
 	if p.now = now; now.NumBlocks <= p.from {
-		p.told = now
+		p.reported = now
 	}
-	if now.NumBlocks < p.told.NumBlocks+checkStep {
+	if now.NumBlocks < p.reported.NumBlocks+checkStep {
 		return nil
 	}
 	return p.flush(ctx)
@@ -35,11 +35,11 @@ func (p *pacer) advance(ctx context.Context, now totals) error {
 
 // flush reports the progress that is not reported yet.
 func (p *pacer) flush(ctx context.Context) error {
-	if p.now.NumBlocks <= p.told.NumBlocks {
+	if p.now.NumBlocks <= p.reported.NumBlocks {
 		return nil
 	}
-	blocks, size := p.now.NumBlocks-p.told.NumBlocks, p.now.Size-min(p.now.Size, p.told.Size)
-	p.told = p.now
+	blocks, size := p.now.NumBlocks-p.reported.NumBlocks, p.now.Size-min(p.now.Size, p.reported.Size)
+	p.reported = p.now
 	return p.pace(ctx, int(blocks), size)
 }
 
@@ -52,17 +52,17 @@ func (l *looking) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (
 		DagStats     []totals
 	}
 	complete := false
-	err = each(ctx, &l.client, "dag/stat", []string{root.String()}, options{"offline": true, "progress": true}, func(out record) error {
+	err = stream(ctx, &l.client, "dag/stat", []string{root.String()}, options{"offline": true, "progress": true}, func(out record) error {
 		if complete = out.UniqueBlocks > 0; len(out.DagStats) == 0 {
 			return nil
 		}
 		return progress.advance(ctx, out.DagStats[0])
 	})
-	if lost, is := unfound(err); is && ctx.Err() == nil {
+	if lost, is := missingBlock(err); is && ctx.Err() == nil {
 		return lost, nil
 	}
 	if err == nil && !complete {
-		progress.from = max(progress.from, progress.told.NumBlocks)
+		progress.from = max(progress.from, progress.reported.NumBlocks)
 		missing, err = l.walkBlocks(ctx, root, progress)
 	}
 	if err != nil || missing.Defined() {
@@ -104,7 +104,7 @@ func (l *looking) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found b
 		return true, nil
 	}
 	data, err := l.LocalBlock(ctx, c)
-	if api.CodeOf(err) == api.CodeNotFound && !errors.Is(err, errSlow) {
+	if api.CodeOf(err) == api.CodeNotFound && !errors.Is(err, errBlockTimeout) {
 		return false, nil
 	}
 	if err != nil {
@@ -117,8 +117,8 @@ func (l *looking) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found b
 	return true, walk.Visit(block)
 }
 
-// unfound is the block that an error says is missing.
-func unfound(err error) (cid.Cid, bool) {
+// missingBlock extracts the CID from Kubo's error for a missing block.
+func missingBlock(err error) (cid.Cid, bool) {
 	if api.CodeOf(err) != api.CodeNotFound {
 		return cid.Undef, false
 	}

@@ -2,25 +2,23 @@ package record
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// Class is the queue in which a record waits. Records keep it, so numbers are
-// never used twice.
+// Class identifies the queue in which a record waits. The values are stored and must never be reused.
 type Class uint8
 
-// The classes.
+// The queue classes.
 const (
-	Idle       Class = iota // it waits for nothing
-	Unpin                   // unpins have a worker of their own
-	Fresh                   // young pins that were not tried, and what a user asked to recover
-	Backlog                 // old pins that were not tried: a new peer's share, a full diff
-	Retry                   // failed lately
-	Dead                    // failed often; retried slowly for ever
-	High                    // not tried, of high priority
-	Low                     // not tried, of low priority
-	ClassCount              // how many classes there are
+	Idle       Class = iota // not queued
+	Unpin                   // unpins, which have their own goroutine
+	Fresh                   // young untried pins, and pins that a user recovered
+	Backlog                 // old untried pins, such as a new peer's share
+	Retry                   // failed recently
+	Dead                    // failed many times; retried slowly, forever
+	High                    // untried, high priority
+	Low                     // untried, low priority
+	ClassCount              // number of classes
 )
 
-// rank says in which class a pin waits that was not tried yet. Records keep it, so
-// numbers are never used twice.
+// rank determines the class of an untried pin. The values are stored and must never be reused.
 type rank uint8
 
 const (
@@ -28,12 +26,13 @@ const (
 	rankYoung
 	rankHigh
 	rankLow
-	ranks
+	rankCount
 )
 
-var classOfRank = [ranks]Class{rankOld: Backlog, rankYoung: Fresh, rankHigh: High, rankLow: Low}
+var classOfRank = [rankCount]Class{rankOld: Backlog, rankYoung: Fresh, rankHigh: High, rankLow: Low}
 
-// rankOf is the rank of a pin that had one by its age, or by what was wished before.
+// rankOf returns the rank for the pin's priority, given the rank was that its age or previous
+// priority gave it.
 func rankOf(pin api.Pin, was rank) rank {
 	switch {
 	case pin.Priority == api.PriorityHigh:
@@ -41,13 +40,13 @@ func rankOf(pin api.Pin, was rank) rank {
 	case pin.Priority == api.PriorityLow:
 		return rankLow
 	case was == rankHigh || was == rankLow:
-		return rankYoung // somebody has just asked for normal
+		return rankYoung // a user has just reset the priority to normal
 	}
 	return was
 }
 
-// old is the rank of what was asked for long ago.
-func (r rank) old() rank {
+// aged returns the rank once the pin no longer counts as young.
+func (r rank) aged() rank {
 	if r == rankYoung {
 		return rankOld
 	}

@@ -1,2 +1,3 @@
-// Package record says how far a peer got with a pin, and what becomes of that when something happens.
+// Package record defines the status record of a pin and its state transitions, including retry
+// backoff and queue classes. It does no I/O.
 package record

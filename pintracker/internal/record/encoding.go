@@ -8,11 +8,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// The numbers of a record's fields on disk. They are only ever added.
+// Protobuf field numbers of a stored record. Only append to this list.
 const (
 	fieldStatus protowire.Number = iota + 1
 	fieldSince
-	fieldLevels // that are kept, the root's included; 0: all
+	fieldLevels // DAG levels to keep, including the root; 0 means all
 	fieldRevision
 	fieldName
 	fieldClass
@@ -25,14 +25,14 @@ const (
 	fieldLastBlock
 	fieldRank
 	fieldLoss
-	fieldAsked
-	fieldWishes
+	fieldRequestedAt
+	fieldOptionsHash
 	fieldPart
 	fieldReason
 	fieldLane
 )
 
-// Encode writes a record as a protobuf message; zero fields take no space.
+// Encode appends the record to to as a protobuf message, omitting zero fields.
 func (r *Record) Encode(to []byte) []byte {
 	number := func(field protowire.Number, v uint64) {
 		if v != 0 {
@@ -61,16 +61,16 @@ func (r *Record) Encode(to []byte) []byte {
 	number(fieldLastBlock, uint64(r.LastBlock))
 	number(fieldRank, uint64(r.rank))
 	text(fieldLoss, r.Loss)
-	number(fieldAsked, uint64(r.Asked))
-	number(fieldWishes, uint64(r.Wishes))
+	number(fieldRequestedAt, uint64(r.RequestedAt))
+	number(fieldOptionsHash, uint64(r.OptionsHash))
 	number(fieldPart, uint64(r.Part))
 	text(fieldReason, string(r.Reason))
 	number(fieldLane, uint64(r.Lane))
 	return to
 }
 
-// Decode reads what Encode wrote. Unknown fields are skipped, so that an
-// older release can read what a newer one wrote.
+// Decode parses the output of Encode. It skips unknown fields, so that an older release can read
+// the records of a newer one.
 func Decode(data []byte) (Record, error) {
 	r := Record{Mode: api.ModeRecursive}
 	for len(data) > 0 {
@@ -105,12 +105,12 @@ func Decode(data []byte) (Record, error) {
 	return r, nil
 }
 
-// likelyReason is the reason of a record of an earlier release, which kept none.
+// likelyReason infers the reason for a record from a release that did not store one.
 func (r *Record) likelyReason() api.PinReason {
 	switch r.Code {
 	case "":
 		return api.ReasonIncomplete
-	case api.CodeUnavailable: // the usual failure
+	case api.CodeUnavailable: // the most common failure
 		if r.Class != Unpin {
 			return api.ReasonOfSilence(r.Blocks)
 		}
@@ -143,17 +143,17 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 	case fieldLastBlock:
 		r.LastBlock = int64(v)
 	case fieldRank:
-		if r.rank = rankYoung; v < uint64(ranks) {
+		if r.rank = rankYoung; v < uint64(rankCount) {
 			r.rank = rank(v)
 		}
-	case fieldAsked:
-		r.Asked = int64(v)
-	case fieldWishes:
-		r.Wishes = uint32(v)
+	case fieldRequestedAt:
+		r.RequestedAt = int64(v)
+	case fieldOptionsHash:
+		r.OptionsHash = uint32(v)
 	case fieldLane:
 		r.Lane = uint8(min(v, Lanes-1))
 	case fieldPart:
-		if v < uint64(parts) { // else it is set when the pinset is compared
+		if v < uint64(partCount) { // otherwise the next diff sets it
 			r.Part = Part(v)
 		}
 	}

@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Lanes is how many lanes there are. The fresh pins of a group wait in one lane, and
-// lanes take turns, so a group waits for no other's backlog. Groups are spread over the lanes by a
-// checksum: two share one by chance, and memory is bounded however many groups there are.
+// Lanes is the number of lanes in the queue of fresh pins. Each pin group is hashed to one lane and
+// lanes take turns (stochastic fair queueing), so a group does not wait behind another's backlog
+// unless they collide. Memory is bounded however many groups there are.
 const Lanes = 256
 
-// laneOf says in which lane a pin waits while it is fresh. Its group is what stands before the
-// first "/" of its name. All pins without one are a group together, in lane 0: most of their names
-// are different from one another, and would else fill every lane for whoever asks for many.
+// laneOf returns the lane of a fresh pin. A pin's group is the part of its name before the first
+// "/". Pins without a group share lane 0: their names mostly differ, so one bulk request would
+// otherwise fill every lane.
 func laneOf(pin api.Pin) uint8 {
 	end := strings.IndexByte(pin.Name, '/')
 	if end < 1 {
@@ -26,7 +26,7 @@ func laneOf(pin api.Pin) uint8 {
 	return uint8(1 + ^sum%(Lanes-1))
 }
 
-// Queue is where a record waits: all classes but that of fresh pins have lane 0 alone.
+// Queue returns the class and lane in which the record waits. Only Fresh has lanes other than 0.
 func (r *Record) Queue() (Class, uint8) {
 	if r.Class != Fresh {
 		return r.Class, 0

@@ -2,9 +2,8 @@ package record
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// Begun is what a queued record becomes when the work on it begins. It keeps since when it was
-// due, for Interrupted.
-func Begun(rec Record, now int64) Record {
+// Started returns a queued record marked as in progress. It keeps Due for Interrupted.
+func Started(rec Record, now int64) Record {
 	status := api.StatusPinning
 	if rec.Class == Unpin {
 		status = api.StatusUnpinning
@@ -13,8 +12,7 @@ func Begun(rec Record, now int64) Record {
 	return rec
 }
 
-// Aborted is what a record becomes when the work on it was called off: it waits
-// again, as if it had not been tried.
+// Aborted returns the record requeued after a cancelled operation, which does not count as an attempt.
 func Aborted(rec Record, now int64) Record {
 	if rec.Status == api.StatusUnpinning {
 		rec.Status, rec.Since, rec.Class, rec.Due = api.StatusUnpinQueued, now, Unpin, now
@@ -27,19 +25,19 @@ func Aborted(rec Record, now int64) Record {
 	return rec
 }
 
-// Interrupted is Aborted for what was under way when the tracker stopped: it has its old place
-// again, or it would stand before pins that came later. No queue is read at that time, so it may
-// be a place in the past.
+// Interrupted is like Aborted for an operation that the tracker's shutdown cancelled. The record
+// gets its old queue position back, so that the order of pins is preserved. A due time in the past
+// is safe because no queue is being read.
 func Interrupted(rec Record, now int64) Record {
 	due := rec.Due
 	rec = Aborted(rec, now)
-	if due > 0 { // an earlier release did not keep it
+	if due > 0 { // earlier releases did not keep it
 		rec.Due = min(due, now)
 	}
 	return rec
 }
 
-// Pinned is what a record becomes when the node has pinned it in a mode.
+// Pinned returns the record after the node has pinned the CID in the given mode.
 func Pinned(rec Record, mode api.PinMode, now int64) Record {
 	rec.Status, rec.Since, rec.Mode = api.StatusPinned, now, mode
 	rec.Class, rec.Due = Idle, 0
@@ -48,37 +46,34 @@ func Pinned(rec Record, mode api.PinMode, now int64) Record {
 	return rec
 }
 
-// Lost is what a pinned record becomes when the node does not have all of it any
-// more, and why: it is fetched again, as far as that is needed.
+// Lost returns a pinned record requeued because the pin is incomplete. why is shown to users.
 func Lost(rec Record, why error, now int64) Record {
-	rec.rank = rec.rank.old()
+	rec.rank = rec.rank.aged()
 	rec.Status, rec.Since, rec.Class, rec.Due = api.StatusPinQueued, now, classOfRank[rec.rank], now
 	rec.Attempts, rec.Code, rec.ErrText, rec.Reason, rec.Loss = 0, "", "", api.ReasonOf(why), why.Error()
 	return rec
 }
 
-// Stray is the record of what the node has pinned for the cluster though there was no
-// record. It is on its way out.
-func Stray(now int64) Record {
+// Orphan returns a record that queues the unpin of an orphan pin.
+func Orphan(now int64) Record {
 	return Record{Status: api.StatusUnpinQueued, Since: now, Class: Unpin, Due: now, rank: rankOld}
 }
 
-// IsStray says that no pin was ever seen to which a record belongs.
-func (r *Record) IsStray() bool { return r.Revision == 0 }
+// IsOrphan reports whether the record has never matched a pin of the pinset.
+func (r *Record) IsOrphan() bool { return r.Revision == 0 }
 
-// Held is what the record of a pin becomes that moved to other peers, when not
-// enough of them have it yet.
-func Held(rec Record, pin api.Pin, now int64) Record {
-	if !rec.Refused() {
+// Postponed returns the record of an unpin that must wait, by default for the new holders of a moved pin.
+func Postponed(rec Record, pin api.Pin, now int64) Record {
+	if !rec.Rejected() {
 		rec.Reason = ""
 	}
 	rec.Revision = max(rec.Revision, pin.Revision)
-	rec.Status, rec.Class, rec.Due = api.StatusUnpinQueued, Unpin, now+int64(HandOver)
-	rec.Code, rec.ErrText = "", "kept until enough of the peers that it moved to have it"
+	rec.Status, rec.Class, rec.Due = api.StatusUnpinQueued, Unpin, now+int64(PostponeDelay)
+	rec.Code, rec.ErrText = "", "unpin postponed until enough of the new holders have the pin"
 	return rec
 }
 
-// Due is what a failed record becomes that shall be tried now.
+// Due returns a failed record queued for an immediate retry.
 func Due(rec Record, now int64) Record {
 	rec.Since, rec.Due = now, now
 	if rec.Status == api.StatusUnpinError {
@@ -89,8 +84,9 @@ func Due(rec Record, now int64) Record {
 	return rec
 }
 
-// Anew is Due for one that a user asks for: it goes first, and counts as not tried.
-func Anew(rec Record, now int64) Record {
+// Recovered is like Due for a retry that a user requested: the pin is queued as fresh and its
+// attempt count is reset.
+func Recovered(rec Record, now int64) Record {
 	rec = Due(rec, now)
 	rec.Attempts = 0
 	if rec.Class == Retry {
@@ -99,10 +95,9 @@ func Anew(rec Record, now int64) Record {
 	return rec
 }
 
-// GivenUp is what the record of a pin becomes for which there was no space, and will be none: it
-// is tried again when somebody asks for it.
+// GivenUp returns the record of a pin that will not fit on the disk. It is retried only on request.
 func GivenUp(rec Record, why string) Record {
 	rec.Class, rec.Due, rec.ErrText = Idle, 0, why
-	rec.rank = rec.rank.old()
+	rec.rank = rec.rank.aged()
 	return rec
 }

@@ -9,23 +9,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// HandOver is between two questions whether a pin that moved may be dropped.
-const HandOver = 10 * time.Second
+// PostponeDelay is the time until a postponed unpin is tried again.
+const PostponeDelay = 10 * time.Second
 
-// Policy says what becomes of records. It is pure but for the dice of Failed, which
-// two goroutines must not throw at once.
+// Policy computes record transitions. Its methods are pure, except that Failed uses Rand and so is
+// not safe for concurrent use.
 type Policy struct {
-	RetryMin  time.Duration // delay after the first failure, doubled with each further one
-	RetryMax  time.Duration // longest of those delays
-	DeadAfter uint64        // after so many failures a pin is retried only every DeadDelay
+	RetryMin  time.Duration // initial retry backoff, doubled after each failure
+	RetryMax  time.Duration // maximum retry backoff
+	DeadAfter uint64        // failures after which a pin is retried only every DeadDelay
 	DeadDelay time.Duration
-	YoungFor  time.Duration // pins that are younger go before a backlog
+	YoungFor  time.Duration // pins younger than this go before the backlog
 	Rand      *rand.Rand    // for jitter
-	Self      peer.ID       // whose records they are
-	OneLane   func() bool   // reports whether all pins must wait in lane 0; nil: never
+	Self      peer.ID       // this peer
+	OneLane   func() bool   // reports whether all pins must wait in lane 0; may be nil
 }
 
-// lane is the lane in which a pin waits while it is fresh.
+// lane returns the lane in which pin waits while it is fresh.
 func (p *Policy) lane(pin api.Pin) uint8 {
 	if p.OneLane != nil && p.OneLane() {
 		return 0
@@ -33,28 +33,28 @@ func (p *Policy) lane(pin api.Pin) uint8 {
 	return laneOf(pin)
 }
 
-// Converge decides what a record must become, given what the pinset asks of
-// this peer now. No operation may be under way for the CID, except that a
-// caller may compare only. It is level-triggered: it needs to know nothing of
-// how things came to be.
+// Converge returns the record that matches the current pinset, and whether it differs from rec.
+// known reports whether rec exists, wanted whether pin is allocated to this peer. The result must
+// not be stored while an operation is in progress for the CID. Converge is level-triggered: it does
+// not depend on past events.
 func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now int64) (Record, bool) {
 	switch {
 	case !wanted && !known:
 		return rec, false
 	case !wanted:
-		return p.convergeAway(rec, now)
+		return p.convergeUnwanted(rec, now)
 	case !known:
 		return p.queued(Record{}, pin, now), true
 	}
 	old := rec
-	rec = rightClock(rec, now)
-	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // an earlier release kept no part
-		if rec.heard(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
-			rec.Due = now // a queue does not look behind what it has given out
+	rec = fixClockSkew(rec, now)
+	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // earlier releases did not store Part
+		if rec.setPin(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
+			rec.Due = now // a queue never rereads positions behind its cursor
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
 			if rec.Class == classOfRank[rec.rank] {
-				rec.Class, rec.Due = classOfRank[rank], now // the same
+				rec.Class, rec.Due = classOfRank[rank], now // as above
 			}
 			rec.rank = rank
 		}
@@ -68,59 +68,56 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 		rec.Mode = pin.Mode
 	case api.StatusPinError:
 		rec.Mode = pin.Mode
-		vain := rec.Code == api.CodeTooLarge && old.Mode == pin.Mode && pin.Exceeded(rec.Bytes) // it would be refused again
-		if rec.Revision != old.Revision && !vain {
-			// Somebody asked again, or its replicas moved: worth a try now.
+		stillTooLarge := rec.Code == api.CodeTooLarge && old.Mode == pin.Mode && pin.Exceeded(rec.Bytes) // it would be rejected again
+		if rec.Revision != old.Revision && !stillTooLarge {
+			// The pin was requested again or reallocated: retry now.
 			rec.Status, rec.Since, rec.Class, rec.Due = api.StatusPinQueued, now, Retry, now
 		}
 	default:
-		// It was on its way out. Whether the node still has it does not matter:
-		// fetching what is local is cheap, and pinning twice is pinning once.
+		// An unpin was pending. It does not matter whether the node still has the pin: fetching local
+		// blocks is cheap and pinning is idempotent.
 		return p.queued(rec, pin, now), true
 	}
 	return rec, rec != old
 }
 
-func (p *Policy) convergeAway(rec Record, now int64) (Record, bool) {
+func (p *Policy) convergeUnwanted(rec Record, now int64) (Record, bool) {
 	switch rec.Status {
 	case api.StatusUnpinQueued, api.StatusUnpinning, api.StatusUnpinError:
 		old := rec
-		rec = rightClock(rec, now)
+		rec = fixClockSkew(rec, now)
 		return rec, rec != old
 	}
-	if !rec.Refused() {
+	if !rec.Rejected() {
 		rec.Reason = ""
 	}
-	// Even what was never pinned is unpinned: after a crash the record may be
-	// behind the node.
+	// Unpin even if the record was never pinned: after a crash it may be behind the node.
 	rec.Status, rec.Since, rec.Class, rec.Due = api.StatusUnpinQueued, now, Unpin, now
 	rec.Attempts, rec.Code, rec.ErrText, rec.Loss, rec.rank = 0, "", "", "", rankOld
 	return rec, true
 }
 
-// rightClock returns a record whose times make sense. The machine's clock may
-// have been ahead when the record was written and be right now, which only a
-// restart brings to light: a delay counts from now then, and what is only
-// queued is due.
-func rightClock(rec Record, now int64) Record {
+// fixClockSkew corrects times that were written, before a restart, by a clock that was ahead. A
+// retry delay then counts from now, and a queued record is due at once.
+func fixClockSkew(rec Record, now int64) Record {
 	switch rec.Status {
 	case api.StatusPinError, api.StatusUnpinError:
 		if rec.Since > now {
 			rec.Since, rec.Due = now, now+max(rec.Due-rec.Since, 0)
 		}
 	default:
-		if rec.Due > now+int64(HandOver) {
+		if rec.Due > now+int64(PostponeDelay) {
 			rec.Due = now
 		}
 	}
 	return rec
 }
 
-// queued begins anew with a pin.
+// queued returns a new queued record for pin, keeping only the progress of rec.
 func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock}
-	rec.heard(pin, partOf(pin, p.Self), p.lane(pin))
+	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin))
 	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {
 		rec.rank = rankYoung
 	}
@@ -129,10 +126,9 @@ func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	return rec
 }
 
-// Failed is what a record becomes when an attempt to pin or unpin it failed.
-// The delay doubles with each attempt; after many, and at once when the
-// content itself is at fault, it is long. What is too large for this peer is not
-// tried again by itself.
+// Failed returns the record after a failed attempt to pin or unpin. Retries use exponential
+// backoff. After DeadAfter failures, or at once for invalid content, the delay is DeadDelay. A pin
+// that is too large is not retried automatically.
 func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int64) Record {
 	rec.Status, rec.Since = status, now
 	rec.Attempts++
@@ -141,12 +137,12 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 	if status == api.StatusUnpinError {
 		rec.Class = Unpin
 	}
-	if rec.Class == Retry || !rec.Refused() {
+	if rec.Class == Retry || !rec.Rejected() {
 		rec.Reason = api.ReasonOf(err)
 	}
-	if rec.Class == Retry && rec.Code == api.CodeTooLarge { // trying again would fetch as much in vain
-		rec.Class, rec.Due, rec.rank = Idle, 0, rec.rank.old()
-		if rec.Loss != "" { // it was whole here, and may still be all there is of it
+	if rec.Class == Retry && rec.Code == api.CodeTooLarge { // a retry would fetch the same data and fail again
+		rec.Class, rec.Due, rec.rank = Idle, 0, rec.rank.aged()
+		if rec.Loss != "" { // it was complete here, and this may be the only replica
 			rec.Reason = api.ReasonIncomplete
 		}
 		return rec
@@ -157,12 +153,12 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 	}
 	switch {
 	case rec.Code == api.CodeNoSpace:
-		// The content is not at fault, and space may come back any time.
+		// The content is not at fault, and space may be freed at any time.
 		delay = min(delay, p.RetryMin*16)
 	case rec.Class == Retry && (rec.Attempts >= p.DeadAfter || rec.Code == api.CodeInvalid):
-		rec.Class, delay, rec.rank = Dead, p.DeadDelay, rec.rank.old()
+		rec.Class, delay, rec.rank = Dead, p.DeadDelay, rec.rank.aged()
 	}
-	// A fifth more or less, so that what failed together does not come back together.
+	// Add 20% jitter, so that pins that failed together are not retried together.
 	delay += time.Duration((p.Rand.Float64()*0.4 - 0.2) * float64(delay))
 	rec.Due = now + int64(delay)
 	return rec

@@ -27,7 +27,7 @@ func TestConverge(t *testing.T) {
 	p := newPolicy()
 	young, old := wish(time.Hour, api.ModeRecursive, 1), wish(48*time.Hour, api.ModeRecursive, 1)
 	queued, _ := p.Converge(Record{}, false, young, true, now)
-	pinned := Pinned(Begun(queued, now), api.ModeRecursive, now)
+	pinned := Pinned(Started(queued, now), api.ModeRecursive, now)
 	failed := p.Failed(queued, api.StatusPinError, errors.New("no"), now)
 	full := GivenUp(p.Failed(queued, api.StatusPinError, api.Errorf(api.CodeNoSpace, "full"), now), "there is no room for it anywhere")
 	high := young

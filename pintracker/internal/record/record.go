@@ -13,59 +13,57 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Record is how far this peer got with one CID. Times are Unix nanoseconds of the
-// tracker's clock.
+// Record is this peer's status for one CID. Times are Unix nanoseconds of the tracker's clock.
 type Record struct {
-	Status    api.TrackerStatus
-	Since     int64 // when the status was reached
-	Mode      api.PinMode
-	Revision  uint64 // of the pin that was last looked at
-	Name      string
-	Class     Class // where it waits
-	Due       int64 // not before this time
-	Attempts  uint64
-	Code      api.Code // of the last failure
-	ErrText   string
-	Reason    api.PinReason // why it is not pinned, or still is; "": nothing went wrong
-	Blocks    uint64        // in the local store so far
-	Bytes     uint64
-	LastBlock int64  // 0: none came
-	Loss      string // why it is no longer pinned; "": it never was, or is
-	Asked     int64  // the pin's Timestamp, Unix seconds; 0: of a release that kept none
-	Wishes    uint32 // stands for the user's options of the pin, see wishesOf
-	Part      Part   // in which sum it counts
-	Lane      uint8  // in which it waits while it is fresh
+	Status      api.TrackerStatus
+	Since       int64 // when Status was reached
+	Mode        api.PinMode
+	Revision    uint64 // of the pin when it was last reconciled
+	Name        string
+	Class       Class // queue in which the record waits
+	Due         int64 // earliest time of the next attempt
+	Attempts    uint64
+	Code        api.Code // of the last failure
+	ErrText     string
+	Reason      api.PinReason // why the pin or unpin has not succeeded; empty if nothing failed
+	Blocks      uint64        // stored locally so far
+	Bytes       uint64
+	LastBlock   int64  // when the last block arrived; 0 if none has
+	Loss        string // why a once complete pin is incomplete; otherwise empty
+	RequestedAt int64  // the pin's Timestamp in Unix seconds; 0 in records of earlier releases
+	OptionsHash uint32 // see optionsHash
+	Part        Part   // the total that the pin counts toward
+	Lane        uint8  // lane while the class is Fresh
 
-	rank rank // among those that were not tried
+	rank rank // determines the class while untried
 }
 
-// heard notes what a pin asks for.
-func (r *Record) heard(pin api.Pin, part Part, lane uint8) {
+// setPin copies the fields that derive from the pin.
+func (r *Record) setPin(pin api.Pin, part Part, lane uint8) {
 	r.Revision, r.Name, r.Part, r.Lane = pin.Revision, pin.Name, part, lane
-	r.Asked, r.Wishes = pin.Timestamp.Unix(), wishesOf(pin)
+	r.RequestedAt, r.OptionsHash = pin.Timestamp.Unix(), optionsHash(pin)
 }
 
-// RepeatedBy says that somebody has pinned again what a record is about, wishing
-// nothing new. Whoever does that wants to know it is all there. A pin that was
-// moved, or given another name, expiry, metadata or number of replicas, has
-// another revision as well, and asks nothing about its blocks. Times are whole
-// seconds: twice in the same second is once.
+// RepeatedBy reports whether pin repeats the recorded request with the same options, which the
+// tracker takes as a request to verify the blocks. A reallocation, or a change of name, expiry,
+// metadata or replication factor, is not a repeat. Timestamps have a resolution of one second, so a
+// repeat within the same second is missed.
 func (r *Record) RepeatedBy(pin api.Pin) bool {
-	switch asked := pin.Timestamp.Unix(); {
+	switch requestedAt := pin.Timestamp.Unix(); {
 	case r.Revision == pin.Revision:
 		return false
-	case r.Asked == 0:
-		return asked > time.Unix(0, r.Since).Unix() // since it was pinned
+	case r.RequestedAt == 0:
+		return requestedAt > time.Unix(0, r.Since).Unix() // requested after it was pinned
 	default:
-		return r.Asked != asked && r.Wishes == wishesOf(pin)
+		return r.RequestedAt != requestedAt && r.OptionsHash == optionsHash(pin)
 	}
 }
 
-// wishesOf is a number that stands for what a user wishes of a pin, but for the
-// content and who may have it.
-func wishesOf(pin api.Pin) uint32 {
-	var some [256]byte // enough for most, without an allocation
-	all := protowire.AppendString(some[:0], pin.Name)
+// optionsHash returns a checksum of the pin's user options, excluding its content and allocations.
+// The result is stored, so the input must not change.
+func optionsHash(pin api.Pin) uint32 {
+	var buf [256]byte // avoids an allocation for most pins
+	all := protowire.AppendString(buf[:0], pin.Name)
 	if len(pin.Metadata) > 0 {
 		for _, key := range slices.Sorted(maps.Keys(pin.Metadata)) {
 			all = protowire.AppendString(protowire.AppendString(all, key), pin.Metadata[key])
@@ -75,14 +73,14 @@ func wishesOf(pin api.Pin) uint32 {
 		all = protowire.AppendVarint(all, protowire.EncodeZigZag(n))
 	}
 	sum := checksum(0, all)
-	if pin.AsksNew() { // else it is as records of earlier releases have it
-		sum = checksum(sum, newWishes(pin.PinOptions))
+	if pin.AsksNew() { // otherwise the sum matches the records of earlier releases
+		sum = checksum(sum, encodeNewOptions(pin.PinOptions))
 	}
 	return sum
 }
 
-// checksum is crc32.Update of the IEEE polynomial. That one has what it reads
-// put on the heap, for each pin, and is faster for what is long only.
+// checksum is crc32.Update with the IEEE table. Unlike crc32.Update it does not make data escape to
+// the heap, and it is as fast for short inputs.
 func checksum(sum uint32, data []byte) uint32 {
 	sum = ^sum
 	for _, b := range data {
@@ -93,8 +91,8 @@ func checksum(sum uint32, data []byte) uint32 {
 
 func checksumStep(sum uint32, b byte) uint32 { return crc32.IEEETable[byte(sum)^b] ^ sum>>8 }
 
-// newWishes is what wishesOf adds for options that came later.
-func newWishes(options api.PinOptions) (all []byte) {
+// encodeNewOptions encodes, for optionsHash, the options added after the first release.
+func encodeNewOptions(options api.PinOptions) (all []byte) {
 	for _, option := range api.Options {
 		if option.Since > 0 && option.Given(&options) {
 			all = fmt.Appendf(all, "%s %v", option.Key, option.Value(&options))
@@ -103,41 +101,41 @@ func newWishes(options api.PinOptions) (all []byte) {
 	return all
 }
 
-// Trouble is what is wrong with a pin, in words; "": nothing.
-func (r *Record) Trouble() string {
+// ErrorMessage returns the loss and the last error as one text, or "" if there is neither.
+func (r *Record) ErrorMessage() string {
 	if r.Loss == "" || r.ErrText == "" {
 		return r.Loss + r.ErrText
 	}
 	return r.Loss + "; " + r.ErrText
 }
 
-// Refused says of a pin that was too large when it was tried last, or found no space, and never was
-// whole here. It stays so when the pin moves away, also when the node fails to let go of it.
-func (r *Record) Refused() bool {
+// Rejected reports whether the pin was never complete here and last failed for its size or for lack
+// of space. It stays true after the pin moves away, even if the unpin fails.
+func (r *Record) Rejected() bool {
 	return r.Loss == "" && (r.Reason == api.ReasonTooLarge || r.Reason == api.ReasonDiskFull)
 }
 
-// A record can be of kinds that are counted beside its status.
+// Kinds of records that are counted in addition to their status.
 const (
-	KindLost     = iota // was pinned, and the node has lost some of it, which is fetched again
-	KindUnmended        // the same, and no peer has given what is missing, as often as it was tried
-	KindUnusable        // can never be pinned as it is
-	KindCount           // how many kinds there are
+	KindLost       = iota // lost blocks, which are being fetched again
+	KindUnrepaired        // lost blocks, and every attempt to fetch them has failed
+	KindUnusable          // invalid content that can never be pinned
+	KindCount             // number of kinds
 )
 
-// Kinds says of which kinds a record is.
+// Kinds reports which kinds apply to the record.
 func (r *Record) Kinds() (is [KindCount]bool) {
 	failed := r.Status == api.StatusPinError
 	is[KindLost] = r.Loss != "" && r.Attempts == 0
-	is[KindUnmended] = r.Loss != "" && r.Attempts > 0
+	is[KindUnrepaired] = r.Loss != "" && r.Attempts > 0
 	is[KindUnusable] = failed && r.Code == api.CodeInvalid
 	return is
 }
 
-// Info shows a record to a user.
+// Info converts the record into a status for users.
 func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 	info := api.PinInfo{Cid: c, Name: r.Name, Peer: self, Mode: r.Mode, PinInfoShort: api.PinInfoShort{
-		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.Trouble(),
+		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
 		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Blocks: r.Blocks, Bytes: r.Bytes,
 	}}
 	if r.Status.Match(api.StatusError) && r.Class != Idle {

@@ -10,7 +10,7 @@ import (
 
 // full is a record with every field set.
 var full = Record{Status: api.StatusPinError, Since: 1, Mode: api.ModeDirect, Revision: 2, Name: "n", Class: Dead,
-	Due: 3, Attempts: 4, Code: api.CodeInvalid, ErrText: "e", Blocks: 5, Bytes: 6, LastBlock: 7, rank: rankYoung, Loss: "r", Reason: api.ReasonUndecodable, Asked: 8, Wishes: 9, Part: partEverywhere, Lane: 10}
+	Due: 3, Attempts: 4, Code: api.CodeInvalid, ErrText: "e", Blocks: 5, Bytes: 6, LastBlock: 7, rank: rankYoung, Loss: "r", Reason: api.ReasonUndecodable, RequestedAt: 8, OptionsHash: 9, Part: partEverywhere, Lane: 10}
 
 // What was once written must be readable for ever.
 func TestRecordGolden(t *testing.T) {

@@ -6,18 +6,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Part says in which of the sums of its peer a pin counts. A pin has one first
-// holder, so that what those hold is all content of a cluster, each pin once.
+// Part selects the total that a pin counts toward on this peer. Each pin has one first holder, so
+// summing that part over all peers counts each pin once.
 type Part byte
 
 const (
-	partOther      Part = iota // another peer is its first holder
-	partFirst                  // this one is
-	partEverywhere             // every peer holds it
-	parts
+	partOther      Part = iota // another peer is the first holder
+	partFirst                  // this peer is the first holder
+	partEverywhere             // every peer holds the pin
+	partCount
 )
 
-// partOf says as what a peer holds a pin.
+// partOf returns the part that pin counts toward on the peer self.
 func partOf(pin api.Pin, self peer.ID) Part {
 	switch {
 	case pin.IsEverywhere():
@@ -28,11 +28,11 @@ func partOf(pin api.Pin, self peer.ID) Part {
 	return partOther
 }
 
-// Tally is what is counted over all records: first how many are of each kind, then
-// pins, blocks and bytes of what is pinned, by part, and of what was until it lost some of it.
-type Tally [KindCount + 3*int(parts+1)]uint64
+// Tally holds totals over records: one count per kind, then pins, blocks and bytes for each Part of
+// the pinned records, then the same for pins under repair.
+type Tally [KindCount + 3*int(partCount+1)]uint64
 
-// Tally is what a record adds to it.
+// Tally returns the record's contribution to the totals.
 func (r *Record) Tally() (out Tally) {
 	for i, is := range r.Kinds() {
 		if is {
@@ -41,7 +41,7 @@ func (r *Record) Tally() (out Tally) {
 	}
 	part := r.Part
 	if r.Loss != "" {
-		part = parts
+		part = partCount
 	}
 	if r.Status == api.StatusPinned || r.Loss != "" {
 		at := KindCount + 3*int(part)
@@ -55,10 +55,10 @@ func (t Tally) of(p Part) api.Amount {
 	return api.Amount{Pins: t[at], Blocks: t[at+1], Bytes: t[at+2]}
 }
 
-// Held is what is pinned, by a tally of all records.
+// Held returns the totals of the pinned records.
 func (t Tally) Held() api.Held {
 	return api.Held{First: t.of(partFirst), Everywhere: t.of(partEverywhere), Other: t.of(partOther)}
 }
 
-// Needed is what is pinned, and what is being mended.
-func (t Tally) Needed() api.Amount { return t.Held().All().Plus(t.of(parts)) }
+// Needed returns the total of the pinned records and those under repair.
+func (t Tally) Needed() api.Amount { return t.Held().All().Plus(t.of(partCount)) }

@@ -62,14 +62,14 @@ func TestAnswersEndEarly(t *testing.T) {
 func TestLooksOutliveTheProcess(t *testing.T) {
 	p := newPeer(10)
 	p.long = p.pins[0]
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		for _, key := range p.pins {
-			s.Mended(key)
+			s.Repaired(key)
 		}
 		time.Sleep(30 * time.Second)
 	})
 	for range 3 {
-		running(t, Config{Bytes: askedBytes}, p, func(*testing.T, *Scrubber) { time.Sleep(time.Minute) })
+		running(t, Config{Bytes: backgroundByteRate}, p, func(*testing.T, *Scrubber) { time.Sleep(time.Minute) })
 	}
 	if len(p.checked) != len(p.pins) {
 		t.Errorf("%d pins of %d were looked at", len(p.checked), len(p.pins))
@@ -86,18 +86,18 @@ func TestLooksOutliveACrash(t *testing.T) {
 	p := newPeer(10)
 	p.long, p.busy = p.pins[0], 10*time.Millisecond
 	crashed := ""
-	running(t, Config{Every: -1, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Every: -1, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		for _, key := range p.pins {
-			s.Mended(key)
+			s.Repaired(key)
 		}
-		time.Sleep(2 * noteEvery)
+		time.Sleep(2 * saveInterval)
 		if len(p.checked) > 0 {
 			t.Fatal("the first look has ended")
 		}
 		crashed, _ = p.Progress()
 	})
 	p.progress = crashed
-	running(t, Config{Every: -1, Bytes: askedBytes}, p, func(*testing.T, *Scrubber) { time.Sleep(time.Hour) })
+	running(t, Config{Every: -1, Bytes: backgroundByteRate}, p, func(*testing.T, *Scrubber) { time.Sleep(time.Hour) })
 	if len(p.checked) != len(p.pins) {
 		t.Errorf("%d pins of %d were looked at", len(p.checked), len(p.pins))
 	}
@@ -107,7 +107,7 @@ func TestLooksOutliveACrash(t *testing.T) {
 func TestNothingCanBeRead(t *testing.T) {
 	p := newPeer(1000)
 	p.held, p.breaksOff = api.Amount{Pins: 1000, Blocks: 1000}, allOf
-	running(t, Config{Every: -1, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Every: -1, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		steer(t, s, api.ScrubRequest{Start: true})
 		time.Sleep(time.Hour)
 		if s.Total().Ended.IsZero() {

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// check looks whether all that is called pinned of a CID is there, and takes it
-// back if not. The first blocks, so many as from says, were read already. cannot is
-// why that is not known; err is the ledger's.
-func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, cannot, err error) {
-	pin, since, is, err := s.ledger.Claim(key)
+// check verifies that a pinned CID is complete, and marks it lost if not. The first from blocks
+// were read earlier. nodeErr is set if the node could not check the pin; err is an error of the
+// records and is fatal.
+func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, nodeErr, err error) {
+	pin, since, is, err := s.records.Lookup(key)
 	if err != nil || !is {
 		return false, nil, err
 	}
@@ -31,85 +31,84 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func
 	}
 	kept, err := s.node.Kept(ctx, []cid.Cid{pin.Cid.Cid})
 	if err != nil {
-		return false, fmt.Errorf("look for the pin: %w", err), nil
+		return false, fmt.Errorf("look up pin: %w", err), nil
 	}
 	var why error
 	if !kept[0] {
 		why = errPinGone
-		s.holes.none(key) // nothing of it was read
+		s.holes.remove(key) // no block was read
 	} else {
 		missing, err := s.node.Check(ctx, pin, from, count)
 		switch {
-		case err == nil && missing.Defined(): // that counts, though there be no time left
-			why = s.whyMissing(missing)
-			s.holes.found(key, read)
+		case err == nil && missing.Defined(): // valid even if ctx has expired
+			why = s.missingError(missing)
+			s.holes.add(key, read)
 		case ctx.Err() != nil:
 			return false, nil, nil
 		case err == nil:
-			s.holes.none(key)
+			s.holes.remove(key)
 			return false, nil, nil
-		case api.CodeOf(err) == api.CodeInvalid: // it was pinned by a release that knew no better
+		case api.CodeOf(err) == api.CodeInvalid: // pinned by a release that did not validate it
 			why = err
 		default:
-			return false, fmt.Errorf("look for the blocks: %w", err), nil
+			return false, fmt.Errorf("check blocks: %w", err), nil
 		}
 	}
-	lost, err = loseDurably(s.ledger, key, since, why)
+	lost, err = markLostDurably(s.records, key, since, why)
 	return lost, nil, err
 }
 
-// loseDurably takes back a claim, also for after a crash: a start looks at no blocks, and would
-// call the pin pinned again.
-func loseDurably(ledger Ledger, key string, since int64, why error) (bool, error) {
-	lost, err := ledger.Lose(key, since, why)
+// markLostDurably marks a pin lost and syncs the record. Startup reads no blocks, so after a crash
+// an unsynced record would be reported as pinned again.
+func markLostDurably(records Records, key string, since int64, why error) (bool, error) {
+	lost, err := records.MarkLost(key, since, why)
 	if err != nil || !lost {
 		return false, err
 	}
-	return true, ledger.Keep()
+	return true, records.Sync()
 }
 
-// isDamaged says whether the node knows a block to be damaged now.
-func (s *Scrubber) isDamaged(block cid.Cid) bool {
+// isCorrupt reports whether the node currently lists a block as corrupt.
+func (s *Scrubber) isCorrupt(block cid.Cid) bool {
 	hash := block.Hash()
 	return slices.ContainsFunc(s.node.Damaged(), func(c cid.Cid) bool { return bytes.Equal(c.Hash(), hash) })
 }
 
-// whyMissing says why a block counts as missing.
-func (s *Scrubber) whyMissing(missing cid.Cid) error {
-	if s.isDamaged(missing) {
-		return api.Errorf(api.CodeNotFound, "damaged block %s: it is fetched again", missing).Because(api.ReasonBadBlock)
+// missingError returns the reason shown to users for a missing or corrupt block.
+func (s *Scrubber) missingError(missing cid.Cid) error {
+	if s.isCorrupt(missing) {
+		return api.Errorf(api.CodeNotFound, "corrupt block %s; fetching it again", missing).Because(api.ReasonBadBlock)
 	}
-	return api.Errorf(api.CodeNotFound, "missing block %s: it is fetched again", missing).Because(api.ReasonIncomplete)
+	return api.Errorf(api.CodeNotFound, "missing block %s; fetching it again", missing).Because(api.ReasonIncomplete)
 }
 
-// checkNext is check where nobody waits for an answer, as within a scrub: it tries again where a
-// pin cannot be looked at. While the node is away that is so of all pins: it waits for the node,
-// and says so once. A node that is there may fail for one pin every time; that is tried a few
-// times, and when it does so for several in a row, the next are tried once.
-func (s *Scrubber) checkNext(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, err error) {
+// checkWithRetry is check for background work. While the node is unavailable it retries
+// indefinitely and logs once. If the node is available, a pin gets maxAttempts attempts, or only
+// one after several pins in a row have failed.
+func (s *Scrubber) checkWithRetry(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, err error) {
 	tries := 0
-	for told := false; ; told = true {
-		lost, cannot, err := s.check(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {
+	for logged := false; ; logged = true {
+		lost, nodeErr, err := s.check(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {
 			from += uint64(blocks)
 			return pace(ctx, blocks, bytes)
 		})
-		if cannot == nil || ctx.Err() != nil {
+		if nodeErr == nil || ctx.Err() != nil {
 			s.failing.Store(0)
 			return lost, err
 		}
-		away := errors.Is(cannot, api.ErrNodeAway)
-		if at, err := cid.Cast([]byte(key)); err == nil && !told {
-			s.logger.Warn("a pin cannot be looked at now", "cid", at, "err", cannot, "waits_for_the_node", away)
+		away := errors.Is(nodeErr, api.ErrNodeAway)
+		if at, err := cid.Cast([]byte(key)); err == nil && !logged {
+			s.logger.Warn("cannot verify pin", "cid", at, "err", nodeErr, "waits_for_the_node", away)
 		}
-		wait, most := lookAgain, pinTries // by then the node knows whether it is away, and other trouble may have passed
-		if s.failing.Load() >= pinTries {
-			wait, most = time.Second, 1
+		wait, limit := retryDelay, maxAttempts // long enough to detect an outage or outlast a transient error
+		if s.failing.Load() >= maxAttempts {
+			wait, limit = time.Second, 1
 		}
 		backoff.Sleep(ctx, wait)
 		if _, gone := s.node.RepoID(ctx); gone != nil {
 			continue
 		}
-		if tries++; tries >= most {
+		if tries++; tries >= limit {
 			s.failing.Add(1)
 			return lost, err
 		}

@@ -1,2 +1,3 @@
-// Package scrub looks whether all blocks of what is called pinned are there, and takes back what is called so in vain.
+// Package scrub verifies that pinned content is still complete, and marks pins with missing or
+// corrupt blocks as lost so that the tracker fetches them again.
 package scrub

@@ -6,90 +6,92 @@ import (
 	"time"
 )
 
-// sameHole is how often a pin is looked at again from one place on. It is more than what a
-// look can leave behind there: blocks below missing ones. A disk that spoils all that is
-// written to it would have the pin fetched for ever.
-const sameHole = 8
+// maxHoleRepeats is how often a pin is rechecked from the same position. Several rechecks are
+// normal, since the blocks below a missing one were not visited. The limit keeps a disk that
+// corrupts every write from causing endless refetching.
+const maxHoleRepeats = 8
 
-// oldHole is when one may be forgotten for others: its pin may be gone before it was mended.
-const oldHole = 24 * time.Hour
+// holeExpiry is the age at which a hole may be evicted. Its pin may have been removed before it was
+// repaired.
+const holeExpiry = 24 * time.Hour
 
-// holes are where looks at pins have ended, because a block was missing: nobody has read what is
-// behind that.
+// holes records, per pin, where a check stopped at a missing block. The blocks after that position
+// have not been verified.
 type holes struct {
 	mu sync.Mutex
 	at map[string]hole
 }
 
 type hole struct {
-	from  uint64    // blocks that were read before it
-	times int       // that a look ended there
-	met   time.Time // the last time
+	from     uint64    // blocks read before the missing one
+	times    int       // number of checks that stopped here
+	lastSeen time.Time // time of the last one
 }
 
-// found notes that a look has ended behind so many blocks, unless that is so of very many pins.
-func (h *holes) found(key string, from uint64) {
+// add records that a check stopped after from blocks. It does nothing if the table is full.
+func (h *holes) add(key string, from uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.note(key, from)
+	h.addLocked(key, from)
 }
 
-// again is found for a search, which does not know the place: it counts as the last one.
-func (h *holes) again(key string) {
+// addAgain is like add for a search, which does not know the position and reuses the last one.
+func (h *holes) addAgain(key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.note(key, h.at[key].from)
+	h.addLocked(key, h.at[key].from)
 }
 
-// note is found under mu.
-func (h *holes) note(key string, from uint64) {
+// addLocked implements add. h.mu must be held.
+func (h *holes) addLocked(key string, from uint64) {
 	last, known := h.at[key]
 	if !known && h.full() {
-		maps.DeleteFunc(h.at, func(_ string, old hole) bool { return time.Since(old.met) > oldHole })
+		maps.DeleteFunc(h.at, func(_ string, old hole) bool { return time.Since(old.lastSeen) > holeExpiry })
 		if h.full() {
 			return
 		}
 	}
-	if last.from != from || time.Since(last.met) > oldHole {
+	if last.from != from || time.Since(last.lastSeen) > holeExpiry {
 		last = hole{from: from}
 	}
 	last.times++
-	last.met = time.Now()
+	last.lastSeen = time.Now()
 	if h.at == nil {
 		h.at = map[string]hole{}
 	}
 	h.at[key] = last
 }
 
-// full says whether no further pin finds room. Under mu.
-func (h *holes) full() bool { return len(h.at) >= maxRepeated }
+// full reports whether the table is at capacity. h.mu must be held.
+func (h *holes) full() bool { return len(h.at) >= maxBackground }
 
-// none forgets a pin that was read to its end.
-func (h *holes) none(key string) {
+// remove forgets the hole of a pin.
+func (h *holes) remove(key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.at, key)
 }
 
-// behind tells where to go on with a pin, and whether that is of use. Of one that found no room
-// nobody would know how often it was looked at: the next scrub reads on.
-func (h *holes) behind(key string) (from uint64, useful bool) {
+// resumeAt returns the position at which to resume checking a pin, and whether to resume at all. A
+// pin that did not fit in the table is left to the next scrub, because its rechecks cannot be counted.
+func (h *holes) resumeAt(key string) (from uint64, useful bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last, known := h.at[key]
 	switch {
 	case !known:
 		return 0, !h.full()
-	case last.times < sameHole:
+	case last.times < maxHoleRepeats:
 		return last.from, true
 	}
 	return 0, false
 }
 
-// givenUp says whether a pin was lost at one place so often lately that it is of no use to fetch it.
+// givenUp reports whether a pin was recently lost at the same position so often that refetching is
+// pointless.
 func (h *holes) givenUp(key string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last := h.at[key]
-	return last.times >= sameHole && time.Since(last.met) <= oldHole
+	return last.times >= maxHoleRepeats && time.Since(last.lastSeen) <= holeExpiry
 }

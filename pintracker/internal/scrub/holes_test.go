@@ -51,7 +51,7 @@ func (h *holed) Check(ctx context.Context, _ api.Pin, from uint64, pace func(con
 	return cid.Undef, nil
 }
 
-func (h *holed) Lose(key string, _ int64, _ error) (bool, error) {
+func (h *holed) MarkLost(key string, _ int64, _ error) (bool, error) {
 	h.fetches++
 	time.AfterFunc(time.Second, func() {
 		if !h.spoils {
@@ -61,7 +61,7 @@ func (h *holed) Lose(key string, _ int64, _ error) (bool, error) {
 			h.failing.Store(true)
 			time.AfterFunc(5*time.Second, func() { h.failing.Store(false) })
 		}
-		h.scrubber.Mended(key)
+		h.scrubber.Repaired(key)
 	})
 	return true, nil
 }
@@ -83,7 +83,7 @@ func TestSeveralHoles(t *testing.T) {
 				for i := range holes {
 					h.missing[i*blocks/holes] = true
 				}
-				h.scrubber = New(Config{Bytes: askedBytes}, h, h, slog.New(slog.DiscardHandler))
+				h.scrubber = New(Config{Bytes: backgroundByteRate}, h, h, slog.New(slog.DiscardHandler))
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error, 1)
 				go func() { done <- h.scrubber.Run(ctx) }()
@@ -94,7 +94,7 @@ func TestSeveralHoles(t *testing.T) {
 					t.Error(err)
 				}
 				if test.spoils {
-					if h.fetches > sameHole {
+					if h.fetches > maxHoleRepeats {
 						t.Errorf("it was fetched %d times", h.fetches)
 					}
 				} else if len(h.missing) > 0 || h.reads["blocks"] != blocks {
@@ -110,19 +110,19 @@ func TestSeveralHoles(t *testing.T) {
 func TestHolesOfManyPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h holes
-		for n := range maxRepeated {
-			h.found(strconv.Itoa(n), 7)
+		for n := range maxBackground {
+			h.add(strconv.Itoa(n), 7)
 		}
-		h.found("another", 7)
-		if _, useful := h.behind("another"); useful {
+		h.add("another", 7)
+		if _, useful := h.resumeAt("another"); useful {
 			t.Error("a pin that finds no room is looked at again and again")
 		}
-		if from, useful := h.behind("1"); from != 7 || !useful {
+		if from, useful := h.resumeAt("1"); from != 7 || !useful {
 			t.Errorf("one that has a place is looked at from %d on: %v", from, useful)
 		}
 		time.Sleep(25 * time.Hour)
-		h.found("another", 7)
-		if from, useful := h.behind("another"); from != 7 || !useful {
+		h.add("another", 7)
+		if from, useful := h.resumeAt("another"); from != 7 || !useful {
 			t.Errorf("a day later it is looked at from %d on: %v", from, useful)
 		}
 		if len(h.at) != 1 {

@@ -7,32 +7,32 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// pace makes a look at many blocks take its time: small ones cost a disk by their
-// number, large ones by their bytes. Each goroutine has its own.
-type pace struct {
-	blocks int // in a second, at most
-	bytes  int // in a second, at most
-	// rest is how long it rests for each second of reading. When others keep disk or
-	// processor busy, reading takes longer, and so it reads less. 0: it does not.
-	rest float64
-	debt time.Duration
-	left time.Time // when it last let the reader go; zero: never
+// throttle limits the rate of a check, by count for small blocks and by bytes for large ones. It is
+// not safe for concurrent use.
+type throttle struct {
+	blocks int // maximum per second
+	bytes  int // maximum per second
+	// pauseRatio is the pause per second of reading; 0 disables it. Reads take longer on a busy disk or
+	// CPU, so the check slows down under load.
+	pauseRatio float64
+	debt       time.Duration
+	lastReturn time.Time // when wait last returned; zero before the first call
 }
 
-// paceStep is how long a look may run ahead of its pace.
-const paceStep = 50 * time.Millisecond
+// minSleep is how far a check may run ahead of its rate before it sleeps.
+const minSleep = 50 * time.Millisecond
 
-// longestRead is how long reading can have taken since the last time. What took longer was
-// none: the node was away, or the machine slept.
-const longestRead = 10 * time.Second
+// maxReadTime caps the time counted as reading between two waits. A longer gap means that the node
+// was unavailable or the machine was suspended.
+const maxReadTime = 10 * time.Second
 
-func (p *pace) wait(ctx context.Context, blocks int, bytes uint64) error {
+func (p *throttle) wait(ctx context.Context, blocks int, bytes uint64) error {
 	seconds := max(float64(blocks)/float64(p.blocks), float64(bytes)/float64(p.bytes))
-	if !p.left.IsZero() {
-		seconds = max(seconds, p.rest*min(time.Since(p.left), longestRead).Seconds())
+	if !p.lastReturn.IsZero() {
+		seconds = max(seconds, p.pauseRatio*min(time.Since(p.lastReturn), maxReadTime).Seconds())
 	}
-	defer func() { p.left = time.Now() }()
-	if p.debt += time.Duration(seconds * float64(time.Second)); p.debt < paceStep {
+	defer func() { p.lastReturn = time.Now() }()
+	if p.debt += time.Duration(seconds * float64(time.Second)); p.debt < minSleep {
 		return ctx.Err()
 	}
 	debt := p.debt

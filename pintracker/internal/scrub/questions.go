@@ -6,114 +6,113 @@ import (
 	"time"
 )
 
-// question is a look at one pin that somebody waits for.
-type question struct {
-	key      string
-	patience time.Duration // of who asked first
-	done     chan struct{} // closed when it is answered
-	lost     bool          // something of it was
-	err      error         // why it could not be looked at
+// request is a check of one pin that a caller waits for.
+type request struct {
+	key     string
+	timeout time.Duration // of the first caller
+	done    chan struct{} // closed when lost and err are set
+	lost    bool          // the pin is incomplete
+	err     error         // why the pin could not be checked
 }
 
-// questions are the pins that somebody wants looked at.
-type questions struct {
-	toAnswer, toRead chan struct{} // receive when asked and repeated grow
+// checkQueue holds the pending checks of single pins.
+type checkQueue struct {
+	requestAdded, backgroundAdded chan struct{} // signalled when requests and background grow
 
-	mu       sync.Mutex
-	asked    []*question       // somebody waits for what is found
-	repeated []string          // pinned again, mended, or left to be read, in order
-	waits    map[string]uint64 // how many blocks of each of those were read already
-	reading  *unread           // the one that is read now; nil: none is
+	mu         sync.Mutex
+	requests   []*request        // checks that a caller waits for
+	background []string          // repeated, repaired and partly checked pins, oldest first
+	positions  map[string]uint64 // blocks already read, for each pin in background
+	current    *pendingCheck     // background check in progress, or nil
 }
 
-func newQuestions() questions {
-	return questions{toAnswer: make(chan struct{}, 1), toRead: make(chan struct{}, 1), waits: map[string]uint64{}}
+func newCheckQueue() checkQueue {
+	return checkQueue{requestAdded: make(chan struct{}, 1), backgroundAdded: make(chan struct{}, 1), positions: map[string]uint64{}}
 }
 
-// repeat adds a pin that nobody waits for, of which some blocks were read already. It is false
-// when there are too many.
-func (a *questions) repeat(key string, from uint64) bool {
+// addBackground queues a background check that starts after from blocks. It reports false if the
+// queue is full.
+func (a *checkQueue) addBackground(key string, from uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if other, waits := a.waits[key]; waits {
-		a.waits[key] = min(other, from)
+	if other, waits := a.positions[key]; waits {
+		a.positions[key] = min(other, from)
 		return true
 	}
-	if len(a.repeated) >= maxRepeated {
+	if len(a.background) >= maxBackground {
 		return false
 	}
-	a.waits[key] = from
-	a.repeated = append(a.repeated, key)
-	wake(a.toRead)
+	a.positions[key] = from
+	a.background = append(a.background, key)
+	wake(a.backgroundAdded)
 	return true
 }
 
-// ask adds one that somebody waits for, unless somebody waits for the same already.
-func (a *questions) ask(key string, patience time.Duration) *question {
+// addRequest queues a check that a caller waits for, or returns the queued request for the same pin.
+func (a *checkQueue) addRequest(key string, timeout time.Duration) *request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if i := slices.IndexFunc(a.asked, func(q *question) bool { return q.key == key }); i >= 0 {
-		return a.asked[i]
+	if i := slices.IndexFunc(a.requests, func(q *request) bool { return q.key == key }); i >= 0 {
+		return a.requests[i]
 	}
-	q := &question{key: key, patience: patience, done: make(chan struct{})}
-	a.asked = append(a.asked, q)
-	wake(a.toAnswer)
+	q := &request{key: key, timeout: timeout, done: make(chan struct{})}
+	a.requests = append(a.requests, q)
+	wake(a.requestAdded)
 	return q
 }
 
-// nextAsked takes the next that somebody waits for; nil: there is none.
-func (a *questions) nextAsked() *question {
+// nextRequest dequeues a request, or returns nil.
+func (a *checkQueue) nextRequest() *request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.asked) == 0 {
+	if len(a.requests) == 0 {
 		return nil
 	}
-	q := a.asked[0]
-	a.asked = a.asked[1:]
+	q := a.requests[0]
+	a.requests = a.requests[1:]
 	return q
 }
 
-// nextRepeated takes the next that nobody waits for, if there is one. What is read of it is told
-// to went.
-func (a *questions) nextRepeated() (key string, from uint64, is bool) {
+// nextBackground dequeues a background check and makes it the current one.
+func (a *checkQueue) nextBackground() (key string, from uint64, is bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.repeated) == 0 {
-		a.repeated = nil // and its memory
+	if len(a.background) == 0 {
+		a.background = nil // release the backing array
 		return "", 0, false
 	}
-	key, a.repeated = a.repeated[0], a.repeated[1:]
-	from = a.waits[key]
-	delete(a.waits, key)
-	a.reading = &unread{Key: []byte(key), From: from}
+	key, a.background = a.background[0], a.background[1:]
+	from = a.positions[key]
+	delete(a.positions, key)
+	a.current = &pendingCheck{Key: []byte(key), From: from}
 	return key, from, true
 }
 
-// went says that so many more blocks were read of the pin that is read now.
-func (a *questions) went(blocks int) {
+// advance adds to the blocks read by the current background check.
+func (a *checkQueue) advance(blocks int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.reading.From += uint64(blocks)
+	a.current.From += uint64(blocks)
 }
 
-// leave says that a pin is no longer read, and how many blocks of it were.
-func (a *questions) leave() (from uint64) {
+// endCurrent ends the current background check and returns its position.
+func (a *checkQueue) endCurrent() (from uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	from, a.reading = a.reading.From, nil
+	from, a.current = a.current.From, nil
 	return from
 }
 
-// unread are those that nobody waits for.
-func (a *questions) unread() []unread {
+// pending returns all background checks, including the current one.
+func (a *checkQueue) pending() []pendingCheck {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var out []unread
-	if a.reading != nil {
-		out = append(out, *a.reading)
+	var out []pendingCheck
+	if a.current != nil {
+		out = append(out, *a.current)
 	}
-	for _, key := range a.repeated {
-		out = append(out, unread{Key: []byte(key), From: a.waits[key]})
+	for _, key := range a.background {
+		out = append(out, pendingCheck{Key: []byte(key), From: a.positions[key]})
 	}
 	return out
 }

@@ -10,50 +10,50 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// quick reads all pins while blocks are damaged that a search has not got mended. That goes by what
-// blocks say of the sizes of others, and sees no damage that nobody has met yet.
-func (s *Scrubber) quick(ctx context.Context) error {
-	timer := time.NewTimer(damageWait)
+// runQuickScrubs reads all pins if blocks are still corrupt after a search. A search can miss pins:
+// it trusts the sizes that links declare, and knows only the corruption that has already been detected.
+func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
+	timer := time.NewTimer(corruptPollInterval)
 	defer timer.Stop()
-	var searched []cid.Cid // damaged blocks that all pins were looked at for
-	var at time.Time       // when that ended
+	var searched []cid.Cid // corrupt blocks at the last quick scrub
+	var at time.Time       // when that scrub ended
 	for {
 		select {
-		case <-s.all: // somebody wants every pin looked at, damaged or not
-			if err := s.course.use(true, func(r *round) bool { return s.course.turnTo(r.all) }); err != nil {
+		case <-s.fullRequested: // a full scrub was requested
+			if err := s.progress.update(true, func(r *round) bool { return s.progress.redirect(r.request) }); err != nil {
 				return err
 			}
 			continue
-		case <-s.searched:
+		case <-s.searchDone:
 		case <-timer.C:
-			if err := s.checkDamaged(ctx); err != nil {
+			if err := s.checkCorruptRoots(ctx); err != nil {
 				return err
 			}
 		case <-ctx.Done():
 			return nil
 		}
-		timer.Reset(damageWait)
-		damaged := s.node.Damaged()
-		// What is damaged still when all were looked at, no pin needs, or nobody has; pins that
-		// are fetched later meet it by themselves.
-		if len(damaged) == 0 || time.Since(at) < damageAgain && within(damaged, searched) || !backoff.Sleep(ctx, damageGrace) {
+		timer.Reset(corruptPollInterval)
+		corrupt := s.node.Damaged()
+		// A block that is still corrupt after a quick scrub is either unpinned or unavailable. Pins fetched
+		// later detect it themselves.
+		if len(corrupt) == 0 || time.Since(at) < rescanInterval && isSubset(corrupt, searched) || !backoff.Sleep(ctx, repairGrace) {
 			continue
 		}
-		speed := &pace{blocks: damagePace, bytes: damageBytes}
-		err := s.whileDamaged(ctx, func(pin Pinned) error {
-			_, err := s.checkNext(ctx, pin.Key, 0, speed.wait)
+		speed := &throttle{blocks: corruptBlockRate, bytes: corruptByteRate}
+		err := s.eachPinWhileCorrupt(ctx, func(pin Pinned) error {
+			_, err := s.checkWithRetry(ctx, pin.Key, 0, speed.wait)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		searched, at = damaged, time.Now()
-		timer.Reset(damageWait)
+		searched, at = corrupt, time.Now()
+		timer.Reset(corruptPollInterval)
 	}
 }
 
-// within says whether some blocks are all among others.
-func within(some, others []cid.Cid) bool {
+// isSubset reports whether every CID of some is in others.
+func isSubset(some, others []cid.Cid) bool {
 	known := cid.NewSet()
 	for _, c := range others {
 		known.Add(c)
@@ -61,19 +61,19 @@ func within(some, others []cid.Cid) bool {
 	return !slices.ContainsFunc(some, func(c cid.Cid) bool { return !known.Has(c) })
 }
 
-// mended says whether no block is damaged.
-func (s *Scrubber) mended() bool { return len(s.node.Damaged()) == 0 }
+// allRepaired reports whether no block is known to be corrupt.
+func (s *Scrubber) allRepaired() bool { return len(s.node.Damaged()) == 0 }
 
-// checkDamaged looks at the pins of damaged blocks themselves, which are found
-// without a scrub: most pins are one block.
-func (s *Scrubber) checkDamaged(ctx context.Context) error {
+// checkCorruptRoots checks the pins whose root is a corrupt block. Finding them needs no scan, and
+// most pins are a single block.
+func (s *Scrubber) checkCorruptRoots(ctx context.Context) error {
 	for _, c := range s.node.Damaged() {
 		pins := []cid.Cid{cid.NewCidV1(cid.Raw, c.Hash()), cid.NewCidV1(cid.DagProtobuf, c.Hash()), cid.NewCidV1(cid.DagCBOR, c.Hash())}
-		if p := c.Prefix(); p.MhType == 0x12 && p.MhLength == 32 { // all that a CID of version 0 can be
+		if p := c.Prefix(); p.MhType == 0x12 && p.MhLength == 32 { // sha2-256, the only hash of CIDv0
 			pins = append(pins, cid.NewCidV0(c.Hash()))
 		}
 		if !slices.Contains(pins, c) {
-			pins = append(pins, c) // of a rarer codec
+			pins = append(pins, c) // a less common codec
 		}
 		for _, pin := range pins {
 			if _, _, err := s.check(ctx, pin.KeyString(), 0, nil); err != nil || ctx.Err() != nil {
@@ -84,15 +84,15 @@ func (s *Scrubber) checkDamaged(ctx context.Context) error {
 	return nil
 }
 
-// whileDamaged has all pins looked at, or until no block is damaged any more.
-func (s *Scrubber) whileDamaged(ctx context.Context, look func(Pinned) error) error {
-	for after := ""; ctx.Err() == nil && !s.mended(); {
-		page, err := s.ledger.Pinned(after)
+// eachPinWhileCorrupt calls visit for every pinned record, stopping early once no block is corrupt.
+func (s *Scrubber) eachPinWhileCorrupt(ctx context.Context, visit func(Pinned) error) error {
+	for after := ""; ctx.Err() == nil && !s.allRepaired(); {
+		page, err := s.records.Pinned(after)
 		if err != nil || len(page) == 0 {
 			return err
 		}
 		for _, e := range page {
-			if err := look(e); err != nil || ctx.Err() != nil || s.mended() {
+			if err := visit(e); err != nil || ctx.Err() != nil || s.allRepaired() {
 				return err
 			}
 			after = e.Key

@@ -8,27 +8,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// round is a scrub of all pins. It is kept, so that a peer that is started every day
-// gets to the end, too. Times are of the ledger's clock.
+// round is the progress of a full scrub. It is persisted, so that a peer that restarts daily still
+// finishes. Times are ticks of Records.Tick.
 type round struct {
-	Begun   int64      `json:"begun,omitempty"` // 0: there was none yet
-	Running bool       `json:"running,omitempty"`
-	Asked   bool       `json:"asked,omitempty"`  // somebody started it: it goes as fast as it may
-	Again   bool       `json:"again,omitempty"`  // and since then once more
-	After   []byte     `json:"after,omitempty"`  // the last pin that was looked at
-	At      []byte     `json:"at,omitempty"`     // the one that is
-	Within  uint64     `json:"within,omitempty"` // blocks of it that were read
-	Read    api.Amount `json:"read"`
-	Lost    uint64     `json:"lost,omitempty"`   // pins that were not whole
-	Paused  int64      `json:"paused,omitempty"` // until then; 0: it is not
-	// Last is the one before that got to the end.
+	Begun     int64      `json:"begun,omitempty"` // 0 before the first round
+	Running   bool       `json:"running,omitempty"`
+	Requested bool       `json:"asked,omitempty"`  // started on request; runs at full speed
+	Again     bool       `json:"again,omitempty"`  // requested again while running
+	After     []byte     `json:"after,omitempty"`  // last pin completed
+	At        []byte     `json:"at,omitempty"`     // pin in progress
+	Within    uint64     `json:"within,omitempty"` // blocks read of that pin
+	Read      api.Amount `json:"read"`
+	Lost      uint64     `json:"lost,omitempty"`   // pins found incomplete
+	Paused    int64      `json:"paused,omitempty"` // end of the pause; 0 if not paused
+	// Last is the result of the last completed round.
 	Last *api.ScrubResult `json:"last,omitempty"`
-	// Unread are single pins that waited for a look when the process ended.
-	Unread []unread `json:"unread,omitempty"`
+	// Pending holds the queued background checks of single pins.
+	Pending []pendingCheck `json:"unread,omitempty"`
 }
 
-// unread is a pin of which so many blocks were read.
-type unread struct {
+// pendingCheck is a background check that resumes after From blocks.
+type pendingCheck struct {
 	Key  []byte `json:"key"`
 	From uint64 `json:"from,omitempty"`
 }
@@ -36,13 +36,13 @@ type unread struct {
 func (r round) encode() (string, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
-		return "", fmt.Errorf("encode the progress of the scrub: %w", err)
+		return "", fmt.Errorf("encode scrub progress: %w", err)
 	}
 	return string(text), nil
 }
 
-// decodeRound reads what encode wrote. Of anything else, such as an earlier release
-// has left, a new round begins.
+// decodeRound parses the output of encode. Any other text, such as that of an earlier release,
+// gives an empty round.
 func decodeRound(text string) round {
 	var r round
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
@@ -51,23 +51,22 @@ func decodeRound(text string) round {
 	return r
 }
 
-// right corrects times that were written by a clock that was ahead: they put nothing
-// off for longer than they can have meant. It says whether there were any.
-func (r *round) right(now int64) bool {
+// fixClockSkew clamps times written by a clock that was ahead, and reports whether it changed any.
+func (r *round) fixClockSkew(now int64) bool {
 	old := *r
 	r.Begun, r.Paused = min(r.Begun, now), min(r.Paused, now+int64(api.MaxScrubPause))
 	return r.Begun != old.Begun || r.Paused != old.Paused
 }
 
-// never is longer than any wait that matters.
+// never is a delay that stands for no scheduled scrub.
 const never = 365 * 24 * time.Hour
 
-// due is how long it takes until there is something to read.
-func (r *round) due(now int64, every time.Duration) time.Duration {
+// dueIn returns the time until the scrub should run.
+func (r *round) dueIn(now int64, every time.Duration) time.Duration {
 	switch left := time.Duration(r.Paused - now); {
 	case r.Paused != 0 && left > 0:
 		return left
-	case r.Running && r.Asked:
+	case r.Running && r.Requested:
 		return 0
 	case every <= 0:
 		return never
@@ -77,37 +76,36 @@ func (r *round) due(now int64, every time.Duration) time.Duration {
 	return max(0, time.Duration(r.Begun-now)+every)
 }
 
-// start is what a round becomes when somebody wants everything read: one that is
-// paused goes on, and one that goes at its leisure begins anew.
+// start handles an explicit start: a paused round resumes, and a scheduled round restarts at full speed.
 func (r *round) start(now int64) {
 	switch {
 	case r.Paused != 0 && r.Running:
 		r.Paused = 0
-	case !r.Running || !r.Asked:
-		*r = round{Begun: now, Running: true, Asked: true, Last: r.Last}
+	case !r.Running || !r.Requested:
+		*r = round{Begun: now, Running: true, Requested: true, Last: r.Last}
 	}
 }
 
-// all is start for who does not insist: a pause stays. Of what a running one has read
-// already, somebody may want to know again.
-func (r *round) all(now int64) {
-	if r.Running && r.Asked {
+// request is like start but keeps a pause. If a requested round is already running, another follows
+// it, to cover the pins that it has passed.
+func (r *round) request(now int64) {
+	if r.Running && r.Requested {
 		r.Again = true
 		return
 	}
-	*r = round{Begun: now, Running: true, Asked: true, Paused: r.Paused, Last: r.Last}
+	*r = round{Begun: now, Running: true, Requested: true, Paused: r.Paused, Last: r.Last}
 }
 
-// enter begins with a pin, or goes on with it: behind so many blocks.
-func (r *round) enter(key string) (from uint64) {
+// beginPin starts or resumes a pin and returns the number of its blocks already read.
+func (r *round) beginPin(key string) (from uint64) {
 	if string(r.At) != key {
 		r.At, r.Within = []byte(key), 0
 	}
 	return r.Within
 }
 
-// leave notes that a pin was read to its end, unless another round has begun.
-func (r *round) leave(key string, lost bool) {
+// endPin records that a pin was read to its end, unless a new round has begun meanwhile.
+func (r *round) endPin(key string, lost bool) {
 	if string(r.At) != key {
 		return
 	}
@@ -118,19 +116,19 @@ func (r *round) leave(key string, lost bool) {
 	}
 }
 
-// end is what it becomes when no pin is left.
+// end completes the round, and starts the next one if it was requested.
 func (r *round) end(now int64) {
 	r.Last = &api.ScrubResult{Began: time.Unix(0, r.Begun).UTC(), Ended: time.Unix(0, now).UTC(), Read: r.Read, PinsLost: r.Lost}
 	next := round{Begun: r.Begun, Read: r.Read, Lost: r.Lost, Last: r.Last}
 	if r.Again {
-		next = round{Begun: now, Running: true, Asked: true, Last: r.Last}
+		next = round{Begun: now, Running: true, Requested: true, Last: r.Last}
 	}
 	*r = next
 }
 
-// part is how much of what there is to read was read, from 0 to 1. Of a pin that was not whole the
-// rest is read by itself, so what was read is less than all in the end.
-func (r *round) part(held api.Amount) float64 {
+// fraction returns the progress from 0 to 1. The rest of an incomplete pin is read outside the
+// round, so Read may end below held; a completed round returns 1 regardless.
+func (r *round) fraction(held api.Amount) float64 {
 	if r.Last != nil && !r.Running {
 		return 1
 	}
@@ -141,6 +139,5 @@ func (r *round) part(held api.Amount) float64 {
 	return min(1, cost(r.Read)/all)
 }
 
-// cost is how much work some blocks are: small ones by their number, large ones by
-// their bytes.
+// cost estimates the work of reading a: small blocks by count, large ones by bytes.
 func cost(a api.Amount) float64 { return float64(a.Blocks) + float64(a.Bytes)/smallBlock }

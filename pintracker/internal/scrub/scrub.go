@@ -14,38 +14,37 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Pinned is a pin that is called so.
+// Pinned identifies a pinned record.
 type Pinned struct {
-	Key   string // the bytes of its CID
+	Key   string // binary CID
 	Since int64
 }
 
-// Ledger says what is called pinned. CIDs are given by their bytes.
-type Ledger interface {
-	// Pinned returns the next pins that are called so after one; none: that was
-	// the last.
+// Records gives access to the pinned records. Keys are binary CIDs.
+type Records interface {
+	// Pinned returns the page of pinned records that follows the key after. The page is empty at the end.
 	Pinned(after string) ([]Pinned, error)
-	// Claim returns a pin that is called pinned, and since when. It is false when
-	// there is none, or when it is about to become something else.
-	Claim(key string) (pin api.Pin, since int64, is bool, err error)
-	// Lose takes back a claim, unless there has been another since, and has the
-	// pin fetched again. It says whether it did. why is shown to users.
-	Lose(key string, since int64, why error) (bool, error)
-	// Keep makes durable what was taken back so far.
-	Keep() error
-	// Held is how much all of them are, with those that are fetched again.
-	Held() api.Amount
-	// Progress is the text that SetProgress was last given, also before a restart. A
-	// crash may take back what was not durable.
+	// Lookup returns a pinned pin and the tick at which it was pinned. It reports false if there is no
+	// such record or it is about to change.
+	Lookup(key string) (pin api.Pin, since int64, is bool, err error)
+	// MarkLost requeues a pin, unless its record changed after since, and reports whether it did. why
+	// is shown to users.
+	MarkLost(key string, since int64, why error) (bool, error)
+	// Sync makes earlier calls of MarkLost durable.
+	Sync() error
+	// Size returns the total of all pinned records, including those under repair.
+	Size() api.Amount
+	// Progress returns the text last passed to SetProgress, also across restarts. A crash may lose a
+	// write that was not durable.
 	Progress() (string, error)
 	SetProgress(text string, durable bool) error
-	// Tick is the time, in Unix nanoseconds, which never goes back.
+	// Tick returns a strictly increasing time in Unix nanoseconds.
 	Tick() int64
 }
 
-// Node has the blocks.
+// Node is the IPFS node; see pintracker.Repository.
 type Node interface {
-	RepoID(ctx context.Context) (string, error) // an error while the node is away
+	RepoID(ctx context.Context) (string, error) // fails while the node is unavailable
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
 	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
@@ -53,95 +52,94 @@ type Node interface {
 	DamageFound() <-chan struct{}
 }
 
-// Config says how fast the slow scrub is.
+// Config sets the speed of the full scrub.
 type Config struct {
-	Every time.Duration // it reads everything once in this time; 0: only when somebody wants it
-	Bytes int           // in a second that it reads at most, be it behind or not
+	Every time.Duration // period in which every pin is read once; 0 or less for manual only
+	Bytes int           // maximum bytes per second, even when behind schedule
 }
 
-// What is not worth a knob.
+// Fixed tuning parameters.
 const (
-	smallBlock  = 32 << 10         // bytes that cost a disk as much as a block by itself
-	leastBytes  = 1 << 20          // in a second: a scrub need not be slower to be felt by nobody
-	idleRest    = 3                // seconds for each one of reading that a scrub rests which nobody waits for
-	askedRest   = 1                // and one that somebody has started
-	maxRepeated = 1 << 14          // pins that were pinned again and wait for a look; more make it a scrub
-	askedPace   = 1000             // blocks in a second for those, at most
-	askedBytes  = 32 << 20         // and bytes: a third of what an old disk can read
-	damagePace  = 5000             // blocks in a second when damage was found
-	damageBytes = 64 << 20         // and bytes
-	damageGrace = time.Second      // for the pins that were found at once to be mended, before all are looked at
-	damageWait  = time.Hour        // until the next look whether there is damage
-	damageAgain = 24 * time.Hour   // until all pins are looked at again for the same damage, which nobody mends
-	noteEvery   = time.Minute      // how much of the slow scrub a crash may repeat
-	lookAgain   = 10 * time.Second // after the node could not be asked
-	pinTries    = 3                // of a pin for which a node that is there breaks off its answers
+	smallBlock          = 32 << 10         // bytes that cost as much disk time as one block read
+	minByteRate         = 1 << 20          // bytes per second; low enough to be unnoticeable
+	scheduledPause      = 3                // seconds of pause per second of reading in a scheduled scrub
+	requestedPause      = 1                // the same in a requested scrub
+	maxBackground       = 1 << 14          // queued background checks; more trigger a full scrub
+	backgroundBlockRate = 1000             // blocks per second for background checks
+	backgroundByteRate  = 32 << 20         // bytes per second for them: a third of an old disk's throughput
+	corruptBlockRate    = 5000             // blocks per second after corruption was found
+	corruptByteRate     = 64 << 20         // bytes per second after corruption was found
+	repairGrace         = time.Second      // time for the pins found first to be repaired before all are scanned
+	corruptPollInterval = time.Hour        // between polls for corrupt blocks
+	rescanInterval      = 24 * time.Hour   // before all pins are read again for the same unrepaired blocks
+	saveInterval        = time.Minute      // between saves of the progress; a crash repeats this much
+	retryDelay          = 10 * time.Second // after a failed call to the node
+	maxAttempts         = 3                // per pin, if the node is available but the check fails
 )
 
-// Scrubber looks at pins: at single ones when somebody asks, at all of them when
-// there is damage, and slowly at all of them all the time.
+// Scrubber verifies pins: single pins on request, all pins when the node finds corruption, and all
+// pins periodically at a low rate.
 type Scrubber struct {
-	cfg     Config
-	ledger  Ledger
-	node    Node
-	logger  *slog.Logger
-	course  course
-	waiting questions
-	holes   holes
-	failing atomic.Int32  // pins in a row that could not be looked at, though the node is there
-	all     chan struct{} // all pins are to be looked at soon
+	cfg           Config
+	records       Records
+	node          Node
+	logger        *slog.Logger
+	progress      progress
+	queue         checkQueue
+	holes         holes
+	failing       atomic.Int32  // consecutive pins that could not be checked although the node was available
+	fullRequested chan struct{} // signals that a full scrub was requested
 
 	stragglers stragglers
-	searched   chan struct{} // a search for new damage has ended
+	searchDone chan struct{} // signals the end of a search for new corruption
 }
 
-// New makes a Scrubber.
-func New(cfg Config, ledger Ledger, node Node, logger *slog.Logger) *Scrubber {
-	s := &Scrubber{cfg: cfg, ledger: ledger, node: node, logger: logger, waiting: newQuestions(), all: make(chan struct{}, 1),
-		stragglers: stragglers{came: make(chan struct{}, 1), since: lastTick}, searched: make(chan struct{}, 1)}
-	s.course = course{ledger: ledger, every: cfg.Every, beside: &s.waiting}
+// New returns a Scrubber.
+func New(cfg Config, records Records, node Node, logger *slog.Logger) *Scrubber {
+	s := &Scrubber{cfg: cfg, records: records, node: node, logger: logger, queue: newCheckQueue(), fullRequested: make(chan struct{}, 1),
+		stragglers: stragglers{added: make(chan struct{}, 1), since: maxTick}, searchDone: make(chan struct{}, 1)}
+	s.progress = progress{records: records, every: cfg.Every, queue: &s.queue}
 	return s
 }
 
-// Run looks until ctx ends; then it returns nil. An error is one of the ledger. Leave is to be
-// called after it.
+// Run verifies pins until ctx is cancelled, and then returns nil. Any error comes from Records.
+// Call Save afterwards.
 func (s *Scrubber) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.answer(ctx) })
-	g.Go(func() error { return s.beside(ctx) })
-	g.Go(func() error { return s.search(ctx) })
-	g.Go(func() error { return s.quick(ctx) })
-	g.Go(func() error { return s.slow(ctx) })
+	g.Go(func() error { return s.runRequests(ctx) })
+	g.Go(func() error { return s.runBackground(ctx) })
+	g.Go(func() error { return s.runSearches(ctx) })
+	g.Go(func() error { return s.runQuickScrubs(ctx) })
+	g.Go(func() error { return s.runFullScrubs(ctx) })
 	return g.Wait()
 }
 
-// Leave makes durable how far it is, and what waits for a look: that is left to the next Run, also
-// of another process. It is for when nobody calls Repeated or Mended any more.
-func (s *Scrubber) Leave() error { return s.course.use(true, func(*round) bool { return true }) }
+// Save durably stores the scrub's progress and the pending checks for the next Run. Call it after
+// the last call of Repeated or Repaired.
+func (s *Scrubber) Save() error { return s.progress.update(true, func(*round) bool { return true }) }
 
-// Repeated has a pin looked at when there is time for it. Too many make it a scrub
-// of all: a list of a million repeated pins shall cost next to nothing. It returns
-// at once, and asks the Ledger nothing.
+// Repeated queues a background check of a pin. If too many are queued, it requests one full scrub
+// instead, so that repeating a million pins stays cheap. It does not block or call Records.
 func (s *Scrubber) Repeated(key string) {
-	s.later(key, 0)
+	s.checkLater(key, 0)
 }
 
-// Mended has the rest of a pin looked at of which a look had found a block missing, now that it was
-// fetched again: damage rarely comes alone, and the look has ended there. It returns at once.
-func (s *Scrubber) Mended(key string) {
-	if from, useful := s.holes.behind(key); useful {
-		s.later(key, from)
+// Repaired queues a check of the rest of a repaired pin. The previous check stopped at the first
+// missing block, and corruption often affects several. It does not block.
+func (s *Scrubber) Repaired(key string) {
+	if from, useful := s.holes.resumeAt(key); useful {
+		s.checkLater(key, from)
 	}
 }
 
-// All has every pin looked at soon, unless that is paused.
-func (s *Scrubber) All() { wake(s.all) }
+// RequestFull requests a full scrub. It does not end a pause.
+func (s *Scrubber) RequestFull() { wake(s.fullRequested) }
 
-// Ask has a pin looked at before others, and waits for a while for what is found:
-// whether something of it was lost, or why that is not known.
-func (s *Scrubber) Ask(key string, patience time.Duration) (lost bool, err error) {
-	q := s.waiting.ask(key, patience)
-	timer := time.NewTimer(patience)
+// Verify checks a pin ahead of others and reports whether it is incomplete. After timeout it
+// returns false, and the check continues in the background.
+func (s *Scrubber) Verify(key string, timeout time.Duration) (lost bool, err error) {
+	q := s.queue.addRequest(key, timeout)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-q.done:
@@ -151,15 +149,15 @@ func (s *Scrubber) Ask(key string, patience time.Duration) (lost bool, err error
 	}
 }
 
-// answer looks at what somebody waits for.
-func (s *Scrubber) answer(ctx context.Context) error {
+// runRequests serves the calls of Verify.
+func (s *Scrubber) runRequests(ctx context.Context) error {
 	for ctx.Err() == nil {
-		q := s.waiting.nextAsked()
+		q := s.queue.nextRequest()
 		if q == nil {
-			await(ctx, s.waiting.toAnswer)
+			await(ctx, s.queue.requestAdded)
 			continue
 		}
-		err := s.begin(ctx, q)
+		err := s.serve(ctx, q)
 		close(q.done)
 		if err != nil {
 			return err
@@ -168,10 +166,10 @@ func (s *Scrubber) answer(ctx context.Context) error {
 	return nil
 }
 
-// begin looks at a pin for as long as somebody waits. What is left of it then is read beside, or
-// a pin of terabytes would hold up whoever asks for others.
-func (s *Scrubber) begin(ctx context.Context, q *question) (err error) {
-	short, cancel := context.WithTimeout(ctx, q.patience)
+// serve checks a pin until the request times out. It leaves the rest to a background check, so that
+// a very large pin does not block other requests.
+func (s *Scrubber) serve(ctx context.Context, q *request) (err error) {
+	short, cancel := context.WithTimeout(ctx, q.timeout)
 	defer cancel()
 	var read uint64
 	q.lost, q.err, err = s.check(short, q.key, 0, func(ctx context.Context, blocks int, _ uint64) error {
@@ -180,43 +178,44 @@ func (s *Scrubber) begin(ctx context.Context, q *question) (err error) {
 	})
 	if err == nil && !q.lost && short.Err() != nil {
 		q.err = nil
-		s.later(q.key, read)
+		s.checkLater(q.key, read)
 	}
 	return err
 }
 
-// beside looks at what nobody waits for.
-func (s *Scrubber) beside(ctx context.Context) error {
-	slowly := &pace{blocks: askedPace, bytes: askedBytes}
+// runBackground runs the background checks of single pins.
+func (s *Scrubber) runBackground(ctx context.Context) error {
+	speed := &throttle{blocks: backgroundBlockRate, bytes: backgroundByteRate}
 	for ctx.Err() == nil {
-		key, begin, is := s.waiting.nextRepeated()
+		key, begin, is := s.queue.nextBackground()
 		if !is {
-			await(ctx, s.waiting.toRead)
+			await(ctx, s.queue.backgroundAdded)
 			continue
 		}
 		var failed error
-		_, err := s.checkNext(ctx, key, begin, func(ctx context.Context, blocks int, bytes uint64) error {
-			s.waiting.went(blocks)
-			if failed = s.course.note(); failed != nil {
+		_, err := s.checkWithRetry(ctx, key, begin, func(ctx context.Context, blocks int, bytes uint64) error {
+			s.queue.advance(blocks)
+			if failed = s.progress.saveIfDue(); failed != nil {
 				return failed
 			}
-			return slowly.wait(ctx, blocks, bytes)
+			return speed.wait(ctx, blocks, bytes)
 		})
-		from := s.waiting.leave()
+		from := s.queue.endCurrent()
 		if err = cmp.Or(err, failed); err != nil {
 			return err
 		}
 		if ctx.Err() != nil {
-			s.later(key, from)
+			s.checkLater(key, from)
 		}
 	}
 	return nil
 }
 
-// later has a pin looked at beside, behind so many blocks. Too many make it a scrub of all.
-func (s *Scrubber) later(key string, from uint64) {
-	if !s.waiting.repeat(key, from) {
-		s.All()
+// checkLater queues a background check that starts after from blocks, or requests a full scrub if
+// the queue is full.
+func (s *Scrubber) checkLater(key string, from uint64) {
+	if !s.queue.addBackground(key, from) {
+		s.RequestFull()
 	}
 }
 
@@ -227,7 +226,7 @@ func await(ctx context.Context, wake <-chan struct{}) {
 	}
 }
 
-// wake makes a goroutine look again; it is enough to tell it once.
+// wake signals ch without blocking.
 func wake(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:

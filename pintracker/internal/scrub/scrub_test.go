@@ -39,7 +39,7 @@ type peer struct {
 	busy       time.Duration // how long the disk takes for a block
 	held       api.Amount
 	checked    map[string]int       // pins
-	checkedAt  map[string]time.Time // the last time
+	checkedAt  map[string]time.Time // time of the last one
 	reads      map[string]int       // blocks, by their pin and place in it
 	missing    map[string]bool
 	needs      map[string]cid.Cid // the last link of pins
@@ -81,19 +81,19 @@ func (p *peer) Pinned(after string) ([]Pinned, error) {
 	return page, nil
 }
 
-func (p *peer) Claim(key string) (api.Pin, int64, bool, error) {
+func (p *peer) Lookup(key string) (api.Pin, int64, bool, error) {
 	c, err := cid.Cast([]byte(key))
 	return api.Pin{Cid: api.NewCid(c)}, 1, err == nil, err
 }
 
-func (p *peer) Lose(key string, _ int64, why error) (bool, error) {
+func (p *peer) MarkLost(key string, _ int64, why error) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lost[key] = why.Error()
 	return true, nil
 }
 
-func (p *peer) Keep() error { return nil }
+func (p *peer) Sync() error { return nil }
 
 func (p *peer) Progress() (string, error) {
 	p.mu.Lock()
@@ -101,7 +101,7 @@ func (p *peer) Progress() (string, error) {
 	return p.progress, nil
 }
 
-func (p *peer) Held() api.Amount {
+func (p *peer) Size() api.Amount {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.held
@@ -210,7 +210,7 @@ func running(t *testing.T, cfg Config, p *peer, f func(t *testing.T, s *Scrubber
 		go func() { done <- s.Run(ctx) }()
 		f(t, s)
 		cancel()
-		if err := errors.Join(<-done, s.Leave()); err != nil {
+		if err := errors.Join(<-done, s.Save()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -220,21 +220,21 @@ func running(t *testing.T, cfg Config, p *peer, f func(t *testing.T, s *Scrubber
 // in bytes, too.
 func TestPacedByBytes(t *testing.T) {
 	const size, leisurely = 1 << 20, 16 << 20
-	cfg := Config{Every: 100 * time.Hour, Bytes: askedBytes}
+	cfg := Config{Every: 100 * time.Hour, Bytes: backgroundByteRate}
 	for _, speed := range []struct {
 		what  string
 		begin func(*peer, *Scrubber)
 		bytes int
 	}{
 		{"slow", func(*peer, *Scrubber) { time.Sleep(99 * time.Hour) }, leisurely},
-		{"asked for", func(_ *peer, s *Scrubber) { s.All() }, askedBytes},
+		{"asked for", func(_ *peer, s *Scrubber) { s.RequestFull() }, backgroundByteRate},
 		{"damage", func(p *peer, _ *Scrubber) {
 			p.mu.Lock()
 			p.damaged = []cid.Cid{nthCid(9999)}
 			p.mu.Unlock()
 			wake(p.damage)
-			time.Sleep(2 * damageGrace) // and that of the search before it
-		}, damageBytes},
+			time.Sleep(2 * repairGrace) // and that of the search before it
+		}, corruptByteRate},
 	} {
 		t.Run(speed.what, func(t *testing.T) {
 			p := newPeer(600)
@@ -256,7 +256,7 @@ func TestPacedByBytes(t *testing.T) {
 func TestDamageOfNoPin(t *testing.T) {
 	const itself = 4 // CIDs under which the damaged block may be pinned, which are looked at each time
 	p := newPeer(600)
-	running(t, Config{Every: 1000 * time.Hour, Bytes: askedBytes}, p, func(t *testing.T, _ *Scrubber) {
+	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
 		time.Sleep(2 * time.Hour) // the first slow one is through
 		p.mu.Lock()
 		p.damaged = []cid.Cid{nthCid(9999)}
@@ -276,21 +276,21 @@ func TestDamageOfNoPin(t *testing.T) {
 // A long list of pins that are here already is looked at in the background,
 // slowly, and takes a bounded memory.
 func TestManyRepeated(t *testing.T) {
-	const n = maxRepeated + 2000
+	const n = maxBackground + 2000
 	p := newPeer(n)
-	running(t, Config{Every: 1000 * time.Hour, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		time.Sleep(2 * time.Hour) // the first slow one is through
 		for i, key := range p.pins {
 			s.Repeated(key)
 			s.Repeated(key)
-			if i == askedPace {
+			if i == backgroundBlockRate {
 				synctest.Wait() // who looks at them rests from here on
 			}
 		}
-		if waits := len(s.waiting.unread()) - 1; waits != maxRepeated { // one is being read
+		if waits := len(s.queue.pending()) - 1; waits != maxBackground { // one is being read
 			t.Errorf("%d wait", waits)
 		}
-		if looks := p.looksIn(time.Second); looks == 0 || looks > 3*askedPace {
+		if looks := p.looksIn(time.Second); looks == 0 || looks > 3*backgroundBlockRate {
 			t.Errorf("%d pins were looked at in a second", looks)
 		}
 		time.Sleep(time.Hour)
@@ -305,15 +305,15 @@ func TestManyRepeated(t *testing.T) {
 func TestAsk(t *testing.T) {
 	p := newPeer(5000)
 	p.missing[p.pins[4000]] = true
-	running(t, Config{Every: 1000 * time.Hour, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		for _, key := range p.pins[:3000] {
 			s.Repeated(key)
 		}
 		time.Sleep(100 * time.Millisecond)
-		if lost, err := s.Ask(p.pins[4000], time.Second); !lost || err != nil {
+		if lost, err := s.Verify(p.pins[4000], time.Second); !lost || err != nil {
 			t.Errorf("what has a hole: %v, %v", lost, err)
 		}
-		if lost, err := s.Ask(p.pins[4001], time.Second); lost || err != nil {
+		if lost, err := s.Verify(p.pins[4001], time.Second); lost || err != nil {
 			t.Errorf("what is whole: %v, %v", lost, err)
 		}
 		if len(p.lost) != 1 {
@@ -326,9 +326,9 @@ func TestAsk(t *testing.T) {
 // goes on beside, and reads next to nothing twice.
 func TestAskBesideALongLook(t *testing.T) {
 	for name, begin := range map[string]func(*Scrubber, string){
-		"mended": (*Scrubber).Mended,
+		"mended": (*Scrubber).Repaired,
 		"asked for": func(s *Scrubber, key string) {
-			if lost, err := s.Ask(key, 2*time.Second); lost || err != nil {
+			if lost, err := s.Verify(key, 2*time.Second); lost || err != nil {
 				t.Errorf("what is whole: %v, %v", lost, err)
 			}
 		},
@@ -339,11 +339,11 @@ func TestAskBesideALongLook(t *testing.T) {
 			for _, key := range p.pins[1:] {
 				p.missing[key] = true
 			}
-			running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+			running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 				begin(s, p.long)
 				time.Sleep(100 * time.Millisecond)
 				for _, key := range p.pins[1:] {
-					if lost, err := s.Ask(key, 2*time.Second); !lost || err != nil {
+					if lost, err := s.Verify(key, 2*time.Second); !lost || err != nil {
 						t.Errorf("what has a hole: %v, %v", lost, err)
 						break
 					}
@@ -367,10 +367,10 @@ func TestAskBesideALongLook(t *testing.T) {
 func TestAskedByMany(t *testing.T) {
 	p := newPeer(1)
 	p.busy = time.Hour
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		var asking sync.WaitGroup
 		for range 1000 {
-			asking.Go(func() { _, _ = s.Ask(p.pins[0], time.Second) })
+			asking.Go(func() { _, _ = s.Verify(p.pins[0], time.Second) })
 		}
 		asking.Wait()
 		time.Sleep(10 * time.Hour)
@@ -391,18 +391,18 @@ func TestSpread(t *testing.T) {
 	p.held = api.Amount{Pins: pins, Blocks: pins, Bytes: pins << 30}
 	running(t, Config{Every: 10 * time.Hour, Bytes: 1 << 30}, p, func(t *testing.T, s *Scrubber) {
 		time.Sleep(3 * time.Hour)
-		if told := steer(t, s, api.ScrubRequest{}); told.State != api.ScrubRunning || told.Read.Bytes == 0 || told.Read.Bytes > p.held.Bytes*2/3 {
-			t.Errorf("after 3 of 10 hours: %+v", told)
-		} else if left := time.Duration(*told.SecondsLeft * float64(time.Second)); left < time.Hour || left > 7*time.Hour {
+		if logged := steer(t, s, api.ScrubRequest{}); logged.State != api.ScrubRunning || logged.Read.Bytes == 0 || logged.Read.Bytes > p.held.Bytes*2/3 {
+			t.Errorf("after 3 of 10 hours: %+v", logged)
+		} else if left := time.Duration(*logged.SecondsLeft * float64(time.Second)); left < time.Hour || left > 7*time.Hour {
 			t.Errorf("it says that it takes %s more", left)
 		}
 		time.Sleep(6*time.Hour + 59*time.Minute)
 		synctest.Wait()
-		told := steer(t, s, api.ScrubRequest{})
-		if told.State != api.ScrubWaiting || told.Last == nil || told.Last.Read != p.held {
-			t.Errorf("after 10 hours: %+v", told)
+		logged := steer(t, s, api.ScrubRequest{})
+		if logged.State != api.ScrubWaiting || logged.Last == nil || logged.Last.Read != p.held {
+			t.Errorf("after 10 hours: %+v", logged)
 		}
-		if begins := time.Until(*told.Next); begins < 0 || begins > time.Minute {
+		if begins := time.Until(*logged.Next); begins < 0 || begins > time.Minute {
 			t.Errorf("the next begins in %s", begins)
 		}
 	})
@@ -412,16 +412,16 @@ func TestSpread(t *testing.T) {
 func TestYields(t *testing.T) {
 	p := newPeer(5000)
 	p.busy = 100 * time.Millisecond
-	running(t, Config{Every: 1000 * time.Hour, Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
-		for _, asked := range []bool{false, true} {
-			rest := idleRest
-			if asked {
+	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
+		for _, requested := range []bool{false, true} {
+			rest := scheduledPause
+			if requested {
 				steer(t, s, api.ScrubRequest{Start: true})
-				rest = askedRest
+				rest = requestedPause
 			}
 			want := int(time.Minute / (p.busy * time.Duration(1+rest)))
 			if got := p.looksIn(time.Minute); got < want*9/10 || got > want*11/10 {
-				t.Errorf("started by somebody: %v; %d blocks in a minute, want %d", asked, got, want)
+				t.Errorf("started by somebody: %v; %d blocks in a minute, want %d", requested, got, want)
 			}
 		}
 	})
@@ -447,8 +447,8 @@ func TestGoesOn(t *testing.T) {
 		t.Fatalf("%d blocks in 135 s", before)
 	}
 	running(t, cfg, p, func(t *testing.T, s *Scrubber) {
-		if told := steer(t, s, api.ScrubRequest{Pause: true, For: time.Hour}); told.State != api.ScrubPaused || time.Until(*told.Next) != time.Hour {
-			t.Errorf("paused: %+v", told)
+		if logged := steer(t, s, api.ScrubRequest{Pause: true, For: time.Hour}); logged.State != api.ScrubPaused || time.Until(*logged.Next) != time.Hour {
+			t.Errorf("paused: %+v", logged)
 		}
 		synctest.Wait()
 		before = read()
@@ -459,12 +459,12 @@ func TestGoesOn(t *testing.T) {
 		if now := read(); now != before {
 			t.Errorf("%d blocks were read in a pause", now-before)
 		}
-		if told := steer(t, s, api.ScrubRequest{Start: true}); told.State != api.ScrubRunning || told.Read.Blocks != uint64(before) {
-			t.Errorf("it does not go on: %+v", told)
+		if logged := steer(t, s, api.ScrubRequest{Start: true}); logged.State != api.ScrubRunning || logged.Read.Blocks != uint64(before) {
+			t.Errorf("it does not go on: %+v", logged)
 		}
 		time.Sleep(10 * time.Minute)
-		if told := steer(t, s, api.ScrubRequest{}); told.Last == nil || told.Last.Read != p.held {
-			t.Errorf("in the end: %+v", told)
+		if logged := steer(t, s, api.ScrubRequest{}); logged.Last == nil || logged.Last.Read != p.held {
+			t.Errorf("in the end: %+v", logged)
 		}
 	})
 	for block, times := range p.reads {
@@ -482,24 +482,24 @@ func TestGoesOn(t *testing.T) {
 func TestStart(t *testing.T) {
 	p := newPeer(100)
 	p.missing[p.pins[7]] = true
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		if looks := p.looksIn(100 * 24 * time.Hour); looks != 0 {
 			t.Errorf("%d pins were looked at", looks)
 		}
-		if told := steer(t, s, api.ScrubRequest{}); told.State != api.ScrubWaiting || told.Next != nil || told.Began != nil {
-			t.Errorf("before: %+v", told)
+		if logged := steer(t, s, api.ScrubRequest{}); logged.State != api.ScrubWaiting || logged.Next != nil || logged.Began != nil {
+			t.Errorf("before: %+v", logged)
 		}
 		steer(t, s, api.ScrubRequest{Start: true})
 		if looks := p.looksIn(time.Minute); looks != 100 {
 			t.Errorf("%d pins were looked at", looks)
 		}
-		if told := steer(t, s, api.ScrubRequest{}); told.Last == nil || told.Last.PinsLost != 1 || told.PinsLost != 1 {
-			t.Errorf("afterwards: %+v", told)
+		if logged := steer(t, s, api.ScrubRequest{}); logged.Last == nil || logged.Last.PinsLost != 1 || logged.PinsLost != 1 {
+			t.Errorf("afterwards: %+v", logged)
 		}
 		if total := s.Total(); total.Lost != 1 || total.Blocks != 100 || total.Ended.IsZero() {
 			t.Errorf("counted: %+v", total)
 		}
-		if _, err := s.Steer(api.ScrubRequest{Start: true, Pause: true}); api.CodeOf(err) != api.CodeInvalid {
+		if _, err := s.Control(api.ScrubRequest{Start: true, Pause: true}); api.CodeOf(err) != api.CodeInvalid {
 			t.Errorf("nonsense: %v", err)
 		}
 	})
@@ -507,11 +507,11 @@ func TestStart(t *testing.T) {
 
 func steer(t *testing.T, s *Scrubber, req api.ScrubRequest) api.Scrub {
 	t.Helper()
-	told, err := s.Steer(req)
+	logged, err := s.Control(req)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return told
+	return logged
 }
 
 func FuzzRound(f *testing.F) {

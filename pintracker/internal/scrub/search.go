@@ -13,68 +13,68 @@ import (
 )
 
 const (
-	// linksOfBlock is how many links cost a search as much as a block that is read, or a pin.
-	linksOfBlock = 64
-	// neighbourTime is how long a pin with a damaged block is looked at for more of them, before it
-	// is taken back.
-	neighbourTime = 2 * time.Second
-	// lastTick is the tick after all others.
-	lastTick = math.MaxInt64
+	// linksPerBlock is the number of links that the throttle counts as one block read.
+	linksPerBlock = 64
+	// neighbourTimeout is how long a pin with a corrupt block is checked for more of them before it is
+	// marked lost.
+	neighbourTimeout = 2 * time.Second
+	// maxTick is later than every real tick.
+	maxTick = math.MaxInt64
 )
 
-// stragglers are pins that were under way while damage was searched for. Their fetch may have passed
-// a block before it was found damaged, and the search has not seen them.
+// stragglers tracks the pins that were being fetched during a search. The search did not see them,
+// and their fetch may have passed a block before it was found corrupt.
 type stragglers struct {
-	came chan struct{} // has room for one
+	added chan struct{} // capacity 1
 
 	mu    sync.Mutex
-	until int64 // a fetch that began after this tick has met all known damage by itself
-	since int64 // they were pinned after this tick; lastTick: there are none
+	until int64 // a fetch that began after this tick detects all known corruption itself
+	since int64 // all stragglers were pinned after this tick; maxTick if there are none
 }
 
-// add notes a fetch that began at a tick, if that makes it one of them.
+// add notes a completed fetch that began at the given tick, if it is a straggler.
 func (s *stragglers) add(began int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if began <= s.until {
 		s.since = min(s.since, began)
-		wake(s.came)
+		wake(s.added)
 	}
 }
 
-// take tells after which tick they were pinned, and forgets them.
+// take returns the tick after which the stragglers were pinned, and resets it.
 func (s *stragglers) take() (since int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	since, s.since = s.since, lastTick
+	since, s.since = s.since, maxTick
 	return since
 }
 
-// count makes stragglers of fetches that began up to a tick.
-func (s *stragglers) count(until int64) {
+// setCutoff makes fetches that began up to the tick until count as stragglers.
+func (s *stragglers) setCutoff(until int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.until = until
 }
 
-// Fetched tells that pins are called pinned from now on, of whose fetches the first began at a tick
-// of the Ledger. It returns at once.
+// Fetched notifies the scrubber of newly pinned pins whose earliest fetch began at the given tick.
+// It does not block.
 func (s *Scrubber) Fetched(began int64) { s.stragglers.add(began) }
 
-// search takes back the pins that need blocks which the node has found damaged, and does not know
-// the pins of (INV-PINNED). It follows their links and reads no leaves, which are nearly all that a
-// scrub reads.
-func (s *Scrubber) search(ctx context.Context) error {
+// runSearches marks as lost the pins that contain blocks which the node has found corrupt
+// (INV-PINNED). The node does not know which pins those are. A search follows links without reading
+// leaves, so it is far cheaper than a scrub.
+func (s *Scrubber) runSearches(ctx context.Context) error {
 	for {
 		select {
 		case <-s.node.DamageFound():
-			s.stragglers.count(lastTick)
+			s.stragglers.setCutoff(maxTick)
 			if err := s.searchSince(ctx, 0); err != nil {
 				return err
 			}
-			s.stragglers.count(s.ledger.Tick())
-			wake(s.searched)
-		case <-s.stragglers.came:
+			s.stragglers.setCutoff(s.records.Tick())
+			wake(s.searchDone)
+		case <-s.stragglers.added:
 			if err := s.searchSince(ctx, s.stragglers.take()); err != nil {
 				return err
 			}
@@ -84,74 +84,75 @@ func (s *Scrubber) search(ctx context.Context) error {
 	}
 }
 
-// searchSince searches the pins that were pinned from a tick on, or until no block is damaged.
+// searchSince searches the pins that were pinned at or after since, stopping early once no block is
+// corrupt.
 func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
-	if err := s.checkDamaged(ctx); err != nil {
+	if err := s.checkCorruptRoots(ctx); err != nil {
 		return err
 	}
-	if !s.mended() {
-		backoff.Sleep(ctx, damageGrace)
+	if !s.allRepaired() {
+		backoff.Sleep(ctx, repairGrace)
 	}
-	one := searching{Scrubber: s, damaged: map[string]bool{}, speed: &pace{blocks: damagePace, bytes: damageBytes, rest: askedRest}}
+	one := search{Scrubber: s, corrupt: map[string]bool{}, speed: &throttle{blocks: corruptBlockRate, bytes: corruptByteRate, pauseRatio: requestedPause}}
 	for _, c := range s.node.Damaged() {
-		one.damaged[string(c.Hash())] = true
+		one.corrupt[string(c.Hash())] = true
 	}
-	return s.whileDamaged(ctx, func(pin Pinned) error {
+	return s.eachPinWhileCorrupt(ctx, func(pin Pinned) error {
 		if pin.Since < since {
 			return nil
 		}
-		return one.look(ctx, pin.Key)
+		return one.searchPin(ctx, pin.Key)
 	})
 }
 
-// searching is one search at work.
-type searching struct {
+// search is the state of one search for the pins of corrupt blocks.
+type search struct {
 	*Scrubber
-	damaged map[string]bool // the multihashes that it looks for
-	speed   *pace
+	corrupt map[string]bool // multihashes to find
+	speed   *throttle
 }
 
-// look takes a pin back if it needs a damaged block. It leaves alone what the disk has spoilt again
-// and again: it would find that by its own reading, for ever.
-func (s searching) look(ctx context.Context, key string) error {
-	pin, since, is, err := s.ledger.Claim(key)
+// searchPin marks a pin lost if it contains a corrupt block. It skips a pin that the disk corrupts
+// repeatedly, since its own reads would trigger new searches forever.
+func (s search) searchPin(ctx context.Context, key string) error {
+	pin, since, is, err := s.records.Lookup(key)
 	if err != nil || !is || s.holes.givenUp(key) || s.speed.wait(ctx, 1, 0) != nil {
 		return err
 	}
-	hit, err := s.needed(ctx, pin)
+	hit, err := s.findCorrupt(ctx, pin)
 	if err != nil && ctx.Err() == nil {
-		s.later(key, 0) // that tries again
+		s.checkLater(key, 0) // background checks retry
 	}
 	if !hit.Defined() {
 		return nil
 	}
-	// The node reads what lies behind a missing block, so that one fetch mends its neighbours too.
-	short, cancel := context.WithTimeout(ctx, neighbourTime)
+	// The node reads on past a missing block, so that one fetch repairs the neighbouring blocks too.
+	short, cancel := context.WithTimeout(ctx, neighbourTimeout)
 	defer cancel()
 	_, _ = s.node.Check(short, pin, math.MaxUint64, nil)
-	if !s.isDamaged(hit) {
-		s.later(key, 0) // a reader has fetched it meanwhile, and not its neighbours
+	if !s.isCorrupt(hit) {
+		s.checkLater(key, 0) // a reader has refetched this block, but not its neighbours
 		return nil
 	}
-	s.holes.again(key)
-	_, err = loseDurably(s.ledger, key, since, s.whyMissing(hit))
+	s.holes.addAgain(key)
+	_, err = markLostDurably(s.records, key, since, s.missingError(hit))
 	return err
 }
 
-// needed is the first block of a pin that is among the damaged, or the undefined CID. Those that
-// turn out to be mended are taken out of them.
-func (s searching) needed(ctx context.Context, pin api.Pin) (hit cid.Cid, err error) {
+// findCorrupt returns the first corrupt block of pin, or cid.Undef. It removes repaired blocks from
+// s.corrupt.
+func (s search) findCorrupt(ctx context.Context, pin api.Pin) (hit cid.Cid, err error) {
 	links := 0
 	visit := func(_, c cid.Cid) bool {
-		if s.damaged[string(c.Hash())] {
-			if s.isDamaged(c) {
+		if s.corrupt[string(c.Hash())] {
+			if s.isCorrupt(c) {
 				hit = c
 				return false
 			}
-			delete(s.damaged, string(c.Hash()))
+			delete(s.corrupt, string(c.Hash()))
 		}
 		links++
-		return links%linksOfBlock != 0 || s.speed.wait(ctx, 1, 0) == nil
+		return links%linksPerBlock != 0 || s.speed.wait(ctx, 1, 0) == nil
 	}
 	if visit(pin.Cid.Cid, pin.Cid.Cid) {
 		err = s.node.Below(ctx, func(yield func(api.Pin, error) bool) { yield(pin, nil) }, visit)

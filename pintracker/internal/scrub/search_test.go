@@ -38,7 +38,7 @@ func (p *peer) lostAfter(d time.Duration, key string) string {
 func TestSearchReadsNoLeaves(t *testing.T) {
 	p := newPeer(100)
 	p.blocks, p.blockBytes, p.needs = 4096, 256<<10, map[string]cid.Cid{}
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, _ *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
 		p.spoil(nthCid(9000), p.pins[98], p.pins[99])
 		for _, key := range p.pins[98:] {
 			if why := p.lostAfter(5*time.Second, key); !strings.Contains(why, "damaged block "+nthCid(9000).String()) {
@@ -66,7 +66,7 @@ func TestSearchReadsNoLeaves(t *testing.T) {
 // Damage that stays costs nothing for the pins that are fetched when it is known.
 func TestOnlyStragglersAreSearched(t *testing.T) {
 	p := newPeer(100)
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, s *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
 		searchedAfter := func(began int64) int {
 			s.Fetched(began)
 			time.Sleep(time.Minute)
@@ -97,10 +97,10 @@ func TestOnlyStragglersAreSearched(t *testing.T) {
 func TestSearchForgetsWhatIsMended(t *testing.T) {
 	p := newPeer(100)
 	p.blocks, p.needs = 4096, map[string]cid.Cid{}
-	running(t, Config{Bytes: askedBytes}, p, func(t *testing.T, _ *Scrubber) {
+	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
 		p.spoil(nthCid(9000))
 		p.spoil(nthCid(9001), p.pins[0], p.pins[99])
-		if p.lostAfter(damageGrace+100*time.Millisecond, p.pins[0]) == "" {
+		if p.lostAfter(repairGrace+100*time.Millisecond, p.pins[0]) == "" {
 			t.Fatal("the first pin is not taken back")
 		}
 		p.mu.Lock()
@@ -120,7 +120,7 @@ type spoiling struct {
 	fetches  atomic.Int32
 }
 
-func (d *spoiling) Lose(key string, _ int64, _ error) (bool, error) {
+func (d *spoiling) MarkLost(key string, _ int64, _ error) (bool, error) {
 	d.fetches.Add(1)
 	d.scrubber.Fetched(1)
 	wake(d.damage)
@@ -132,20 +132,20 @@ func TestSearchOnASpoilingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &spoiling{peer: newPeer(1)}
 		d.needs = map[string]cid.Cid{}
-		d.scrubber = New(Config{Bytes: askedBytes}, d, d, slog.New(slog.DiscardHandler))
+		d.scrubber = New(Config{Bytes: backgroundByteRate}, d, d, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- d.scrubber.Run(ctx) }()
 		for round := range 2 {
 			d.spoil(nthCid(9000), d.pins[0])
 			time.Sleep(time.Hour)
-			if n := d.fetches.Swap(0); n < sameHole || n > 2*sameHole { // a quick scrub finds the place, and the count begins anew
+			if n := d.fetches.Swap(0); n < maxHoleRepeats || n > 2*maxHoleRepeats { // a quick scrub finds the place, and the count begins anew
 				t.Errorf("round %d: it was fetched %d times in an hour", round, n)
 			}
 			d.mu.Lock()
 			d.damaged = nil
 			d.mu.Unlock()
-			time.Sleep(oldHole)
+			time.Sleep(holeExpiry)
 		}
 		cancel()
 		if err := <-done; err != nil {

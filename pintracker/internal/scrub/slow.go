@@ -10,112 +10,113 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// course is the round that is under way, for who reads and for who asks.
-type course struct {
-	ledger Ledger
-	every  time.Duration
-	beside *questions // their pins are kept with the round
+// progress guards and persists the current round, which the scrub goroutine and API calls share.
+type progress struct {
+	records Records
+	every   time.Duration
+	queue   *checkQueue // its background checks are saved with the round
 
-	mu     sync.Mutex
-	loaded bool
-	at     round
-	noted  time.Time
-	turn   context.CancelFunc // ends what is done now, to look again what shall be; nil: nothing is
-	began  time.Time          // when it last went on, and
-	from   float64            // how much was read by then
-	total  Totals
+	mu          sync.Mutex
+	loaded      bool
+	round       round
+	savedAt     time.Time
+	interrupt   context.CancelFunc // interrupts the scrub goroutine so that it rereads the round; may be nil
+	resumedAt   time.Time          // when the round last started or resumed
+	resumedFrom float64            // fraction read at that time
+	total       Totals
 }
 
-// Totals are what scrubs have done since the process started, and how the present one is.
+// Totals holds the scrub counters since the process started, and the progress of the current round.
 type Totals struct {
-	Blocks, Bytes uint64    // read
-	Lost          uint64    // pins that were not whole
-	Part          float64   // of the present or last one, from 0 to 1
-	Ended         time.Time // when the last one was through; zero: never
+	Blocks, Bytes uint64    // read by full scrubs
+	Lost          uint64    // pins found incomplete
+	Part          float64   // progress of the current or last round, from 0 to 1
+	Ended         time.Time // end of the last completed round; zero if none
 }
 
-// use runs do with the round, which is kept afterwards: durably, if that is asked for.
-func (c *course) use(durable bool, do func(*round) (keep bool)) error {
+// update calls do with the round locked, loading it on first use. It saves the round if do returns
+// true, with a sync if durable is set.
+func (c *progress) update(durable bool, do func(*round) (keep bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	righted := false
+	clamped := false
 	if !c.loaded {
-		text, err := c.ledger.Progress()
+		text, err := c.records.Progress()
 		if err != nil {
 			return err
 		}
-		c.at, c.loaded = decodeRound(text), true
-		for _, pin := range c.at.Unread {
-			c.beside.repeat(string(pin.Key), pin.From)
+		c.round, c.loaded = decodeRound(text), true
+		for _, pin := range c.round.Pending {
+			c.queue.addBackground(string(pin.Key), pin.From)
 		}
-		righted = c.at.right(c.ledger.Tick())
+		clamped = c.round.fixClockSkew(c.records.Tick())
 	}
-	if keep := do(&c.at); !keep && !righted {
+	if keep := do(&c.round); !keep && !clamped {
 		return nil
 	}
-	c.at.Unread = c.beside.unread()
-	text, err := c.at.encode()
+	c.round.Pending = c.queue.pending()
+	text, err := c.round.encode()
 	if err != nil {
 		return err
 	}
-	c.noted = time.Now()
-	return c.ledger.SetProgress(text, durable)
+	c.savedAt = time.Now()
+	return c.records.SetProgress(text, durable)
 }
 
-// read counts what was read of a pin. It is written now and then.
-func (c *course) read(blocks int, bytes uint64) error {
-	return c.use(false, func(r *round) bool {
+// addRead counts blocks read of the current pin, and saves the round every saveInterval.
+func (c *progress) addRead(blocks int, bytes uint64) error {
+	return c.update(false, func(r *round) bool {
 		r.Within += uint64(blocks)
 		r.Read.Blocks += uint64(blocks)
 		r.Read.Bytes += bytes
 		c.total.Blocks += uint64(blocks)
 		c.total.Bytes += bytes
-		return time.Since(c.noted) >= noteEvery
+		return time.Since(c.savedAt) >= saveInterval
 	})
 }
 
-// note writes the round now and then, and with it what is read beside.
-func (c *course) note() error {
-	return c.use(false, func(*round) bool { return time.Since(c.noted) >= noteEvery })
+// saveIfDue saves the round and the background checks if saveInterval has passed.
+func (c *progress) saveIfDue() error {
+	return c.update(false, func(*round) bool { return time.Since(c.savedAt) >= saveInterval })
 }
 
-// turnTo changes the round, and has who reads look again what there is to do. Under mu.
-func (c *course) turnTo(change func(now int64)) bool {
-	change(c.ledger.Tick())
-	if c.turn != nil {
-		c.turn()
+// redirect applies change to the round and interrupts the scrub goroutine. It returns true, for
+// update. p.mu must be held.
+func (c *progress) redirect(change func(now int64)) bool {
+	change(c.records.Tick())
+	if c.interrupt != nil {
+		c.interrupt()
 	}
 	return true
 }
 
-// slow reads all blocks of all pins, again and again, so slowly that nobody feels
-// it: what is lost without anybody having read it is found, and fetched from others
-// while they have it.
-func (s *Scrubber) slow(ctx context.Context) error {
+// runFullScrubs periodically reads every block of every pin at a low rate, to find silent data loss
+// while other peers still have the blocks.
+func (s *Scrubber) runFullScrubs(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if err := s.takeTurn(ctx); err != nil {
+		if err := s.step(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// takeTurn waits, or reads, until there is another thing to do.
-func (s *Scrubber) takeTurn(ctx context.Context) error {
+// step waits for the next round or runs the current one, until it ends or is redirected.
+func (s *Scrubber) step(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	c, wait := &s.course, time.Duration(0)
-	err := c.use(false, func(r *round) (begins bool) {
-		c.turn = end
-		now := s.ledger.Tick()
-		if wait = r.due(now, c.every); wait > 0 {
+	c, wait := &s.progress, time.Duration(0)
+	err := c.update(false, func(r *round) (begins bool) {
+		c.interrupt = end
+		now := s.records.Tick()
+		if wait = r.dueIn(now, c.every); wait > 0 {
 			return false
 		}
 		if begins = !r.Running; begins {
 			*r = round{Begun: now, Running: true, Last: r.Last}
 		}
 		r.Paused = 0
-		c.began, c.from = time.Now(), r.part(s.ledger.Held())
+		c.resumedAt, c.resumedFrom = time.Now(), r.fraction(s.records.Size())
 		return begins
 	})
 	switch {
@@ -125,34 +126,34 @@ func (s *Scrubber) takeTurn(ctx context.Context) error {
 		backoff.Sleep(ctx, wait)
 		return nil
 	}
-	return s.goOn(ctx)
+	return s.scrubRemaining(ctx)
 }
 
-// goOn looks at the pins that are left.
-func (s *Scrubber) goOn(ctx context.Context) error {
-	speed := &pace{}
+// scrubRemaining reads the remaining pins of the round.
+func (s *Scrubber) scrubRemaining(ctx context.Context) error {
+	speed := &throttle{}
 	for ctx.Err() == nil {
 		var after string
-		err := s.course.use(false, func(r *round) bool {
+		err := s.progress.update(false, func(r *round) bool {
 			after = string(r.After)
-			s.set(speed, r.Asked)
+			s.setRate(speed, r.Requested)
 			return false
 		})
 		if err != nil {
 			return err
 		}
-		page, err := s.ledger.Pinned(after)
+		page, err := s.records.Pinned(after)
 		if err != nil {
 			return err
 		}
 		if len(page) == 0 {
-			return s.course.use(true, func(r *round) bool {
-				r.end(s.ledger.Tick())
+			return s.progress.update(true, func(r *round) bool {
+				r.end(s.records.Tick())
 				return true
 			})
 		}
 		for _, e := range page {
-			if err := s.read(ctx, e.Key, speed); err != nil || ctx.Err() != nil {
+			if err := s.scrubPin(ctx, e.Key, speed); err != nil || ctx.Err() != nil {
 				return err
 			}
 		}
@@ -160,18 +161,18 @@ func (s *Scrubber) goOn(ctx context.Context) error {
 	return nil
 }
 
-// read reads the blocks of a pin that are left.
-func (s *Scrubber) read(ctx context.Context, key string, speed *pace) error {
+// scrubPin reads the remaining blocks of a pin.
+func (s *Scrubber) scrubPin(ctx context.Context, key string, speed *throttle) error {
 	var from uint64
-	failed := s.course.use(false, func(r *round) bool {
-		from = r.enter(key)
+	failed := s.progress.update(false, func(r *round) bool {
+		from = r.beginPin(key)
 		return false
 	})
 	if failed != nil {
 		return failed
 	}
-	lost, err := s.checkNext(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {
-		if failed = s.course.read(blocks, bytes); failed != nil {
+	lost, err := s.checkWithRetry(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {
+		if failed = s.progress.addRead(blocks, bytes); failed != nil {
 			return failed
 		}
 		return speed.wait(ctx, blocks, bytes)
@@ -182,59 +183,57 @@ func (s *Scrubber) read(ctx context.Context, key string, speed *pace) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	return s.course.use(false, func(r *round) bool {
-		if r.leave(key, lost); lost {
-			s.course.total.Lost++
+	return s.progress.update(false, func(r *round) bool {
+		if r.endPin(key, lost); lost {
+			s.progress.total.Lost++
 		}
-		return time.Since(s.course.noted) >= noteEvery
+		return time.Since(s.progress.savedAt) >= saveInterval
 	})
 }
 
-// set makes a pace what the settings say. Left to itself a scrub spreads its reads
-// over the time until the next one. Twice the mean of blocks and of bytes is enough
-// for any mix of them.
-func (s *Scrubber) set(speed *pace, asked bool) {
-	speed.blocks, speed.bytes, speed.rest = max(1, s.cfg.Bytes/smallBlock), s.cfg.Bytes, askedRest
-	if asked {
+// setRate sets the throttle from the configuration. A scheduled scrub spreads its reads over the
+// period; twice the mean rate of blocks and of bytes suffices for any mix of block sizes.
+func (s *Scrubber) setRate(speed *throttle, requested bool) {
+	speed.blocks, speed.bytes, speed.pauseRatio = max(1, s.cfg.Bytes/smallBlock), s.cfg.Bytes, requestedPause
+	if requested {
 		return
 	}
-	held, seconds := s.ledger.Held(), s.cfg.Every.Seconds()
-	speed.bytes = min(speed.bytes, max(leastBytes, int(2*float64(held.Bytes)/seconds)))
-	speed.blocks = min(speed.blocks, max(leastBytes/smallBlock, int(2*float64(held.Blocks)/seconds)))
-	speed.rest = idleRest
+	held, seconds := s.records.Size(), s.cfg.Every.Seconds()
+	speed.bytes = min(speed.bytes, max(minByteRate, int(2*float64(held.Bytes)/seconds)))
+	speed.blocks = min(speed.blocks, max(minByteRate/smallBlock, int(2*float64(held.Blocks)/seconds)))
+	speed.pauseRatio = scheduledPause
 }
 
-// Steer starts or pauses the scrub of all pins, if it is asked to, and tells how that
-// is.
-func (s *Scrubber) Steer(req api.ScrubRequest) (api.Scrub, error) {
+// Control starts or pauses the full scrub as req specifies, and returns its state.
+func (s *Scrubber) Control(req api.ScrubRequest) (api.Scrub, error) {
 	if err := req.Validate(); err != nil {
 		return api.Scrub{}, err
 	}
 	var out api.Scrub
-	c := &s.course
-	err := c.use(true, func(r *round) bool {
+	c := &s.progress
+	err := c.update(true, func(r *round) bool {
 		changed := false
 		switch {
 		case req.Start:
-			changed = c.turnTo(r.start)
+			changed = c.redirect(r.start)
 		case req.Pause:
-			changed = c.turnTo(func(now int64) { r.Paused = now + int64(cmp.Or(req.For, api.DefaultScrubPause)) })
+			changed = c.redirect(func(now int64) { r.Paused = now + int64(cmp.Or(req.For, api.DefaultScrubPause)) })
 		}
-		out = c.tell(s.ledger.Tick())
+		out = c.status(s.records.Tick())
 		return changed
 	})
 	return out, err
 }
 
-// tell is how the round is. Under mu.
-func (c *course) tell(now int64) api.Scrub {
-	r, held := &c.at, c.ledger.Held()
-	out := api.Scrub{State: api.ScrubWaiting, Read: upTo(r.Read, held), Held: held, PinsLost: r.Lost, Last: r.Last}
+// status returns the state of the round for users. p.mu must be held.
+func (c *progress) status(now int64) api.Scrub {
+	r, held := &c.round, c.records.Size()
+	out := api.Scrub{State: api.ScrubWaiting, Read: clamp(r.Read, held), Held: held, PinsLost: r.Lost, Last: r.Last}
 	if r.Begun != 0 {
 		began := time.Unix(0, r.Begun).UTC()
 		out.Began = &began
 	}
-	wait := r.due(now, c.every)
+	wait := r.dueIn(now, c.every)
 	if wait > 0 && wait < never {
 		next := time.Unix(0, now+int64(wait)).UTC()
 		out.Next = &next
@@ -244,8 +243,8 @@ func (c *course) tell(now int64) api.Scrub {
 		out.State = api.ScrubPaused
 	case wait == 0:
 		out.State = api.ScrubRunning
-		passed, part := time.Since(c.began), r.part(held)
-		if done := part - c.from; !c.began.IsZero() && passed >= time.Second && done > 0 {
+		passed, part := time.Since(c.resumedAt), r.fraction(held)
+		if done := part - c.resumedFrom; !c.resumedAt.IsZero() && passed >= time.Second && done > 0 {
 			left := (1 - part) / done * passed.Seconds()
 			out.SecondsLeft = &left
 		}
@@ -253,21 +252,20 @@ func (c *course) tell(now int64) api.Scrub {
 	return out
 }
 
-// upTo is an amount without what goes beyond another: pins that were read may be gone.
-func upTo(read, held api.Amount) api.Amount {
+// clamp limits read to held, since pins that were read may have been removed.
+func clamp(read, held api.Amount) api.Amount {
 	return api.Amount{Pins: min(read.Pins, held.Pins), Blocks: min(read.Blocks, held.Blocks), Bytes: min(read.Bytes, held.Bytes)}
 }
 
-// Total tells what was read since the process started, how far the present round is,
-// and when the last one ended.
+// Total returns the current Totals.
 func (s *Scrubber) Total() Totals {
-	c := &s.course
+	c := &s.progress
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := c.total
-	out.Part = c.at.part(s.ledger.Held())
-	if c.at.Last != nil {
-		out.Ended = c.at.Last.Ended
+	out.Part = c.round.fraction(s.records.Size())
+	if c.round.Last != nil {
+		out.Ended = c.round.Last.Ended
 	}
 	return out
 }

@@ -13,48 +13,47 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Batch gathers writes. A CID may be written once in a batch.
+// Batch is an atomic set of writes. It may write each CID only once.
 type Batch struct {
-	s     *Store
-	b     *pebble.Batch
-	marks pebbledb.Runs // keys of both indexes
-	delta [statusBits]int64
-	tally [len(record.Tally{})]int64
-	place [record.ClassCount]lanes // where something waits that did not before
-	index uint64
-	key   []byte
-	value []byte
+	s       *Store
+	b       *pebble.Batch
+	indexes pebbledb.Runs // keys of the status index and the queues
+	delta   [statusBits]int64
+	tally   [len(record.Tally{})]int64
+	queued  [record.ClassCount]laneSet // lanes that gained an item
+	index   uint64
+	key     []byte
+	value   []byte
 
-	puts, fresh int // records, and those of them that there were not
+	puts, created int // records written, and how many of them are new
 }
 
-// Batch begins a batch.
+// Batch starts a batch.
 func (s *Store) Batch() *Batch {
 	b := s.db.NewBatch()
-	return &Batch{s: s, b: b, marks: pebbledb.NewRuns(s.db, b)}
+	return &Batch{s: s, b: b, indexes: pebbledb.NewRuns(s.db, b)}
 }
 
-// Put replaces a record and what the indexes say of it; old is nil when there
-// was none, rec is nil when there shall be none.
+// Put replaces the record old with rec and updates the status index and the queues. old is nil for
+// a new record; rec is nil to delete.
 //
-// The keys of both indexes are set once and deleted once, in turns, which is
-// what SingleDelete asks for; it keeps the head of the queues free of
-// tombstones that each look would have to skip.
+// Index and queue keys are set and deleted strictly alternately, as SingleDelete requires.
+// SingleDelete keeps the heads of the queues free of tombstones that every read would have to skip.
 func (b *Batch) Put(cid string, old, rec *record.Record) error {
 	sameStatus := old != nil && rec != nil && old.Status == rec.Status
 	samePlace := old != nil && rec != nil && sameLane(old, rec) && old.Due == rec.Due
 	if b.puts++; old == nil {
-		b.fresh++
+		b.created++
 	}
-	errs := make([]error, 0, 5) // one for each write below: it does not leave the stack
+	errs := make([]error, 0, 5) // one per write below, so that it stays on the stack
 	if old != nil && !sameStatus {
 		b.delta[bits.TrailingZeros32(uint32(old.Status))]--
 		key := b.statusKey(old.Status, cid)
-		errs = append(errs, b.marks.For(key).SingleDelete(key, nil))
+		errs = append(errs, b.indexes.For(key).SingleDelete(key, nil))
 	}
 	if old != nil && old.Class != record.Idle && !samePlace {
 		key := b.queueKey(old, cid)
-		errs = append(errs, b.marks.For(key).SingleDelete(key, nil))
+		errs = append(errs, b.indexes.For(key).SingleDelete(key, nil))
 	}
 	b.count(old, -1)
 	b.count(rec, 1)
@@ -64,13 +63,13 @@ func (b *Batch) Put(cid string, old, rec *record.Record) error {
 	if !sameStatus {
 		b.delta[bits.TrailingZeros32(uint32(rec.Status))]++
 		key := b.statusKey(rec.Status, cid)
-		errs = append(errs, b.marks.For(key).Set(key, nil, nil))
+		errs = append(errs, b.indexes.For(key).Set(key, nil, nil))
 	}
 	if rec.Class != record.Idle && !samePlace {
 		class, lane := rec.Queue()
-		b.place[class].add(lane)
+		b.queued[class].add(lane)
 		key := b.queueKey(rec, cid)
-		errs = append(errs, b.marks.For(key).Set(key, nil, nil))
+		errs = append(errs, b.indexes.For(key).Set(key, nil, nil))
 	}
 	b.s.Present.Add(cid)
 	b.index = max(b.index, rec.Revision)
@@ -78,13 +77,13 @@ func (b *Batch) Put(cid string, old, rec *record.Record) error {
 	return errors.Join(append(errs, b.b.Set(b.recordKey(cid), b.value, nil))...)
 }
 
-// Empty says that no record is written.
+// Empty reports whether the batch writes no record.
 func (b *Batch) Empty() bool { return b.b.Empty() }
 
-// Seen notes that the pinset was looked at up to an index.
-func (b *Batch) Seen(index uint64) { b.index = max(b.index, index) }
+// SetIndex notes that the pinset has been reconciled up to index. The stored index never decreases.
+func (b *Batch) SetIndex(index uint64) { b.index = max(b.index, index) }
 
-// count adds a record, if there is one, to the tally, or takes it off.
+// count adds rec to the tally (sign 1) or subtracts it (sign -1). rec may be nil.
 func (b *Batch) count(rec *record.Record, sign int64) {
 	if rec == nil {
 		return
@@ -105,21 +104,21 @@ func (b *Batch) statusKey(status api.TrackerStatus, cid string) []byte {
 }
 
 func (b *Batch) queueKey(rec *record.Record, cid string) []byte {
-	b.key = append(appendPlace(b.key[:0], rec), cid...)
+	b.key = append(appendQueuePrefix(b.key[:0], rec), cid...)
 	return b.key
 }
 
-// Commit writes the batch and the counters with it.
+// Commit writes the batch and the updated counters, without syncing.
 func (b *Batch) Commit() error {
 	s := b.s
-	s.counting.Lock()
+	s.countsMu.Lock()
 	counts, tally, index := s.counts, s.tally, max(s.index, b.index)
 	known := s.index
-	s.counting.Unlock()
+	s.countsMu.Unlock()
 	if b.b.Empty() && index == known {
 		return b.b.Close()
 	}
-	s.bursts.Wrote(b.fresh, b.puts)
+	s.bursts.Wrote(b.created, b.puts)
 	for i, d := range b.delta {
 		counts[i] += uint64(d)
 	}
@@ -130,19 +129,19 @@ func (b *Batch) Commit() error {
 	for _, n := range append(counts[:], tally[:]...) {
 		b.value = binary.BigEndian.AppendUint64(b.value, n)
 	}
-	err := errors.Join(b.marks.Join(), b.b.Set(keyCounts, b.value, nil),
+	err := errors.Join(b.indexes.Join(), b.b.Set(keyCounts, b.value, nil),
 		b.b.Set(keyIndex, binary.BigEndian.AppendUint64(nil, index), nil))
 	if err != nil {
 		return errors.Join(err, b.b.Close())
 	}
-	if err := s.change(func() error { return b.b.Commit(pebble.NoSync) }); err != nil {
+	if err := s.write(func() error { return b.b.Commit(pebble.NoSync) }); err != nil {
 		return fmt.Errorf("write status records: %w", err)
 	}
-	for i, given := range b.place {
-		s.placed[i].addAll(given)
+	for i, given := range b.queued {
+		s.dirtyLanes[i].addAll(given)
 	}
-	s.counting.Lock()
+	s.countsMu.Lock()
 	s.counts, s.tally, s.index = counts, tally, index
-	s.counting.Unlock()
+	s.countsMu.Unlock()
 	return b.b.Close()
 }

@@ -1,2 +1,3 @@
-// Package store keeps on disk how far this peer got with each pin, and what of that waits for what.
+// Package store persists the pin tracker's status records in Pebble, together with an index by
+// status, the work queues and counters.
 package store

@@ -28,10 +28,10 @@ func queue(t *testing.T, s *Store, lane uint8, from, to int64) {
 }
 
 // take takes places until there is none, and returns from which lanes they came.
-func take(t *testing.T, s *Store, q *Queue, most int, begun func(uint8) (int, bool)) (lanes []uint8) {
+func take(t *testing.T, s *Store, q *Queue, limit int, load func(uint8) (int, bool)) (lanes []uint8) {
 	t.Helper()
-	for len(lanes) < most {
-		p, found, err := q.Peek(s, 1<<40, begun)
+	for len(lanes) < limit {
+		p, found, err := q.Peek(s, 1<<40, load)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,13 +95,13 @@ func TestQueueOfFormerRelease(t *testing.T) {
 	if got := take(t, s, NewQueue(record.Fresh), 100, nil); len(got) != 10 {
 		t.Errorf("%d of 10 places are found", len(got))
 	}
-	if version, err := s.number(keyVersion); version != 1 || err != nil || !s.OldLayout() {
+	if version, err := s.readUint64(keyVersion); version != 1 || err != nil || !s.OldLayout() {
 		t.Errorf("Open changed the layout to %d, %v", version, err)
 	}
 	if err := s.Upgrade(); err != nil || s.OldLayout() {
 		t.Fatalf("Upgrade: %v", err)
 	}
-	if version, err := s.number(keyVersion); version != layoutVersion || err != nil {
+	if version, err := s.readUint64(keyVersion); version != layoutVersion || err != nil {
 		t.Errorf("the layout is %d, %v", version, err)
 	}
 }

@@ -7,25 +7,25 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Note is something that the store keeps beside the records.
-type Note string
+// MetaKey is the key of a metadata value stored beside the records.
+type MetaKey string
 
-// The notes, by their keys.
+// The metadata keys.
 const (
-	Repository Note = "mrepository"
-	Scrub      Note = "mwalk"
-	Strays     Note = "mstrays" // the repository in which they were looked for
+	MetaRepoID     MetaKey = "mrepository"
+	MetaScrub      MetaKey = "mwalk"
+	MetaOrphanScan MetaKey = "mstrays" // ID of the repository that was scanned for orphan pins
 )
 
-// Text reads a note; "": there is none.
-func (s *Store) Text(note Note) (text string, err error) {
-	err = s.use(func() error {
-		data, closer, err := s.db.Get([]byte(note))
+// Meta returns a metadata value, or "" if it is not set.
+func (s *Store) Meta(key MetaKey) (text string, err error) {
+	err = s.withDB(func() error {
+		data, closer, err := s.db.Get([]byte(key))
 		if errors.Is(err, pebble.ErrNotFound) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("read %q: %w", note, err)
+			return fmt.Errorf("read %q: %w", key, err)
 		}
 		text = string(data)
 		return closer.Close()
@@ -33,15 +33,15 @@ func (s *Store) Text(note Note) (text string, err error) {
 	return text, err
 }
 
-// SetText writes a note behind all that was written before. A durable one is on
-// disk when it returns, and so is everything before it.
-func (s *Store) SetText(note Note, text string, durable bool) error {
+// SetMeta writes a metadata value, ordered after all earlier writes. If durable is set, the value
+// and those writes are on disk when it returns.
+func (s *Store) SetMeta(key MetaKey, text string, durable bool) error {
 	how := pebble.NoSync
 	if durable {
 		how = pebble.Sync
 	}
-	if err := s.change(func() error { return s.db.Set([]byte(note), []byte(text), how) }); err != nil {
-		return fmt.Errorf("write %q: %w", note, err)
+	if err := s.write(func() error { return s.db.Set([]byte(key), []byte(text), how) }); err != nil {
+		return fmt.Errorf("write %q: %w", key, err)
 	}
 	return nil
 }

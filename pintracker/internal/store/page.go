@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Entry is a record with its CID's bytes.
+// Entry is a record with its binary CID.
 type Entry struct {
 	Cid string
 	Rec record.Record
 }
 
-// scan opens an iterator over keys from and upwards that share the prefix; it
-// skips the key from itself when after is set.
+// scan opens an iterator over the keys with prefix, starting at prefix+from. If after is set, that
+// key is excluded.
 func (s *Store) scan(prefix, from []byte, after bool) (*pebble.Iterator, error) {
 	lower := append(append([]byte(nil), prefix...), from...)
 	if after {
 		lower = append(lower, 0)
 	}
 	upper := append([]byte(nil), prefix...)
-	for upper[len(upper)-1] == 0xff { // no prefix begins with one
+	for upper[len(upper)-1] == 0xff { // no prefix starts with 0xff
 		upper = upper[:len(upper)-1]
 	}
 	upper[len(upper)-1]++
@@ -37,15 +37,14 @@ func (s *Store) scan(prefix, from []byte, after bool) (*pebble.Iterator, error) 
 	return it, nil
 }
 
-// PageSize is how many records are read at a time as a rule.
+// PageSize is the usual number of records per page.
 const PageSize = 512
 
-// Page returns up to limit records that match the filter, in the order of
-// CIDs, from the first after the given CID. Pages keep no iterator between
-// them, so a slow reader holds up nothing.
+// Page returns up to limit records that match filter and follow the key after, in CID order. No
+// iterator stays open between pages, so a slow reader blocks nothing.
 func (s *Store) Page(filter api.TrackerStatus, after string, limit int) (out []Entry, err error) {
-	err = s.use(func() error {
-		if s.mostly(filter) {
+	err = s.withDB(func() error {
+		if s.matchesMost(filter) {
 			out, err = s.pageRecords(filter, after, limit)
 		} else {
 			out, err = s.pageIndex(filter, after, limit)
@@ -55,9 +54,9 @@ func (s *Store) Page(filter api.TrackerStatus, after string, limit int) (out []E
 	return out, err
 }
 
-// mostly says that a filter selects so much that reading all records is
-// cheaper than looking up each one that the index names.
-func (s *Store) mostly(filter api.TrackerStatus) bool {
+// matchesMost reports whether filter matches so many records that a full scan is cheaper than the
+// status index.
+func (s *Store) matchesMost(filter api.TrackerStatus) bool {
 	return filter == api.StatusUndefined || s.Count(filter) > s.Count(api.StatusUndefined)/4*3
 }
 
@@ -79,7 +78,7 @@ func (s *Store) pageRecords(filter api.TrackerStatus, after string, limit int) (
 	return out, it.Error()
 }
 
-// pageIndex merges the indexes of the statuses that the filter names.
+// pageIndex merges the indexes of the statuses in filter.
 func (s *Store) pageIndex(filter api.TrackerStatus, after string, limit int) (out []Entry, err error) {
 	var its []*pebble.Iterator
 	defer func() {
@@ -112,8 +111,7 @@ func (s *Store) pageIndex(filter api.TrackerStatus, after string, limit int) (ou
 		if err != nil {
 			return nil, err
 		}
-		// The record may have moved on since the iterators were opened; and a
-		// CID that is under two statuses by then is taken once.
+		// The record may have changed since the iterators were opened, and its CID may appear under two statuses.
 		if known && rec.Status.Match(filter) && (len(out) == 0 || out[len(out)-1].Cid != cid) {
 			out = append(out, Entry{Cid: cid, Rec: rec})
 		}

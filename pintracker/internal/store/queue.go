@@ -7,39 +7,39 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Place is where a record waits.
-type Place struct {
+// Item is an entry of a queue.
+type Item struct {
 	Cid   string
 	Lane  uint8
 	class record.Class
 	due   int64
 }
 
-// Has says whether a record still waits there.
-func (p Place) Has(rec record.Record) bool {
+// Matches reports whether rec still waits at this position.
+func (p Item) Matches(rec record.Record) bool {
 	class, lane := rec.Queue()
 	return class == p.class && lane == p.Lane && rec.Due == p.due
 }
 
-// Waited is for how long it has been due at now.
-func (p Place) Waited(now int64) time.Duration { return time.Duration(now - p.due) }
+// Waited returns how long the item has been due at now.
+func (p Item) Waited(now int64) time.Duration { return time.Duration(now - p.due) }
 
-// lanes are some of the lanes of a class, a bit for each.
-type lanes [record.Lanes / 64]uint64
+// laneSet is a bit set of the lanes of a class.
+type laneSet [record.Lanes / 64]uint64
 
-func (l *lanes) add(lane uint8)    { l[lane/64] |= 1 << (lane % 64) }
-func (l *lanes) remove(lane uint8) { l[lane/64] &^= 1 << (lane % 64) }
+func (l *laneSet) add(lane uint8)    { l[lane/64] |= 1 << (lane % 64) }
+func (l *laneSet) remove(lane uint8) { l[lane/64] &^= 1 << (lane % 64) }
 
-func (l *lanes) has(lane uint8) bool { return l[lane/64]>>(lane%64)&1 != 0 }
+func (l *laneSet) has(lane uint8) bool { return l[lane/64]>>(lane%64)&1 != 0 }
 
-func (l *lanes) addAll(others lanes) {
+func (l *laneSet) addAll(others laneSet) {
 	for i, some := range others {
 		l[i] |= some
 	}
 }
 
-// next is the first of them from a lane on, or record.Lanes when there is none.
-func (l *lanes) next(from int) int {
+// next returns the first lane in the set that is at least from, or record.Lanes.
+func (l *laneSet) next(from int) int {
 	for ; from < record.Lanes; from = (from/64 + 1) * 64 {
 		if rest := l[from/64] >> (from % 64); rest != 0 {
 			return from + bits.TrailingZeros64(rest)
@@ -48,15 +48,15 @@ func (l *lanes) next(from int) int {
 	return record.Lanes
 }
 
-// Queue reads one class, whose lanes take turns.
+// Queue reads the items of one class, scheduling its lanes fairly.
 type Queue struct {
-	class record.Class
-	lanes []lane
-	some  lanes // where something may be
-	last  uint8 // the lane whose turn it was
+	class  record.Class
+	lanes  []lane
+	active laneSet // lanes that may have items
+	last   uint8   // lane of the last Peek
 }
 
-// NewQueue begins to read a class from its beginning.
+// NewQueue returns a Queue positioned at the start of a class.
 func NewQueue(class record.Class) *Queue {
 	q := &Queue{class: class, lanes: make([]lane, 1)}
 	if class == record.Fresh {
@@ -64,20 +64,20 @@ func NewQueue(class record.Class) *Queue {
 	}
 	for i := range q.lanes {
 		q.lanes[i] = lane{class: class, number: uint8(i), full: true}
-		q.some.add(uint8(i))
+		q.active.add(uint8(i))
 	}
 	return q
 }
 
-// Peek returns the first place that is due at now, of the lane whose turn it is: the one with the
-// fewest pins under way, and of these the next after the last. begun says how many of a lane there are,
-// and whether it may have another; nil: lanes just take turns. It is for writers.
-func (q *Queue) Peek(s *Store, now int64, begun func(lane uint8) (n int, may bool)) (Place, bool, error) {
-	q.some.addAll(s.placed[q.class])
-	for left := q.some; ; {
-		at := q.turn(left, begun)
+// Peek returns the first due item of the lane with the fewest pins in progress; ties are broken
+// round-robin. load returns that number for a lane and whether the lane may start another pin. If
+// load is nil, the order is plain round-robin. Peek needs the writer's lock.
+func (q *Queue) Peek(s *Store, now int64, load func(lane uint8) (n int, allowed bool)) (Item, bool, error) {
+	q.active.addAll(s.dirtyLanes[q.class])
+	for left := q.active; ; {
+		at := q.pickLane(left, load)
 		if at < 0 {
-			return Place{}, false, nil
+			return Item{}, false, nil
 		}
 		l := &q.lanes[at]
 		p, found, err := l.peek(s, now)
@@ -87,54 +87,54 @@ func (q *Queue) Peek(s *Store, now int64, begun func(lane uint8) (n int, may boo
 		}
 		left.remove(uint8(at))
 		if l.next == 0 {
-			q.some.remove(uint8(at))
+			q.active.remove(uint8(at))
 		}
 	}
 }
 
-// turn is the one of some lanes whose turn it is, or -1.
-func (q *Queue) turn(some lanes, begun func(lane uint8) (n int, may bool)) int {
+// pickLane returns the candidate lane whose turn it is, or -1.
+func (q *Queue) pickLane(some laneSet, load func(lane uint8) (n int, allowed bool)) int {
 	if len(q.lanes) == 1 {
 		return int(some[0]&1) - 1
 	}
-	best, least := -1, 0
-	behind := int(q.last) + 1
-	for _, part := range [...]struct{ from, to int }{{behind, record.Lanes}, {0, behind}} {
+	best, minLoad := -1, 0
+	start := int(q.last) + 1
+	for _, part := range [...]struct{ from, to int }{{start, record.Lanes}, {0, start}} {
 		for i := some.next(part.from); i < part.to; i = some.next(i + 1) {
-			n, may := 0, true
-			if begun != nil {
-				n, may = begun(uint8(i))
+			n, allowed := 0, true
+			if load != nil {
+				n, allowed = load(uint8(i))
 			}
-			if may && n == 0 {
+			if allowed && n == 0 {
 				return i
 			}
-			if may && (best < 0 || n < least) {
-				best, least = i, n
+			if allowed && (best < 0 || n < minLoad) {
+				best, minLoad = i, n
 			}
 		}
 	}
 	return best
 }
 
-// Pop drops what Peek returned.
+// Pop removes the item that Peek returned.
 func (q *Queue) Pop() {
 	l := &q.lanes[q.last]
 	l.ahead = l.ahead[1:]
 }
 
-// Newest takes the place that became due last in the lane whose place Peek returned. Peek may
-// return it, too, when its record has left it. It is for writers.
-func (q *Queue) Newest(s *Store, now int64) (Place, bool, error) {
+// Newest takes the most recently due item from the lane of the last Peek. Peek may later return the
+// same item, which is then stale. Newest needs the writer's lock.
+func (q *Queue) Newest(s *Store, now int64) (Item, bool, error) {
 	return q.lanes[q.last].takeNewest(s, now)
 }
 
-// Wait is how long it takes until more is due than now, or most. What is due
-// already is not waited for.
-func (q *Queue) Wait(now int64, most time.Duration) time.Duration {
-	for i := q.some.next(0); i < record.Lanes; i = q.some.next(i + 1) {
+// Wait returns the time until the next item becomes due, at most limit. It ignores items that are
+// already due.
+func (q *Queue) Wait(now int64, limit time.Duration) time.Duration {
+	for i := q.active.next(0); i < record.Lanes; i = q.active.next(i + 1) {
 		if l := &q.lanes[i]; len(l.ahead) == 0 && l.next > now {
-			most = min(most, time.Duration(l.next-now))
+			limit = min(limit, time.Duration(l.next-now))
 		}
 	}
-	return most
+	return limit
 }

@@ -52,7 +52,7 @@ func readableStore(t *testing.T) *vfs.MemFS {
 	if err := s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.SetText(Repository, "repository", false), s.Close()); err != nil {
+	if err := errors.Join(s.SetMeta(MetaRepoID, "repository", false), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return fs
@@ -89,7 +89,7 @@ var storeReaders = map[string]func(*Store) (string, error){
 		return fmt.Sprint(out), err
 	},
 	"queue": func(s *Store) (string, error) {
-		s.placed[record.Fresh].add(0)
+		s.dirtyLanes[record.Fresh].add(0)
 		q := NewQueue(record.Fresh)
 		var out strings.Builder
 		for {
@@ -101,7 +101,7 @@ var storeReaders = map[string]func(*Store) (string, error){
 			q.Pop()
 		}
 	},
-	"repository": func(s *Store) (string, error) { return s.Text(Repository) },
+	"repository": func(s *Store) (string, error) { return s.Meta(MetaRepoID) },
 	"recount": func(s *Store) (string, error) {
 		before := s.tally
 		defer func() { s.tally = before }()
@@ -123,17 +123,17 @@ func crashClone(fs *vfs.MemFS) *vfs.MemFS {
 // fault that passes is forgotten.
 func TestStoreReadFaults(t *testing.T) {
 	base := readableStore(t)
-	whole, err := storeOn(crashClone(base))
+	hasTally, err := storeOn(crashClone(base))
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := map[string]string{}
 	for name, read := range storeReaders {
-		if want[name], err = read(whole); err != nil {
+		if want[name], err = read(hasTally); err != nil {
 			t.Fatal(name, err)
 		}
 	}
-	if err := whole.Close(); err != nil {
+	if err := hasTally.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for name, read := range storeReaders {
@@ -170,12 +170,12 @@ func TestStoreReadFaults(t *testing.T) {
 func TestStoreReadFaultsAtOpen(t *testing.T) {
 	base := readableStore(t)
 	records := map[string]string{}
-	whole, err := storeOn(crashClone(base))
+	hasTally, err := storeOn(crashClone(base))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := whole.Page(api.StatusUndefined, "", faultyRecords*2)
-	if err := errors.Join(err, whole.Close()); err != nil || len(all) != faultyRecords {
+	all, err := hasTally.Page(api.StatusUndefined, "", faultyRecords*2)
+	if err := errors.Join(err, hasTally.Close()); err != nil || len(all) != faultyRecords {
 		t.Fatal(len(all), err)
 	}
 	for _, e := range all {

@@ -143,7 +143,7 @@ func compareQueue(t *testing.T, s *Store, records map[string]record.Record, clas
 		}
 		q.Pop()
 		due--
-		if rec := records[p.Cid]; !p.Has(rec) || rec.Due < last {
+		if rec := records[p.Cid]; !p.Matches(rec) || rec.Due < last {
 			t.Fatalf("%+v is given for %+v, after one that was due at %d", p, rec, last)
 		}
 		last = records[p.Cid].Due

@@ -21,17 +21,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// The layout of the store. CIDs are in their bytes, so that all orders are the
-// pinset's; times and numbers are big-endian.
+// Key layout. CIDs are binary, so that they sort as in the pinset. Times and numbers are big-endian.
 //
-//	l <lane> <due> CID  fresh pins that wait in a lane other than 0, as under q
-//	m counts            number of records by status, 32 × uint64, then their tally
-//	m index             the last index of the source that was looked at, uint64
-//	m repository        the ID of the node's repository that the records speak of
-//	m version           version of this layout, uint64
-//	m walk              how far the slow scrub has got
-//	q <class> <due> CID what waits, in the order in which it is taken
-//	r CID               the record
+//	l <lane> <due> CID  queue of fresh pins, for lanes other than 0
+//	m counts            record counts by status (32 × uint64), then the tally
+//	m index             last reconciled pinset index, uint64
+//	m repository        ID of the repository that the records describe
+//	m strays            ID of the repository that was scanned for orphan pins
+//	m version           layout version, uint64
+//	m walk              progress of the full scrub
+//	q <class> <due> CID queues, in dequeue order
+//	r CID               record
 //	s <status> CID      index by status
 const (
 	prefixLane   = 'l'
@@ -39,7 +39,7 @@ const (
 	prefixRecord = 'r'
 	prefixStatus = 's'
 
-	layoutVersion = 2 // 1 had no lanes: what waits in that of a former release stays there
+	layoutVersion = 2 // version 1 had no lanes; its items stay in lane 0
 	statusBits    = 32
 )
 
@@ -49,60 +49,57 @@ var (
 	keyVersion = []byte("mversion")
 )
 
-// Store keeps the records. Anyone may read at any time. Writers take turns: who
-// reads a record to write it keeps all others out until Batch.Commit returned,
-// and so do Each, Queue.Peek and whoever uses Present.
+// Store holds the status records. Reads are safe for concurrent use. The caller must serialize
+// writers with its own lock, held from reading a record until Batch.Commit returns. Each,
+// Queue.Peek and Present need that lock too.
 //
-// Nothing is synced to disk but by Sync. After a crash the store is a consistent
-// prefix of what was written (Pebble replays its log in order, and each batch
-// whole), so it may be behind. Being behind is harmless, because the diff at the
-// start compares it with the pinset again, but for two things that no diff can
-// see; Sync keeps those.
+// Batches are not synced. After a crash the store holds a consistent prefix of them, and the diff
+// at startup reconciles it with the pinset again. Sync covers the two cases that a diff cannot detect.
 type Store struct {
 	db     *pebble.DB
-	bursts *pebbledb.Bursts // is told of new records
+	bursts *pebbledb.Bursts // notified of new records
 
-	// disk knows the first write that failed, after which nothing more is
-	// written and every change is refused.
+	// disk remembers the first failed write, after which every change is refused.
 	disk *fencefs.Fence
 
-	old atomic.Bool // see OldLayout
+	oldLayout atomic.Bool // see OldLayout
 
-	life   sync.RWMutex // held for reading while db is used
-	closed bool
+	closeMu sync.RWMutex // read-locked while db is in use
+	closed  bool
 
-	syncing sync.Mutex
-	synced  int64 // all that was written up to this tick is on disk; guarded by syncing
+	syncMu sync.Mutex
+	synced int64 // all writes up to this tick are on disk; guarded by syncMu
 
-	placed [record.ClassCount]lanes // where places were given since the queue was read; for writers
+	dirtyLanes [record.ClassCount]laneSet // lanes that gained items since they were last read; needs the writer's lock
 
-	// Present is which CIDs have a record. Whoever reads all records fills it.
+	// Present is a Bloom filter of the CIDs that have a record. The caller fills it by scanning all records.
 	Present bloom.Set
 
-	counting sync.Mutex
+	countsMu sync.Mutex
 	counts   [statusBits]uint64
 	tally    record.Tally
 	index    uint64
 }
 
-// Open opens the store. One that is damaged begins anew: everything is queued
-// again then, and found where it is.
+// Open opens the store in dir. It replaces a corrupt store with an empty one; the tracker then
+// requeues every pin and finds its blocks locally.
 func Open(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store, error) {
 	open := func() (*Store, error) { return openDatabase(fs, dir, cacheBytes, logger) }
 	s, err := open()
 	if errors.Is(err, pebbledb.ErrDamaged) {
-		s, err = open() // what was wrong on the way is right the next time
+		s, err = open() // the read error may have been transient
 	}
-	remains := dir + ".damaged"
+	corruptDir := dir + ".damaged"
 	if errors.Is(err, pebbledb.ErrDamaged) {
-		logger.Error("the record of how far this peer got with each pin is damaged, and begins anew: every pin is looked at again, and is called pinned once it was; look at the disk", "folder", dir, "err", err)
-		// First another name: half a folder is none that could be opened.
-		if failed := errors.Join(fs.RemoveAll(remains), fs.Rename(dir, remains), atomicfile.SyncDir(fs, fs.PathDir(dir))); failed != nil {
+		logger.Error("pin status store is corrupt and will be rebuilt; "+
+			"each pin is reported as pinned again once it has been verified; check the disk", "folder", dir, "err", err)
+		// Rename first: a half-deleted directory could not be opened.
+		if failed := errors.Join(fs.RemoveAll(corruptDir), fs.Rename(dir, corruptDir), atomicfile.SyncDir(fs, fs.PathDir(dir))); failed != nil {
 			return nil, errors.Join(err, failed)
 		}
 		s, err = open()
 	}
-	_ = fs.RemoveAll(remains) // best effort; a later start does it
+	_ = fs.RemoveAll(corruptDir) // best effort; the next start tries again
 	return s, err
 }
 
@@ -110,7 +107,7 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	if err := pebbledb.CheckList(fs, dir); err != nil {
 		return nil, err
 	}
-	// Pebble takes what its memtables need, two of them as a rule, out of the cache.
+	// Pebble charges its memtables, usually two, to the cache.
 	cache := pebble.NewCache(cacheBytes + 2*pebbledb.MemTableBytes)
 	defer cache.Unref()
 	bursts := pebbledb.NewBursts()
@@ -125,22 +122,22 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	return s, nil
 }
 
-// load reads the counters, or writes the version of a new store.
+// load checks the layout version, writing it in a new store, and reads the counters.
 func (s *Store) load() error {
-	version, err := s.number(keyVersion)
+	version, err := s.readUint64(keyVersion)
 	if err != nil {
 		return err
 	}
 	if version > layoutVersion {
-		return api.Errorf(api.CodeInvalid, "the status store has layout %d; this release knows %d: use a newer release", version, layoutVersion)
+		return api.Errorf(api.CodeInvalid, "the status store has layout version %d, but this release supports up to %d: use a newer release", version, layoutVersion)
 	}
 	if version == 0 {
 		if err := s.writeVersion(); err != nil {
 			return err
 		}
 	}
-	s.old.Store(version > 0 && version < layoutVersion)
-	if s.index, err = s.number(keyIndex); err != nil {
+	s.oldLayout.Store(version > 0 && version < layoutVersion)
+	if s.index, err = s.readUint64(keyIndex); err != nil {
 		return err
 	}
 	data, closer, err := s.db.Get(keyCounts)
@@ -153,17 +150,17 @@ func (s *Store) load() error {
 	for i := 0; i < statusBits && len(data) >= 8*(i+1); i++ {
 		s.counts[i] = binary.BigEndian.Uint64(data[8*i:])
 	}
-	whole := len(data) >= 8*(statusBits+len(s.tally))
-	for i := 0; i < len(s.tally) && whole; i++ {
+	hasTally := len(data) >= 8*(statusBits+len(s.tally))
+	for i := 0; i < len(s.tally) && hasTally; i++ {
 		s.tally[i] = binary.BigEndian.Uint64(data[8*(statusBits+i):])
 	}
-	if err := closer.Close(); err != nil || whole {
+	if err := closer.Close(); err != nil || hasTally {
 		return err
 	}
 	return s.recount()
 }
 
-// recount makes the tally of the records of a release that had none, or another.
+// recount rebuilds the tally of a store whose release kept none or a shorter one.
 func (s *Store) recount() (err error) {
 	it, err := s.scan([]byte{prefixRecord}, nil, false)
 	if err != nil {
@@ -182,7 +179,7 @@ func (s *Store) recount() (err error) {
 	return it.Error()
 }
 
-func (s *Store) number(key []byte) (uint64, error) {
+func (s *Store) readUint64(key []byte) (uint64, error) {
 	data, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return 0, nil
@@ -196,35 +193,34 @@ func (s *Store) number(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(data), closer.Close()
 }
 
-// use lets f read or write the database unless it is closed.
-func (s *Store) use(f func() error) error {
-	s.life.RLock()
-	defer s.life.RUnlock()
+// withDB calls f unless the store is closed, and blocks Close meanwhile.
+func (s *Store) withDB(f func() error) error {
+	s.closeMu.RLock()
+	defer s.closeMu.RUnlock()
 	if s.closed {
 		return api.Errorf(api.CodeUnavailable, "the pin tracker is shut down")
 	}
 	return f()
 }
 
-// change is use for what writes: it fails when this write or one before did not
-// reach the disk.
-func (s *Store) change(f func() error) error {
-	return s.use(func() error {
+// write is withDB for writes. It fails if this or an earlier write did not reach the disk.
+func (s *Store) write(f func() error) error {
+	return s.withDB(func() error {
 		if err := s.disk.Err(); err != nil {
 			return err
 		}
 		err := f()
 		if failed := s.disk.Err(); failed != nil {
-			return failed // the reason of err, if there is one
+			return failed // the root cause of err, if any
 		}
 		return err
 	})
 }
 
-// Close closes it; whoever uses it afterwards gets an error with code unavailable.
+// Close closes the store. Later calls fail with api.CodeUnavailable.
 func (s *Store) Close() error {
-	s.life.Lock()
-	defer s.life.Unlock()
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
 	if s.closed {
 		return nil
 	}
@@ -235,10 +231,10 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Count is how many records match the filter; StatusUndefined counts all.
+// Count returns the number of records that match filter. StatusUndefined matches all.
 func (s *Store) Count(filter api.TrackerStatus) (n uint64) {
-	s.counting.Lock()
-	defer s.counting.Unlock()
+	s.countsMu.Lock()
+	defer s.countsMu.Unlock()
 	for i, count := range s.counts {
 		if filter == api.StatusUndefined || filter&(1<<i) != 0 {
 			n += count
@@ -247,30 +243,30 @@ func (s *Store) Count(filter api.TrackerStatus) (n uint64) {
 	return n
 }
 
-// Tally is what is counted over all records.
+// Tally returns the totals over all records.
 func (s *Store) Tally() record.Tally {
-	s.counting.Lock()
-	defer s.counting.Unlock()
+	s.countsMu.Lock()
+	defer s.countsMu.Unlock()
 	return s.tally
 }
 
-// Index is the last index of the pinset that was looked at.
+// Index returns the last reconciled pinset index.
 func (s *Store) Index() uint64 {
-	s.counting.Lock()
-	defer s.counting.Unlock()
+	s.countsMu.Lock()
+	defer s.countsMu.Unlock()
 	return s.index
 }
 
-// Get reads the record of a CID, which is given by its bytes.
+// Get returns the record of a binary CID.
 func (s *Store) Get(key string) (rec record.Record, known bool, err error) {
-	err = s.use(func() error {
+	err = s.withDB(func() error {
 		rec, known, err = s.read(key)
 		return err
 	})
 	return rec, known, err
 }
 
-// read is Get for those who use the database already.
+// read is Get for callers inside withDB.
 func (s *Store) read(key string) (record.Record, bool, error) {
 	data, closer, err := s.db.Get(append([]byte{prefixRecord}, key...))
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -283,16 +279,15 @@ func (s *Store) read(key string) (record.Record, bool, error) {
 	return rec, err == nil, errors.Join(err, closer.Close())
 }
 
-// iterateFrom is the number of records from which an iterator is worth its
-// making.
-const iterateFrom = 32
+// minKeysForIterator is the number of lookups from which one iterator is cheaper than single reads.
+const minKeysForIterator = 32
 
-// Each calls fn with the records of CIDs, which are in order.
+// Each calls fn with the record of each of cids, which must be sorted.
 func (s *Store) Each(cids []cid.Cid, fn func(i int, rec record.Record, known bool) error) error {
-	may := make([]bool, len(cids))
+	allowed := make([]bool, len(cids))
 	n := 0
 	for i, c := range cids {
-		if may[i] = s.Present.May(c.KeyString()); may[i] {
+		if allowed[i] = s.Present.May(c.KeyString()); allowed[i] {
 			n++
 		}
 	}
@@ -300,7 +295,7 @@ func (s *Store) Each(cids []cid.Cid, fn func(i int, rec record.Record, known boo
 		for i, c := range cids {
 			var rec record.Record
 			known := false
-			if may[i] {
+			if allowed[i] {
 				rec, known, err = read(c.KeyString())
 			}
 			if err == nil {
@@ -312,8 +307,8 @@ func (s *Store) Each(cids []cid.Cid, fn func(i int, rec record.Record, known boo
 		}
 		return nil
 	}
-	return s.use(func() error {
-		if n < iterateFrom {
+	return s.withDB(func() error {
+		if n < minKeysForIterator {
 			return lookUp(s.read)
 		}
 		it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
@@ -325,7 +320,7 @@ func (s *Store) Each(cids []cid.Cid, fn func(i int, rec record.Record, known boo
 	})
 }
 
-// seek is read for those who have an iterator, and read in order.
+// seek is like read but uses an iterator. Keys must be sought in order.
 func (s *Store) seek(it *pebble.Iterator, c string) (record.Record, bool, error) {
 	key := append([]byte{prefixRecord}, c...)
 	if !it.SeekPrefixGE(key) || !bytes.Equal(it.Key(), key) {
@@ -339,28 +334,25 @@ func (s *Store) seek(it *pebble.Iterator, c string) (record.Record, bool, error)
 	return rec, err == nil, err
 }
 
-// Sync returns when all that was written up to a tick is on disk. It comes
-// before every call that changes the node's pins, for the tick at which the
-// records concerned were queued, and keeps these invariants through crashes:
+// Sync makes all writes up to tick durable. The tracker calls it before each change to the node's
+// pins, with the tick at which the affected records were queued. That preserves two invariants
+// across crashes:
 //
-//   - A record that says pinned speaks of a pin that the node has. It is
-//     written after Node.Pin returned, and the node loses a pin only behind a
-//     Sync. Without it, pinned, unpinned (that record lost in the crash) and
-//     pinned again would look like pinned all along.
-//   - Each pin that this tracker made has a record. Without it, pinned (that
-//     record lost) and removed from the pinset would leave a pin in the node
-//     that nobody ever takes away.
+//   - A pinned record refers to a pin that the node has. Otherwise, if the record of an unpin were
+//     lost and the CID pinned again, it would look pinned all along.
+//   - Every pin that the tracker made has a record. Otherwise, if the record were lost and the pin
+//     removed from the pinset, the node would keep the pin forever.
 //
-// One sync covers all that is queued by then, so a backlog costs next to none.
-// last returns the present tick, behind which nothing is still being written.
+// One sync covers everything written so far, so a backlog needs few. last must return a tick up to
+// which all writes are committed.
 func (s *Store) Sync(tick int64, last func() int64) error {
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
+	s.syncMu.Lock()
+	defer s.syncMu.Unlock()
 	if tick <= s.synced {
 		return nil
 	}
 	now := last()
-	err := s.change(func() error { return s.db.LogData(nil, pebble.Sync) })
+	err := s.write(func() error { return s.db.LogData(nil, pebble.Sync) })
 	if err != nil {
 		return fmt.Errorf("sync status store: %w", err)
 	}
