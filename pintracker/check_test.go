@@ -57,7 +57,7 @@ func (r *rig) holdFetches() (let func()) {
 func (r *rig) stopAsFormerRelease() {
 	r.t.Helper()
 	r.cancel()
-	records := r.tracker.ledger.store
+	records := r.tracker.reconciler.store
 	if err := errors.Join(<-r.done, records.SetMeta(store.MetaRepoID, "", true), records.SetMeta(store.MetaScrub, "", true), r.tracker.Close()); err != nil {
 		r.t.Fatal(err)
 	}

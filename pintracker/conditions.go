@@ -16,7 +16,7 @@ const maxExamples = 5
 // examples.
 func (t *Tracker) Conditions() []api.Condition {
 	const unfinished = api.StatusPinError | api.StatusPinQueued | api.StatusPinning
-	n := t.ledger.store.Tally()
+	n := t.reconciler.store.Tally()
 	var out []api.Condition
 	if lost := n[record.KindLost]; lost > 0 {
 		out = append(out, api.Condition{Name: api.AlertPinsLost,
@@ -33,7 +33,7 @@ func (t *Tracker) Conditions() []api.Condition {
 			Message: fmt.Sprintf("%s: the content is invalid or unsupported, so retries cannot succeed; unpin it, or pin single blocks with mode direct", pinsAre(n[record.KindUnusable], "impossible to pin")) +
 				t.examples(api.StatusPinError, record.KindUnusable)})
 	}
-	return append(out, t.ledger.repairs.conditions()...)
+	return append(out, t.reconciler.repairs.conditions()...)
 }
 
 func pinsAre(n uint64, what string) string {
@@ -45,7 +45,7 @@ func pinsAre(n uint64, what string) string {
 
 // examples lists pins of the given kind from the first page of records that match filter.
 func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
-	page, err := t.ledger.store.Page(filter, "", store.PageSize)
+	page, err := t.reconciler.store.Page(filter, "", store.PageSize)
 	if err != nil {
 		return "" // Run reports store errors
 	}

@@ -93,7 +93,7 @@ func liveAmongDead(t *testing.T, r *rig, dead, deadAfter int, rest time.Duration
 // costs several times as much.
 func failOnce(t *testing.T, r *rig) {
 	tracker := r.open()
-	l, nobody := tracker.ledger, api.Errorf(api.CodeUnavailable, "nobody has it")
+	l, nobody := tracker.reconciler, api.Errorf(api.CodeUnavailable, "nobody has it")
 	b, n := l.store.Batch(), 0
 	for pin := range r.source.Pins(api.PinFilter{}) {
 		now := l.clock.tick()

@@ -38,8 +38,8 @@ func TestHeld(t *testing.T) {
 		want(api.Held{First: one.Plus(one)})
 
 		// The records of an earlier release do not say whose the first copy is.
-		err := r.tracker.ledger.update(func(b *store.Batch) error {
-			rec, _, err := r.tracker.ledger.store.Get(nthCid(1).KeyString())
+		err := r.tracker.reconciler.update(func(b *store.Batch) error {
+			rec, _, err := r.tracker.reconciler.store.Get(nthCid(1).KeyString())
 			if err != nil {
 				return err
 			}

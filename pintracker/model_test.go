@@ -208,7 +208,7 @@ func (w *world) start() {
 	if !w.lost {
 		w.checkStore()
 	}
-	w.behind.Store(w.source.Applied() < tracker.ledger.store.Index())
+	w.behind.Store(w.source.Applied() < tracker.reconciler.store.Index())
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel, w.done = cancel, make(chan error, 1)
 	go func() { w.done <- tracker.Run(ctx) }()
@@ -319,7 +319,7 @@ func (w *world) pinSome(c cid.Cid, mode api.PinMode, peers ...peer.ID) {
 // pinned, and counters and indexes agree with the records.
 func (w *world) checkStore() {
 	w.t.Helper()
-	l := w.tracker.ledger
+	l := w.tracker.reconciler
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.store.Check(); err != nil {
@@ -351,7 +351,7 @@ func (w *world) checkEnd() {
 	time.Sleep(2 * time.Hour)
 	synctest.Wait()
 	w.checkStore()
-	if !w.tracker.ledger.store.Present.Whole() {
+	if !w.tracker.reconciler.store.Present.Whole() {
 		w.t.Error("which records there are is not known")
 	}
 	want, said := map[string]api.PinMode{}, map[string]api.PinMode{}
@@ -364,7 +364,7 @@ func (w *world) checkEnd() {
 			w.t.Errorf("name is %q, want %q", info.Name, pin.Name)
 		}
 	}
-	if logged := w.tracker.Conditions(); len(logged) > len(w.tracker.ledger.repairs.conditions()) {
+	if logged := w.tracker.Conditions(); len(logged) > len(w.tracker.reconciler.repairs.conditions()) {
 		w.t.Errorf("all is well, and it says %+v", logged)
 	}
 	w.node.mu.Lock()

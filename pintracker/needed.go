@@ -32,7 +32,7 @@ func (u *unpinner) postponeNeeded(ctx context.Context, ops []*op) ([]*op, error)
 	if len(held) == 0 {
 		return free, nil
 	}
-	return free, u.ledger.finish(held, func(o *op, rec record.Record, now int64) record.Record {
+	return free, u.reconciler.finish(held, func(o *op, rec record.Record, now int64) record.Record {
 		rec = record.Postponed(rec, o.pin, now)
 		rec.ErrText = "unpin postponed until earlier pins are complete, because they may link to this content"
 		return rec

@@ -54,7 +54,7 @@ func (o *op) copyProgress(rec *record.Record) {
 
 // begin starts an operation for a queue item: a pin if f is not nil, otherwise an unpin. It returns
 // nil if the item is stale or the pinset now requires the opposite operation. r.mu must be held.
-func (l *ledger) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, error) {
+func (l *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, error) {
 	rec, known, err := l.store.Get(p.Cid)
 	if err != nil || !known || !p.Matches(rec) || l.ops[p.Cid] != nil {
 		return nil, err
@@ -83,14 +83,14 @@ func (l *ledger) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, 
 
 // basePinSize returns the size of the base of an updated pin, and whether it is pinned recursively
 // on this peer.
-func (l *ledger) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
+func (l *reconciler) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
 	rec, known, err := l.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
 		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Blocks > 0, err
 }
 
 // lossCount returns how many times a pin was found incomplete.
-func (l *ledger) lossCount() uint64 {
+func (l *reconciler) lossCount() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.losses
@@ -98,7 +98,7 @@ func (l *ledger) lossCount() uint64 {
 
 // endFetch marks the fetch as ended, so that it can no longer be cancelled, and reports whether its
 // result is still wanted.
-func (l *ledger) endFetch(o *op) bool {
+func (l *reconciler) endFetch(o *op) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	o.fetched = true
@@ -115,7 +115,7 @@ func aborted(ctx context.Context, rec record.Record, now int64) record.Record {
 }
 
 // syncQueued makes the queued records of ops durable.
-func (l *ledger) syncQueued(ops []*op) error {
+func (l *reconciler) syncQueued(ops []*op) error {
 	var tick int64
 	for _, o := range ops {
 		tick = max(tick, o.queuedAt)
@@ -124,7 +124,7 @@ func (l *ledger) syncQueued(ops []*op) error {
 }
 
 // finish ends ops. It applies outcome to each record and reconciles the result with the current pinset.
-func (l *ledger) finish(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
+func (l *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
 	err := l.update(func(b *store.Batch) error {
 		for _, o := range ops {
 			delete(l.ops, o.cid)
@@ -163,7 +163,7 @@ func (l *ledger) finish(ops []*op, outcome func(*op, record.Record, int64) recor
 
 // requeueInterrupted requeues the operations that a crash or the end of Run left in progress. They
 // go to the back of their queues, so that a pin that crashes the process cannot starve the others.
-func (l *ledger) requeueInterrupted() error {
+func (l *reconciler) requeueInterrupted() error {
 	l.mu.Lock()
 	clear(l.ops)
 	l.mu.Unlock()

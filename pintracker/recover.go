@@ -15,12 +15,12 @@ import (
 // than two seconds continues in the background. It reports whether there was anything to recover.
 func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	key := c.KeyString()
-	if !t.ledger.pinsetLags() { // rule T3 in DESIGN.md
-		if err := t.ledger.reconcile([]cid.Cid{c}, 0); err != nil {
+	if !t.reconciler.pinsetLags() { // rule T3 in DESIGN.md
+		if err := t.reconciler.reconcile([]cid.Cid{c}, 0); err != nil {
 			return false, err
 		}
 	}
-	rec, _, err := t.ledger.store.Get(key)
+	rec, _, err := t.reconciler.store.Get(key)
 	if err != nil {
 		return false, err
 	}
@@ -28,10 +28,10 @@ func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 		if lost, err := t.scrubber.Verify(key, recoverTimeout); lost || err != nil {
 			return lost, err
 		}
-		rec, _, err = t.ledger.store.Get(key)
+		rec, _, err = t.reconciler.store.Get(key)
 		return rec.Loss != "", err // another check may have just found the loss
 	}
-	failed, err := t.ledger.retry(key)
+	failed, err := t.reconciler.retry(key)
 	if failed {
 		t.resume()
 	}
@@ -44,7 +44,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		t.scrubber.RequestFull()
 		for after := ""; ; {
-			page, err := t.ledger.retryPage(after)
+			page, err := t.reconciler.retryPage(after)
 			if err != nil {
 				yield(api.PinInfo{}, err)
 				return
@@ -54,7 +54,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 			}
 			after = page[len(page)-1].Cid
 			t.resume()
-			infos, err := t.ledger.pinInfos(page)
+			infos, err := t.reconciler.pinInfos(page)
 			if err != nil {
 				yield(api.PinInfo{}, err)
 				return
@@ -72,7 +72,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 // called or the pin changes. why replaces the error text. GiveUp reports false if the pin did not
 // fail for lack of space, or if it was once complete here and so needs only a few blocks.
 func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
-	l, key := t.ledger, c.KeyString()
+	l, key := t.reconciler, c.KeyString()
 	err = l.update(func(b *store.Batch) error {
 		rec, known, err := l.store.Get(key)
 		if err != nil || !known || rec.Status != api.StatusPinError || rec.Code != api.CodeNoSpace || rec.Loss != "" || l.ops[key] != nil {
@@ -91,7 +91,7 @@ func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
 // retryTooLarge requeues the pins that were rejected as too large but may fit now, because this
 // peer's limit may have changed since the last start. A limit of 0 means none. A pin's own max-size
 // still applies.
-func (l *ledger) retryTooLarge(limit uint64) error {
+func (l *reconciler) retryTooLarge(limit uint64) error {
 	for after := ""; ; {
 		var page []store.Entry
 		err := l.update(func(b *store.Batch) (err error) {
@@ -126,12 +126,12 @@ func (l *ledger) retryTooLarge(limit uint64) error {
 // resume starts due work at once, ending any pause after a full disk.
 func (t *Tracker) resume() {
 	t.workers.pause(0)
-	t.ledger.toFetch.wake()
-	t.ledger.toUnpin.wake()
+	t.reconciler.toFetch.wake()
+	t.reconciler.toUnpin.wake()
 }
 
 // retry makes a failed CID due now, ahead of other pins. It reports false if the CID has not failed.
-func (l *ledger) retry(key string) (failed bool, err error) {
+func (l *reconciler) retry(key string) (failed bool, err error) {
 	err = l.update(func(b *store.Batch) error {
 		rec, known, err := l.store.Get(key)
 		if err != nil || !known || !rec.Status.Match(api.StatusError) || l.ops[key] != nil {
@@ -145,7 +145,7 @@ func (l *ledger) retry(key string) (failed bool, err error) {
 }
 
 // retryPage makes the page of failed records that follows after due now, and returns the updated records.
-func (l *ledger) retryPage(after string) (page []store.Entry, err error) {
+func (l *reconciler) retryPage(after string) (page []store.Entry, err error) {
 	err = l.update(func(b *store.Batch) error {
 		if page, err = l.store.Page(api.StatusError, after, store.PageSize); err != nil {
 			return err

@@ -13,7 +13,7 @@ type Scrubbed = scrub.Totals
 // fails with api.CodeInvalid or a store error.
 func (t *Tracker) Scrub(req api.ScrubRequest) (api.Scrub, error) {
 	out, err := t.scrubber.Control(req)
-	out.Peer, out.PinsUnmended = t.ledger.self, t.ledger.store.Tally()[record.KindUnrepaired]
+	out.Peer, out.PinsUnmended = t.reconciler.self, t.reconciler.store.Tally()[record.KindUnrepaired]
 	return out, err
 }
 
@@ -21,4 +21,4 @@ func (t *Tracker) Scrub(req api.ScrubRequest) (api.Scrub, error) {
 func (t *Tracker) Scrubbed() Scrubbed { return t.scrubber.Total() }
 
 // Held returns the totals of this peer's pinned content without disk access.
-func (t *Tracker) Held() api.Held { return t.ledger.store.Tally().Held() }
+func (t *Tracker) Held() api.Held { return t.reconciler.store.Tally().Held() }

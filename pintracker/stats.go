@@ -19,10 +19,10 @@ var statuses = [...]api.TrackerStatus{api.StatusPinned, api.StatusPinning, api.S
 // Stats returns a snapshot without disk access. The counters are read first, so every counted
 // operation also shows in Pins.
 func (t *Tracker) Stats() Stats {
-	out := t.ledger.outcomes.stats()
+	out := t.reconciler.outcomes.stats()
 	out.Parked, out.Workers, out.Pins = t.workers.parkedCount(), t.workers.size(), map[api.TrackerStatus]uint64{}
 	for _, status := range statuses {
-		out.Pins[status] = t.ledger.store.Count(status)
+		out.Pins[status] = t.reconciler.store.Count(status)
 	}
 	return out
 }
@@ -31,7 +31,7 @@ func (t *Tracker) Stats() Stats {
 func (t *Tracker) Counts() map[api.TrackerStatus]uint64 {
 	out := map[api.TrackerStatus]uint64{}
 	for _, status := range statuses {
-		if n := t.ledger.store.Count(status); n > 0 {
+		if n := t.reconciler.store.Count(status); n > 0 {
 			out[status] = n
 		}
 	}
@@ -40,11 +40,11 @@ func (t *Tracker) Counts() map[api.TrackerStatus]uint64 {
 
 // Queued returns the number of pins that are queued or in progress. Failed pins that wait for a
 // retry do not count.
-func (t *Tracker) Queued() uint64 { return t.ledger.queued() }
+func (t *Tracker) Queued() uint64 { return t.reconciler.queued() }
 
 // Known returns the number of pins allocated to this peer, as far as it has read the pinset.
 func (t *Tracker) Known() uint64 {
-	return t.ledger.store.Count(api.StatusPinned | api.StatusPinning | api.StatusPinQueued | api.StatusPinError)
+	return t.reconciler.store.Count(api.StatusPinned | api.StatusPinning | api.StatusPinQueued | api.StatusPinError)
 }
 
 // Looked returns the pinset index up to which the records match the pinset. It returns 0 until the
@@ -52,4 +52,4 @@ func (t *Tracker) Known() uint64 {
 func (t *Tracker) Looked() uint64 { return t.follower.reconciledIndex() }
 
 // queued implements Tracker.Queued.
-func (l *ledger) queued() uint64 { return l.store.Count(api.StatusPinQueued | api.StatusPinning) }
+func (l *reconciler) queued() uint64 { return l.store.Count(api.StatusPinQueued | api.StatusPinning) }

@@ -22,7 +22,7 @@ func (t *Tracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 }
 
 func (t *Tracker) status(key string) (api.PinInfo, bool, error) {
-	infos, err := t.readStatuses(func() ([]store.Entry, error) { return t.ledger.preview(key) })
+	infos, err := t.readStatuses(func() ([]store.Entry, error) { return t.reconciler.preview(key) })
 	if err != nil || len(infos) == 0 {
 		return api.PinInfo{}, false, err
 	}
@@ -35,7 +35,7 @@ func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInf
 	if err != nil {
 		return nil, err
 	}
-	infos, err := t.ledger.pinInfos(page)
+	infos, err := t.reconciler.pinInfos(page)
 	t.fetcher.outage.annotate(infos)
 	return infos, err
 }
@@ -79,7 +79,7 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 // statusPage reads one page and advances the cursor after.
 func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int) ([]api.PinInfo, error) {
 	return t.readStatuses(func() ([]store.Entry, error) {
-		page, err := t.ledger.store.Page(filter, *after, limit)
+		page, err := t.reconciler.store.Page(filter, *after, limit)
 		if len(page) > 0 {
 			*after = page[len(page)-1].Cid
 		}
@@ -115,7 +115,7 @@ func (t *Tracker) statusesByCID(query api.StatusQuery, after string) func() ([]a
 
 // preview returns the record of a CID as reconciling would leave it, without writing. The result is
 // empty if there is no record and the CID is not allocated to this peer.
-func (l *ledger) preview(key string) ([]store.Entry, error) {
+func (l *reconciler) preview(key string) ([]store.Entry, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rec, known, err := l.store.Get(key)
@@ -135,10 +135,10 @@ func (l *ledger) preview(key string) ([]store.Entry, error) {
 
 // pinsetLags reports whether the pinset is behind the index that the tracker has seen, as after a
 // crash. The desired state is unknown during that time.
-func (l *ledger) pinsetLags() bool { return l.source.Applied() < l.store.Index() }
+func (l *reconciler) pinsetLags() bool { return l.source.Applied() < l.store.Index() }
 
 // addProgress adds to rec the progress of a running fetch and the reason why it waits. r.mu must be held.
-func (l *ledger) addProgress(key string, rec *record.Record) {
+func (l *reconciler) addProgress(key string, rec *record.Record) {
 	o := l.ops[key]
 	if o == nil || rec.Status != api.StatusPinning {
 		return
@@ -153,7 +153,7 @@ func (l *ledger) addProgress(key string, rec *record.Record) {
 }
 
 // pinInfos converts records into statuses for users.
-func (l *ledger) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
+func (l *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := make([]api.PinInfo, len(page))

@@ -61,7 +61,7 @@ const (
 
 // Tracker makes the node converge to the pinset. Its methods are safe for concurrent use.
 type Tracker struct {
-	ledger     *ledger
+	reconciler *reconciler
 	repoCheck  *repoCheck
 	follower   *follower
 	fetcher    *fetcher
@@ -89,24 +89,24 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 			return nil, errors.Join(err, records.Close())
 		}
 	}
-	l := &ledger{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
+	l := &reconciler{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
 		outcomes: newOutcomes(cfg.Self, deps.Events), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toSync: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout},
 		ops: map[string]*op{}}
-	pinned := pinnedRecords{ledger: l, logger: deps.Logger}
+	pinned := pinnedRecords{reconciler: l, logger: deps.Logger}
 	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
 	l.onRepeated, l.onRepaired, l.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}
-	pinner := &pinner{ledger: l, node: deps.Node, outage: outage, wake: newSignal()}
+	pinner := &pinner{reconciler: l, node: deps.Node, outage: outage, wake: newSignal()}
 	return &Tracker{
-		maxPinSize: cfg.PinMost, ledger: l, scrubber: scrubber, workers: workers, pinner: pinner,
+		maxPinSize: cfg.PinMost, reconciler: l, scrubber: scrubber, workers: workers, pinner: pinner,
 		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},
-		follower:  &follower{ledger: l, source: deps.Source, logger: deps.Logger, wake: l.toDiff},
-		fetcher:   &fetcher{ledger: l, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers, pinner: pinner, outage: outage, wake: l.toFetch},
-		unpinner:  &unpinner{ledger: l, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin, needed: deps.Needed, outage: outage, wake: l.toUnpin},
-		orphans:   &orphanScanner{ledger: l, node: deps.Strays, current: deps.Current, logger: deps.Logger},
+		follower:  &follower{reconciler: l, source: deps.Source, logger: deps.Logger, wake: l.toDiff},
+		fetcher:   &fetcher{reconciler: l, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers, pinner: pinner, outage: outage, wake: l.toFetch},
+		unpinner:  &unpinner{reconciler: l, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin, needed: deps.Needed, outage: outage, wake: l.toUnpin},
+		orphans:   &orphanScanner{reconciler: l, node: deps.Strays, current: deps.Current, logger: deps.Logger},
 	}, nil
 }
 
@@ -132,7 +132,7 @@ func setDefault[T comparable](field *T, value T) {
 }
 
 // Close closes the status store. Later status requests fail with api.CodeUnavailable.
-func (t *Tracker) Close() error { return t.ledger.store.Close() }
+func (t *Tracker) Close() error { return t.reconciler.store.Close() }
 
 // Recognized returns a channel that is closed once the records are known to describe the node's
 // repository. No pin is reported as pinned before that.
@@ -142,10 +142,10 @@ func (t *Tracker) Recognized() <-chan struct{} { return t.repoCheck.verified }
 // next Run resumes interrupted work. It returns nil after cancellation; any error comes from the
 // store or the source and is fatal to the peer.
 func (t *Tracker) Run(ctx context.Context) error {
-	if err := t.ledger.requeueInterrupted(); err != nil {
+	if err := t.reconciler.requeueInterrupted(); err != nil {
 		return err
 	}
-	if err := t.ledger.retryTooLarge(t.maxPinSize); err != nil {
+	if err := t.reconciler.retryTooLarge(t.maxPinSize); err != nil {
 		return err
 	}
 	rest, err := t.repoCheck.verify(ctx)
@@ -154,7 +154,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	// Verification does not need the pinset, which may lag until there is a leader.
-	g.Go(func() error { return t.ledger.syncLoop(gctx) })
+	g.Go(func() error { return t.reconciler.syncLoop(gctx) })
 	g.Go(func() error { return t.scrubber.ResumeCheckPins(gctx, rest) })
 	g.Go(func() error { return t.scrubber.Run(gctx) })
 	g.Go(func() error { return t.repoCheck.watch(gctx) })
@@ -169,7 +169,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 	}
 	err = g.Wait()
 	t.pinner.clear()
-	if stopped := errors.Join(t.ledger.requeueInterrupted(), t.scrubber.Save()); err == nil {
+	if stopped := errors.Join(t.reconciler.requeueInterrupted(), t.scrubber.Save()); err == nil {
 		err = stopped
 	}
 	return err

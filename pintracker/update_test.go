@@ -57,7 +57,7 @@ func TestUpdate(t *testing.T) {
 		}
 
 		lose := func(c cid.Cid) {
-			pinned := pinnedRecords{ledger: r.tracker.ledger, logger: r.tracker.repoCheck.logger}
+			pinned := pinnedRecords{reconciler: r.tracker.reconciler, logger: r.tracker.repoCheck.logger}
 			_, since, _, err := pinned.Lookup(c.KeyString())
 			if err != nil {
 				t.Error(err)

@@ -384,7 +384,7 @@ func TestWrongClock(t *testing.T) {
 			if restart {
 				r.start()
 			}
-			time.Sleep(2 * r.tracker.ledger.policy.RetryMin)
+			time.Sleep(2 * r.tracker.reconciler.policy.RetryMin)
 			settle()
 			r.want(a, api.StatusPinned)
 			r.stop()

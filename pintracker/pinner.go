@@ -13,10 +13,10 @@ import (
 
 // pinner pins fetched content in batches, so that the node syncs its disk once per batch.
 type pinner struct {
-	ledger *ledger
-	node   Node
-	outage *nodeOutage
-	wake   signal
+	reconciler *reconciler
+	node       Node
+	outage     *nodeOutage
+	wake       signal
 
 	mu      sync.Mutex
 	fetched []*op
@@ -83,7 +83,7 @@ func (p *pinner) run(ctx context.Context) error {
 
 // pin has the node pin the fetched content, and only then records it as pinned (INV-PINNED).
 func (p *pinner) pin(ctx context.Context, ops []*op) error {
-	if err := p.ledger.syncQueued(ops); err != nil {
+	if err := p.reconciler.syncQueued(ops); err != nil {
 		return err
 	}
 	pins, began := make([]api.Pin, len(ops)), ops[0].rec.Since
@@ -95,7 +95,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	})
 	outage := p.outage.causedAny(ctx, failed)
 	var repaired []string
-	err := p.ledger.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
+	err := p.reconciler.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
 		o.copyProgress(&rec)
 		switch err := failed[o]; {
 		case err == nil:
@@ -106,16 +106,16 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)
 		default:
-			return p.ledger.policy.Failed(rec, api.StatusPinError, err, now)
+			return p.reconciler.policy.Failed(rec, api.StatusPinError, err, now)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	p.ledger.onPinned(began)
+	p.reconciler.onPinned(began)
 	for _, key := range repaired {
-		p.ledger.repairs.add(key)
-		p.ledger.onRepaired(key)
+		p.reconciler.repairs.add(key)
+		p.reconciler.onRepaired(key)
 	}
 	return nil
 }

@@ -75,8 +75,8 @@ func TestOtherChangesDoNotLook(t *testing.T) {
 // asked for.
 func (r *rig) forgetAsked(c cid.Cid) {
 	r.t.Helper()
-	err := r.tracker.ledger.update(func(b *store.Batch) error {
-		rec, _, err := r.tracker.ledger.store.Get(c.KeyString())
+	err := r.tracker.reconciler.update(func(b *store.Batch) error {
+		rec, _, err := r.tracker.reconciler.store.Get(c.KeyString())
 		former := rec
 		former.RequestedAt, former.OptionsHash = 0, 0
 		return errors.Join(err, b.Put(c.KeyString(), &rec, &former))

@@ -26,14 +26,14 @@ const (
 // unpinner removes, in batches, the pins that are no longer allocated to this peer. Unpins are not
 // urgent, so it yields most of its time to new pins as long as it keeps up.
 type unpinner struct {
-	ledger   *ledger
-	node     Node
-	orphans  Strays
-	released Released
-	mayUnpin func(context.Context) error             // Deps.MayUnpin
-	needed   func(context.Context, []cid.Cid) []bool // Deps.Needed; may be nil
-	outage   *nodeOutage
-	wake     signal
+	reconciler *reconciler
+	node       Node
+	orphans    Strays
+	released   Released
+	mayUnpin   func(context.Context) error             // Deps.MayUnpin
+	needed     func(context.Context, []cid.Cid) []bool // Deps.Needed; may be nil
+	outage     *nodeOutage
+	wake       signal
 }
 
 func (u *unpinner) run(ctx context.Context) error {
@@ -54,7 +54,7 @@ func (u *unpinner) run(ctx context.Context) error {
 			if err := u.unpin(ctx, ops); err != nil {
 				return err
 			}
-			if took := time.Since(begun); waited < maxUnpinDelay && u.ledger.newPinSince(begun) {
+			if took := time.Since(begun); waited < maxUnpinDelay && u.reconciler.newPinSince(begun) {
 				backoff.Sleep(ctx, min(unpinPauseFactor*took, maxUnpinPause))
 			}
 			continue
@@ -72,10 +72,10 @@ func (u *unpinner) run(ctx context.Context) error {
 // start begins up to batchSize due unpins. waited is the queueing delay of the last one, an upper
 // bound for those still queued. If none is due, wait is the time until one is.
 func (u *unpinner) start(queue *store.Queue) (ops []*op, waited, wait time.Duration, err error) {
-	err = u.ledger.update(func(b *store.Batch) error {
-		now := u.ledger.clock.tick()
+	err = u.reconciler.update(func(b *store.Batch) error {
+		now := u.reconciler.clock.tick()
 		for len(ops) < batchSize {
-			p, found, err := queue.Peek(u.ledger.store, now, nil)
+			p, found, err := queue.Peek(u.reconciler.store, now, nil)
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ func (u *unpinner) start(queue *store.Queue) (ops []*op, waited, wait time.Durat
 			}
 			queue.Pop()
 			waited = p.Waited(now)
-			o, err := u.ledger.begin(b, p, nil, now)
+			o, err := u.reconciler.begin(b, p, nil, now)
 			if err != nil {
 				return err
 			}
@@ -106,12 +106,12 @@ func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 	if err != nil || len(ops) == 0 {
 		return err
 	}
-	if err := u.ledger.syncQueued(ops); err != nil {
+	if err := u.reconciler.syncQueued(ops); err != nil {
 		return err
 	}
 	failed := runBatch(ctx, ops, func(ctx context.Context, from, to int) error { return u.unpinInNode(ctx, ops[from:to]) })
 	outage := u.outage.causedAny(ctx, failed)
-	return u.ledger.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
+	return u.reconciler.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
 		switch err := failed[o]; {
 		case err == nil:
 			rec.Status = api.StatusUnpinned
@@ -119,7 +119,7 @@ func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)
 		default:
-			return u.ledger.policy.Failed(rec, api.StatusUnpinError, err, now)
+			return u.reconciler.policy.Failed(rec, api.StatusUnpinError, err, now)
 		}
 	})
 }
@@ -132,7 +132,7 @@ func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) 
 	asking.SetLimit(maxReleaseChecks)
 	for i, o := range ops {
 		// o.pin may be stale by now.
-		pin, here, err := u.ledger.desired(o.cid)
+		pin, here, err := u.reconciler.desired(o.cid)
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +152,7 @@ func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) 
 	if len(held) == 0 {
 		return free, nil
 	}
-	return free, u.ledger.finish(held, func(o *op, rec record.Record, now int64) record.Record { return record.Postponed(rec, o.pin, now) })
+	return free, u.reconciler.finish(held, func(o *op, rec record.Record, now int64) record.Record { return record.Postponed(rec, o.pin, now) })
 }
 
 // rejected reports whether a moved pin can be dropped at once because this peer rejected it. Its

@@ -150,7 +150,7 @@ func TestManyPutAside(t *testing.T) {
 		if counts := r.tracker.Counts(); len(counts) != 0 || r.tracker.Queued() != 0 {
 			t.Errorf("of nothing there are %v", counts)
 		}
-		if err := r.tracker.ledger.store.Check(); err != nil {
+		if err := r.tracker.reconciler.store.Check(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -16,17 +16,17 @@ import (
 // They appear when a peer loses its status store or takes over another peer's repository. Each
 // repository is scanned once.
 type orphanScanner struct {
-	ledger  *ledger
-	node    Strays
-	current func(context.Context) error
-	logger  *slog.Logger
+	reconciler *reconciler
+	node       Strays
+	current    func(context.Context) error
+	logger     *slog.Logger
 }
 
 func (s *orphanScanner) run(ctx context.Context) error {
 	if s.node == nil {
 		return nil
 	}
-	records := s.ledger.store
+	records := s.reconciler.store
 	repository, err := records.Meta(store.MetaRepoID)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (s *orphanScanner) scan(ctx context.Context) (found int, failed, err error)
 
 // queueOrphans queues an unpin for each CID that has no record and is not allocated to this peer.
 func (s *orphanScanner) queueOrphans(cids []cid.Cid) (found int, err error) {
-	l := s.ledger
+	l := s.reconciler
 	err = l.update(func(b *store.Batch) error {
 		for _, c := range cids {
 			key := c.KeyString()

@@ -18,14 +18,14 @@ import (
 // fetcher fetches queued pins concurrently, within the limits of the worker pool, and passes them
 // to the pinner.
 type fetcher struct {
-	ledger  *ledger
-	node    Node
-	updater Updater // may be nil
-	holders Holders
-	workers *workerPool
-	pinner  *pinner
-	outage  *nodeOutage
-	wake    signal
+	reconciler *reconciler
+	node       Node
+	updater    Updater // may be nil
+	holders    Holders
+	workers    *workerPool
+	pinner     *pinner
+	outage     *nodeOutage
+	wake       signal
 
 	// Used only by the goroutine of run.
 	queues [record.ClassCount]*store.Queue // nil for classes that are not fetched
@@ -73,7 +73,7 @@ func (f *fetcher) run(ctx context.Context) error {
 			})
 		}
 		timer.Reset(wait)
-		f.ledger.outcomes.reportQueued(f.ledger.queued())
+		f.reconciler.outcomes.reportQueued(f.reconciler.queued())
 		if len(started) >= busyThreshold {
 			backoff.Sleep(ctx, busyBatchDelay)
 		} else if len(started) > 0 {
@@ -116,8 +116,8 @@ func (r *goroutinePool) serve(ctx context.Context, work func()) {
 // start dequeues as many due pins as there are free slots. It returns their work functions and the
 // time until it should be called again.
 func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.Duration, err error) {
-	err = f.ledger.update(func(b *store.Batch) error {
-		now := f.ledger.clock.tick()
+	err = f.reconciler.update(func(b *store.Batch) error {
+		now := f.reconciler.clock.tick()
 		requeued := map[string]bool{} // requeued in this batch, which the queues cannot see yet
 		for f.pinner.pending() < maxFetched {
 			allowed, some := f.workers.startable(time.Now())
@@ -136,7 +136,7 @@ func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.
 			}
 			fctx, cancel := context.WithCancelCause(ctx)
 			next.cancel = cancel
-			o, err := f.ledger.begin(b, p, next, now)
+			o, err := f.reconciler.begin(b, p, next, now)
 			if o == nil {
 				cancel(nil)
 				if err != nil {
@@ -166,7 +166,7 @@ func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, s
 			continue
 		}
 		queue := f.queues[c]
-		p, found, err := queue.Peek(f.ledger.store, now, f.workers.laneLoad)
+		p, found, err := queue.Peek(f.reconciler.store, now, f.workers.laneLoad)
 		if err != nil {
 			return nil, p, err
 		}
@@ -176,7 +176,7 @@ func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, s
 		f.turn = turn
 		newest := p.Waited(now) > newestAfter && f.workers.takeNewest(c, p.Lane)
 		if newest {
-			last, found, err := queue.Newest(f.ledger.store, now)
+			last, found, err := queue.Newest(f.reconciler.store, now)
 			if err != nil {
 				return nil, p, err
 			}
@@ -223,8 +223,8 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	}
 	holders := f.holders(o.pin)
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
-		losses := f.ledger.lossCount()
-		was, whole, err := f.ledger.basePinSize(o.pin.PinUpdate)
+		losses := f.reconciler.lossCount()
+		was, whole, err := f.reconciler.basePinSize(o.pin.PinUpdate)
 		if err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 			if err := f.updater.FetchUpdate(ctx, o.pin, was, holders, o.fetch.progress, more); err != nil {
 				return err
 			}
-			if f.ledger.lossCount() == losses { // otherwise the base pin may have lost blocks
+			if f.reconciler.lossCount() == losses { // otherwise the base pin may have lost blocks
 				return nil
 			}
 		}
@@ -258,7 +258,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 		err = stall.userError(o.fetch.blocks.Load())
 	}
 	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // a fetch that made progress may have caused the outage
-	cancelled := !f.ledger.endFetch(o) || ctx.Err() != nil || outage
+	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage
 	if err == nil && !cancelled {
 		f.pinner.add(o)
 	}
@@ -270,13 +270,13 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if err == nil && !cancelled {
 		return nil
 	}
-	return f.ledger.finish([]*op{o}, func(o *op, rec record.Record, now int64) record.Record {
+	return f.reconciler.finish([]*op{o}, func(o *op, rec record.Record, now int64) record.Record {
 		had := rec.Blocks
 		o.copyProgress(&rec)
 		if cancelled {
 			return aborted(ctx, rec, now)
 		}
-		rec = f.ledger.policy.Failed(rec, api.StatusPinError, err, now)
+		rec = f.reconciler.policy.Failed(rec, api.StatusPinError, err, now)
 		if received := o.fetch.blocks.Load(); rec.Reason == api.ReasonNoProgress || rec.Reason == api.ReasonNoProviders {
 			rec.Reason = api.ReasonOfSilence(received)
 			if received > 0 && received <= had { // no further than an earlier attempt

@@ -11,17 +11,17 @@ import (
 // recordScanner reads all records in order. It reads page by page, so that a long diff holds no
 // iterator that would block compaction. A complete scan rebuilds the store's Bloom filter.
 type recordScanner struct {
-	ledger *ledger
-	page   []store.Entry
-	after  string
-	ended  bool // no page follows
+	reconciler *reconciler
+	page       []store.Entry
+	after      string
+	ended      bool // no page follows
 }
 
-func (l *ledger) scanRecords() *recordScanner {
+func (l *reconciler) scanRecords() *recordScanner {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.store.Present.Begin(l.store.Count(api.StatusUndefined))
-	return &recordScanner{ledger: l}
+	return &recordScanner{reconciler: l}
 }
 
 // peek returns the next record without consuming it, or nil after the last.
@@ -38,7 +38,7 @@ func (r *recordScanner) peek() (*store.Entry, error) {
 }
 
 func (r *recordScanner) readPage() error {
-	l := r.ledger
+	l := r.reconciler
 	page, err := l.store.Page(api.StatusUndefined, r.after, store.PageSize)
 	if err != nil {
 		return err

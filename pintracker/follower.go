@@ -16,10 +16,10 @@ import (
 // follower passes the reconciler the CIDs that may need work: those in the pinset's change feed
 // and, when the feed has a gap, those found by a full diff.
 type follower struct {
-	ledger *ledger
-	source Source
-	logger *slog.Logger
-	wake   signal // starts a full diff
+	reconciler *reconciler
+	source     Source
+	logger     *slog.Logger
+	wake       signal // starts a full diff
 
 	// diffsRequested counts the requests for a full diff. diffsDone is the value it had when the last
 	// completed diff began. Changes may be missed while they differ.
@@ -28,7 +28,7 @@ type follower struct {
 
 // reconciledIndex implements Tracker.Looked.
 func (f *follower) reconciledIndex() uint64 {
-	index := f.ledger.store.Index() // read first: a diff is requested before the index advances
+	index := f.reconciler.store.Index() // read first: a diff is requested before the index advances
 	if requests := f.diffsRequested.Load(); requests == 0 || f.diffsDone.Load() != requests {
 		return 0
 	}
@@ -45,7 +45,7 @@ func (f *follower) requestDiff() {
 // index. After a power failure the pinset may lack its latest pins until it has replayed the log.
 // If all peers unpinned those, the content would be lost.
 func (f *follower) catchUp(ctx context.Context) uint64 {
-	index := f.ledger.store.Index()
+	index := f.reconciler.store.Index()
 	f.awaitIndex(ctx, index)
 	return index
 }
@@ -112,13 +112,13 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 
 // cidBatch buffers up to chunkSize CIDs for the reconciler.
 type cidBatch struct {
-	ledger *ledger
-	cids   []cid.Cid
-	index  uint64 // pinset index up to which all changes are included; 0 if unknown
+	reconciler *reconciler
+	cids       []cid.Cid
+	index      uint64 // pinset index up to which all changes are included; 0 if unknown
 }
 
 func (f *follower) newBatch(limit int) *cidBatch {
-	return &cidBatch{ledger: f.ledger, cids: make([]cid.Cid, 0, limit)}
+	return &cidBatch{reconciler: f.reconciler, cids: make([]cid.Cid, 0, limit)}
 }
 
 func (c *cidBatch) add(one cid.Cid) error {
@@ -137,7 +137,7 @@ func (c *cidBatch) addKey(key string) error {
 }
 
 func (c *cidBatch) flush() error {
-	err := c.ledger.reconcile(c.cids, c.index)
+	err := c.reconciler.reconcile(c.cids, c.index)
 	c.cids = c.cids[:0]
 	return err
 }
@@ -163,8 +163,8 @@ func (f *follower) runDiffs(ctx context.Context) error {
 // diff merges the ordered pinset with the ordered records and reconciles the CIDs that differ. It
 // runs concurrently with the rest of the tracker, which is safe because reconciling is idempotent.
 func (f *follower) diff(ctx context.Context) error {
-	records, changed := f.ledger.scanRecords(), f.newBatch(chunkSize)
-	for pin, err := range f.source.Pins(api.PinFilter{Peer: f.ledger.self}) {
+	records, changed := f.reconciler.scanRecords(), f.newBatch(chunkSize)
+	for pin, err := range f.source.Pins(api.PinFilter{Peer: f.reconciler.self}) {
 		if err != nil {
 			return fmt.Errorf("read pinset: %w", err)
 		}
@@ -179,7 +179,7 @@ func (f *follower) diff(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if known && f.ledger.inSync(rec, pin) {
+		if known && f.reconciler.inSync(rec, pin) {
 			continue
 		}
 		if err := changed.add(pin.Cid.Cid); err != nil {

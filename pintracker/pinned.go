@@ -12,7 +12,7 @@ import (
 
 // pinnedRecords gives the scrubber access to the records with status pinned.
 type pinnedRecords struct {
-	*ledger
+	*reconciler
 	logger *slog.Logger
 }
 

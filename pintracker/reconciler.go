@@ -19,7 +19,7 @@ import (
 
 // reconciler keeps the status records in line with the pinset. All record changes go through it,
 // and it allows at most one operation per CID at a time.
-type ledger struct {
+type reconciler struct {
 	self     peer.ID
 	source   Source
 	store    *store.Store
@@ -46,7 +46,7 @@ type ledger struct {
 const chunkSize = 1024
 
 // desired reads a pin from the pinset and reports whether it is allocated to this peer.
-func (l *ledger) desired(key string) (api.Pin, bool, error) {
+func (l *reconciler) desired(key string) (api.Pin, bool, error) {
 	c, err := keyToCID(key)
 	if err != nil {
 		return api.Pin{}, false, err
@@ -60,7 +60,7 @@ func (l *ledger) desired(key string) (api.Pin, bool, error) {
 }
 
 // normalize fills in the default mode and reports whether the pin is allocated to this peer.
-func (l *ledger) normalize(pin api.Pin, found bool) (api.Pin, bool) {
+func (l *reconciler) normalize(pin api.Pin, found bool) (api.Pin, bool) {
 	if pin.Mode == "" {
 		pin.Mode = api.ModeRecursive
 	}
@@ -76,7 +76,7 @@ func keyToCID(key string) (cid.Cid, error) {
 }
 
 // update runs do with r.mu held and commits its batch.
-func (l *ledger) update(do func(b *store.Batch) error) error {
+func (l *reconciler) update(do func(b *store.Batch) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.store.Batch()
@@ -91,7 +91,7 @@ func (l *ledger) update(do func(b *store.Batch) error) error {
 
 // syncLoop syncs the store shortly after each write. Otherwise only pinning and unpinning would
 // sync it, and a crash could lose days of attempt counts and errors.
-func (l *ledger) syncLoop(ctx context.Context) error {
+func (l *reconciler) syncLoop(ctx context.Context) error {
 	for {
 		select {
 		case <-l.toSync:
@@ -108,7 +108,7 @@ func (l *ledger) syncLoop(ctx context.Context) error {
 }
 
 // latest returns the last tick. Every write up to that tick has been committed.
-func (l *ledger) latest() int64 {
+func (l *reconciler) latest() int64 {
 	l.mu.Lock() // a writer holds mu from taking its tick until it commits
 	defer l.mu.Unlock()
 	return l.clock.latest()
@@ -117,7 +117,7 @@ func (l *ledger) latest() int64 {
 // reconcile brings the records of cids in line with the pinset. It sorts cids in place. index is
 // the pinset index that they cover, or 0. Pins and records are read in key order with one iterator
 // each, because these reads dominate after a bulk write.
-func (l *ledger) reconcile(cids []cid.Cid, index uint64) error {
+func (l *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
 	cids = slices.Compact(cids)
 	err := l.update(func(b *store.Batch) error {
@@ -150,7 +150,7 @@ func (l *ledger) reconcile(cids []cid.Cid, index uint64) error {
 
 // converge brings one record in line with its pin. If an operation is in progress, it only cancels
 // an obsolete fetch; finish reconciles the record afterwards. r.mu must be held.
-func (l *ledger) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
+func (l *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
 	if o := l.ops[key]; o != nil {
 		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || l.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
 			o.cancelFetch()
@@ -173,7 +173,7 @@ func (l *ledger) converge(b *store.Batch, key string, pin api.Pin, wanted bool, 
 
 // classChanged reports whether a fetch without a worker now belongs in another queue class. r.mu
 // must be held.
-func (l *ledger) classChanged(o *op, pin api.Pin, now int64) bool {
+func (l *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
 	if o.fetch == nil || o.fetch.inStage(stageWorking) {
 		return false
 	}
@@ -183,14 +183,14 @@ func (l *ledger) classChanged(o *op, pin api.Pin, now int64) bool {
 }
 
 // newPinSince reports whether a new pin arrived after the given time.
-func (l *ledger) newPinSince(at time.Time) bool {
+func (l *reconciler) newPinSince(at time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.lastNewPin.After(at)
 }
 
 // inSync reports whether rec already matches pin.
-func (l *ledger) inSync(rec record.Record, pin api.Pin) bool {
+func (l *reconciler) inSync(rec record.Record, pin api.Pin) bool {
 	pin, _ = l.normalize(pin, true)
 	_, change := l.policy.Converge(rec, true, pin, true, l.clock.tick())
 	return !change
