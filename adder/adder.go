@@ -184,7 +184,8 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations, root.Copies = pin.Allocations, len(stored)
 			continue
 		}
-		result, err := writeack.Await(ctx, cluster, writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
+		result, err := writeack.Await(ctx, cluster,
+			writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
 		if errors.Is(err, writeack.ErrUnpinned) {
 			return err
 		}
@@ -196,7 +197,6 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	return nil
 }
 
-// pin pins each distinct root.
 func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) (map[cid.Cid]*api.PinResult, error) {
 	plan := s.plan
 	options := plan.options()
@@ -243,14 +243,14 @@ func partialPinError(err error, pinned map[cid.Cid]*api.PinResult) error {
 	if count == 0 {
 		return err
 	}
-	return api.Errorf(api.CodeOf(err), "%w (%d of %d roots are pinned, including %s; add the content again to pin the rest)", err, count, len(pinned), example)
+	return api.Errorf(api.CodeOf(err), "%w (%d of %d roots are pinned, including %s; add the content again to pin the rest)", err,
+		count, len(pinned), example)
 }
 
 // uploadError assigns a code to an error from reading the upload. Errors of destinations and of the
 // cluster already have one.
 func uploadError(ctx context.Context, err error) error {
-	var coded *api.Error
-	if errors.As(err, &coded) {
+	if errors.As(err, new(*api.Error)) {
 		return err
 	}
 	if ctx.Err() != nil {

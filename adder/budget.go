@@ -95,7 +95,6 @@ func (s *reservation) release(n int) {
 	}
 }
 
-// close returns everything to the budget.
 func (s *reservation) close() {
 	s.budget.release(s.held)
 	s.held, s.used = 0, 0

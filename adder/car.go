@@ -70,7 +70,6 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 	return im.roots, nil
 }
 
-// read imports one CAR.
 func (im *carImporter) read(from io.Reader, name string) error {
 	reader, err := car.NewBlockReader(bufio.NewReaderSize(from, 64<<10),
 		car.MaxAllowedHeaderSize(maxCARHeader), car.MaxAllowedSectionSize(maxCARSection))
@@ -96,6 +95,7 @@ func (im *carImporter) read(from io.Reader, name string) error {
 		if err := im.add(block.Cid(), block.RawData()); err != nil {
 			return err
 		}
+		im.blocks, im.bytes = im.blocks+1, im.bytes+uint64(len(block.RawData()))
 	}
 }
 
@@ -126,20 +126,12 @@ func (im *carImporter) fillMissing() error {
 		if err != nil {
 			return err
 		}
-		size, err := im.links.addBlock(c, data)
-		if err != nil {
-			return err
-		}
-		if i, ok := im.byCid[c]; ok {
-			im.roots[i].Size = size
-		}
-		if err := im.put(c, data); err != nil {
+		if err := im.add(c, data); err != nil {
 			return err
 		}
 	}
 }
 
-// add imports one verified block.
 func (im *carImporter) add(c cid.Cid, data []byte) error {
 	size, err := im.links.addBlock(c, data)
 	if err != nil {
@@ -148,14 +140,12 @@ func (im *carImporter) add(c cid.Cid, data []byte) error {
 	if i, ok := im.byCid[c]; ok {
 		im.roots[i].Size = size
 	}
-	im.blocks, im.bytes = im.blocks+1, im.bytes+uint64(len(data))
 	return im.put(c, data)
 }
 
 // carError marks err as invalid input, unless it has a code, as when emitting progress failed.
 func carError(action string, err error) error {
-	var coded *api.Error
-	if errors.As(err, &coded) {
+	if errors.As(err, new(*api.Error)) {
 		return err
 	}
 	return api.Errorf(api.CodeInvalid, "%s: %w", action, err)

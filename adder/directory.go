@@ -96,7 +96,8 @@ func (im *importer) finishDirectory(f *directory, at string) (link, error) {
 		}
 	}
 	u := im.plan.params.Unixfs
-	if u.DirectoryLinks > 0 && len(f.links) > u.DirectoryLinks || u.ShardBy != shardByBlock && u.ShardBy != shardDisabled && f.size() > u.ShardAbove {
+	if u.DirectoryLinks > 0 && len(f.links) > u.DirectoryLinks ||
+		u.ShardBy != shardByBlock && u.ShardBy != shardDisabled && f.size() > u.ShardAbove {
 		return im.putShards(f)
 	}
 	node := unixfs.EmptyDirNode()
@@ -126,7 +127,6 @@ func (f *directory) size() int {
 	return size
 }
 
-// putShards writes a directory as a HAMT.
 func (im *importer) putShards(f *directory) (link, error) {
 	shard, err := hamt.NewShard(writeOnly{im.put}, im.plan.params.Unixfs.HAMTFanout)
 	if err != nil {

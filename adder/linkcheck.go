@@ -45,12 +45,16 @@ func (s *linkChecker) addBlock(c cid.Cid, data []byte) (uint64, error) {
 		s.memory.release(bytesPerMissing)
 	}
 	s.seen[key] = struct{}{}
+	return size, s.addLinks(links)
+}
+
+func (s *linkChecker) addLinks(links []cid.Cid) error {
 	for _, l := range links {
 		if err := s.addLink(l); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return size, nil
+	return nil
 }
 
 // decode calls dag.Decode within the memory budget. A block with many small fields is much larger
@@ -79,18 +83,14 @@ func (s *linkChecker) addLink(c cid.Cid) error {
 			return api.Errorf(api.CodeInvalid, "CAR has an invalid link %s: %w", c, err)
 		}
 		if len(decoded.Digest) > maxIdentity {
-			return api.Errorf(api.CodeInvalid, "CAR links to an identity CID with %d bytes of inline data; the limit is %d", len(decoded.Digest), maxIdentity)
+			return api.Errorf(api.CodeInvalid, "CAR links to an identity CID with %d bytes of inline data; the limit is %d",
+				len(decoded.Digest), maxIdentity)
 		}
 		links, _, err := s.decode(c, decoded.Digest)
 		if err != nil {
 			return err
 		}
-		for _, l := range links {
-			if err := s.addLink(l); err != nil {
-				return err
-			}
-		}
-		return nil
+		return s.addLinks(links)
 	}
 	key := keyOf(c)
 	if _, ok := s.seen[key]; ok {
@@ -103,7 +103,6 @@ func (s *linkChecker) addLink(c cid.Cid) error {
 	return s.memory.acquire(bytesPerMissing)
 }
 
-// anyMissing returns a linked block that has not been seen, if there is one.
 func (s *linkChecker) anyMissing() (cid.Cid, bool) {
 	for _, c := range s.missing {
 		return c, true
@@ -111,7 +110,6 @@ func (s *linkChecker) anyMissing() (cid.Cid, bool) {
 	return cid.Undef, false
 }
 
-// incompleteError returns the error for a block that is neither in the CAR nor in the cluster.
 func (s *linkChecker) incompleteError(c cid.Cid) error {
 	return api.Errorf(api.CodeInvalid, "CAR is incomplete: linked block %s is neither in the CAR nor in the cluster "+
 		"(at least %d missing from the CAR); nothing was pinned", c, len(s.missing))

@@ -17,7 +17,6 @@ type heldOutput struct {
 	roots int
 }
 
-// root adds the output of a root.
 func (o *outputs) root(root api.AddedOutput) error {
 	o.roots = append(o.roots, root)
 	return o.memory.acquire(bytesPerRoot + len(root.Name))

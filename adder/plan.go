@@ -2,6 +2,7 @@ package adder
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 	"time"
 
@@ -52,7 +53,8 @@ func newPlan(params api.AddParams) (plan, error) {
 		return plan{}, api.Errorf(api.CodeInvalid, "unknown layout %q; use balanced or trickle", params.Layout)
 	}
 	if _, err := chunk.FromString(bytes.NewReader(nil), params.Chunker); err != nil {
-		return plan{}, api.Errorf(api.CodeInvalid, "invalid chunker %q: %w; use for example size-262144, rabin-262144-524288-1048576 or buzhash", params.Chunker, err)
+		return plan{}, api.Errorf(api.CodeInvalid,
+			"invalid chunker %q: %w; use for example size-262144, rabin-262144-524288-1048576 or buzhash", params.Chunker, err)
 	}
 	if err := p.setBuilder(); err != nil {
 		return plan{}, err
@@ -74,9 +76,7 @@ func (p *plan) checkUnixfs() error {
 		return api.Errorf(api.CodeInvalid, "the maximum number of links per file node must be at least 2")
 	}
 	u.FileLinks = min(u.FileLinks, maxFileLinks)
-	if u.HAMTFanout == 0 {
-		u.HAMTFanout = defaultShardFanout
-	}
+	u.HAMTFanout = cmp.Or(u.HAMTFanout, defaultShardFanout)
 	if u.HAMTFanout < 8 || u.HAMTFanout > 1024 || u.HAMTFanout&(u.HAMTFanout-1) != 0 {
 		return api.Errorf(api.CodeInvalid, "invalid HAMT fanout %d; use a power of 2 from 8 to 1024", u.HAMTFanout)
 	}
@@ -94,11 +94,7 @@ func (p *plan) checkUnixfs() error {
 
 // setBuilder chooses CID version, hash and raw leaves as ipfs add does.
 func (p *plan) setBuilder() error {
-	name := strings.ToLower(p.params.HashFun)
-	if name == "" {
-		name = "sha2-256"
-	}
-	hash, ok := multihash.Names[name]
+	hash, ok := multihash.Names[cmp.Or(strings.ToLower(p.params.HashFun), "sha2-256")]
 	if !ok || !verifcid.DefaultAllowlist.IsAllowed(hash) {
 		return api.Errorf(api.CodeInvalid, "unknown or unsafe hash function %q; use for example sha2-256 or blake2b-256", p.params.HashFun)
 	}

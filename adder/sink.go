@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/ipfs/boxo/verifcid"
@@ -132,7 +131,6 @@ func (s *sink) place(ctx context.Context) error {
 	return s.check(ctx)
 }
 
-// flush sends the batch to every working destination.
 func (s *sink) flush(ctx context.Context) error {
 	if len(s.batch) == 0 {
 		return nil
@@ -164,10 +162,7 @@ func (s *sink) check(ctx context.Context) error {
 		}
 		return t.err != nil
 	})
-	if len(s.targets) >= s.minimum {
-		return nil
-	}
-	if ctx.Err() == nil && s.replaceable(ctx) {
+	if len(s.targets) >= s.minimum || ctx.Err() == nil && s.replaceable(ctx) {
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -197,7 +192,6 @@ func (s *sink) replaceable(ctx context.Context) bool {
 	return len(s.targets)+len(spares) >= s.minimum
 }
 
-// diskFull reports whether a destination failed for lack of space.
 func (s *sink) diskFull() bool {
 	return slices.ContainsFunc(s.failures, func(f failure) bool { return api.CodeOf(f.err) == api.CodeNoSpace })
 }
@@ -206,16 +200,13 @@ func (s *sink) diskFull() bool {
 // user can act on it.
 func (s *sink) tooFewError() error {
 	if len(s.failures) == 0 {
-		return api.Errorf(api.CodeNotEnoughPeers, "only %d peers are available to store the blocks, but %d are required", len(s.targets), s.minimum)
+		return api.Errorf(api.CodeNotEnoughPeers, "only %d peers are available to store the blocks, but %d are required",
+			len(s.targets), s.minimum)
 	}
 	slices.SortStableFunc(s.failures, func(a, b failure) int { return failureRank(a) - failureRank(b) })
-	var others []string
-	for _, f := range s.failures[1:] {
-		others = append(others, fmt.Sprintf("peer %s: %v", f.peer, f.err))
-	}
 	rest := ""
-	if len(others) > 0 {
-		rest = "; " + strings.Join(others, "; ")
+	for _, f := range s.failures[1:] {
+		rest += fmt.Sprintf("; peer %s: %v", f.peer, f.err)
 	}
 	first := s.failures[0]
 	return api.Errorf(api.CodeOf(first.err), "only %d peers could store the blocks, but %d are required; nothing was pinned: peer %s: %w%s",
@@ -252,7 +243,6 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	return s.working(), nil
 }
 
-// working returns the peers whose destinations have not failed.
 func (s *sink) working() (ids []peer.ID) {
 	for _, t := range s.targets {
 		ids = append(ids, t.peer)
@@ -260,7 +250,6 @@ func (s *sink) working() (ids []peer.ID) {
 	return ids
 }
 
-// failed returns the peers whose destinations were dropped.
 func (s *sink) failed() (ids []peer.ID) {
 	for _, f := range s.failures {
 		ids = append(ids, f.peer)

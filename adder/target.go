@@ -69,7 +69,6 @@ func (t *target) release() (kept bool) {
 // nothing eventually assumes that this peer has hung, and gives up.
 const keepAlive = 30 * time.Second
 
-// forward sends batches until the channel is closed.
 func (t *target) forward(ctx context.Context, destination Destination, stallTimer *time.Timer, stall time.Duration) error {
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
@@ -102,8 +101,7 @@ func destinationError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	var coded *api.Error
-	if errors.As(err, &coded) {
+	if errors.As(err, new(*api.Error)) {
 		return err
 	}
 	return api.Errorf(api.CodeUnavailable, "%w", err)

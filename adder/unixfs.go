@@ -35,7 +35,6 @@ type importer struct {
 	mtime time.Time
 }
 
-// link points to a finished DAG.
 type link struct {
 	cid  cid.Cid
 	size uint64 // cumulative size
@@ -52,15 +51,13 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 	entries := top.Entries()
 	for entries.Next() {
 		count++
-		if !im.plan.params.Wrap {
-			im.mode, im.mtime = entries.Node().Mode(), entries.Node().ModTime()
-		}
 		if im.plan.params.Wrap {
 			if err := im.addChild(ctx, wrapper, "", entries.Name(), entries.Node(), 1); err != nil {
 				return err
 			}
 			continue
 		}
+		im.mode, im.mtime = entries.Node().Mode(), entries.Node().ModTime()
 		root, err := im.addRoot(ctx, entries.Name(), entries.Node())
 		if err != nil {
 			return err
@@ -85,7 +82,6 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 	return im.out.root(im.output("", l))
 }
 
-// addRoot adds a top-level entry of an upload without Wrap.
 func (im *importer) addRoot(ctx context.Context, name string, node files.Node) (api.AddedOutput, error) {
 	if dir, ok := node.(files.Directory); ok {
 		tree := im.newDirectory(dir)
@@ -105,7 +101,6 @@ func (im *importer) addRoot(ctx context.Context, name string, node files.Node) (
 	return im.output(name, l), nil
 }
 
-// addEntries adds the entries of an uploaded directory.
 func (im *importer) addEntries(ctx context.Context, into *directory, at string, entries files.DirIterator, depth int) error {
 	if depth > api.MaxAddDepth {
 		return api.ErrTooDeep
@@ -152,7 +147,6 @@ func (im *importer) addChild(ctx context.Context, into *directory, at, name stri
 	return im.out.entry(im.output(full, l))
 }
 
-// addLeaf adds a file or a symbolic link.
 func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (link, error) {
 	defer node.Close()
 	if err := ctx.Err(); err != nil {
@@ -253,7 +247,6 @@ func (im *importer) addSymlink(symlink *files.Symlink) (link, error) {
 	return im.putNode(node)
 }
 
-// putNode writes a node and returns a link to it.
 func (im *importer) putNode(node ipld.Node) (link, error) {
 	if err := im.put(node.Cid(), node.RawData()); err != nil {
 		return link{}, err

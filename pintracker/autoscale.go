@@ -84,20 +84,20 @@ func (w *workerPool) rescale(now time.Time) {
 			throttled++
 		}
 	}
-	enough := float64(c.bytes) >= busyBytes*passed.Seconds() || float64(c.blocks) >= busyBlocks*passed.Seconds() || c.unwritten != nil && c.unwritten() >= busyUnwritten
+	busy := float64(c.bytes) >= busyBytes*passed.Seconds() || float64(c.blocks) >= busyBlocks*passed.Seconds() ||
+		c.unwritten != nil && c.unwritten() >= busyUnwritten
 	c.measuredAt, c.blocks, c.bytes = now, 0, 0
 	taken, background := w.active[stageWorking].sum()
 	queued, _ := w.active[stageWaiting].sum()
 	full := taken >= c.current || background >= c.current-reserved(c.current) // background fetches are limited to three quarters
 	switch {
-	case !enough && full && queued > 0 && throttled <= taken/4:
+	case !busy && full && queued > 0 && throttled <= taken/4:
 		c.current = min(c.max, c.current+c.current/8+1)
-	case enough || taken < w.limit:
+	case busy || taken < w.limit:
 		c.current = max(w.limit, c.current-c.current/16)
 	}
 }
 
-// size returns the current number of workers.
 func (w *workerPool) size() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

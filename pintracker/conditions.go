@@ -18,29 +18,20 @@ func (t *Tracker) Conditions() []api.Condition {
 	const unfinished = api.StatusPinError | api.StatusPinQueued | api.StatusPinning
 	n := t.reconciler.store.Tally()
 	var out []api.Condition
-	if lost := n[record.KindLost]; lost > 0 {
-		out = append(out, api.Condition{Name: api.AlertPinsLost,
-			Message: pinsAre(lost, "incomplete") + " on this peer; the missing blocks are being fetched from other replicas" + t.examples(unfinished, record.KindLost)})
+	add := func(alert string, kind int, filter api.TrackerStatus, state string) {
+		if count := n[kind]; count > 0 {
+			message := fmt.Sprintf("%d %s %s", count, english.PluralWord(int(count), "pin is", "pins are"), state) + t.examples(filter, kind)
+			out = append(out, api.Condition{Name: alert, Message: message})
+		}
 	}
-	if unrepaired := n[record.KindUnrepaired]; unrepaired > 0 {
-		out = append(out, api.Condition{Name: api.AlertPinsUnmended,
-			Message: pinsAre(unrepaired, "incomplete") + " on this peer, and no other peer has supplied the missing blocks yet: " +
-				"bring back a peer that has them, add the content again, or unpin it" +
-				t.examples(unfinished, record.KindUnrepaired)})
-	}
-	if n[record.KindUnusable] > 0 {
-		out = append(out, api.Condition{Name: api.AlertPinsUnusable,
-			Message: fmt.Sprintf("%s: the content is invalid or unsupported, so retries cannot succeed; unpin it, or pin single blocks with mode direct", pinsAre(n[record.KindUnusable], "impossible to pin")) +
-				t.examples(api.StatusPinError, record.KindUnusable)})
-	}
+	add(api.AlertPinsLost, record.KindLost, unfinished,
+		"incomplete on this peer; the missing blocks are being fetched from other replicas")
+	add(api.AlertPinsUnmended, record.KindUnrepaired, unfinished,
+		"incomplete on this peer, and no other peer has supplied the missing blocks yet: "+
+			"bring back a peer that has them, add the content again, or unpin it")
+	add(api.AlertPinsUnusable, record.KindUnusable, api.StatusPinError,
+		"for content that cannot be pinned, so retries cannot succeed: unpin it, or pin single blocks with mode direct")
 	return append(out, t.reconciler.repairs.conditions()...)
-}
-
-func pinsAre(n uint64, what string) string {
-	if n == 1 {
-		return "1 pin is " + what
-	}
-	return fmt.Sprintf("%d pins are %s", n, what)
 }
 
 // examples lists pins of the given kind from the first page of records that match filter.
@@ -64,4 +55,37 @@ func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
 		return ""
 	}
 	return ". Examples: " + strings.Join(out, ", ")
+}
+
+// repairAge is how long a repaired pin is still reported. A repair can finish before the next
+// report to the leader, and would otherwise appear in no alert and no history.
+const repairAge = time.Minute
+
+// recentRepairs counts the pins that lost blocks and were repaired recently.
+type recentRepairs struct {
+	mu    sync.Mutex
+	count int
+	last  string // binary CID of the last repaired pin
+	at    time.Time
+}
+
+func (r *recentRepairs) add(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.at) >= repairAge {
+		r.count = 0
+	}
+	r.count, r.last, r.at = r.count+1, key, time.Now()
+}
+
+func (r *recentRepairs) conditions() []api.Condition {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last, err := keyToCID(r.last)
+	if err != nil || time.Since(r.at) >= repairAge {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertPinsLost, Subject: "repaired", Message: fmt.Sprintf(
+		"%s on this peer %s incomplete and repaired from other replicas, the last being %s; check the disk if this happens again",
+		english.Plural(r.count, "pin", ""), english.PluralWord(r.count, "was", "were"), last)}}
 }

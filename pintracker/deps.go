@@ -44,7 +44,8 @@ type Node interface {
 type Updater interface {
 	// FetchUpdate is like Fetch, for a base pin that is complete on this peer and has the size was. It
 	// must return nil only if the new pin is complete, whatever happens to the base pin meanwhile.
-	FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error
+	FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
+		more func(context.Context) error) error
 }
 
 // Repository is the node's storage. It can be lost, replaced or corrupted without the tracker being
@@ -57,7 +58,8 @@ type Repository interface {
 	// Check returns the first missing block of a pin, or cid.Undef. The first from blocks were read
 	// earlier and are only checked for existence. pace receives the blocks and bytes read since its
 	// last call, and may block.
-	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
+	Check(ctx context.Context, pin api.Pin, from uint64,
+		pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
 	// Below calls visit for each link in the locally stored blocks of roots, until visit returns false.
 	// It does not read leaves.
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error

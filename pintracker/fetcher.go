@@ -244,7 +244,8 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 func (s stallError) userError(received uint64) error {
 	text := s.Error() + ": no reachable peer has the content"
 	if received > 0 {
-		text = fmt.Sprintf("received %s, then none for %s: no reachable peer has the rest", english.Plural(int(received), "block", ""), time.Duration(s).Round(time.Second))
+		text = fmt.Sprintf("received %s, then none for %s: no reachable peer has the rest", english.Plural(int(received), "block", ""),
+			time.Duration(s).Round(time.Second))
 	}
 	return api.Errorf(api.CodeUnavailable, "%s", text).Because(api.ReasonOfSilence(received))
 }

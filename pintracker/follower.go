@@ -26,7 +26,6 @@ type follower struct {
 	diffsRequested, diffsDone atomic.Uint64
 }
 
-// reconciledIndex implements Tracker.Looked.
 func (f *follower) reconciledIndex() uint64 {
 	index := f.reconciler.store.Index() // read first: a diff is requested before the index advances
 	if requests := f.diffsRequested.Load(); requests == 0 || f.diffsDone.Load() != requests {
@@ -35,7 +34,6 @@ func (f *follower) reconciledIndex() uint64 {
 	return index
 }
 
-// requestDiff schedules a full diff.
 func (f *follower) requestDiff() {
 	f.diffsRequested.Add(1)
 	f.wake.wake()
@@ -142,7 +140,6 @@ func (c *cidBatch) flush() error {
 	return err
 }
 
-// runDiffs runs a full diff each time one is requested.
 func (f *follower) runDiffs(ctx context.Context) error {
 	for {
 		select {

@@ -45,7 +45,6 @@ func (o *op) hasNewOrigins(pin api.Pin) bool {
 	})
 }
 
-// copyProgress copies the progress of the fetch, if any, into rec.
 func (o *op) copyProgress(rec *record.Record) {
 	if o.fetch != nil {
 		o.fetch.copyProgress(rec)
@@ -54,21 +53,21 @@ func (o *op) copyProgress(rec *record.Record) {
 
 // begin starts an operation for a queue item: a pin if f is not nil, otherwise an unpin. It returns
 // nil if the item is stale or the pinset now requires the opposite operation. r.mu must be held.
-func (l *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, error) {
-	rec, known, err := l.store.Get(p.Cid)
-	if err != nil || !known || !p.Matches(rec) || l.ops[p.Cid] != nil {
+func (r *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*op, error) {
+	rec, known, err := r.store.Get(p.Cid)
+	if err != nil || !known || !p.Matches(rec) || r.ops[p.Cid] != nil {
 		return nil, err
 	}
-	pin, wanted, err := l.desired(p.Cid)
+	pin, wanted, err := r.desired(p.Cid)
 	if err != nil {
 		return nil, err
 	}
-	next, _ := l.policy.Converge(rec, true, pin, wanted, now)
+	next, _ := r.policy.Converge(rec, true, pin, wanted, now)
 	if wanted != (f != nil) {
 		if wanted {
-			l.toFetch.wake()
+			r.toFetch.wake()
 		} else {
-			l.toUnpin.wake()
+			r.toUnpin.wake()
 		}
 		return nil, b.Put(p.Cid, &rec, &next)
 	}
@@ -77,30 +76,29 @@ func (l *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*
 		return nil, err
 	}
 	o := &op{cid: p.Cid, rec: next, queuedAt: rec.Since, pin: pin, fetch: f}
-	l.ops[p.Cid] = o
+	r.ops[p.Cid] = o
 	return o, nil
 }
 
 // basePinSize returns the size of the base of an updated pin, and whether it is pinned recursively
 // on this peer.
-func (l *reconciler) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
-	rec, known, err := l.store.Get(c.KeyString())
+func (r *reconciler) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
+	rec, known, err := r.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
 		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Blocks > 0, err
 }
 
-// lossCount returns how many times a pin was found incomplete.
-func (l *reconciler) lossCount() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.losses
+func (r *reconciler) lossCount() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.losses
 }
 
 // endFetch marks the fetch as ended, so that it can no longer be cancelled, and reports whether its
 // result is still wanted.
-func (l *reconciler) endFetch(o *op) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (r *reconciler) endFetch(o *op) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	o.fetched = true
 	return !o.obsolete
 }
@@ -115,31 +113,31 @@ func aborted(ctx context.Context, rec record.Record, now int64) record.Record {
 }
 
 // syncQueued makes the queued records of ops durable.
-func (l *reconciler) syncQueued(ops []*op) error {
+func (r *reconciler) syncQueued(ops []*op) error {
 	var tick int64
 	for _, o := range ops {
 		tick = max(tick, o.queuedAt)
 	}
-	return l.store.Sync(tick, l.latest)
+	return r.store.Sync(tick, r.latest)
 }
 
 // finish ends ops. It applies outcome to each record and reconciles the result with the current pinset.
-func (l *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
-	err := l.update(func(b *store.Batch) error {
+func (r *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) record.Record) error {
+	err := r.update(func(b *store.Batch) error {
 		for _, o := range ops {
-			delete(l.ops, o.cid)
-			pin, wanted, err := l.desired(o.cid)
+			delete(r.ops, o.cid)
+			pin, wanted, err := r.desired(o.cid)
 			if err != nil {
 				return err
 			}
-			now := l.clock.tick()
+			now := r.clock.tick()
 			rec := outcome(o, o.rec, now)
 			var next record.Record
 			left := true
 			if rec.Status == api.StatusUnpinned {
-				next, left = l.policy.Converge(record.Record{}, false, pin, wanted, now)
+				next, left = r.policy.Converge(record.Record{}, false, pin, wanted, now)
 			} else {
-				next, _ = l.policy.Converge(rec, true, pin, wanted, now)
+				next, _ = r.policy.Converge(rec, true, pin, wanted, now)
 			}
 			if left {
 				err = b.Put(o.cid, &o.rec, &next)
@@ -156,32 +154,16 @@ func (l *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) r
 	if err != nil {
 		return err
 	}
-	l.toFetch.wake()
-	l.toUnpin.wake()
-	return l.outcomes.report(ops)
+	r.toFetch.wake()
+	r.toUnpin.wake()
+	return r.outcomes.report(ops)
 }
 
 // requeueInterrupted requeues the operations that a crash or the end of Run left in progress. They
 // go to the back of their queues, so that a pin that crashes the process cannot starve the others.
-func (l *reconciler) requeueInterrupted() error {
-	l.mu.Lock()
-	clear(l.ops)
-	l.mu.Unlock()
-	for left := true; left; {
-		err := l.update(func(b *store.Batch) error {
-			page, err := l.store.Page(api.StatusPinning|api.StatusUnpinning, "", store.PageSize)
-			for _, e := range page {
-				next := record.Aborted(e.Rec, l.clock.tick())
-				if err := b.Put(e.Cid, &e.Rec, &next); err != nil {
-					return fmt.Errorf("requeue: %w", err)
-				}
-			}
-			left = len(page) > 0
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func (r *reconciler) requeueInterrupted() error {
+	r.mu.Lock()
+	clear(r.ops)
+	r.mu.Unlock()
+	return r.updateAll(context.Background(), api.StatusPinning|api.StatusUnpinning, record.Aborted)
 }

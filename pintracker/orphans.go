@@ -54,7 +54,8 @@ func (s *orphanScanner) run(ctx context.Context) error {
 			continue
 		case found > 0:
 			s.logger.Warn("found cluster pins in the IPFS node that this peer has no record of; "+
-				"those allocated to other peers are unpinned once these have them, and ", "pins", found)
+				"those allocated to other peers are unpinned once these have them, and "+
+				"those not in the pinset become user pins, listed by 'cluster-ctl ipfs pins'", "pins", found)
 		}
 		return records.SetMeta(store.MetaOrphanScan, repository, true)
 	}
@@ -83,56 +84,30 @@ func (s *orphanScanner) scan(ctx context.Context) (found int, failed, err error)
 
 // queueOrphans queues an unpin for each CID that has no record and is not allocated to this peer.
 func (s *orphanScanner) queueOrphans(cids []cid.Cid) (found int, err error) {
-	l := s.reconciler
-	err = l.update(func(b *store.Batch) error {
+	r := s.reconciler
+	err = r.update(func(b *store.Batch) error {
 		for _, c := range cids {
 			key := c.KeyString()
-			_, known, err := l.store.Get(key)
+			_, known, err := r.store.Get(key)
 			if err != nil {
 				return err
 			}
 			if known {
 				continue
 			}
-			if _, wanted, err := l.desired(key); err != nil {
+			if _, wanted, err := r.desired(key); err != nil {
 				return err
 			} else if wanted {
 				continue // the diff will create its record
 			}
 			found++
-			orphan := record.Orphan(l.clock.tick())
+			orphan := record.Orphan(r.clock.tick())
 			if err := b.Put(key, nil, &orphan); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	l.toUnpin.wake()
+	r.toUnpin.wake()
 	return found, err
-}
-
-// unpinInNode unpins ops in the node. An orphan pin that the pinset does not know becomes a user
-// pin instead, because it may be the only trace of a lost pinset.
-func (u *unpinner) unpinInNode(ctx context.Context, ops []*op) error {
-	if err := u.mayUnpin(ctx); err != nil {
-		return err
-	}
-	var gone, left []cid.Cid
-	for _, o := range ops {
-		c, err := keyToCID(o.cid)
-		if err != nil {
-			return err
-		}
-		if o.rec.IsOrphan() && o.pin.Revision == 0 {
-			left = append(left, c)
-		} else {
-			gone = append(gone, c)
-		}
-	}
-	if len(left) > 0 && u.orphans != nil {
-		if err := u.orphans.LeaveToUser(ctx, left); err != nil {
-			return fmt.Errorf("convert orphan pins to user pins: %w", err)
-		}
-	}
-	return u.node.Unpin(ctx, gone)
 }

@@ -75,7 +75,6 @@ func (a *nodeOutage) caused(ctx context.Context, failure error) bool {
 	}
 }
 
-// causedAny is like caused for the failures of a batch.
 func (a *nodeOutage) causedAny(ctx context.Context, failed map[*op]error) bool {
 	var some error
 	for _, err := range failed {

@@ -46,7 +46,6 @@ func (c *outcomes) report(ops []*op) error {
 	return nil
 }
 
-// emit calls the callback for the outcome of o.
 func (c *outcomes) emit(o *op) error {
 	var event func(api.PinInfo)
 	switch o.rec.Status {
@@ -84,7 +83,6 @@ func (c *outcomes) reportQueued(queued uint64) {
 	}
 }
 
-// stats returns a copy of the counters.
 func (c *outcomes) stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,8 +19,8 @@ type pinnedRecords struct {
 var _ scrub.Records = pinnedRecords{}
 
 // Pinned returns the page of pinned records that follows the key after.
-func (c pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
-	page, err := c.store.Page(api.StatusPinned, after, store.PageSize)
+func (p pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
+	page, err := p.store.Page(api.StatusPinned, after, store.PageSize)
 	out := make([]scrub.Pinned, len(page))
 	for i, e := range page {
 		out[i] = scrub.Pinned{Key: e.Cid, Since: e.Rec.Since}
@@ -31,49 +31,49 @@ func (c pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
 // Lookup returns the pin of a pinned record. It reports false if the record no longer matches the
 // pinset and is about to change. While the pinset lags, records do not change, so the pin is built
 // from the record alone.
-func (c pinnedRecords) Lookup(key string) (pin api.Pin, since int64, is bool, err error) {
-	rec, known, err := c.store.Get(key)
+func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, is bool, err error) {
+	rec, known, err := p.store.Get(key)
 	if err != nil || !known || rec.Status != api.StatusPinned {
 		return api.Pin{}, 0, false, err
 	}
-	if c.pinsetLags() {
+	if p.pinsetLags() {
 		root, err := keyToCID(key)
 		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: rec.Mode}}, rec.Since, err == nil, err
 	}
-	pin, wanted, err := c.desired(key)
+	pin, wanted, err := p.desired(key)
 	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err
 }
 
 // MarkLost requeues an incomplete pin, unless its record has changed since it was read.
-func (c pinnedRecords) MarkLost(key string, since int64, why error) (lost bool, err error) {
-	err = c.update(func(b *store.Batch) error {
-		rec, known, err := c.store.Get(key)
-		if err != nil || !known || rec.Status != api.StatusPinned || rec.Since != since || c.ops[key] != nil {
+func (p pinnedRecords) MarkLost(key string, since int64, why error) (lost bool, err error) {
+	err = p.update(func(b *store.Batch) error {
+		rec, known, err := p.store.Get(key)
+		if err != nil || !known || rec.Status != api.StatusPinned || rec.Since != since || p.ops[key] != nil {
 			return err
 		}
 		lost = true
-		c.losses++
-		next := record.Lost(rec, why, c.clock.tick())
+		p.losses++
+		next := record.Lost(rec, why, p.clock.tick())
 		return b.Put(key, &rec, &next)
 	})
 	if err != nil || !lost {
 		return false, err
 	}
-	c.toFetch.wake()
+	p.toFetch.wake()
 	if at, err := keyToCID(key); err == nil {
-		c.logger.Error("pin is incomplete; fetching it again", "cid", at, "why", why)
+		p.logger.Error("pin is incomplete; fetching it again", "cid", at, "why", why)
 	}
 	return true, nil
 }
 
 // Sync makes all records durable.
-func (c pinnedRecords) Sync() error { return c.store.Sync(c.latest(), c.latest) }
+func (p pinnedRecords) Sync() error { return p.store.Sync(p.latest(), p.latest) }
 
 // markAllLost requeues every pinned record, and every failed one because the new repository may
 // have its blocks. It stops early if ctx is cancelled.
-func (c pinnedRecords) markAllLost(ctx context.Context, why error) error {
-	err := c.updateAll(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {
-		c.losses++
+func (p pinnedRecords) markAllLost(ctx context.Context, why error) error {
+	err := p.updateAll(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {
+		p.losses++
 		next := record.Lost(rec, why, now)
 		next.Blocks, next.Bytes, next.LastBlock = 0, 0, 0 // no block is known to be stored
 		return next
@@ -81,45 +81,23 @@ func (c pinnedRecords) markAllLost(ctx context.Context, why error) error {
 	if err != nil {
 		return err
 	}
-	return c.updateAll(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
+	return p.updateAll(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
 		next := record.Due(rec, now)
 		next.Attempts = 0
 		return next
 	})
 }
 
-// updateAll applies update to all records with the given status, a page at a time. update must
-// change the status.
-func (c pinnedRecords) updateAll(ctx context.Context, status api.TrackerStatus, update func(rec record.Record, now int64) record.Record) error {
-	for left := true; left && ctx.Err() == nil; {
-		err := c.update(func(b *store.Batch) error {
-			page, err := c.store.Page(status, "", store.PageSize)
-			for _, e := range page {
-				next := update(e.Rec, c.clock.tick())
-				if err := b.Put(e.Cid, &e.Rec, &next); err != nil {
-					return err
-				}
-			}
-			left = len(page) > 0
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Size returns the total of all pinned records, including those under repair, which a scrub may have read.
-func (c pinnedRecords) Size() api.Amount { return c.store.Tally().Needed() }
+func (p pinnedRecords) Size() api.Amount { return p.store.Tally().Needed() }
 
 // Progress returns the saved progress of the full scrub.
-func (c pinnedRecords) Progress() (string, error) { return c.store.Meta(store.MetaScrub) }
+func (p pinnedRecords) Progress() (string, error) { return p.store.Meta(store.MetaScrub) }
 
 // SetProgress saves the progress of the full scrub.
-func (c pinnedRecords) SetProgress(text string, durable bool) error {
-	return c.store.SetMeta(store.MetaScrub, text, durable)
+func (p pinnedRecords) SetProgress(text string, durable bool) error {
+	return p.store.SetMeta(store.MetaScrub, text, durable)
 }
 
 // Tick returns the time of the tracker's clock.
-func (c pinnedRecords) Tick() int64 { return c.clock.tick() }
+func (p pinnedRecords) Tick() int64 { return p.clock.tick() }

@@ -30,7 +30,6 @@ func (p *pinner) add(o *op) {
 	p.wake.wake()
 }
 
-// pending returns the number of fetched operations that wait to be pinned.
 func (p *pinner) pending() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +43,6 @@ func (p *pinner) clear() {
 	p.fetched = nil
 }
 
-// take removes and returns up to n pending operations.
 func (p *pinner) take(n int) []*op {
 	p.mu.Lock()
 	defer p.mu.Unlock()

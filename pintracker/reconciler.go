@@ -46,25 +46,25 @@ type reconciler struct {
 const chunkSize = 1024
 
 // desired reads a pin from the pinset and reports whether it is allocated to this peer.
-func (l *reconciler) desired(key string) (api.Pin, bool, error) {
+func (r *reconciler) desired(key string) (api.Pin, bool, error) {
 	c, err := keyToCID(key)
 	if err != nil {
 		return api.Pin{}, false, err
 	}
-	pin, found, err := l.source.Get(c)
+	pin, found, err := r.source.Get(c)
 	if err != nil {
 		return api.Pin{}, false, fmt.Errorf("read pinset: %w", err)
 	}
-	pin, wanted := l.normalize(pin, found)
+	pin, wanted := r.normalize(pin, found)
 	return pin, wanted, nil
 }
 
 // normalize fills in the default mode and reports whether the pin is allocated to this peer.
-func (l *reconciler) normalize(pin api.Pin, found bool) (api.Pin, bool) {
+func (r *reconciler) normalize(pin api.Pin, found bool) (api.Pin, bool) {
 	if pin.Mode == "" {
 		pin.Mode = api.ModeRecursive
 	}
-	return pin, found && pin.AllocatedTo(l.self)
+	return pin, found && pin.AllocatedTo(r.self)
 }
 
 func keyToCID(key string) (cid.Cid, error) {
@@ -76,122 +76,155 @@ func keyToCID(key string) (cid.Cid, error) {
 }
 
 // update runs do with r.mu held and commits its batch.
-func (l *reconciler) update(do func(b *store.Batch) error) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	b := l.store.Batch()
+func (r *reconciler) update(do func(b *store.Batch) error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.store.Batch()
 	if err := do(b); err != nil {
 		return err
 	}
 	if !b.Empty() {
-		l.toSync.wake()
+		r.toSync.wake()
 	}
 	return b.Commit()
 }
 
 // syncLoop syncs the store shortly after each write. Otherwise only pinning and unpinning would
 // sync it, and a crash could lose days of attempt counts and errors.
-func (l *reconciler) syncLoop(ctx context.Context) error {
+func (r *reconciler) syncLoop(ctx context.Context) error {
 	for {
 		select {
-		case <-l.toSync:
+		case <-r.toSync:
 		case <-ctx.Done():
 			return nil
 		}
 		if !backoff.Sleep(ctx, syncDelay) {
 			return nil
 		}
-		if err := l.store.Sync(l.latest(), l.latest); err != nil {
+		if err := r.store.Sync(r.latest(), r.latest); err != nil {
 			return err
 		}
 	}
 }
 
 // latest returns the last tick. Every write up to that tick has been committed.
-func (l *reconciler) latest() int64 {
-	l.mu.Lock() // a writer holds mu from taking its tick until it commits
-	defer l.mu.Unlock()
-	return l.clock.latest()
+func (r *reconciler) latest() int64 {
+	r.mu.Lock() // a writer holds mu from taking its tick until it commits
+	defer r.mu.Unlock()
+	return r.clock.latest()
 }
 
 // reconcile brings the records of cids in line with the pinset. It sorts cids in place. index is
 // the pinset index that they cover, or 0. Pins and records are read in key order with one iterator
 // each, because these reads dominate after a bulk write.
-func (l *reconciler) reconcile(cids []cid.Cid, index uint64) error {
+func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
 	cids = slices.Compact(cids)
-	err := l.update(func(b *store.Batch) error {
-		if cap(l.pinBuf) < len(cids) {
-			l.pinBuf = make([]api.Pin, chunkSize)
+	err := r.update(func(b *store.Batch) error {
+		if cap(r.pinBuf) < len(cids) {
+			r.pinBuf = make([]api.Pin, chunkSize)
 		}
-		pins := l.pinBuf[:len(cids)]
+		pins := r.pinBuf[:len(cids)]
 		defer clear(pins)
-		if err := l.source.GetMany(cids, pins); err != nil {
+		if err := r.source.GetMany(cids, pins); err != nil {
 			return fmt.Errorf("read pinset: %w", err)
 		}
 		b.SetIndex(index)
-		if l.store.Present.Stale(l.store.Count(api.StatusUndefined)) {
-			l.store.Present.Forget()
-			l.toDiff.wake() // the diff reads all records and so rebuilds the filter
+		if r.store.Present.Stale(r.store.Count(api.StatusUndefined)) {
+			r.store.Present.Forget()
+			r.toDiff.wake() // the diff reads all records and so rebuilds the filter
 		}
-		now := l.clock.tick()
-		return l.store.Each(cids, func(i int, rec record.Record, known bool) error {
-			pin, wanted := l.normalize(pins[i], pins[i].Revision != 0)
-			return l.converge(b, cids[i].KeyString(), pin, wanted, rec, known, now)
+		now := r.clock.tick()
+		return r.store.Each(cids, func(i int, rec record.Record, known bool) error {
+			pin, wanted := r.normalize(pins[i], pins[i].Revision != 0)
+			return r.converge(b, cids[i].KeyString(), pin, wanted, rec, known, now)
 		})
 	})
 	if err != nil {
 		return err
 	}
-	l.toFetch.wake()
-	l.toUnpin.wake()
+	r.toFetch.wake()
+	r.toUnpin.wake()
 	return nil
 }
 
 // converge brings one record in line with its pin. If an operation is in progress, it only cancels
 // an obsolete fetch; finish reconciles the record afterwards. r.mu must be held.
-func (l *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
-	if o := l.ops[key]; o != nil {
-		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || l.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
+func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
+	if o := r.ops[key]; o != nil {
+		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
 			o.cancelFetch()
 		}
 		return nil
 	}
-	next, change := l.policy.Converge(rec, known, pin, wanted, now)
+	next, change := r.policy.Converge(rec, known, pin, wanted, now)
 	if !change {
 		return nil
 	}
 	if rec.Status == api.StatusPinned && next.Status == api.StatusPinned && rec.RepeatedBy(pin) {
-		l.onRepeated(key) // verify that it is still complete
+		r.onRepeated(key) // verify that it is still complete
 	}
 	old := &rec
 	if !known {
-		old, l.lastNewPin = nil, time.Now()
+		old, r.lastNewPin = nil, time.Now()
 	}
 	return b.Put(key, old, &next)
 }
 
 // classChanged reports whether a fetch without a worker now belongs in another queue class. r.mu
 // must be held.
-func (l *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
+func (r *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
 	if o.fetch == nil || o.fetch.inStage(stageWorking) {
 		return false
 	}
 	queued := record.Aborted(o.rec, now)
-	next, _ := l.policy.Converge(queued, true, pin, true, now)
+	next, _ := r.policy.Converge(queued, true, pin, true, now)
 	return next.Class != queued.Class
 }
 
-// newPinSince reports whether a new pin arrived after the given time.
-func (l *reconciler) newPinSince(at time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lastNewPin.After(at)
+func (r *reconciler) newPinSince(at time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lastNewPin.After(at)
 }
 
 // inSync reports whether rec already matches pin.
-func (l *reconciler) inSync(rec record.Record, pin api.Pin) bool {
-	pin, _ = l.normalize(pin, true)
-	_, change := l.policy.Converge(rec, true, pin, true, l.clock.tick())
+func (r *reconciler) inSync(rec record.Record, pin api.Pin) bool {
+	pin, _ = r.normalize(pin, true)
+	_, change := r.policy.Converge(rec, true, pin, true, r.clock.tick())
 	return !change
+}
+
+// signal wakes a goroutine. Wake-ups never block, and pending ones coalesce.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) wake() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// updateAll applies change to all records with the given status, a page at a time. change must
+// change the status.
+func (r *reconciler) updateAll(ctx context.Context, status api.TrackerStatus, change func(record.Record, int64) record.Record) error {
+	for left := true; left && ctx.Err() == nil; {
+		err := r.update(func(b *store.Batch) error {
+			page, err := r.store.Page(status, "", store.PageSize)
+			for _, e := range page {
+				next := change(e.Rec, r.clock.tick())
+				if err := b.Put(e.Cid, &e.Rec, &next); err != nil {
+					return err
+				}
+			}
+			left = len(page) > 0
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -72,10 +72,10 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 // called or the pin changes. why replaces the error text. GiveUp reports false if the pin did not
 // fail for lack of space, or if it was once complete here and so needs only a few blocks.
 func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
-	l, key := t.reconciler, c.KeyString()
-	err = l.update(func(b *store.Batch) error {
-		rec, known, err := l.store.Get(key)
-		if err != nil || !known || rec.Status != api.StatusPinError || rec.Code != api.CodeNoSpace || rec.Loss != "" || l.ops[key] != nil {
+	r, key := t.reconciler, c.KeyString()
+	err = r.update(func(b *store.Batch) error {
+		rec, known, err := r.store.Get(key)
+		if err != nil || !known || rec.Status != api.StatusPinError || rec.Code != api.CodeNoSpace || rec.Loss != "" || r.ops[key] != nil {
 			return err
 		}
 		given = true
@@ -91,25 +91,25 @@ func (t *Tracker) GiveUp(c cid.Cid, why string) (given bool, err error) {
 // retryTooLarge requeues the pins that were rejected as too large but may fit now, because this
 // peer's limit may have changed since the last start. A limit of 0 means none. A pin's own max-size
 // still applies.
-func (l *reconciler) retryTooLarge(limit uint64) error {
+func (r *reconciler) retryTooLarge(limit uint64) error {
 	for after := ""; ; {
 		var page []store.Entry
-		err := l.update(func(b *store.Batch) (err error) {
-			if page, err = l.store.Page(api.StatusPinError, after, store.PageSize); err != nil {
+		err := r.update(func(b *store.Batch) (err error) {
+			if page, err = r.store.Page(api.StatusPinError, after, store.PageSize); err != nil {
 				return err
 			}
 			for _, e := range page {
 				if e.Rec.Code != api.CodeTooLarge {
 					continue
 				}
-				pin, _, err := l.desired(e.Cid)
+				pin, _, err := r.desired(e.Cid)
 				if err != nil {
 					return err
 				}
 				if limit := pin.Most(limit); limit > 0 && e.Rec.Bytes >= limit {
 					continue
 				}
-				next := record.Due(e.Rec, l.clock.tick())
+				next := record.Due(e.Rec, r.clock.tick())
 				if err := b.Put(e.Cid, &e.Rec, &next); err != nil {
 					return err
 				}
@@ -131,28 +131,28 @@ func (t *Tracker) resume() {
 }
 
 // retry makes a failed CID due now, ahead of other pins. It reports false if the CID has not failed.
-func (l *reconciler) retry(key string) (failed bool, err error) {
-	err = l.update(func(b *store.Batch) error {
-		rec, known, err := l.store.Get(key)
-		if err != nil || !known || !rec.Status.Match(api.StatusError) || l.ops[key] != nil {
+func (r *reconciler) retry(key string) (failed bool, err error) {
+	err = r.update(func(b *store.Batch) error {
+		rec, known, err := r.store.Get(key)
+		if err != nil || !known || !rec.Status.Match(api.StatusError) || r.ops[key] != nil {
 			return err
 		}
 		failed = true
-		next := record.Recovered(rec, l.clock.tick())
+		next := record.Recovered(rec, r.clock.tick())
 		return b.Put(key, &rec, &next)
 	})
 	return failed && err == nil, err
 }
 
 // retryPage makes the page of failed records that follows after due now, and returns the updated records.
-func (l *reconciler) retryPage(after string) (page []store.Entry, err error) {
-	err = l.update(func(b *store.Batch) error {
-		if page, err = l.store.Page(api.StatusError, after, store.PageSize); err != nil {
+func (r *reconciler) retryPage(after string) (page []store.Entry, err error) {
+	err = r.update(func(b *store.Batch) error {
+		if page, err = r.store.Page(api.StatusError, after, store.PageSize); err != nil {
 			return err
 		}
 		for i := range page {
 			old := page[i].Rec
-			page[i].Rec = record.Due(old, l.clock.tick())
+			page[i].Rec = record.Due(old, r.clock.tick())
 			if err := b.Put(page[i].Cid, &old, &page[i].Rec); err != nil {
 				return err
 			}

@@ -24,7 +24,8 @@ func isRepoChange(loss string) bool {
 		loss == "the IPFS repository is another one than it was, or was emptied: its blocks are looked for and fetched again"
 }
 
-var errRepoUnverified = api.Errorf(api.CodeUnavailable, "this peer has just started and has not yet verified that its IPFS repository still has its pins; try again shortly")
+var errRepoUnverified = api.Errorf(api.CodeUnavailable,
+	"this peer has just started and has not yet verified that its IPFS repository still has its pins; try again shortly")
 
 // repoCheck verifies that the records describe the repository that the node has open. No pin is
 // reported as pinned until it has done so.

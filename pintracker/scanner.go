@@ -17,53 +17,53 @@ type recordScanner struct {
 	ended      bool // no page follows
 }
 
-func (l *reconciler) scanRecords() *recordScanner {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.store.Present.Begin(l.store.Count(api.StatusUndefined))
-	return &recordScanner{reconciler: l}
+func (r *reconciler) scanRecords() *recordScanner {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.store.Present.Begin(r.store.Count(api.StatusUndefined))
+	return &recordScanner{reconciler: r}
 }
 
 // peek returns the next record without consuming it, or nil after the last.
-func (r *recordScanner) peek() (*store.Entry, error) {
-	if len(r.page) == 0 && !r.ended {
-		if err := r.readPage(); err != nil {
+func (s *recordScanner) peek() (*store.Entry, error) {
+	if len(s.page) == 0 && !s.ended {
+		if err := s.readPage(); err != nil {
 			return nil, err
 		}
 	}
-	if len(r.page) == 0 {
+	if len(s.page) == 0 {
 		return nil, nil
 	}
-	return &r.page[0], nil
+	return &s.page[0], nil
 }
 
-func (r *recordScanner) readPage() error {
-	l := r.reconciler
-	page, err := l.store.Page(api.StatusUndefined, r.after, store.PageSize)
+func (s *recordScanner) readPage() error {
+	r := s.reconciler
+	page, err := r.store.Page(api.StatusUndefined, s.after, store.PageSize)
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, e := range page {
-		l.store.Present.Add(e.Cid)
-		r.after = e.Cid
+		r.store.Present.Add(e.Cid)
+		s.after = e.Cid
 	}
-	if r.page, r.ended = page, len(page) == 0; r.ended {
-		l.store.Present.Complete()
+	if s.page, s.ended = page, len(page) == 0; s.ended {
+		r.store.Present.Complete()
 	}
 	return nil
 }
 
 // eachBefore consumes the records before key, or all remaining records if key is empty, and calls
 // fn for each. It stops early if ctx is cancelled.
-func (r *recordScanner) eachBefore(ctx context.Context, key string, fn func(key string) error) error {
+func (s *recordScanner) eachBefore(ctx context.Context, key string, fn func(key string) error) error {
 	for ctx.Err() == nil {
-		e, err := r.peek()
+		e, err := s.peek()
 		if err != nil || e == nil || key != "" && e.Cid >= key {
 			return err
 		}
-		r.page = r.page[1:]
+		s.page = s.page[1:]
 		if err := fn(e.Cid); err != nil {
 			return err
 		}
@@ -72,11 +72,11 @@ func (r *recordScanner) eachBefore(ctx context.Context, key string, fn func(key 
 }
 
 // take consumes and returns the next record if it is that of key.
-func (r *recordScanner) take(key string) (rec record.Record, known bool, err error) {
-	e, err := r.peek()
+func (s *recordScanner) take(key string) (rec record.Record, known bool, err error) {
+	e, err := s.peek()
 	if err != nil || e == nil || e.Cid != key {
 		return record.Record{}, false, err
 	}
-	r.page = r.page[1:]
+	s.page = s.page[1:]
 	return e.Rec, true, nil
 }

@@ -55,7 +55,6 @@ type laneUsage struct {
 	turns    uint // number of times it got one
 }
 
-// count adds (n = 1) or removes (n = -1) a fetch.
 func (s *laneUsage) count(f *fetch, n int) {
 	s.active[f.stage.Load()] += n
 	if f.newest && !f.inStage(stageWorking) {
@@ -63,7 +62,6 @@ func (s *laneUsage) count(f *fetch, n int) {
 	}
 }
 
-// withoutWorker returns the number of probing and waiting fetches.
 func (s *laneUsage) withoutWorker() int { return s.active[stageProbing] + s.active[stageWaiting] }
 
 // compare orders lanes for the next worker: fewest workers first, then least recently served.

@@ -12,7 +12,6 @@ type Stats struct {
 	Failed   map[api.PinReason]uint64 // failed pin and unpin attempts
 }
 
-// statuses lists the statuses that a record can have.
 var statuses = [...]api.TrackerStatus{api.StatusPinned, api.StatusPinning, api.StatusPinQueued, api.StatusPinError,
 	api.StatusUnpinning, api.StatusUnpinQueued, api.StatusUnpinError}
 
@@ -51,5 +50,4 @@ func (t *Tracker) Known() uint64 {
 // full diff after the start of Run, or after a gap in the change feed, has finished.
 func (t *Tracker) Looked() uint64 { return t.follower.reconciledIndex() }
 
-// queued implements Tracker.Queued.
-func (l *reconciler) queued() uint64 { return l.store.Count(api.StatusPinQueued | api.StatusPinning) }
+func (r *reconciler) queued() uint64 { return r.store.Count(api.StatusPinQueued | api.StatusPinning) }

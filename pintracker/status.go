@@ -51,7 +51,7 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 		}
 		left := query.Limit
 		if left <= 0 {
-			left = int(^uint(0) >> 1)
+			left = math.MaxInt
 		}
 		next := func() ([]api.PinInfo, error) { return t.statusPage(query.Filter, &after, min(left, store.PageSize)) }
 		if len(query.Cids) > 0 {
@@ -76,7 +76,6 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	}
 }
 
-// statusPage reads one page and advances the cursor after.
 func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int) ([]api.PinInfo, error) {
 	return t.readStatuses(func() ([]store.Entry, error) {
 		page, err := t.reconciler.store.Page(filter, *after, limit)
@@ -115,31 +114,31 @@ func (t *Tracker) statusesByCID(query api.StatusQuery, after string) func() ([]a
 
 // preview returns the record of a CID as reconciling would leave it, without writing. The result is
 // empty if there is no record and the CID is not allocated to this peer.
-func (l *reconciler) preview(key string) ([]store.Entry, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	rec, known, err := l.store.Get(key)
+func (r *reconciler) preview(key string) ([]store.Entry, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	rec, known, err := r.store.Get(key)
 	if err != nil {
 		return nil, err
 	}
-	pin, wanted, err := l.desired(key)
+	pin, wanted, err := r.desired(key)
 	if err != nil || !known && !wanted {
 		return nil, err
 	}
-	if l.ops[key] == nil && !(known && l.pinsetLags()) {
-		rec, _ = l.policy.Converge(rec, known, pin, wanted, l.clock.tick())
+	if r.ops[key] == nil && !(known && r.pinsetLags()) {
+		rec, _ = r.policy.Converge(rec, known, pin, wanted, r.clock.tick())
 	}
-	l.addProgress(key, &rec)
+	r.addProgress(key, &rec)
 	return []store.Entry{{Cid: key, Rec: rec}}, nil
 }
 
 // pinsetLags reports whether the pinset is behind the index that the tracker has seen, as after a
 // crash. The desired state is unknown during that time.
-func (l *reconciler) pinsetLags() bool { return l.source.Applied() < l.store.Index() }
+func (r *reconciler) pinsetLags() bool { return r.source.Applied() < r.store.Index() }
 
 // addProgress adds to rec the progress of a running fetch and the reason why it waits. r.mu must be held.
-func (l *reconciler) addProgress(key string, rec *record.Record) {
-	o := l.ops[key]
+func (r *reconciler) addProgress(key string, rec *record.Record) {
+	o := r.ops[key]
 	if o == nil || rec.Status != api.StatusPinning {
 		return
 	}
@@ -152,18 +151,17 @@ func (l *reconciler) addProgress(key string, rec *record.Record) {
 	}
 }
 
-// pinInfos converts records into statuses for users.
-func (l *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (r *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	out := make([]api.PinInfo, len(page))
 	for i, e := range page {
 		c, err := keyToCID(e.Cid)
 		if err != nil {
 			return nil, err
 		}
-		l.addProgress(e.Cid, &e.Rec)
-		out[i] = e.Rec.Info(api.NewCid(c), l.self)
+		r.addProgress(e.Cid, &e.Rec)
+		out[i] = e.Rec.Info(api.NewCid(c), r.self)
 	}
 	return out, nil
 }

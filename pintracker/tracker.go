@@ -89,45 +89,40 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 			return nil, errors.Join(err, records.Close())
 		}
 	}
-	l := &reconciler{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
+	r := &reconciler{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
 		outcomes: newOutcomes(cfg.Self, deps.Events), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toSync: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout},
 		ops: map[string]*op{}}
-	pinned := pinnedRecords{reconciler: l, logger: deps.Logger}
+	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
 	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
-	l.onRepeated, l.onRepaired, l.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
+	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}
-	pinner := &pinner{reconciler: l, node: deps.Node, outage: outage, wake: newSignal()}
+	pinner := &pinner{reconciler: r, node: deps.Node, outage: outage, wake: newSignal()}
 	return &Tracker{
-		maxPinSize: cfg.PinMost, reconciler: l, scrubber: scrubber, workers: workers, pinner: pinner,
+		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
 		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},
-		follower:  &follower{reconciler: l, source: deps.Source, logger: deps.Logger, wake: l.toDiff},
-		fetcher:   &fetcher{reconciler: l, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers, pinner: pinner, outage: outage, wake: l.toFetch},
-		unpinner:  &unpinner{reconciler: l, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin, needed: deps.Needed, outage: outage, wake: l.toUnpin},
-		orphans:   &orphanScanner{reconciler: l, node: deps.Strays, current: deps.Current, logger: deps.Logger},
+		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
+		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
+			pinner: pinner, outage: outage, wake: r.toFetch},
+		unpinner: &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,
+			needed: deps.Needed, outage: outage, wake: r.toUnpin},
+		orphans: &orphanScanner{reconciler: r, node: deps.Strays, current: deps.Current, logger: deps.Logger},
 	}, nil
 }
 
 func (cfg *Config) setDefaults() {
-	setDefault(&cfg.Patience, 2*time.Minute)
-	setDefault(&cfg.RetryMin, 10*time.Second)
-	setDefault(&cfg.RetryMax, time.Hour)
-	setDefault(&cfg.DeadAfter, 12)
-	setDefault(&cfg.DeadDelay, 6*time.Hour)
-	setDefault(&cfg.CacheBytes, 16<<20)
-	setDefault(&cfg.ScrubEvery, 30*24*time.Hour)
-	setDefault(&cfg.ScrubBytes, 32<<20)
+	cfg.Patience = cmp.Or(cfg.Patience, 2*time.Minute)
+	cfg.RetryMin = cmp.Or(cfg.RetryMin, 10*time.Second)
+	cfg.RetryMax = cmp.Or(cfg.RetryMax, time.Hour)
+	cfg.DeadAfter = cmp.Or(cfg.DeadAfter, 12)
+	cfg.DeadDelay = cmp.Or(cfg.DeadDelay, 6*time.Hour)
+	cfg.CacheBytes = cmp.Or(cfg.CacheBytes, 16<<20)
+	cfg.ScrubEvery = cmp.Or(cfg.ScrubEvery, 30*24*time.Hour)
+	cfg.ScrubBytes = cmp.Or(cfg.ScrubBytes, 32<<20)
 	if cfg.Rand == nil {
 		cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	}
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
 	}
 }
 
@@ -174,3 +169,11 @@ func (t *Tracker) Run(ctx context.Context) error {
 	}
 	return err
 }
+
+// OldLayout reports whether the status store still has the layout of the first release; see
+// Config.KeepLayout.
+func (t *Tracker) OldLayout() bool { return t.reconciler.store.OldLayout() }
+
+// UpgradeLayout moves the status store to the current layout, after which the first release
+// refuses to open it. It may be called while the tracker runs.
+func (t *Tracker) UpgradeLayout() error { return t.reconciler.store.Upgrade() }

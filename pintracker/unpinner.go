@@ -128,8 +128,8 @@ func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 // returns the rest. A replica is thus dropped only when enough others exist, whatever caused the move.
 func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) {
 	keep := make([]bool, len(ops))
-	var asking errgroup.Group
-	asking.SetLimit(maxReleaseChecks)
+	var checks errgroup.Group
+	checks.SetLimit(maxReleaseChecks)
 	for i, o := range ops {
 		// o.pin may be stale by now.
 		pin, here, err := u.reconciler.desired(o.cid)
@@ -137,22 +137,29 @@ func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) 
 			return nil, err
 		}
 		if pin.Revision != 0 && !here {
-			asking.Go(func() error { keep[i] = !u.rejected(ctx, o) && !u.released(ctx, pin); return nil })
+			checks.Go(func() error { keep[i] = !u.rejected(ctx, o) && !u.released(ctx, pin); return nil })
 		}
 	}
-	_ = asking.Wait() // the goroutines return no errors
+	_ = checks.Wait() // the goroutines return no errors
+	return u.postpone(ops, keep, "unpin postponed until enough of the new holders have the pin")
+}
+
+// postpone requeues the operations for which keep is set, showing why to users, and returns the rest.
+func (u *unpinner) postpone(ops []*op, keep []bool, why string) ([]*op, error) {
 	var free, held []*op
-	for i, o := range ops {
-		if keep[i] {
-			held = append(held, o)
+	for i, k := range keep {
+		if k {
+			held = append(held, ops[i])
 		} else {
-			free = append(free, o)
+			free = append(free, ops[i])
 		}
 	}
 	if len(held) == 0 {
 		return free, nil
 	}
-	return free, u.reconciler.finish(held, func(o *op, rec record.Record, now int64) record.Record { return record.Postponed(rec, o.pin, now) })
+	return free, u.reconciler.finish(held, func(o *op, rec record.Record, now int64) record.Record {
+		return record.Postponed(rec, o.pin, why, now)
+	})
 }
 
 // rejected reports whether a moved pin can be dropped at once because this peer rejected it. Its
@@ -168,4 +175,46 @@ func (u *unpinner) rejected(ctx context.Context, o *op) bool {
 	}
 	kept, err := u.node.Kept(ctx, []cid.Cid{id})
 	return err == nil && !kept[0]
+}
+
+// postponeNeeded postpones the unpins that Deps.Needed objects to, and returns the rest. Their
+// records stay queued, so the node keeps its pins across a restart, too (INV-LINKED).
+func (u *unpinner) postponeNeeded(ctx context.Context, ops []*op) ([]*op, error) {
+	if u.needed == nil || len(ops) == 0 {
+		return ops, nil
+	}
+	cids := make([]cid.Cid, len(ops))
+	for i, o := range ops {
+		var err error
+		if cids[i], err = keyToCID(o.cid); err != nil {
+			return nil, err
+		}
+	}
+	return u.postpone(ops, u.needed(ctx, cids), "unpin postponed until earlier pins are complete, because they may link to this content")
+}
+
+// unpinInNode unpins ops in the node. An orphan pin that the pinset does not know becomes a user
+// pin instead, because it may be the only trace of a lost pinset.
+func (u *unpinner) unpinInNode(ctx context.Context, ops []*op) error {
+	if err := u.mayUnpin(ctx); err != nil {
+		return err
+	}
+	var gone, left []cid.Cid
+	for _, o := range ops {
+		c, err := keyToCID(o.cid)
+		if err != nil {
+			return err
+		}
+		if o.rec.IsOrphan() && o.pin.Revision == 0 {
+			left = append(left, c)
+		} else {
+			gone = append(gone, c)
+		}
+	}
+	if len(left) > 0 && u.orphans != nil {
+		if err := u.orphans.LeaveToUser(ctx, left); err != nil {
+			return fmt.Errorf("convert orphan pins to user pins: %w", err)
+		}
+	}
+	return u.node.Unpin(ctx, gone)
 }

@@ -21,7 +21,6 @@ func (s stallError) Error() string {
 	return "no block received for " + time.Duration(s).Round(time.Second).String()
 }
 
-// stage is the scheduling stage of a fetch.
 type stage uint32
 
 const (
@@ -54,7 +53,6 @@ type fetch struct {
 	lastWait      atomic.Pointer[time.Time] // when it last got a worker or reported a deliberate wait; nil if never
 }
 
-// inStage reports whether the fetch is at stage s.
 func (f *fetch) inStage(s stage) bool { return stage(f.stage.Load()) == s }
 
 // progress records the running totals. Unchanged totals mean that the node delays the fetch on
@@ -111,14 +109,13 @@ type workerPool struct {
 	lanes       [record.Lanes + 2]laneUsage // one per fresh lane, one for high priority, one for all other classes
 }
 
-// classCounts counts fetches by class.
 type classCounts [record.ClassCount]int
 
 // sum returns the total and the part of it that is not urgent.
-func (l *classCounts) sum() (all, background int) {
-	for c, n := range l {
+func (c *classCounts) sum() (all, background int) {
+	for class, n := range c {
 		all += n
-		if !urgent(record.Class(c)) {
+		if !urgent(record.Class(class)) {
 			background += n
 		}
 	}
@@ -333,7 +330,8 @@ func (w *workerPool) park(now time.Time) {
 		return
 	}
 	slices.SortFunc(parked, func(a, b *fetch) int { // lowest priority first, then oldest
-		return cmp.Or(cmp.Compare(slices.Index(classesByPriority[:], b.class), slices.Index(classesByPriority[:], a.class)), a.startedAt.Compare(b.startedAt))
+		return cmp.Or(cmp.Compare(slices.Index(classesByPriority[:], b.class), slices.Index(classesByPriority[:], a.class)),
+			a.startedAt.Compare(b.startedAt))
 	})
 	for _, f := range parked {
 		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime {
@@ -343,7 +341,6 @@ func (w *workerPool) park(now time.Time) {
 	}
 }
 
-// parkedCount returns the number of parked fetches.
 func (w *workerPool) parkedCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

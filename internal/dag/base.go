@@ -115,7 +115,6 @@ func (f *Former) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 	return nil
 }
 
-// links returns the links of a block of the base.
 func (f *Former) links(c cid.Cid) ([]cid.Cid, error) {
 	b, ok := Identity(c)
 	if !ok {

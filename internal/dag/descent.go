@@ -2,6 +2,7 @@ package dag
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -9,6 +10,7 @@ import (
 	dagpb "github.com/ipld/go-codec-dagpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
@@ -118,7 +120,8 @@ func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if at.cid.Type() == cid.Raw || CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.key()) || d.guard.skip(at.key(), d.limit) {
+	if at.cid.Type() == cid.Raw || CheckCodec(at.cid) != nil || d.seen.Has(at.cid) || !d.seen.Visit(at.key()) ||
+		d.guard.skip(at.key(), d.limit) {
 		return nil, nil
 	}
 	b, ok := Identity(at.cid)
@@ -202,4 +205,18 @@ func partSizes(data []byte) []uint64 {
 		data = data[n:]
 	}
 	return sizes
+}
+
+// BelowPins calls Below for each pin of roots, until visit returns false.
+func (d *Descent) BelowPins(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+	for pin, err := range roots {
+		if err != nil {
+			return err
+		}
+		more, err := d.Below(ctx, pin.Cid.Cid, pin.Mode.MaxDepth(), func(c cid.Cid) bool { return visit(pin.Cid.Cid, c) })
+		if err != nil || !more {
+			return err
+		}
+	}
+	return nil
 }

@@ -165,7 +165,8 @@ func (w *Walk) Visit(b blocks.Block) error {
 	}
 	switch {
 	case len(w.stack) > w.stackLimit:
-		return api.Errorf(api.CodeInvalid, "DAG is too wide and deep: its pending links exceed %d MiB; pin its parts separately", w.stackLimit>>20)
+		return api.Errorf(api.CodeInvalid, "DAG is too wide and deep: its pending links exceed %d MiB; pin its parts separately",
+			w.stackLimit>>20)
 	case w.seen.Len()+w.levelSet.Len() > w.seenLimit:
 		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}

@@ -72,10 +72,7 @@ func check(e *env) {
 // checkProgress tests what Check reports to its pace callback.
 func checkProgress(e *env, a *instance, pin api.Pin, all []blocks.Block) {
 	e.Helper()
-	steps, counted, read, size := 0, 0, uint64(0), uint64(0)
-	for _, b := range all {
-		size += uint64(len(b.RawData()))
-	}
+	steps, counted, read, size := 0, 0, uint64(0), totalSize(all)
 	_, err := a.Check(e.Context(), pin, 0, func(_ context.Context, blocks int, bytes uint64) error {
 		steps, counted, read = steps+1, counted+blocks, read+bytes
 		return nil

@@ -15,24 +15,15 @@ import (
 )
 
 func block(codec uint64, data []byte) blocks.Block {
-	c, err := cid.V1Builder{Codec: codec, MhType: multihash.SHA2_256}.Sum(data)
-	if err != nil {
-		panic(err)
-	}
-	b, err := blocks.NewBlockWithCid(data, c)
-	if err != nil {
-		panic(err)
-	}
-	return b
+	return must(blocks.NewBlockWithCid(data, must(cid.V1Builder{Codec: codec, MhType: multihash.SHA2_256}.Sum(data))))
 }
 
 func raw(format string, args ...any) blocks.Block {
 	return block(cid.Raw, fmt.Appendf(nil, format, args...))
 }
 
-// inner returns a dag-pb block with the given links.
 func inner(data string, links ...cid.Cid) blocks.Block {
-	node, err := qp.BuildMap(dagpb.Type.PBNode, 2, func(m datamodel.MapAssembler) {
+	node := must(qp.BuildMap(dagpb.Type.PBNode, 2, func(m datamodel.MapAssembler) {
 		qp.MapEntry(m, "Links", qp.List(int64(len(links)), func(l datamodel.ListAssembler) {
 			for _, c := range links {
 				qp.ListEntry(l, qp.Map(1, func(m datamodel.MapAssembler) {
@@ -41,15 +32,8 @@ func inner(data string, links ...cid.Cid) blocks.Block {
 			}
 		}))
 		qp.MapEntry(m, "Data", qp.Bytes([]byte(data)))
-	})
-	if err != nil {
-		panic(err)
-	}
-	encoded, err := dagpb.AppendEncode(nil, node)
-	if err != nil {
-		panic(err)
-	}
-	return block(cid.DagProtobuf, encoded)
+	}))
+	return block(cid.DagProtobuf, must(dagpb.AppendEncode(nil, node)))
 }
 
 // tree returns a root with width inner blocks of width raw leaves each. Parents precede their
@@ -88,4 +72,18 @@ func recursive(c cid.Cid) api.Pin {
 
 func direct(c cid.Cid) api.Pin {
 	return api.Pin{Cid: api.NewCid(c), PinOptions: api.PinOptions{Mode: api.ModeDirect}}
+}
+
+func totalSize(all []blocks.Block) (size uint64) {
+	for _, b := range all {
+		size += uint64(len(b.RawData()))
+	}
+	return size
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }

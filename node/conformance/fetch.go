@@ -30,13 +30,9 @@ func notOpen(e *env) {
 }
 
 func fetchTree(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("tree", 30)
-	size := 0
-	for _, blk := range all {
-		size += len(blk.RawData())
-	}
+	size := totalSize(all)
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.complete(b, recursive(root), false)
 	var blocks, bytes uint64
@@ -46,7 +42,7 @@ func fetchTree(e *env) {
 		}
 		blocks, bytes = bl, by
 	}, nil))
-	if blocks != uint64(len(all)) || bytes != uint64(size) {
+	if blocks != uint64(len(all)) || bytes != size {
 		e.Errorf("progress reported %d blocks, %d bytes; want %d, %d", blocks, bytes, len(all), size)
 	}
 	a.stop() // b must not depend on a
@@ -68,8 +64,7 @@ func fetchLocal(e *env) {
 }
 
 func fetchDirect(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("direct", 3)
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.ok(b.Fetch(e.Context(), direct(root), a.holder(), nil, nil))
@@ -91,8 +86,7 @@ func fetchIdentity(e *env) {
 }
 
 func fetchMany(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	var all []blocks.Block
 	for i := range 600 {
 		all = append(all, raw("small %d", i))
@@ -117,13 +111,10 @@ func fetchMany(e *env) {
 
 // fetchMaxSize tests a pin that exceeds its MaxSize, with local and with remote blocks.
 func fetchMaxSize(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("largest", 20)
 	pin := recursive(root)
-	for _, blk := range all {
-		pin.MaxSize += api.Bytes(len(blk.RawData()))
-	}
+	pin.MaxSize = api.Bytes(totalSize(all))
 	e.ok(a.PutBlocks(e.Context(), all))
 	small := pin
 	small.MaxSize--
@@ -148,8 +139,7 @@ func fetchMaxSize(e *env) {
 }
 
 func fetchResumes(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("resumed", 10)
 	e.ok(a.PutBlocks(e.Context(), all))
 	var half []blocks.Block
@@ -168,8 +158,7 @@ func fetchResumes(e *env) {
 func shortStall() Options { return Options{StallTimeout: 1500 * time.Millisecond, StallLimit: 2} }
 
 func fetchUnavailable(e *env) {
-	a, b := e.start(Options{}), e.start(shortStall())
-	e.connect(a, b)
+	a, b := e.startPair(shortStall())
 	err := b.Fetch(e.Context(), recursive(raw("nowhere").Cid()), a.holder(), nil, nil)
 	e.code(err, api.CodeUnavailable)
 	e.reason(err, api.ReasonNoProviders)
@@ -187,8 +176,7 @@ func fetchUnavailable(e *env) {
 }
 
 func fetchWaits(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("waits", 10)
 	e.ok(a.PutBlocks(e.Context(), all))
 	calls := 0
@@ -220,8 +208,7 @@ func fetchWaits(e *env) {
 }
 
 func fetchAppears(e *env) {
-	a, b := e.start(Options{}), e.start(Options{StallTimeout: 300 * time.Millisecond, StallLimit: 200})
-	e.connect(a, b)
+	a, b := e.startPair(Options{StallTimeout: 300 * time.Millisecond, StallLimit: 200})
 	root, all := tree("late", 4)
 	last := len(all) - 1
 	e.ok(a.PutBlocks(e.Context(), all[:last]))
@@ -231,8 +218,7 @@ func fetchAppears(e *env) {
 		if blocks == uint64(last) && !once {
 			once = true
 			go func() {
-				wait := time.NewTimer(time.Second)
-				<-wait.C
+				<-time.After(time.Second)
 				put <- a.PutBlocks(e.Context(), all[last:])
 			}()
 		}
@@ -242,8 +228,7 @@ func fetchAppears(e *env) {
 }
 
 func fetchCancelled(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	ctx, cancel := context.WithTimeout(e.Context(), 200*time.Millisecond)
 	defer cancel()
 	if err := b.Fetch(ctx, recursive(raw("never").Cid()), a.holder(), nil, nil); err == nil {
@@ -260,8 +245,7 @@ func fetchCancelled(e *env) {
 }
 
 func fetchUndecodable(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	const ethBlock = 0x90
 	odd := block(ethBlock, []byte("odd"))
 	e.ok(a.PutBlocks(e.Context(), []blocks.Block{odd}))
@@ -277,16 +261,13 @@ func fetchUndecodable(e *env) {
 		e.ok(b.Fetch(e.Context(), direct(blk.Cid()), a.holder(), nil, nil))
 		e.ok(b.Pin(e.Context(), []api.Pin{direct(blk.Cid())}))
 	}
-	if removed := e.collect(b); removed != 1 { // only parent is garbage
-		e.Errorf("GC removed %d blocks; want 1", removed)
-	}
+	e.collects(b, 1) // only parent is garbage
 	e.complete(b, direct(odd.Cid()), true)
 }
 
 func fetchFull(e *env) {
 	const capacity = 8 << 20
-	a, b := e.start(Options{}), e.start(Options{StorageMax: capacity})
-	e.connect(a, b)
+	a, b := e.startPair(Options{StorageMax: capacity})
 	big := make([]blocks.Block, 0, 40)
 	var cids []cid.Cid
 	for i := range 40 {
@@ -308,8 +289,7 @@ func fetchFull(e *env) {
 }
 
 func fetchDeep(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := chain("deep", 100)
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.ok(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil))

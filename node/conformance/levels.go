@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// levels returns a pin of c limited to depth levels below the root.
 func levels(e *env, c cid.Cid, depth int) api.Pin {
 	mode, err := api.ModeOfDepth(depth)
 	e.ok(err)
@@ -29,9 +28,15 @@ func (e *env) has(a *instance, all []blocks.Block) (count int) {
 	return len(slices.DeleteFunc(has, func(one bool) bool { return !one }))
 }
 
+func (e *env) keeps(a *instance, all []blocks.Block, want int) {
+	e.Helper()
+	if got := e.has(a, all); got != want {
+		e.Errorf("%d blocks are kept; want %d", got, want)
+	}
+}
+
 func fetchLevels(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	const width = 4
 	root, all := tree("some levels", width)
 	e.ok(a.PutBlocks(e.Context(), all))
@@ -54,7 +59,8 @@ func pinLevels(e *env) {
 	keeps := map[int]int{-1: len(all), 0: 1, 1: 1 + width, 2: len(all), 5: len(all)}
 	store := e.newStore(e.T)
 	a := e.startOn(store, Options{})
-	for _, path := range []string{"recursive 0 1 2 1 0 recursive", "1 recursive 2 0 2 recursive 1 5 recursive 0", "1 1 0 recursive recursive 1"} {
+	for _, path := range []string{"recursive 0 1 2 1 0 recursive", "1 recursive 2 0 2 recursive 1 5 recursive 0",
+		"1 1 0 recursive recursive 1"} {
 		for i, step := range strings.Fields(path) {
 			depth := int(step[0] - '0')
 			if step == "recursive" {
@@ -88,9 +94,7 @@ func pinLevels(e *env) {
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root), levels(e, root, 1)}))
 	e.collect(a)
 	e.pinned(a, root, true)
-	if got := e.has(a, all); got != 1+width {
-		e.Errorf("%d blocks are kept after a batch", got)
-	}
+	e.keeps(a, all, 1+width)
 }
 
 // pinShortestPath tests a block that is reached first by a long path and then by a short one.
@@ -103,16 +107,13 @@ func pinShortestPath(e *env) {
 	whole := inner("whole", inner("much", inner("more", beyond.Cid()).Cid()).Cid())
 	all := []blocks.Block{root, long, inner("longer", shared.Cid()), inner("other", shared.Cid()), shared, below, last,
 		whole, inner("much", inner("more", beyond.Cid()).Cid()), inner("more", beyond.Cid()), beyond}
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	e.ok(a.PutBlocks(e.Context(), all))
 	pin := levels(e, root.Cid(), 3) // last is three links below the root through shared
 	e.ok(b.Fetch(e.Context(), pin, a.holder(), nil, nil))
 	e.ok(b.Pin(e.Context(), []api.Pin{pin}))
 	e.collect(b)
-	if got := e.has(b, all); got != 7 {
-		e.Errorf("%d blocks are kept, want 7", got)
-	}
+	e.keeps(b, all, 7)
 	e.complete(b, recursive(root.Cid()), true)
 	below3 := map[cid.Cid]bool{}
 	for _, depth := range []int{1, 3, -1} { // a deeper pin must revisit the blocks of a shallower one
@@ -127,11 +128,10 @@ func pinShortestPath(e *env) {
 		}
 	}
 	// A shallower pin does not shorten a deeper one, in either order.
-	e.ok(a.Pin(e.Context(), []api.Pin{levels(e, root.Cid(), 1), levels(e, shared.Cid(), 1), levels(e, whole.Cid(), 2), levels(e, inner("more", beyond.Cid()).Cid(), 1)}))
+	e.ok(a.Pin(e.Context(), []api.Pin{levels(e, root.Cid(), 1), levels(e, shared.Cid(), 1), levels(e, whole.Cid(), 2),
+		levels(e, inner("more", beyond.Cid()).Cid(), 1)}))
 	e.collect(a)
-	if got := e.has(a, all); got != len(all)-2 { // all but longer and last
-		e.Errorf("%d blocks of %d are kept by several pins", got, len(all))
-	}
+	e.keeps(a, all, len(all)-2) // all but longer and last
 }
 
 func pinLevelsOfUser(e *env) {
@@ -156,9 +156,7 @@ func pinLevelsOfUser(e *env) {
 		}
 		e.pinned(a, root, true)
 		e.collect(a)
-		if got := e.has(a, all); got != 1+width {
-			e.Errorf("%d blocks are kept without the user's %s pin", got, user)
-		}
+		e.keeps(a, all, 1+width)
 		a.store.PinByUser(e.T, a.Node, root, api.ModeDirect)
 		e.ok(a.Unpin(e.Context(), []cid.Cid{root}))
 		e.pinned(a, root, false)

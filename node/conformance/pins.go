@@ -63,21 +63,16 @@ func pinChangesMode(e *env) {
 	e.ok(a.Pin(e.Context(), []api.Pin{direct(root)}))
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(root)}))
 	e.pinned(a, root, true)
-	if removed := e.collect(a); removed != 0 {
-		e.Fatalf("GC removed %d blocks of a recursive pin", removed)
-	}
+	e.collects(a, 0)
 	e.ok(a.Pin(e.Context(), []api.Pin{direct(root)}))
 	e.pinned(a, root, true)
-	if removed := e.collect(a); removed != len(all)-1 {
-		e.Fatalf("GC removed %d blocks; want %d, all but the root", removed, len(all)-1)
-	}
+	e.collects(a, len(all)-1)
 	e.complete(a, direct(root), true)
 }
 
 // pinOutlivesFailure tests that a direct pin stays when its change to recursive fails.
 func pinOutlivesFailure(e *env) {
-	a, b := e.start(Options{}), e.start(shortStall())
-	e.connect(a, b)
+	a, b := e.startPair(shortStall())
 	root, all := tree("outlives", 3)
 	last := len(all) - 1
 	e.ok(a.PutBlocks(e.Context(), all[:last]))
@@ -85,18 +80,14 @@ func pinOutlivesFailure(e *env) {
 	e.ok(b.Pin(e.Context(), []api.Pin{direct(root)}))
 	e.reason(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil), api.ReasonNoProgress)
 	e.pinned(b, root, true)
-	if removed := e.collect(b); removed != last-1 {
-		e.Errorf("GC removed %d blocks; want %d, all fetched ones but the root", removed, last-1)
-	}
+	e.collects(b, last-1)
 	e.pinned(b, root, true)
 	e.complete(b, direct(root), true)
 	// It can still become recursive.
 	e.ok(a.PutBlocks(e.Context(), all[last:]))
 	e.ok(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil))
 	e.ok(b.Pin(e.Context(), []api.Pin{recursive(root)}))
-	if removed := e.collect(b); removed != 0 {
-		e.Errorf("GC removed %d blocks of a recursive pin", removed)
-	}
+	e.collects(b, 0)
 	e.complete(b, recursive(root), true)
 }
 
@@ -244,9 +235,7 @@ func gcRemoves(e *env) {
 	e.ok(a.Pin(e.Context(), []api.Pin{recursive(kept)}))
 	before, err := a.RepoStat(e.Context())
 	e.ok(err)
-	if removed := e.collect(a); removed != len(garbage) {
-		e.Errorf("GC removed %d blocks; want %d", removed, len(garbage))
-	}
+	e.collects(a, len(garbage))
 	after, err := a.RepoStat(e.Context())
 	e.ok(err)
 	if before.NumObjects-after.NumObjects != uint64(len(garbage)) {
@@ -257,15 +246,12 @@ func gcRemoves(e *env) {
 		e.complete(a, direct(b.Cid()), false)
 	}
 	e.ok(a.Unpin(e.Context(), []cid.Cid{kept}))
-	if removed := e.collect(a); removed != len(all) {
-		e.Errorf("GC removed %d blocks; want %d", removed, len(all))
-	}
+	e.collects(a, len(all))
 	e.ok(a.GC(e.Context(), nil))
 }
 
 func gcKeepsFetch(e *env) {
-	a, b := e.start(Options{}), e.start(Options{StallTimeout: time.Hour})
-	e.connect(a, b)
+	a, b := e.startPair(Options{StallTimeout: time.Hour})
 	root, all := tree("in progress", 6)
 	last := len(all) - 1
 	e.ok(a.PutBlocks(e.Context(), all[:last]))
@@ -280,29 +266,22 @@ func gcKeepsFetch(e *env) {
 		}, nil)
 	}()
 	<-partly
-	if removed := e.collect(b); removed != 0 { // GC must not wait for the fetch
-		e.Errorf("GC removed %d blocks of a running fetch", removed)
-	}
+	e.collects(b, 0) // GC must not wait for the fetch
 	e.ok(a.PutBlocks(e.Context(), all[last:]))
 	e.ok(<-fetched)
 	e.complete(b, recursive(root), true)
 }
 
 func gcKeepsFetched(e *env) {
-	a, b := e.start(Options{}), e.start(Options{})
-	e.connect(a, b)
+	a, b := e.startPair(Options{})
 	root, all := tree("fetched", 3)
 	e.ok(a.PutBlocks(e.Context(), all))
 	e.ok(b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil))
-	if removed := e.collect(b); removed != 0 {
-		e.Errorf("GC removed %d blocks between Fetch and Pin", removed)
-	}
+	e.collects(b, 0)
 	e.ok(b.Pin(e.Context(), []api.Pin{recursive(root)}))
 	e.complete(b, recursive(root), true)
 	e.ok(b.Unpin(e.Context(), []cid.Cid{root}))
-	if removed := e.collect(b); removed != len(all) {
-		e.Errorf("GC removed %d blocks; want %d", removed, len(all))
-	}
+	e.collects(b, len(all))
 }
 
 // gcSparesAdds tests that the blocks of an add survive a concurrent GC, even if they were garbage before.
@@ -366,9 +345,7 @@ func gcKeepsWanted(e *env) {
 		return nil
 	}})
 	e.ok(a.PutBlocks(e.Context(), append(all[:len(all)-1:len(all)-1], one, raw("unwanted"))))
-	if removed := e.collect(a); removed != 1 {
-		e.Errorf("GC removed %d blocks; want 1", removed)
-	}
+	e.collects(a, 1)
 }
 
 func resolve(e *env) {

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ type Options struct {
 // Suite runs the conformance tests. newStore creates an empty store of the implementation. run
 // wraps each test in the environment that it needs. Tests that need a capability in lacks are
 // skipped, with the given reason.
-func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.T, test func(t *testing.T)), lacks map[contract.Capability]string) {
+func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.T, test func(t *testing.T)),
+	lacks map[contract.Capability]string) {
 	for _, test := range []struct {
 		name  string
 		body  func(*env)
@@ -107,14 +109,12 @@ func Suite(t *testing.T, newStore func(t *testing.T) Store, run func(t *testing.
 	}
 }
 
-// env is the environment of one test.
 type env struct {
 	*testing.T
 	newStore func(*testing.T) Store
 	running  []*instance
 }
 
-// instance is a running node.
 type instance struct {
 	Node
 	store Store
@@ -123,14 +123,17 @@ type instance struct {
 
 func (e *env) start(o Options) *instance { return e.startOn(e.newStore(e.T), o) }
 
+// startPair starts two connected nodes, the second with the options o.
+func (e *env) startPair(o Options) (a, b *instance) {
+	a, b = e.start(Options{}), e.start(o)
+	e.connect(a, b)
+	return a, b
+}
+
 func (e *env) startOn(s Store, o Options) *instance {
 	e.Helper()
-	if o.StallTimeout == 0 {
-		o.StallTimeout = 5 * time.Second
-	}
-	if o.LeaseLinger == 0 {
-		o.LeaseLinger = time.Millisecond
-	}
+	o.StallTimeout = cmp.Or(o.StallTimeout, 5*time.Second)
+	o.LeaseLinger = cmp.Or(o.LeaseLinger, time.Millisecond)
 	n := s.New(e.T, o)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -163,7 +166,6 @@ func (e *env) stopAll() {
 	}
 }
 
-// connect adds the nodes to each other's peering sets.
 func (e *env) connect(nodes ...*instance) {
 	var infos []peer.AddrInfo
 	for _, n := range nodes {
@@ -231,4 +233,12 @@ func (e *env) collect(n Node) (removed int) {
 	}))
 	e.ok(failed)
 	return removed
+}
+
+// collects runs GC and checks how many blocks it removed.
+func (e *env) collects(n Node, want int) {
+	e.Helper()
+	if removed := e.collect(n); removed != want {
+		e.Errorf("GC removed %d blocks; want %d", removed, want)
+	}
 }

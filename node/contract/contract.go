@@ -50,7 +50,8 @@ type Neighbour interface {
 type Pinner interface {
 	// Fetch returns once all blocks of the pin are stored locally. Before it requests more than the
 	// first block from other nodes, it calls more once, which may block. more may be nil.
-	Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error
+	Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
+		progress func(blocks, bytes uint64), more func(context.Context) error) error
 	// Pin and Unpin either apply all changes durably or return an error.
 	Pin(ctx context.Context, pins []api.Pin) error
 	Unpin(ctx context.Context, cids []cid.Cid) error
@@ -80,7 +81,8 @@ type Repository interface {
 	RepoID(ctx context.Context) (string, error)
 	// Check returns the first missing block of a pin, or cid.Undef. It avoids reading the first from
 	// blocks where possible. pace receives the blocks and bytes read since its last call, and may block.
-	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
+	Check(ctx context.Context, pin api.Pin, from uint64,
+		pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
 	// Damaged returns the corrupt blocks, which count as missing. DamageFound signals when more are found.
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}

@@ -19,7 +19,8 @@ import (
 
 // Fetch behaves like that of the embedded node. It gets blocks from the reachable holders first,
 // then from the peering set.
-func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
+func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
+	more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
 	if err != nil {
@@ -59,7 +60,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	return nil
 }
 
-func (n *works) protect(ctx context.Context, c cid.Cid) (func(fetched bool), error) {
+func (n *Node) protect(ctx context.Context, c cid.Cid) (func(fetched bool), error) {
 	release, err := n.gate.Touch(ctx)
 	if err != nil {
 		return nil, err
@@ -80,7 +81,8 @@ func (n *works) protect(ctx context.Context, c cid.Cid) (func(fetched bool), err
 	}, nil
 }
 
-func (n *works) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo, progress func(blocks, bytes uint64) error, more func(context.Context) error) error {
+func (n *Node) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo, progress func(blocks, bytes uint64) error,
+	more func(context.Context) error) error {
 	for root, asked := true, false; ; root = false {
 		c, ok := w.Next()
 		if !ok {
@@ -128,7 +130,7 @@ func (n *works) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo,
 
 // await returns a block as soon as a reachable peer has it. had is the number of the pin's blocks
 // already stored.
-func (n *works) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, had uint64) ([]byte, error) {
+func (n *Node) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, had uint64) ([]byte, error) {
 	timeout := time.Duration(n.config.StallLimit) * n.config.StallTimeout
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -152,7 +154,7 @@ func (n *works) await(ctx context.Context, c cid.Cid, holders []peer.AddrInfo, h
 	}
 }
 
-func (n *works) sources(holders []peer.AddrInfo) []peer.ID {
+func (n *Node) sources(holders []peer.AddrInfo) []peer.ID {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var out []peer.ID
@@ -162,8 +164,7 @@ func (n *works) sources(holders []peer.AddrInfo) []peer.ID {
 	return append(out, n.peers...)
 }
 
-// local reads a block from the disk.
-func (n *works) local(c cid.Cid) (blocks.Block, bool, error) {
+func (n *Node) local(c cid.Cid) (blocks.Block, bool, error) {
 	if b, ok := dag.Identity(c); ok {
 		return b, true, nil
 	}
@@ -179,7 +180,7 @@ func (n *works) local(c cid.Cid) (blocks.Block, bool, error) {
 }
 
 // store writes blocks atomically.
-func (n *works) store(ctx context.Context, bs []blocks.Block) error {
+func (n *Node) store(ctx context.Context, bs []blocks.Block) error {
 	release, err := n.gate.Touch(ctx)
 	if err != nil {
 		return err
@@ -258,14 +259,14 @@ func (n *Node) Sync(ctx context.Context) error {
 		return err
 	}
 	defer done()
-	return n.disk.write(&n.works, func() error {
+	return n.disk.write(n, func() error {
 		clear(n.disk.unsynced)
 		return nil
 	})
 }
 
 // Lease delays GC until LeaseLinger after release is called.
-func (n *works) Lease(ctx context.Context) (release func(), err error) {
+func (n *Node) Lease(ctx context.Context) (release func(), err error) {
 	ctx, done, err := n.begin(ctx, "lease", cid.Undef)
 	if err != nil {
 		return nil, err
@@ -276,7 +277,7 @@ func (n *works) Lease(ctx context.Context) (release func(), err error) {
 }
 
 // HoldOff is the same as Lease.
-func (n *works) HoldOff(ctx context.Context) (release func(), err error) { return n.Lease(ctx) }
+func (n *Node) HoldOff(ctx context.Context) (release func(), err error) { return n.Lease(ctx) }
 
 // Kept reports for each CID whether the cluster has pinned it.
 func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
@@ -296,7 +297,8 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 
 // Check returns the first missing block of a pin, or cid.Undef. It does not report the first from
 // blocks to pace.
-func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
+func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
+	pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
 	w, err := dag.NewWalk(pin.Cid.Cid, pin.Mode.MaxDepth())
 	if err != nil {
 		return cid.Undef, err
@@ -352,4 +354,44 @@ func (n *Node) Resolve(ctx context.Context, path api.Path) (cid.Cid, error) {
 		return cid.Undef, api.Errorf(api.CodeNotFound, "resolve %s: no such path", path)
 	}
 	return c.Cid, nil
+}
+
+// Has reports for each CID whether its block is on the disk.
+func (n *Node) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
+	_, done, err := n.begin(ctx, "has", cid.Undef)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	has := make([]bool, len(cids))
+	for i, c := range cids {
+		if _, has[i], err = n.local(c); err != nil {
+			return nil, err
+		}
+	}
+	return has, nil
+}
+
+// Below behaves like that of the embedded node.
+func (n *Node) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+	ctx, done, err := n.begin(ctx, "below", cid.Undef)
+	if err != nil {
+		return err
+	}
+	defer done()
+	read := func(_ context.Context, c cid.Cid) (blocks.Block, error) {
+		b, _, err := n.local(c)
+		return b, err
+	}
+	descent := dag.Descent{Read: read, Size: func(ctx context.Context, c cid.Cid) (int, error) {
+		b, err := read(ctx, c)
+		if err != nil || b == nil {
+			return -1, err
+		}
+		return len(b.RawData()), nil
+	}}
+	if err := descent.BelowPins(ctx, roots, visit); err != nil {
+		return withCause(ctx, err)
+	}
+	return nil
 }

@@ -27,7 +27,7 @@ type Disk struct {
 	own      map[cid.Cid]api.PinMode
 	user     map[cid.Cid]api.PinMode
 	damaged  map[string]bool // blocks found corrupt, which count as missing
-	holder   *works          // the running node, or nil
+	holder   *Node           // the running node, or nil
 }
 
 // NewDisk returns an empty disk for a node with the given identity.
@@ -68,8 +68,13 @@ func (d *Disk) Lose(c cid.Cid) {
 func (d *Disk) Damage(c cid.Cid) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.remove(dag.Key(c))
-	d.damaged[dag.Key(c)] = true
+	d.markCorrupt(dag.Key(c))
+}
+
+// markCorrupt removes a block, lists it as corrupt and notifies the node. d.mu must be held.
+func (d *Disk) markCorrupt(key string) {
+	d.remove(key)
+	d.damaged[key] = true
 	if d.holder != nil {
 		d.holder.signalDamage()
 	}
@@ -130,7 +135,7 @@ func (d *Disk) PinnedByUser(c cid.Cid) api.PinMode {
 func (d *Disk) Pins() []cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(d.own), func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+	return sortedCids(d.own)
 }
 
 // Has reports whether a block is stored intact. Unlike a read, it does not mark a corrupt block.
@@ -153,11 +158,7 @@ func (d *Disk) read(key string) ([]byte, bool) {
 	if !ok || hasHash(key, data) {
 		return data, ok
 	}
-	d.remove(key)
-	d.damaged[key] = true
-	if d.holder != nil {
-		d.holder.signalDamage()
-	}
+	d.markCorrupt(key)
 	return nil, false
 }
 
@@ -167,7 +168,7 @@ func hasHash(key string, data []byte) bool {
 	return err == nil && sum.Equals(c)
 }
 
-func (d *Disk) acquire(n *works) bool {
+func (d *Disk) acquire(n *Node) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.holder != nil {
@@ -178,7 +179,7 @@ func (d *Disk) acquire(n *works) bool {
 }
 
 // release syncs the disk, as a clean shutdown would, and detaches the node.
-func (d *Disk) release(n *works) {
+func (d *Disk) release(n *Node) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.holder == n {
@@ -202,11 +203,15 @@ func (d *Disk) free() uint64 {
 }
 
 // write applies change for n, unless Crash has detached n.
-func (d *Disk) write(n *works, change func() error) error {
+func (d *Disk) write(n *Node, change func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.holder != n {
 		return api.Errorf(api.CodeUnavailable, "the disk is detached")
 	}
 	return change()
+}
+
+func sortedCids(pins map[cid.Cid]api.PinMode) []cid.Cid {
+	return slices.SortedFunc(maps.Keys(pins), func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
 }

@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,9 +46,7 @@ type Config struct {
 }
 
 // Node is an in-memory IPFS node.
-type Node struct{ works }
-
-type works struct {
+type Node struct {
 	config Config
 	disk   *Disk
 	gate   *gclock.Gate
@@ -71,25 +70,27 @@ func New(c Config) (*Node, error) {
 	if c.World == nil || c.Disk == nil {
 		return nil, api.Errorf(api.CodeInvalid, "a fake node needs a World and a Disk")
 	}
-	if c.StallTimeout == 0 {
-		c.StallTimeout = 20 * time.Second
-	}
-	if c.StallLimit == 0 {
-		c.StallLimit = 3
-	}
-	if c.LeaseLinger == 0 {
-		c.LeaseLinger = 10 * time.Second
-	}
-	return &Node{works{config: c, disk: c.Disk, gate: gclock.New(), ready: make(chan struct{}), damage: make(chan struct{}, 1),
-		cancels: map[int]context.CancelCauseFunc{}, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]bool{}}}, nil
+	c.StallTimeout = cmp.Or(c.StallTimeout, 20*time.Second)
+	c.StallLimit = cmp.Or(c.StallLimit, 3)
+	c.LeaseLinger = cmp.Or(c.LeaseLinger, 10*time.Second)
+	return &Node{
+		config:   c,
+		disk:     c.Disk,
+		gate:     gclock.New(),
+		ready:    make(chan struct{}),
+		damage:   make(chan struct{}, 1),
+		cancels:  map[int]context.CancelCauseFunc{},
+		fetching: map[cid.Cid]int{},
+		fetched:  map[cid.Cid]bool{},
+	}, nil
 }
 
 // Run opens the node and keeps it available until ctx is cancelled. It may be called only once.
 func (n *Node) Run(ctx context.Context) error {
-	if !n.disk.acquire(&n.works) {
+	if !n.disk.acquire(n) {
 		return api.Errorf(api.CodeConflict, "another node runs on this disk")
 	}
-	defer n.disk.release(&n.works)
+	defer n.disk.release(n)
 	select {
 	case <-time.After(n.config.Opening):
 	case <-ctx.Done():
@@ -119,7 +120,7 @@ var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 
 // begin registers an operation, unless Config.Fault fails it. Closing the node cancels the returned
 // context.
-func (n *works) begin(parent context.Context, name string, c cid.Cid) (context.Context, func(), error) {
+func (n *Node) begin(parent context.Context, name string, c cid.Cid) (context.Context, func(), error) {
 	n.mu.Lock()
 	if !n.open {
 		n.mu.Unlock()
@@ -146,7 +147,7 @@ func (n *works) begin(parent context.Context, name string, c cid.Cid) (context.C
 }
 
 // fault calls Config.Fault for a step within an operation.
-func (n *works) fault(name string, c cid.Cid) error {
+func (n *Node) fault(name string, c cid.Cid) error {
 	n.mu.Lock()
 	n.ops++
 	op := Op{Name: name, N: n.ops, Cid: c}
@@ -154,7 +155,7 @@ func (n *works) fault(name string, c cid.Cid) error {
 	return n.callFault(op)
 }
 
-func (n *works) callFault(op Op) error {
+func (n *Node) callFault(op Op) error {
 	if n.config.Fault == nil {
 		return nil
 	}
@@ -216,7 +217,7 @@ func (n *Node) Stats() contract.Stats {
 }
 
 // Announcing returns nil: there is no public network.
-func (w *works) Announcing(context.Context) *contract.Announcing { return nil }
+func (n *Node) Announcing(context.Context) *contract.Announcing { return nil }
 
 // Conditions returns one condition per corrupt block.
 func (n *Node) Conditions() []api.Condition {
@@ -227,7 +228,7 @@ func (n *Node) Conditions() []api.Condition {
 	return out
 }
 
-func (n *works) signalDamage() {
+func (n *Node) signalDamage() {
 	select {
 	case n.damage <- struct{}{}:
 	default:
@@ -262,15 +263,15 @@ func (n *Node) Reaches(id peer.ID) bool { return n.config.World.reaches(n.ID(), 
 func (n *Node) RPC() http.Handler { return http.HandlerFunc(notImplemented) }
 
 // Mount always fails.
-func (n *works) Mount(context.Context, string) (api.Mounts, error) {
+func (n *Node) Mount(context.Context, string) (api.Mounts, error) {
 	return api.Mounts{}, api.Errorf(api.CodeUnavailable, "a fake node does not support mounts")
 }
 
 // Unmount does nothing.
-func (n *works) Unmount(context.Context) error { return nil }
+func (n *Node) Unmount(context.Context) error { return nil }
 
 // WebUI answers every request with 501.
-func (n *works) WebUI() http.Handler { return http.HandlerFunc(notImplemented) }
+func (n *Node) WebUI() http.Handler { return http.HandlerFunc(notImplemented) }
 
 // Gateway answers every request with 501.
 func (n *Node) Gateway(func() contract.Reading) http.Handler { return http.HandlerFunc(notImplemented) }
@@ -278,3 +279,9 @@ func (n *Node) Gateway(func() contract.Reading) http.Handler { return http.Handl
 func notImplemented(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "a fake node does not serve HTTP", http.StatusNotImplemented)
 }
+
+// Files returns cid.Undef: a fake node has no MFS.
+func (n *Node) Files(context.Context) (cid.Cid, error) { return cid.Undef, nil }
+
+// FilesChanged returns a channel that never receives.
+func (n *Node) FilesChanged() <-chan struct{} { return nil }

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -53,7 +52,7 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 }
 
 // UserPins yields the pins made with Disk.PinByUser, ordered by CID.
-func (n *works) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
+func (n *Node) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
 		_, done, err := n.begin(ctx, "list the pins of users", cid.Undef)
 		if err != nil {
@@ -64,7 +63,7 @@ func (n *works) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 		n.disk.mu.Lock()
 		pins := maps.Clone(n.disk.user)
 		n.disk.mu.Unlock()
-		for _, c := range slices.SortedFunc(maps.Keys(pins), func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) }) {
+		for _, c := range sortedCids(pins) {
 			if !yield(api.NodePin{Cid: api.NewCid(c), Mode: pins[c]}, nil) {
 				return
 			}
@@ -73,7 +72,7 @@ func (n *works) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 }
 
 // DropUserPins removes user pins atomically and syncs the disk.
-func (n *works) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error) {
+func (n *Node) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error) {
 	err = n.change(ctx, "drop pins of users", len(cids), func() {
 		before := len(n.disk.user)
 		for _, c := range cids {
@@ -85,7 +84,7 @@ func (n *works) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, 
 }
 
 // ClusterPins yields the cluster's pins, ordered by CID.
-func (n *works) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
+func (n *Node) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 	return func(yield func(cid.Cid, error) bool) {
 		_, done, err := n.begin(ctx, "list the pins of the cluster", cid.Undef)
 		if err != nil {
@@ -94,7 +93,7 @@ func (n *works) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 		}
 		defer done()
 		n.disk.mu.Lock()
-		own := slices.SortedFunc(maps.Keys(n.disk.own), func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+		own := sortedCids(n.disk.own)
 		n.disk.mu.Unlock()
 		for _, c := range own {
 			if !yield(c, nil) {
@@ -105,7 +104,7 @@ func (n *works) ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error] {
 }
 
 // LeaveToUser converts cluster pins into user pins atomically and syncs the disk.
-func (n *works) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
+func (n *Node) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	return n.change(ctx, "leave pins to the user", len(cids), func() {
 		for _, c := range cids {
 			if mode, ours := n.disk.own[c]; ours {
@@ -121,13 +120,13 @@ func (n *works) LeaveToUser(ctx context.Context, cids []cid.Cid) error {
 	})
 }
 
-func (n *works) clearFetched(c cid.Cid) {
+func (n *Node) clearFetched(c cid.Cid) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.fetched, c)
 }
 
-func (n *works) change(ctx context.Context, name string, count int, apply func()) error {
+func (n *Node) change(ctx context.Context, name string, count int, apply func()) error {
 	if count == 0 {
 		return nil
 	}
@@ -181,7 +180,7 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		return err
 	}
 	var removed []string
-	err = n.disk.write(&n.works, func() error {
+	err = n.disk.write(n, func() error {
 		removed = slices.Sorted(maps.Keys(n.disk.blocks))
 		removed = slices.DeleteFunc(removed, func(key string) bool { return keep[key] })
 		for _, key := range removed {
@@ -204,7 +203,7 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 }
 
 // liveBlocks returns the keys of all blocks that GC must keep.
-func (n *works) liveBlocks(ctx context.Context) (map[string]bool, error) {
+func (n *Node) liveBlocks(ctx context.Context) (map[string]bool, error) {
 	roots := map[cid.Cid]api.PinMode{}
 	add := func(c cid.Cid, mode api.PinMode) {
 		if has, known := roots[c]; !known || mode.Covers(has) {
@@ -244,7 +243,7 @@ func (n *works) liveBlocks(ctx context.Context) (map[string]bool, error) {
 	return keep, nil
 }
 
-func (n *works) mark(root cid.Cid, depth int, keep map[string]bool) error {
+func (n *Node) mark(root cid.Cid, depth int, keep map[string]bool) error {
 	if dag.CheckCodec(root) != nil {
 		depth = 0
 	}

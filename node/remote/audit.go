@@ -45,93 +45,89 @@ type pinAudit struct {
 
 // Damaged returns the CIDs whose pins were found missing since the last call, including those that
 // the cluster unpinned itself. Corruption on the node's disk is not detected; see Lacks.
-func (s *pinAudit) Damaged() []cid.Cid {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	defer clear(s.missing)
-	return slices.Collect(maps.Keys(s.missing))
+func (a *pinAudit) Damaged() []cid.Cid {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	defer clear(a.missing)
+	return slices.Collect(maps.Keys(a.missing))
 }
 
 // DamageFound signals that Damaged has new entries.
-func (s *pinAudit) DamageFound() <-chan struct{} { return s.changed }
+func (a *pinAudit) DamageFound() <-chan struct{} { return a.changed }
 
-// track adds a CID that was just pinned.
-func (s *pinAudit) track(c cid.Cid) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.seen[c] = s.round
+func (a *pinAudit) track(c cid.Cid) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.seen[c] = a.round
 }
 
 // markComplete records that the node has all blocks of root, overriding an earlier pin/verify.
-func (s *pinAudit) markComplete(root cid.Cid) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.broken != nil {
-		s.broken[root] = false
+func (a *pinAudit) markComplete(root cid.Cid) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.broken != nil {
+		a.broken[root] = false
 	}
-	if s.justPinned != nil {
-		s.justPinned[root] = true
+	if a.justPinned != nil {
+		a.justPinned[root] = true
 	}
 }
 
-// run repeats the audit until ctx is cancelled.
-func (s *pinAudit) run(ctx context.Context) {
+func (a *pinAudit) run(ctx context.Context) {
 	for {
 		start := time.Now()
-		if err := s.audit(ctx); err != nil && ctx.Err() == nil {
-			s.logger.Debug("cannot list the pins of the IPFS node", "err", err)
+		if err := a.audit(ctx); err != nil && ctx.Err() == nil {
+			a.logger.Debug("cannot list the pins of the IPFS node", "err", err)
 		}
-		if gclock.Sleep(ctx, max(s.config.SurveyEvery, auditPauseFactor*time.Since(start))) != nil {
+		if gclock.Sleep(ctx, max(a.config.SurveyEvery, auditPauseFactor*time.Since(start))) != nil {
 			return
 		}
 	}
 }
 
 // audit lists the node's pins once and records the missing ones.
-func (s *pinAudit) audit(ctx context.Context) error {
-	s.mu.Lock()
-	s.round++
-	round := s.round
-	s.mu.Unlock()
+func (a *pinAudit) audit(ctx context.Context) error {
+	a.mu.Lock()
+	a.round++
+	round := a.round
+	a.mu.Unlock()
 	// This list is streamed to save the node's memory. If it is truncated, the pins that are left
 	// out are only checked one by one.
-	err := stream(ctx, &s.client, "pin/ls", nil, options{"type": "recursive", "name": clusterPinName, "names": true, "stream": true}, func(pin struct{ Cid, Name string }) error {
-		root, err := s.listedCid(pin.Cid)
+	opts := options{"type": "recursive", "name": clusterPinName, "names": true, "stream": true}
+	err := stream(ctx, &a.client, "pin/ls", nil, opts, func(pin struct{ Cid, Name string }) error {
+		root, err := a.listedCid(pin.Cid)
 		if err != nil || pin.Name != clusterPinName {
 			return err
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.seen[unwrap(root)] = round
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.seen[unwrap(root)] = round
 		return nil
 	})
-	cluster := s.transport.cluster.Load()
+	cluster := a.transport.cluster.Load()
 	if err == nil && cluster {
-		err = s.verify(ctx)
+		err = a.verify(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c, last := range s.seen {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for c, last := range a.seen {
 		if last < round {
-			s.missing[c] = true
+			a.missing[c] = true
 		}
 		if round-last >= auditReports {
-			delete(s.seen, c)
+			delete(a.seen, c)
 		}
 	}
-	for root, broken := range s.broken {
-		if c := unwrap(root); broken && cluster && s.seen[c] == round {
-			s.missing[c] = true
+	for root, broken := range a.broken {
+		if c := unwrap(root); broken && cluster && a.seen[c] == round {
+			a.missing[c] = true
 		}
 	}
-	if len(s.missing) > 0 {
-		select {
-		case s.changed <- struct{}{}:
-		default:
-		}
+	if len(a.missing) > 0 {
+		notify(a.changed)
 	}
 	return nil
 }
@@ -150,37 +146,37 @@ func unwrap(root cid.Cid) cid.Cid {
 
 // isBroken reports whether too few peers of a cluster have all blocks of a root. The cluster's list
 // has no final record, so a root that is not in it is an error.
-func (s *pinAudit) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
-	if err := s.verify(ctx); err != nil {
+func (a *pinAudit) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
+	if err := a.verify(ctx); err != nil {
 		return false, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	broken, listed := s.broken[root]
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	broken, listed := a.broken[root]
 	if !listed {
-		return false, api.Errorf(api.CodeUnavailable, "%s: the response to 'pin/verify' does not list %s and may be truncated", s.name, root)
+		return false, api.Errorf(api.CodeUnavailable, "%s: the response to 'pin/verify' does not list %s and may be truncated", a.name, root)
 	}
 	return broken, nil
 }
 
 // verify fetches from a cluster which of its pins are broken. It covers all pins, which is
 // expensive, so the result is cached.
-func (s *pinAudit) verify(ctx context.Context) error {
+func (a *pinAudit) verify(ctx context.Context) error {
 	select {
-	case s.verifySem <- struct{}{}:
+	case a.verifySem <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	defer func() { <-s.verifySem }()
+	defer func() { <-a.verifySem }()
 	start := time.Now()
-	if start.Before(s.cachedUntil) {
+	if start.Before(a.cachedUntil) {
 		return nil
 	}
-	s.mu.Lock()
-	s.justPinned = map[cid.Cid]bool{}
-	s.mu.Unlock()
+	a.mu.Lock()
+	a.justPinned = map[cid.Cid]bool{}
+	a.mu.Unlock()
 	found := map[cid.Cid]bool{}
-	err := stream(ctx, &s.client, "pin/verify", nil, options{"verbose": true}, func(out struct {
+	err := stream(ctx, &a.client, "pin/verify", nil, options{"verbose": true}, func(out struct {
 		Cid      string
 		Ok       bool
 		BadNodes []struct{ Err string }
@@ -192,21 +188,21 @@ func (s *pinAudit) verify(ctx context.Context) error {
 		}
 		c, err := cid.Decode(out.Cid)
 		if err != nil {
-			return api.Errorf(api.CodeUnavailable, "%s verified a pin with the invalid CID %q: %w", s.name, out.Cid, err)
+			return api.Errorf(api.CodeUnavailable, "%s verified a pin with the invalid CID %q: %w", a.name, out.Cid, err)
 		}
 		found[c] = !out.Ok
 		return nil
 	})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	complete := s.justPinned
-	s.justPinned = nil
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	complete := a.justPinned
+	a.justPinned = nil
 	if err != nil {
 		return err
 	}
 	for root := range complete {
 		found[root] = false
 	}
-	s.broken, s.cachedUntil = found, time.Now().Add(auditPauseFactor*time.Since(start))
+	a.broken, a.cachedUntil = found, time.Now().Add(auditPauseFactor*time.Since(start))
 	return nil
 }

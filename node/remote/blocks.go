@@ -22,37 +22,31 @@ import (
 // tempPinInterval is how often expired temporary pins are removed.
 const tempPinInterval = time.Minute
 
-type writing struct {
-	*conn
-	pins *pinning
-	held *tempPins
-}
-
 // PutBlocks writes blocks that the caller has verified. During an add, it protects each batch with
 // a temporary pin until the add's own pin exists.
-func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
+func (n *Node) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	ctx, done, err := w.begin(ctx, "write blocks")
+	ctx, done, err := n.begin(ctx, "write blocks")
 	if err != nil {
 		return err
 	}
 	defer done()
-	release, err := w.gate.Touch(ctx)
+	release, err := n.gate.Touch(ctx)
 	if err != nil {
 		return withCause(ctx, err)
 	}
 	defer release()
-	if now, err := w.healthy(); err != nil {
+	if now, err := n.healthy(); err != nil {
 		return err
 	} else if now.capacity > 0 && now.used >= now.capacity {
 		return api.Errorf(api.CodeNoSpace, "%s uses %s and its limit is %s (Datastore.StorageMax): "+
 			"raise the limit there with 'ipfs config Datastore.StorageMax SIZE' and restart the node",
-			w.name, humanize.Bytes(now.used), humanize.Bytes(now.capacity))
+			n.name, humanize.Bytes(now.used), humanize.Bytes(now.capacity))
 	}
-	if !w.held.adding() {
-		return withCause(ctx, w.put(ctx, batch))
+	if !n.temp.adding() {
+		return withCause(ctx, n.put(ctx, batch))
 	}
 	top, err := bundle(batch)
 	if err != nil {
@@ -61,10 +55,10 @@ func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	made := time.Now()
 	const tries = 3 // the node's GC may run between writing and pinning
 	for try := 1; ; try++ {
-		if err = w.put(ctx, append([]blocks.Block{top}, batch...)); err != nil {
+		if err = n.put(ctx, append([]blocks.Block{top}, batch...)); err != nil {
 			return withCause(ctx, err)
 		}
-		if err = w.addTempPin(ctx, top.Cid(), made); err == nil {
+		if err = n.addTempPin(ctx, top.Cid(), made); err == nil {
 			return nil
 		}
 		if try == tries || ctx.Err() != nil {
@@ -74,12 +68,12 @@ func (w *writing) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 }
 
 // addTempPin pins a bundle of added blocks and records the temporary pin.
-func (w *writing) addTempPin(ctx context.Context, top cid.Cid, made time.Time) error {
-	w.held.pinMu.RLock()
-	defer w.held.pinMu.RUnlock()
-	err := w.pins.pinAdd(ctx, top, api.NoteAdded, func(uint64, uint64) {})
+func (n *Node) addTempPin(ctx context.Context, top cid.Cid, made time.Time) error {
+	n.temp.pinMu.RLock()
+	defer n.temp.pinMu.RUnlock()
+	err := n.pinAdd(ctx, top, api.NoteAdded, func(uint64, uint64) {})
 	if err == nil {
-		w.held.track(top, made)
+		n.temp.track(top, made)
 	}
 	return err
 }
@@ -102,7 +96,7 @@ func bundle(batch []blocks.Block) (blocks.Block, error) {
 // put uploads blocks, with one request per hash function. All use the raw codec, since blocks are
 // stored by hash and need no decoding. 'dag import' would be faster, but does not notify readers
 // that wait for a block.
-func (w *writing) put(ctx context.Context, batch []blocks.Block) error {
+func (n *Node) put(ctx context.Context, batch []blocks.Block) error {
 	kinds := map[cid.Prefix][]files.DirEntry{}
 	for i, b := range batch {
 		if _, within := dag.Identity(b.Cid()); within {
@@ -113,12 +107,12 @@ func (w *writing) put(ctx context.Context, batch []blocks.Block) error {
 	}
 	for kind, entries := range kinds {
 		written := 0
-		err := streamRequest(ctx, w.request("block/put", nil, options{"cid-codec": "raw", "mhtype": multihash.Codes[kind.MhType], "mhlen": kind.MhLength, "pin": false,
-			"allow-big-block": true}).
-			Body(files.NewMultiFileReader(files.NewSliceDirectory(entries), false, false)), &w.client, "block/put",
-			func(struct{ Key string }) error { written++; return nil })
+		opts := options{"cid-codec": "raw", "mhtype": multihash.Codes[kind.MhType], "mhlen": kind.MhLength,
+			"pin": false, "allow-big-block": true}
+		request := n.request("block/put", nil, opts).Body(files.NewMultiFileReader(files.NewSliceDirectory(entries), false, false))
+		err := streamRequest(ctx, request, &n.client, "block/put", func(struct{ Key string }) error { written++; return nil })
 		if err == nil && written < len(entries) {
-			err = api.Errorf(api.CodeUnavailable, "%s %w: it wrote only %d of %d blocks", w.name, api.ErrNodeAway, written, len(entries))
+			err = api.Errorf(api.CodeUnavailable, "%s %w: it wrote only %d of %d blocks", n.name, api.ErrNodeAway, written, len(entries))
 		}
 		if err != nil {
 			return err
@@ -129,8 +123,8 @@ func (w *writing) put(ctx context.Context, batch []blocks.Block) error {
 
 // Sync does nothing. The temporary pins of PutBlocks already make the node sync the blocks, as far
 // as its datastore supports that.
-func (w *writing) Sync(ctx context.Context) error {
-	_, done, err := w.begin(ctx, "sync blocks")
+func (n *Node) Sync(ctx context.Context) error {
+	_, done, err := n.begin(ctx, "sync blocks")
 	if err != nil {
 		return err
 	}
@@ -140,40 +134,40 @@ func (w *writing) Sync(ctx context.Context) error {
 
 // Lease starts an add. GC runs started by this peer wait until it is released. The node's own GC
 // does not, so PutBlocks pins the blocks temporarily.
-func (w *writing) Lease(ctx context.Context) (release func(), err error) {
-	ctx, done, err := w.begin(ctx, "start an add")
+func (n *Node) Lease(ctx context.Context) (release func(), err error) {
+	ctx, done, err := n.begin(ctx, "start an add")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	open, err := w.gate.Lease(ctx, "add", w.config.LeaseLinger)
+	open, err := n.gate.Lease(ctx, "add", n.config.LeaseLinger)
 	if err != nil {
 		return nil, withCause(ctx, err)
 	}
-	end := w.held.beginAdd()
+	end := n.temp.beginAdd()
 	return func() { open(); end() }, nil
 }
 
 // HoldOff delays GC runs started by this peer until shortly after release. It does not affect the
 // node's own GC.
-func (w *writing) HoldOff(ctx context.Context) (release func(), err error) {
-	ctx, done, err := w.begin(ctx, "delay garbage collection")
+func (n *Node) HoldOff(ctx context.Context) (release func(), err error) {
+	ctx, done, err := n.begin(ctx, "delay garbage collection")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	release, err = w.gate.Lease(ctx, "put", w.config.LeaseLinger)
+	release, err = n.gate.Lease(ctx, "put", n.config.LeaseLinger)
 	return release, withCause(ctx, err)
 }
 
 // expireTempPins periodically removes the temporary pins of finished adds, including those left by a crash.
-func (w *writing) expireTempPins(ctx context.Context) {
+func (n *Node) expireTempPins(ctx context.Context) {
 	for found := false; ; {
 		if !found {
-			found = w.loadTempPins(ctx) == nil
+			found = n.loadTempPins(ctx) == nil
 		}
-		w.held.removeExpired(time.Now(), func() bool { return w.config.Current == nil || w.config.Current(ctx) == nil },
-			func(root cid.Cid) error { return w.pins.pinRemove(ctx, root) })
+		n.temp.removeExpired(time.Now(), func() bool { return n.config.Current == nil || n.config.Current(ctx) == nil },
+			func(root cid.Cid) error { return n.pinRemove(ctx, root) })
 		if gclock.Sleep(ctx, tempPinInterval) != nil {
 			return
 		}
@@ -181,10 +175,10 @@ func (w *writing) expireTempPins(ctx context.Context) {
 }
 
 // loadTempPins records the temporary pins that the node has from earlier runs.
-func (w *writing) loadTempPins(ctx context.Context) error {
+func (n *Node) loadTempPins(ctx context.Context) error {
 	start := time.Now()
-	return w.listPins(ctx, "recursive", options{"name": api.NoteAdded}, func(pin listedPin) error {
-		w.held.track(pin.c, start)
+	return n.listPins(ctx, "recursive", options{"name": api.NoteAdded}, func(pin listedPin) error {
+		n.temp.track(pin.c, start)
 		return nil
 	})
 }

@@ -5,12 +5,74 @@ import (
 	"errors"
 	"strings"
 
-	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
+
+// Check returns the first block of a pin that the node does not have, or cid.Undef. Kubo walks the
+// DAG itself. A cluster verifies its own pins and reports only whether one is complete; if it is
+// not, Check returns the root.
+func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
+	pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error) {
+	c := pin.Cid.Cid
+	if pin.Mode.MaxDepth() > 0 {
+		return cid.Undef, unsupported(contract.KeepLevels)
+	}
+	if _, err := dag.NewWalk(c, pin.Mode.MaxDepth()); err != nil {
+		return cid.Undef, err
+	}
+	ctx, done, err := n.begin(ctx, "check "+c.String())
+	if err != nil {
+		return cid.Undef, err
+	}
+	defer done()
+	if pace == nil {
+		pace = func(context.Context, int, uint64) error { return nil }
+	}
+	if n.transport.cluster.Load() {
+		complete, err := n.completeInCluster(ctx, c)
+		if err == nil && !complete {
+			return c, nil
+		}
+		return cid.Undef, withCause(ctx, err)
+	}
+	if pin.Mode == api.ModeDirect || dag.Nothing(c) { // dag/stat cannot encode its summary of 0 bytes
+		size, err := n.size(ctx, c)
+		if err == nil && size < 0 {
+			return c, nil
+		}
+		if err == nil && from == 0 {
+			err = pace(ctx, 1, uint64(size))
+		}
+		return cid.Undef, withCause(ctx, err)
+	}
+	missing, err = n.checkDAG(ctx, c, &pacer{pace: pace, from: from})
+	return missing, withCause(ctx, err)
+}
+
+// completeInCluster reports whether a cluster has both the pin and its blocks. A cluster keeps a
+// pin whose blocks are lost.
+func (n *Node) completeInCluster(ctx context.Context, c cid.Cid) (bool, error) {
+	root := c
+	names, err := n.pinNames(ctx, []cid.Cid{c})
+	if err == nil && names[c] != clusterPinName {
+		root, err = n.pinnedWrapper(ctx, c)
+	}
+	if err != nil || !root.Defined() {
+		return false, err
+	}
+	broken, err := n.pinAudit.isBroken(ctx, root)
+	return err == nil && !broken, err
+}
+
+// Complete is like Check without rate limiting.
+func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
+	missing, err = n.Check(ctx, pin, 0, nil)
+	return err == nil && !missing.Defined(), missing, err
+}
 
 // totals is the progress of a walk, as dag/stat reports it.
 type totals struct{ NumBlocks, Size uint64 }
@@ -33,7 +95,6 @@ func (p *pacer) advance(ctx context.Context, now totals) error {
 	return p.flush(ctx)
 }
 
-// flush reports the progress that is not reported yet.
 func (p *pacer) flush(ctx context.Context) error {
 	if p.now.NumBlocks <= p.reported.NumBlocks {
 		return nil
@@ -46,13 +107,13 @@ func (p *pacer) flush(ctx context.Context) error {
 // checkDAG returns the first block below root that the node does not have, or the undefined CID.
 // The node walks the DAG with dag/stat, and only the final record has UniqueBlocks. If the stream
 // ends with neither that record nor an error, the peer walks the DAG itself to find the cause.
-func (l *looking) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (missing cid.Cid, err error) {
+func (n *Node) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (missing cid.Cid, err error) {
 	type record struct {
 		UniqueBlocks uint64
 		DagStats     []totals
 	}
 	complete := false
-	err = stream(ctx, &l.client, "dag/stat", []string{root.String()}, options{"offline": true, "progress": true}, func(out record) error {
+	err = stream(ctx, &n.client, "dag/stat", []string{root.String()}, options{"offline": true, "progress": true}, func(out record) error {
 		if complete = out.UniqueBlocks > 0; len(out.DagStats) == 0 {
 			return nil
 		}
@@ -63,7 +124,7 @@ func (l *looking) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (
 	}
 	if err == nil && !complete {
 		progress.from = max(progress.from, progress.reported.NumBlocks)
-		missing, err = l.walkBlocks(ctx, root, progress)
+		missing, err = n.walkBlocks(ctx, root, progress)
 	}
 	if err != nil || missing.Defined() {
 		return missing, err
@@ -72,13 +133,13 @@ func (l *looking) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (
 }
 
 // walkBlocks is checkDAG with one request per block. Errors of such requests need no trailer.
-func (l *looking) walkBlocks(ctx context.Context, root cid.Cid, progress *pacer) (missing cid.Cid, err error) {
+func (n *Node) walkBlocks(ctx context.Context, root cid.Cid, progress *pacer) (missing cid.Cid, err error) {
 	walk, err := dag.NewWalk(root, api.ModeRecursive.MaxDepth())
 	if err != nil {
 		return cid.Undef, err
 	}
 	for c, more := walk.Next(); more; c, more = walk.Next() {
-		found, err := l.visit(ctx, walk, c)
+		found, err := n.visit(ctx, walk, c)
 		if err != nil {
 			return cid.Undef, err
 		}
@@ -94,23 +155,19 @@ func (l *looking) walkBlocks(ctx context.Context, root cid.Cid, progress *pacer)
 }
 
 // visit passes a block of the node to a walk. It reads only blocks that can have links.
-func (l *looking) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found bool, err error) {
+func (n *Node) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found bool, err error) {
 	if !walk.NeedsContent(c) {
-		size, err := l.size(ctx, c)
+		size, err := n.size(ctx, c)
 		if err != nil || size < 0 {
 			return false, err
 		}
 		walk.Leaf(c, size)
 		return true, nil
 	}
-	data, err := l.LocalBlock(ctx, c)
+	block, err := n.loadBlock(ctx, c)
 	if api.CodeOf(err) == api.CodeNotFound && !errors.Is(err, errBlockTimeout) {
 		return false, nil
 	}
-	if err != nil {
-		return false, err
-	}
-	block, err := blocks.NewBlockWithCid(data, c)
 	if err != nil {
 		return false, err
 	}

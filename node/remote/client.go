@@ -50,7 +50,8 @@ func newClient(c Config) (*client, error) {
 		}
 		at = &url.URL{Scheme: "http", Host: "unix"}
 	}
-	out := &client{name: c.String(), base: at, transport: &authTransport{next: transport, name: c.String(), authorization: authorization(c.Authorization)}, quickTimeout: 30 * time.Second}
+	auth := &authTransport{next: transport, name: c.String(), authorization: authorization(c.Authorization)}
+	out := &client{name: c.String(), base: at, transport: auth, quickTimeout: 30 * time.Second}
 	out.rpc, err = rpc.NewURLApiWithClient(strings.TrimSuffix(at.String(), "/"), &http.Client{Transport: statusTransport{out.transport}})
 	return out, err
 }
@@ -110,12 +111,13 @@ type statusTransport struct{ *authTransport }
 
 func (t statusTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.authTransport.RoundTrip(r)
-	if err != nil || resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusInternalServerError || resp.StatusCode == http.StatusBadRequest {
+	if err != nil || resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusInternalServerError ||
+		resp.StatusCode == http.StatusBadRequest {
 		return resp, err
 	}
 	message := errorMessage(resp.Body)
 	_ = resp.Body.Close() // already read
-	command := strings.TrimPrefix(r.URL.Path, t.prefix())
+	command := strings.TrimPrefix(r.URL.Path, "/api/v0/")
 	switch resp.StatusCode {
 	case http.StatusUnauthorized:
 		return nil, api.Errorf(api.CodeUnauthorized, "%s %w: it rejected the credentials; set ipfs.node_auth", t.name, api.ErrNodeAway)
@@ -127,8 +129,6 @@ func (t statusTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	return nil, api.Errorf(api.CodeUnavailable, "%s %w: '%s' returned %s: %s", t.name, api.ErrNodeAway, command, resp.Status, message)
 }
-
-func (*authTransport) prefix() string { return "/api/v0/" }
 
 // errorMessage reads an error response, in Kubo's JSON format or as plain text.
 func errorMessage(body io.Reader) string {
@@ -143,7 +143,6 @@ func errorMessage(body io.Reader) string {
 	return strings.TrimSpace(string(text))
 }
 
-// options holds the options of a command by name.
 type options map[string]any
 
 func (c *client) request(command string, args []string, opts options) rpc.RequestBuilder {
@@ -156,7 +155,8 @@ func (c *client) request(command string, args []string, opts options) rpc.Reques
 
 // quickCall is call with a timeout, for commands that should return at once.
 func (c *client) quickCall(ctx context.Context, command string, args []string, opts options, into any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.quickTimeout, api.Errorf(api.CodeUnavailable, "%s did not respond to '%s' within %s", c.name, command, c.quickTimeout).Because(api.ReasonTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.quickTimeout, api.Errorf(api.CodeUnavailable,
+		"%s did not respond to '%s' within %s", c.name, command, c.quickTimeout).Because(api.ReasonTimeout))
 	defer cancel()
 	return c.call(ctx, command, args, opts, into)
 }

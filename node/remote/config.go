@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -47,23 +48,15 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.StallTimeout, 20*time.Second)
-	setDefault(&c.StallLimit, 3)
-	setDefault(&c.LeaseLinger, 10*time.Second)
-	setDefault(&c.HoldFor, time.Hour)
-	setDefault(&c.LookEvery, 2*time.Second)
-	setDefault(&c.SurveyEvery, 3*time.Minute)
+	c.StallTimeout = cmp.Or(c.StallTimeout, 20*time.Second)
+	c.StallLimit = cmp.Or(c.StallLimit, 3)
+	c.LeaseLinger = cmp.Or(c.LeaseLinger, 10*time.Second)
+	c.HoldFor = cmp.Or(c.HoldFor, time.Hour)
+	c.LookEvery = cmp.Or(c.LookEvery, 2*time.Second)
+	c.SurveyEvery = cmp.Or(c.SurveyEvery, 3*time.Minute)
 	return c
 }
 
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
-
-// parseURL parses and validates the node's address.
 func parseURL(text string) (*url.URL, error) {
 	at, err := url.Parse(text)
 	if err != nil {
@@ -71,10 +64,12 @@ func parseURL(text string) (*url.URL, error) {
 	}
 	web := (at.Scheme == "http" || at.Scheme == "https") && at.Host != ""
 	if !web && (at.Scheme != "unix" || at.Path == "") {
-		return nil, api.Errorf(api.CodeInvalid, "invalid IPFS node address %q; use for example http://127.0.0.1:5001 or unix:///run/ipfs.sock", text)
+		return nil, api.Errorf(api.CodeInvalid,
+			"invalid IPFS node address %q; use for example http://127.0.0.1:5001 or unix:///run/ipfs.sock", text)
 	}
 	if at.User != nil {
-		return nil, api.Errorf(api.CodeInvalid, "the IPFS node address must not contain credentials, because it is shown to others; set ipfs.node_auth instead")
+		return nil, api.Errorf(api.CodeInvalid,
+			"the IPFS node address must not contain credentials, because it is shown to others; set ipfs.node_auth instead")
 	}
 	return at, nil
 }

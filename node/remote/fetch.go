@@ -20,45 +20,40 @@ const (
 	relayBytes  = 8 << 20
 )
 
-type fetching struct {
-	*conn
-	pins   *pinning
-	blocks *writing
-	looks  *looking
-	others *peering
-}
-
 // Fetch returns once the node has all blocks of a pin. The node has then also pinned it, because
 // Kubo fetches by pinning. If the node reaches none of the holders, as with a cluster in a private
 // network, the peer relays the blocks. more is called before anything is fetched, because Kubo
 // cannot pause after the first block.
-func (f *fetching) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
-	if pin.MaxSize > 0 {
-		return f.fetchLimited(ctx, pin, holders, progress, more)
+func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
+	more func(context.Context) error) error {
+	if progress == nil {
+		progress = func(uint64, uint64) {}
 	}
-	return f.fetch(ctx, pin, holders, progress, more)
+	if pin.MaxSize > 0 {
+		return n.fetchLimited(ctx, pin, holders, progress, more)
+	}
+	return n.fetch(ctx, pin, holders, progress, more)
 }
 
 // fetchLimited is fetch for a pin with a MaxSize. It cancels the request when Kubo's progress
 // exceeds the limit. A pin that the node already has is repaired regardless of its size.
-func (f *fetching) fetchLimited(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
-	ctx, done, err := f.begin(ctx, "fetch "+pin.Cid.String())
+func (n *Node) fetchLimited(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
+	more func(context.Context) error) error {
+	ctx, done, err := n.begin(ctx, "fetch "+pin.Cid.String())
 	if err != nil {
 		return err
 	}
 	defer done()
-	if _, pinned, err := f.pins.rootFor(ctx, pin); err != nil {
+	if _, pinned, err := n.rootFor(ctx, pin); err != nil {
 		return withCause(ctx, err)
 	} else if pinned {
-		return f.fetch(ctx, pin, holders, progress, more)
+		return n.fetch(ctx, pin, holders, progress, more)
 	}
 	tooLarge := error(api.Errorf(api.CodeTooLarge, "fetch %s: pin exceeds its max-size of %s", pin.Cid, pin.MaxSize))
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	err = f.fetch(bounded, pin, holders, func(blocks, bytes uint64) {
-		if progress != nil {
-			progress(blocks, bytes)
-		}
+	err = n.fetch(bounded, pin, holders, func(blocks, bytes uint64) {
+		progress(blocks, bytes)
 		if bytes > uint64(pin.MaxSize) {
 			cancel(tooLarge)
 		}
@@ -66,13 +61,14 @@ func (f *fetching) fetchLimited(ctx context.Context, pin api.Pin, holders []peer
 	if context.Cause(bounded) != tooLarge {
 		return err
 	}
-	if err := f.pins.undoFetch(ctx, pin); err != nil { // the pin may have completed before the cancellation
+	if err := n.undoFetch(ctx, pin); err != nil { // the pin may have completed before the cancellation
 		return withCause(ctx, err)
 	}
 	return tooLarge
 }
 
-func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
+func (n *Node) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
+	more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	if pin.Mode.MaxDepth() > 0 {
 		return unsupported(contract.KeepLevels)
@@ -81,7 +77,7 @@ func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrIn
 	if err != nil {
 		return err
 	}
-	ctx, done, err := f.begin(ctx, "fetch "+c.String())
+	ctx, done, err := n.begin(ctx, "fetch "+c.String())
 	if err != nil {
 		return err
 	}
@@ -91,44 +87,41 @@ func (f *fetching) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrIn
 			return withCause(ctx, err)
 		}
 	}
-	release, err := f.gate.Lease(ctx, "fetch "+c.String(), 0)
+	release, err := n.gate.Lease(ctx, "fetch "+c.String(), 0)
 	if err != nil {
 		return withCause(ctx, err)
 	}
 	defer release()
-	defer f.pins.held.begin()()
-	if progress == nil {
-		progress = func(uint64, uint64) {}
-	}
+	defer n.temp.begin()()
 	var read contract.Reading
-	if f.config.Elsewhere != nil {
-		read = f.config.Elsewhere()
+	if n.config.Elsewhere != nil {
+		read = n.config.Elsewhere()
 	}
 	relayed := false
-	if read != nil && !f.others.connectAny(ctx, holders) {
-		relayed = f.relay(ctx, walk, read, progress) == nil
+	if read != nil && !n.peering.connectAny(ctx, holders) {
+		relayed = n.relay(ctx, walk, read, progress) == nil
 	}
-	err = f.pins.ensurePinned(ctx, pin, progress)
+	err = n.ensurePinned(ctx, pin, progress)
 	if err != nil && read != nil && !relayed && api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil {
 		if walk, err = dag.NewWalk(c, pin.Mode.MaxDepth()); err == nil {
-			err = f.relay(ctx, walk, read, progress)
+			err = n.relay(ctx, walk, read, progress)
 		}
 		if err == nil {
-			err = f.pins.ensurePinned(ctx, pin, progress)
+			err = n.ensurePinned(ctx, pin, progress)
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
 	}
-	f.pins.mu.Lock()
-	defer f.pins.mu.Unlock()
-	f.pins.fetched[pinKey(pin)] = true
+	n.fetchedMu.Lock()
+	defer n.fetchedMu.Unlock()
+	n.fetched[pinKey(pin)] = true
 	return nil
 }
 
 // relay copies the blocks of a pin that the node lacks from other peers to the node.
-func (f *fetching) relay(ctx context.Context, walk *dag.Walk, read contract.Reading, progress func(blocks, bytes uint64)) error {
-	end := f.pins.held.beginAdd() // keep the written blocks until the pin exists
+func (n *Node) relay(ctx context.Context, walk *dag.Walk, read contract.Reading, progress func(blocks, bytes uint64)) error {
+	end := n.temp.beginAdd() // keep the written blocks until the pin exists
 	defer end()
 	for {
 		var wanted []cid.Cid
@@ -142,11 +135,11 @@ func (f *fetching) relay(ctx context.Context, walk *dag.Walk, read contract.Read
 		if len(wanted) == 0 {
 			return nil
 		}
-		missing, err := f.visitLocal(ctx, walk, wanted)
+		missing, err := n.visitLocal(ctx, walk, wanted)
 		if err != nil {
 			return err
 		}
-		if err := f.copyBlocks(ctx, walk, missing, read); err != nil {
+		if err := n.copyBlocks(ctx, walk, missing, read); err != nil {
 			return err
 		}
 		progress(walk.Progress())
@@ -154,8 +147,8 @@ func (f *fetching) relay(ctx context.Context, walk *dag.Walk, read contract.Read
 }
 
 // visitLocal visits the wanted blocks that the node has, and returns the rest.
-func (f *fetching) visitLocal(ctx context.Context, walk *dag.Walk, wanted []cid.Cid) (missing []cid.Cid, err error) {
-	sizes, err := f.looks.sizes(ctx, wanted)
+func (n *Node) visitLocal(ctx context.Context, walk *dag.Walk, wanted []cid.Cid) (missing []cid.Cid, err error) {
+	sizes, err := n.sizes(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -166,11 +159,7 @@ func (f *fetching) visitLocal(ctx context.Context, walk *dag.Walk, wanted []cid.
 		case !walk.NeedsContent(c):
 			walk.Leaf(c, sizes[i])
 		default:
-			data, err := f.looks.LocalBlock(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			block, err := blocks.NewBlockWithCid(data, c)
+			block, err := n.loadBlock(ctx, c)
 			if err != nil {
 				return nil, err
 			}
@@ -183,14 +172,14 @@ func (f *fetching) visitLocal(ctx context.Context, walk *dag.Walk, wanted []cid.
 }
 
 // copyBlocks reads blocks from other peers and writes them to the node.
-func (f *fetching) copyBlocks(ctx context.Context, walk *dag.Walk, missing []cid.Cid, read contract.Reading) error {
+func (n *Node) copyBlocks(ctx context.Context, walk *dag.Walk, missing []cid.Cid, read contract.Reading) error {
 	if len(missing) == 0 {
 		return nil
 	}
 	var batch []blocks.Block
 	size, received := 0, 0
 	write := func() error {
-		if err := f.blocks.PutBlocks(ctx, batch); err != nil {
+		if err := n.PutBlocks(ctx, batch); err != nil {
 			return err
 		}
 		for _, b := range batch {

@@ -8,13 +8,13 @@ import (
 )
 
 // Kept reports for each CID whether the node has pinned it for the cluster.
-func (p *pinning) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
-	ctx, done, err := p.begin(ctx, "look up pins")
+func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
+	ctx, done, err := n.begin(ctx, "look up pins")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	names, err := p.pinNames(ctx, cids)
+	names, err := n.pinNames(ctx, cids)
 	if err != nil {
 		return nil, withCause(ctx, err)
 	}
@@ -26,7 +26,7 @@ func (p *pinning) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 			continue
 		}
 		group.Go(func() error {
-			root, err := p.pinnedWrapper(ctx, c)
+			root, err := n.pinnedWrapper(ctx, c)
 			kept[i] = root.Defined()
 			return withCause(ctx, err)
 		})
@@ -34,23 +34,14 @@ func (p *pinning) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return kept, group.Wait()
 }
 
-// rootOf returns the root under which the node has pinned c for the cluster, or cid.Undef.
-func (p *pinning) rootOf(ctx context.Context, c cid.Cid) (cid.Cid, error) {
-	names, err := p.pinNames(ctx, []cid.Cid{c})
-	if err != nil || names[c] == clusterPinName {
-		return c, err
-	}
-	return p.pinnedWrapper(ctx, c)
-}
-
 // pinnedWrapper returns the pinned wrapper of c, or cid.Undef.
-func (p *pinning) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error) {
+func (n *Node) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error) {
 	for _, to := range []cid.Cid{c, asRaw(c)} {
 		root, err := wrapperOf(to)
 		if err != nil {
 			continue // c cannot be wrapped
 		}
-		names, err := p.pinNames(ctx, []cid.Cid{root})
+		names, err := n.pinNames(ctx, []cid.Cid{root})
 		if err != nil {
 			return cid.Undef, err
 		}
@@ -62,10 +53,10 @@ func (p *pinning) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error)
 }
 
 // Pinned is Kept for one CID.
-func (p *pinning) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
+func (n *Node) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	if !c.Defined() {
 		return false, errUndefined
 	}
-	kept, err := p.Kept(ctx, []cid.Cid{c})
+	kept, err := n.Kept(ctx, []cid.Cid{c})
 	return err == nil && kept[0], err
 }

@@ -25,16 +25,18 @@ var _ contract.Node = (*Node)(nil)
 // fail with api.CodeUnavailable while it is unreachable.
 type Node struct {
 	*conn
-	pinning
-	fetching
-	writing
-	looking
 	peering
+	pinAudit
 	userPins
 	proxy
-	repository
-	pinAudit
-	ready chan struct{}
+
+	temp       *tempPins
+	ready      chan struct{}
+	mfsChanged chan struct{} // capacity 1
+	lastMiss   atomic.Int64  // time of a cluster's last block miss, in Unix nanoseconds
+
+	fetchedMu sync.Mutex
+	fetched   map[string]bool // pins made by Fetch that Pin has not confirmed yet, by pinKey
 }
 
 // conn is the state that all parts of a Node share: the RPC client and the result of the last
@@ -68,33 +70,43 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &conn{operations: operations{running: map[uint64]context.CancelCauseFunc{}}, client: *client, config: c, logger: logger, gate: gclock.New()}
-	n := &Node{conn: l, ready: make(chan struct{})}
-	held := &tempPins{linger: c.HoldFor, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
-	n.pinAudit = pinAudit{conn: l, changed: make(chan struct{}, 1), seen: map[cid.Cid]uint32{}, missing: map[cid.Cid]bool{}, verifySem: make(chan struct{}, 1)}
-	n.pinning = pinning{conn: l, held: held, survey: &n.pinAudit, fetched: map[string]bool{}}
-	n.writing = writing{conn: l, pins: &n.pinning, held: held}
-	n.looking = looking{conn: l, pins: &n.pinning, lastMiss: &atomic.Int64{}}
-	n.peering = peering{conn: l, changed: make(chan struct{}, 1), connected: map[peer.ID]bool{}, failedAt: map[peer.ID]time.Time{}}
-	n.fetching = fetching{conn: l, pins: &n.pinning, blocks: &n.writing, looks: &n.looking, others: &n.peering}
-	n.userPins, n.repository = userPins{conn: l, pins: &n.pinning}, repository{conn: l, changed: make(chan struct{}, 1)}
-	n.proxy = proxy{conn: l, repository: &n.repository}
-	return n, nil
+	shared := &conn{client: *client, config: c, logger: logger, gate: gclock.New()}
+	shared.running = map[uint64]context.CancelCauseFunc{}
+	mfsChanged := make(chan struct{}, 1)
+	return &Node{
+		conn:    shared,
+		peering: peering{conn: shared, changed: make(chan struct{}, 1), connected: map[peer.ID]bool{}, failedAt: map[peer.ID]time.Time{}},
+		pinAudit: pinAudit{conn: shared, changed: make(chan struct{}, 1), verifySem: make(chan struct{}, 1),
+			seen: map[cid.Cid]uint32{}, missing: map[cid.Cid]bool{}},
+		userPins:   userPins{shared},
+		proxy:      proxy{conn: shared, mfsChanged: mfsChanged},
+		temp:       &tempPins{linger: c.HoldFor, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}},
+		ready:      make(chan struct{}),
+		mfsChanged: mfsChanged,
+		fetched:    map[string]bool{},
+	}, nil
+}
+
+func notify(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
 }
 
 // Ready returns a channel that is closed after the first successful health check.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 // ID returns the node's peer ID, or "" before it has been reached.
-func (l *conn) ID() peer.ID { return l.lastHealth().id }
+func (c *conn) ID() peer.ID { return c.lastHealth().id }
 
 // Addresses returns the addresses at which other nodes can dial the node.
-func (l *conn) Addresses() []multiaddr.Multiaddr { return l.lastHealth().addresses }
+func (c *conn) Addresses() []multiaddr.Multiaddr { return c.lastHealth().addresses }
 
-func (l *conn) lastHealth() health {
-	l.healthMu.Lock()
-	defer l.healthMu.Unlock()
-	return l.health
+func (c *conn) lastHealth() health {
+	c.healthMu.Lock()
+	defer c.healthMu.Unlock()
+	return c.health
 }
 
 // errNotChecked is the state of the node before the first health check.
@@ -109,7 +121,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer loops.Wait()
 	defer stop()
 	logged := api.Code("") // code of the last logged failure
-	for look := 0; ctx.Err() == nil; look++ {
+	for ctx.Err() == nil {
 		err := n.checkHealth(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -129,7 +141,7 @@ func (n *Node) Run(ctx context.Context) error {
 			}
 			n.operations.admit()
 			loops.Go(func() { n.peering.run(closing) })
-			loops.Go(func() { n.writing.expireTempPins(closing) })
+			loops.Go(func() { n.expireTempPins(closing) })
 			loops.Go(func() { n.pinAudit.run(closing) })
 			close(n.ready)
 			n.logger.Info("connected to the IPFS node", "node", n.config.URL, "id", n.ID(), "version", n.lastHealth().version)
@@ -142,22 +154,22 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 // ping is identify with healthTimeout. The requests are trivial, so a node that misses the timeout is hung.
-func (l *conn) ping(ctx context.Context) (identity, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, healthTimeout, api.Errorf(api.CodeUnavailable, "%s %w: no response within %s", l.name, api.ErrNodeAway, healthTimeout))
+func (c *conn) ping(ctx context.Context) (identity, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, healthTimeout,
+		api.Errorf(api.CodeUnavailable, "%s %w: no response within %s", c.name, api.ErrNodeAway, healthTimeout))
 	defer cancel()
-	found, err := l.identify(ctx)
+	found, err := c.identify(ctx)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx) // omit which request timed out
 	}
 	return found, err
 }
 
-// checkHealth queries the node and stores the result.
-func (l *conn) checkHealth(ctx context.Context) error {
-	next := l.lastHealth()
-	found, err := l.ping(ctx)
+func (c *conn) checkHealth(ctx context.Context) error {
+	next := c.lastHealth()
+	found, err := c.ping(ctx)
 	if err == nil {
-		err = l.inspect(ctx, found.id, &next)
+		err = c.inspect(ctx, found.id, &next)
 	}
 	if err == nil {
 		next.identity = found // on failure, the last known identity is still useful
@@ -165,9 +177,9 @@ func (l *conn) checkHealth(ctx context.Context) error {
 		err = api.Errorf(api.CodeOf(err), "the IPFS node %w: %s", api.ErrNodeAway, err)
 	}
 	next.err = err
-	l.healthMu.Lock()
-	defer l.healthMu.Unlock()
-	l.health = next
+	c.healthMu.Lock()
+	defer c.healthMu.Unlock()
+	c.health = next
 	return err
 }
 
@@ -177,13 +189,13 @@ var errBusy = errors.New("is busy")
 // inspect updates the repository's ID and size. Kubo answers both late while a user's slow command,
 // such as 'ipfs pin ls CID', holds a lock. If it still looks up blocks, it is busy rather than
 // down, and its last answers stay valid.
-func (l *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
+func (c *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
 	known, wait := id == state.id && state.repository != "", healthTimeout
 	if !known {
-		wait = l.quickTimeout
+		wait = c.quickTimeout
 	}
-	late, err := l.unlessBusy(ctx, wait, func(ctx context.Context) error {
-		repository, err := l.takeOwnership(ctx, l.config.Owner)
+	late, err := c.unlessBusy(ctx, wait, func(ctx context.Context) error {
+		repository, err := c.takeOwnership(ctx, c.config.Owner)
 		if api.CodeOf(err) == api.CodeConflict {
 			state.repository = ""
 		}
@@ -194,21 +206,22 @@ func (l *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
 			state.repository = repository
 		}
 		var size struct{ RepoSize, StorageMax uint64 }
-		if err := l.quickCall(ctx, "repo/stat", nil, options{"size-only": true}, &size); err != nil {
+		if err := c.quickCall(ctx, "repo/stat", nil, options{"size-only": true}, &size); err != nil {
 			return err
 		}
 		state.repository, state.used, state.capacity = repository, size.RepoSize, size.StorageMax
 		return nil
 	})
 	if err == nil && late && !known {
-		return api.Errorf(api.CodeUnavailable, "%s %w: it did not report its pins and size within %s; still waiting", l.name, errBusy, wait).Because(api.ReasonTimeout)
+		return api.Errorf(api.CodeUnavailable, "%s %w: it did not report its pins and size within %s; still waiting", c.name, errBusy,
+			wait).Because(api.ReasonTimeout)
 	}
 	return err
 }
 
 // unlessBusy runs request for at most wait. A timeout is no error if the node still looks up
 // blocks, which takes no lock.
-func (l *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
+func (c *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
 	deadline := time.Now().Add(wait)
 	short, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -221,9 +234,10 @@ func (l *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(
 	if err != nil {
 		return true, err
 	}
-	probe, cancel := context.WithTimeoutCause(ctx, healthTimeout, api.Errorf(api.CodeUnavailable, "%s %w: it did not look up a block within %s", l.name, api.ErrNodeAway, healthTimeout))
+	probe, cancel := context.WithTimeoutCause(ctx, healthTimeout,
+		api.Errorf(api.CodeUnavailable, "%s %w: it did not look up a block within %s", c.name, api.ErrNodeAway, healthTimeout))
 	defer cancel()
-	err = l.quickCall(probe, "block/stat", []string{absent.String()}, options{"offline": true}, nil)
+	err = c.quickCall(probe, "block/stat", []string{absent.String()}, options{"offline": true}, nil)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return true, nil
 	}
@@ -231,10 +245,19 @@ func (l *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(
 }
 
 // healthy returns the last health check, and an error if the node is unusable.
-func (l *conn) healthy() (health, error) {
-	now := l.lastHealth()
+func (c *conn) healthy() (health, error) {
+	now := c.lastHealth()
 	if now.err == nil && now.repository == "" {
 		now.err = errNotChecked
 	}
 	return now, now.err
 }
+
+// Stats returns the statistics that are known without calling the node.
+func (n *Node) Stats() contract.Stats { return contract.Stats{Connected: n.peering.Connected()} }
+
+// Announcing returns nil; the node's own metrics cover announcing.
+func (n *Node) Announcing(context.Context) *contract.Announcing { return nil }
+
+// Conditions returns nil; the peer's health reports cover an unreachable node.
+func (n *Node) Conditions() []api.Condition { return nil }

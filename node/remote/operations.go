@@ -23,58 +23,57 @@ type operations struct {
 
 // begin registers an operation and returns its context, which shutdown also cancels, and a function
 // that ends it.
-func (w *operations) begin(parent context.Context, what string) (context.Context, func(), error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.open {
-		if w.notOpen != nil {
-			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, w.notOpen)
+func (o *operations) begin(parent context.Context, what string) (context.Context, func(), error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.open {
+		if o.notOpen != nil {
+			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %o", what, o.notOpen)
 		}
 		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", what)
 	}
 	ctx, cancel := context.WithCancelCause(parent)
-	id := w.next
-	w.next++
-	w.running[id] = cancel
-	w.idle.Add(1)
+	id := o.next
+	o.next++
+	o.running[id] = cancel
+	o.idle.Add(1)
 	return ctx, sync.OnceFunc(func() {
 		cancel(nil)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		delete(w.running, id)
-		w.idle.Done()
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		delete(o.running, id)
+		o.idle.Done()
 	}), nil
 }
 
-// admit allows operations to begin.
-func (w *operations) admit() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.open, w.notOpen = true, nil
+func (o *operations) admit() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.open, o.notOpen = true, nil
 }
 
 // reject sets the error with which begin fails until admit is called.
-func (w *operations) reject(why error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.notOpen = why
+func (o *operations) reject(why error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.notOpen = why
 }
 
 // close cancels all operations and waits for them to end.
-func (w *operations) close() {
-	w.mu.Lock()
-	w.open, w.notOpen = false, nil
-	for _, end := range w.running {
+func (o *operations) close() {
+	o.mu.Lock()
+	o.open, o.notOpen = false, nil
+	for _, end := range o.running {
 		end(errClosing)
 	}
-	w.mu.Unlock()
-	w.idle.Wait()
+	o.mu.Unlock()
+	o.idle.Wait()
 }
 
 // withCause adds the cancellation cause of ctx, if any, to a non-nil err.
 func withCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
-		return fmt.Errorf("%w (%w)", cause, err)
+		return fmt.Errorf("%o (%o)", cause, err)
 	}
 	return err
 }

@@ -54,7 +54,8 @@ func (c *client) identify(ctx context.Context) (identity, error) {
 		return identity{}, api.Errorf(api.CodeUnsupported, "%s reports version %q, which is not a Kubo version", c.name, program.Version)
 	}
 	if major == 0 && minor < minKuboMinor {
-		return identity{}, api.Errorf(api.CodeUnsupported, "%s is Kubo %s; 0.%d or later is required for named pins", c.name, program.Version, minKuboMinor)
+		return identity{}, api.Errorf(api.CodeUnsupported, "%s is Kubo %s; 0.%d or later is required for named pins", c.name,
+			program.Version, minKuboMinor)
 	}
 	var self struct {
 		ID        string
@@ -87,7 +88,9 @@ func (c *client) owner(ctx context.Context) (peer.ID, string, error) {
 	}
 	id, err := peer.Decode(ownerID)
 	if err != nil {
-		return "", "", api.Errorf(api.CodeConflict, "the owner pin %s in %s has the name %q, which contains no valid peer ID; remove it there with 'ipfs pin rm'", ownerMarker, c.name, names[ownerMarker])
+		return "", "", api.Errorf(api.CodeConflict,
+			"the owner pin %s in %s has the name %q, which contains no valid peer ID; remove it there with 'ipfs pin rm'",
+			ownerMarker, c.name, names[ownerMarker])
 	}
 	return id, repository, nil
 }

@@ -37,48 +37,44 @@ type peering struct {
 
 // Peer replaces the set of nodes to stay connected to. In each pair the node with the lower ID
 // dials, as with embedded nodes.
-func (n *peering) Peer(infos []peer.AddrInfo) {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	n.wanted = slices.Clone(infos)
-	select {
-	case n.changed <- struct{}{}:
-	default:
-	}
+func (p *peering) Peer(infos []peer.AddrInfo) {
+	p.peersMu.Lock()
+	defer p.peersMu.Unlock()
+	p.wanted = slices.Clone(infos)
+	notify(p.changed)
 }
 
 // Reaches reports whether the node is connected to the node id.
-func (n *peering) Reaches(id peer.ID) bool {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	return n.connected[id]
+func (p *peering) Reaches(id peer.ID) bool {
+	p.peersMu.Lock()
+	defer p.peersMu.Unlock()
+	return p.connected[id]
 }
 
 // Connected returns the IDs of the connected nodes.
-func (n *peering) Connected() []peer.ID {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	return slices.Sorted(maps.Keys(n.connected))
+func (p *peering) Connected() []peer.ID {
+	p.peersMu.Lock()
+	defer p.peersMu.Unlock()
+	return slices.Sorted(maps.Keys(p.connected))
 }
 
-// run maintains the connections until ctx is cancelled.
-func (n *peering) run(ctx context.Context) {
+func (p *peering) run(ctx context.Context) {
 	again := time.NewTicker(dialInterval)
 	defer again.Stop()
 	for {
-		n.refresh(ctx)
-		n.peersMu.Lock()
-		wanted, self := n.wanted, n.ID()
-		n.peersMu.Unlock()
+		p.refresh(ctx)
+		p.peersMu.Lock()
+		wanted, self := p.wanted, p.ID()
+		p.peersMu.Unlock()
 		var dials sync.WaitGroup
 		for _, info := range wanted {
-			if self < info.ID && !n.Reaches(info.ID) {
-				dials.Go(func() { n.dial(ctx, info) })
+			if self < info.ID && !p.Reaches(info.ID) {
+				dials.Go(func() { p.dial(ctx, info) })
 			}
 		}
 		dials.Wait()
 		select {
-		case <-n.changed:
+		case <-p.changed:
 		case <-again.C:
 		case <-ctx.Done():
 			return
@@ -86,75 +82,74 @@ func (n *peering) run(ctx context.Context) {
 	}
 }
 
-// refresh updates the set of connected nodes.
-func (n *peering) refresh(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, n.quickTimeout)
+func (p *peering) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, p.quickTimeout)
 	defer cancel()
-	peers, err := n.rpc.Swarm().Peers(ctx)
+	peers, err := p.rpc.Swarm().Peers(ctx)
 	now := make(map[peer.ID]bool, len(peers))
 	for _, one := range peers {
 		now[one.ID()] = true
 	}
 	if err != nil {
-		n.logger.Debug("cannot list the connections of the IPFS node", "err", err)
+		p.logger.Debug("cannot list the connections of the IPFS node", "err", err)
 	}
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	n.connected = now
+	p.peersMu.Lock()
+	defer p.peersMu.Unlock()
+	p.connected = now
 }
 
 // dial connects the node to another and reports whether it succeeded.
-func (n *peering) dial(ctx context.Context, info peer.AddrInfo) bool {
+func (p *peering) dial(ctx context.Context, info peer.AddrInfo) bool {
 	if len(info.Addrs) == 0 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerDialTimeout)
 	defer cancel()
-	if err := n.rpc.Swarm().Connect(ctx, info); err != nil {
-		n.logger.Debug("IPFS node failed to connect to another node", "with", info.ID, "err", err)
+	if err := p.rpc.Swarm().Connect(ctx, info); err != nil {
+		p.logger.Debug("IPFS node failed to connect to another node", "with", info.ID, "err", err)
 		return false
 	}
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	n.connected = maps.Clone(n.connected)
-	n.connected[info.ID] = true
+	p.peersMu.Lock()
+	defer p.peersMu.Unlock()
+	p.connected = maps.Clone(p.connected)
+	p.connected[info.ID] = true
 	return true
 }
 
 // connectAny reports whether the node is, or can be, connected to one of the holders. It skips
 // those that were recently unreachable.
-func (n *peering) connectAny(ctx context.Context, holders []peer.AddrInfo) bool {
-	if slices.ContainsFunc(holders, func(h peer.AddrInfo) bool { return n.Reaches(h.ID) }) {
+func (p *peering) connectAny(ctx context.Context, holders []peer.AddrInfo) bool {
+	if slices.ContainsFunc(holders, func(h peer.AddrInfo) bool { return p.Reaches(h.ID) }) {
 		return true
 	}
 	for _, h := range holders[:min(len(holders), maxHolderDials)] {
-		n.peersMu.Lock()
-		wait := time.Since(n.failedAt[h.ID]) < unreachableFor
-		n.peersMu.Unlock()
+		p.peersMu.Lock()
+		wait := time.Since(p.failedAt[h.ID]) < unreachableFor
+		p.peersMu.Unlock()
 		if wait || h.ID == "" {
 			continue
 		}
-		if n.connect(ctx, h) {
+		if p.connect(ctx, h) {
 			return true
 		}
-		n.peersMu.Lock()
-		n.failedAt[h.ID] = time.Now()
-		n.peersMu.Unlock()
+		p.peersMu.Lock()
+		p.failedAt[h.ID] = time.Now()
+		p.peersMu.Unlock()
 	}
 	return false
 }
 
 // connect connects the node to h. Simultaneous dials can both fail, so if h is expected to dial,
 // connect waits for it instead.
-func (n *peering) connect(ctx context.Context, h peer.AddrInfo) bool {
-	n.peersMu.Lock()
-	inbound := h.ID < n.ID() && slices.ContainsFunc(n.wanted, func(w peer.AddrInfo) bool { return w.ID == h.ID })
-	n.peersMu.Unlock()
+func (p *peering) connect(ctx context.Context, h peer.AddrInfo) bool {
+	p.peersMu.Lock()
+	inbound := h.ID < p.ID() && slices.ContainsFunc(p.wanted, func(w peer.AddrInfo) bool { return w.ID == h.ID })
+	p.peersMu.Unlock()
 	if !inbound {
-		return n.dial(ctx, h)
+		return p.dial(ctx, h)
 	}
 	for until := time.Now().Add(inboundWait); time.Now().Before(until) && gclock.Sleep(ctx, inboundWait/10) == nil; {
-		if n.refresh(ctx); n.Reaches(h.ID) {
+		if p.refresh(ctx); p.Reaches(h.ID) {
 			return true
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -28,14 +27,6 @@ const (
 // the same CID, that pin is left alone and the cluster pins a wrapper instead: an identity CID that
 // links to the CID. Direct pins always use a wrapper, which links to the block under the raw codec
 // so that its links are not followed.
-type pinning struct {
-	*conn
-	held   *tempPins
-	survey *pinAudit
-
-	mu      sync.Mutex
-	fetched map[string]bool // pins made by Fetch that Pin has not confirmed yet
-}
 
 // wrapperOf returns an identity CID whose only link is c.
 func wrapperOf(c cid.Cid) (cid.Cid, error) {
@@ -53,12 +44,12 @@ func asRaw(c cid.Cid) cid.Cid { return cid.NewCidV1(cid.Raw, c.Hash()) }
 func isDirect(pin api.Pin) bool { return pin.Mode == api.ModeDirect && pin.Cid.Type() != cid.Raw }
 
 // rootFor returns the root that the node must pin for a cluster pin, and whether it is pinned.
-func (p *pinning) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinned bool, err error) {
+func (n *Node) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinned bool, err error) {
 	c := pin.Cid.Cid
 	if isDirect(pin) {
 		c = asRaw(c)
 	} else {
-		names, err := p.pinNames(ctx, []cid.Cid{c})
+		names, err := n.pinNames(ctx, []cid.Cid{c})
 		if err != nil {
 			return cid.Undef, false, err
 		}
@@ -67,7 +58,7 @@ func (p *pinning) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinne
 			return c, true, nil
 		}
 		if !taken {
-			taken, err = p.pinnedDirectly(ctx, c)
+			taken, err = n.pinnedDirectly(ctx, c)
 		}
 		if err != nil || !taken {
 			return c, false, err
@@ -76,7 +67,7 @@ func (p *pinning) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinne
 	if root, err = wrapperOf(c); err != nil {
 		return cid.Undef, false, err
 	}
-	names, err := p.pinNames(ctx, []cid.Cid{root})
+	names, err := n.pinNames(ctx, []cid.Cid{root})
 	_, pinned = names[root]
 	return root, pinned, err
 }
@@ -107,9 +98,9 @@ func (c *client) pinNames(ctx context.Context, cids []cid.Cid) (map[cid.Cid]stri
 			return nil, err
 		}
 		for text, pin := range found.Keys {
-			one, err := cid.Decode(text)
+			one, err := c.listedCid(text)
 			if err != nil {
-				return nil, api.Errorf(api.CodeUnavailable, "%s listed a pin with the invalid CID %q: %w", c.name, text, err)
+				return nil, err
 			}
 			out[one] = pin.Name
 		}
@@ -128,14 +119,6 @@ func notPinned(err error) (which string, is bool) {
 	return strings.TrimPrefix(which, "/ipfs/"), found && closed && strings.HasPrefix(rest, " is not pinned")
 }
 
-func (p *pinning) pinnedDirectly(ctx context.Context, c cid.Cid) (bool, error) {
-	err := p.quickCall(ctx, "pin/ls", []string{c.String()}, options{"type": "direct"}, nil)
-	if _, is := notPinned(err); is {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 var errStalled = errors.New("no block received")
 
 // minStallTimeout is the lower bound of the stall timeout. Kubo reports progress twice a second.
@@ -144,16 +127,16 @@ const minStallTimeout = 1500 * time.Millisecond
 // pinAdd pins root, which makes the node fetch the missing blocks, and passes the totals to
 // progress. A Bitswap exchange can hang, so a stalled request is restarted, up to StallLimit times
 // without progress.
-func (p *pinning) pinAdd(ctx context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) error {
+func (n *Node) pinAdd(ctx context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) error {
 	reached := uint64(0)
 	for stalls := 0; ; {
-		received, err := p.tryPinAdd(ctx, root, name, func(blocks, bytes uint64) {
+		received, err := n.tryPinAdd(ctx, root, name, func(blocks, bytes uint64) {
 			if blocks > reached { // a restarted request counts earlier blocks again
 				progress(blocks, bytes)
 			}
 		})
 		if err == nil {
-			p.survey.markComplete(root)
+			n.pinAudit.markComplete(root)
 		}
 		if !errors.Is(err, errStalled) || ctx.Err() != nil {
 			return err
@@ -161,25 +144,27 @@ func (p *pinning) pinAdd(ctx context.Context, root cid.Cid, name string, progres
 		if stalls++; received > reached {
 			reached, stalls = received, 1
 		}
-		if stalls >= p.config.StallLimit {
-			return api.Errorf(api.CodeUnavailable, "%w for %s after %d blocks: %s cannot find the rest", errStalled, root, reached, p.name).Because(api.ReasonOfSilence(reached))
+		if stalls >= n.config.StallLimit {
+			return api.Errorf(api.CodeUnavailable, "%w for %s after %d blocks: %s cannot find the rest", errStalled, root, reached,
+				n.name).Because(api.ReasonOfSilence(reached))
 		}
 	}
 }
 
 // tryPinAdd makes one pin/add request and returns the number of blocks that it reached.
-func (p *pinning) tryPinAdd(parent context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) (received uint64, err error) {
+func (n *Node) tryPinAdd(parent context.Context, root cid.Cid, name string, progress func(blocks, bytes uint64)) (received uint64, err error) {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	timeout := max(p.config.StallTimeout, minStallTimeout)
+	timeout := max(n.config.StallTimeout, minStallTimeout)
 	stall := time.AfterFunc(timeout, func() { cancel(errStalled) })
-	defer stop(stall)
+	defer stall.Stop()
 	type output struct {
 		Pins            []string
 		Progress, Bytes uint64
 	}
 	done := false
-	err = stream(ctx, &p.client, "pin/add", []string{root.String()}, options{"recursive": true, "name": name, "progress": true}, func(out output) error {
+	opts := options{"recursive": true, "name": name, "progress": true}
+	err = stream(ctx, &n.client, "pin/add", []string{root.String()}, opts, func(out output) error {
 		done = done || len(out.Pins) > 0
 		if out.Progress > received {
 			received = out.Progress
@@ -192,20 +177,9 @@ func (p *pinning) tryPinAdd(parent context.Context, root cid.Cid, name string, p
 	case err != nil && errors.Is(context.Cause(ctx), errStalled):
 		return received, errStalled
 	case err == nil && !done:
-		err = api.Errorf(api.CodeUnavailable, "%s %w: its response to 'pin/add' ended early", p.name, api.ErrNodeAway)
+		err = api.Errorf(api.CodeUnavailable, "%s %w: its response to 'pin/add' ended early", n.name, api.ErrNodeAway)
 	}
 	return received, err
-}
-
-func stop(timer *time.Timer) { timer.Stop() }
-
-// pinRemove removes a pin if it exists.
-func (p *pinning) pinRemove(ctx context.Context, root cid.Cid) error {
-	err := p.quickCall(ctx, "pin/rm", []string{root.String()}, nil, nil)
-	if api.CodeOf(err) == api.CodeNotFound {
-		return nil
-	}
-	return err
 }
 
 var errUndefined = api.Errorf(api.CodeInvalid, "the pin has no CID")
@@ -213,38 +187,38 @@ var errUndefined = api.Errorf(api.CodeInvalid, "the pin has no CID")
 func pinKey(pin api.Pin) string { return string(pin.Mode) + pin.Cid.KeyString() }
 
 // ensurePinned makes the node pin a cluster pin and fetch its missing blocks.
-func (p *pinning) ensurePinned(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
-	root, pinned, err := p.rootFor(ctx, pin)
+func (n *Node) ensurePinned(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
+	root, pinned, err := n.rootFor(ctx, pin)
 	if err != nil {
 		return err
 	}
 	if root != pin.Cid.Cid {
 		progress = excludeWrapper(root, progress)
 	}
-	if pinned && !p.transport.cluster.Load() { // a cluster keeps a pin while it is being pinned again
+	if pinned && !n.transport.cluster.Load() { // a cluster keeps a pin while it is being pinned again
 		if wrapper, wrapErr := wrapperOf(root); wrapErr == nil {
-			return p.repair(ctx, pin, wrapper, excludeWrapper(wrapper, progress))
+			return n.repair(ctx, pin, wrapper, excludeWrapper(wrapper, progress))
 		}
 	}
-	return p.pinAdd(ctx, root, clusterPinName, progress)
+	return n.pinAdd(ctx, root, clusterPinName, progress)
 }
 
 // repair makes the node fetch the missing blocks of an existing pin. When a CID is pinned again,
 // Kubo drops its pin until every block is present, which exposes the rest to GC. So repair leaves
 // the pin alone and fetches through a temporary wrapper.
-func (p *pinning) repair(ctx context.Context, pin api.Pin, wrapper cid.Cid, progress func(blocks, bytes uint64)) error {
-	p.held.track(wrapper, time.Now()) // removed later if the repair is interrupted
-	if err := p.pinAdd(ctx, wrapper, api.NoteAdded, progress); err != nil {
+func (n *Node) repair(ctx context.Context, pin api.Pin, wrapper cid.Cid, progress func(blocks, bytes uint64)) error {
+	n.temp.track(wrapper, time.Now()) // removed later if the repair is interrupted
+	if err := n.pinAdd(ctx, wrapper, api.NoteAdded, progress); err != nil {
 		return err
 	}
-	root, pinned, err := p.rootFor(ctx, pin) // a user may have removed or replaced the pin meanwhile
+	root, pinned, err := n.rootFor(ctx, pin) // a user may have removed or replaced the pin meanwhile
 	if err == nil && !pinned {
-		err = p.pinAdd(ctx, root, clusterPinName, func(uint64, uint64) {})
+		err = n.pinAdd(ctx, root, clusterPinName, func(uint64, uint64) {})
 	}
 	if err != nil {
 		return err
 	}
-	return p.pinRemove(ctx, wrapper)
+	return n.pinRemove(ctx, wrapper)
 }
 
 // excludeWrapper subtracts the wrapper root, which Kubo counts as a block, from the progress.
@@ -255,19 +229,19 @@ func excludeWrapper(root cid.Cid, progress func(blocks, bytes uint64)) func(bloc
 
 // undoFetch removes the pin that Fetch made for a pin that is then rejected. An earlier pin of the
 // CID in another mode stays.
-func (p *pinning) undoFetch(ctx context.Context, pin api.Pin) error {
-	p.mu.Lock()
-	delete(p.fetched, pinKey(pin))
-	p.mu.Unlock()
-	root, pinned, err := p.rootFor(ctx, pin)
+func (n *Node) undoFetch(ctx context.Context, pin api.Pin) error {
+	n.fetchedMu.Lock()
+	delete(n.fetched, pinKey(pin))
+	n.fetchedMu.Unlock()
+	root, pinned, err := n.rootFor(ctx, pin)
 	if err != nil || !pinned {
 		return err
 	}
-	return p.pinRemove(ctx, root)
+	return n.pinRemove(ctx, root)
 }
 
 // Pin makes the node hold pins for the cluster. Fetch has usually pinned them already.
-func (p *pinning) Pin(ctx context.Context, pins []api.Pin) error {
+func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	if len(pins) == 0 {
 		return nil
 	}
@@ -277,59 +251,59 @@ func (p *pinning) Pin(ctx context.Context, pins []api.Pin) error {
 	if slices.ContainsFunc(pins, func(pin api.Pin) bool { return pin.Mode.MaxDepth() > 0 }) {
 		return unsupported(contract.KeepLevels)
 	}
-	ctx, done, err := p.begin(ctx, "pin")
+	ctx, done, err := n.begin(ctx, "pin")
 	if err != nil {
 		return err
 	}
 	defer done()
-	defer p.held.begin()()
+	defer n.temp.begin()()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrent)
 	for _, pin := range pins {
 		group.Go(func() error {
-			p.mu.Lock()
-			made := p.fetched[pinKey(pin)]
-			delete(p.fetched, pinKey(pin))
-			p.mu.Unlock()
+			n.fetchedMu.Lock()
+			made := n.fetched[pinKey(pin)]
+			delete(n.fetched, pinKey(pin))
+			n.fetchedMu.Unlock()
 			if !made {
-				if err := p.ensurePinned(ctx, pin, func(uint64, uint64) {}); err != nil {
+				if err := n.ensurePinned(ctx, pin, func(uint64, uint64) {}); err != nil {
 					return fmt.Errorf("pin %s: %w", pin.Cid, withCause(ctx, err))
 				}
 			}
-			p.survey.track(pin.Cid.Cid)
+			n.pinAudit.track(pin.Cid.Cid)
 			if !isDirect(pin) {
 				return nil // an earlier direct pin can stay: it keeps nothing extra
 			}
-			return withCause(ctx, p.unpinRecursive(ctx, pin.Cid.Cid))
+			return withCause(ctx, n.unpinRecursive(ctx, pin.Cid.Cid))
 		})
 	}
 	return group.Wait()
 }
 
 // unpinRecursive removes the cluster's recursive pins of c.
-func (p *pinning) unpinRecursive(ctx context.Context, c cid.Cid) error {
-	names, err := p.pinNames(ctx, []cid.Cid{c})
+func (n *Node) unpinRecursive(ctx context.Context, c cid.Cid) error {
+	names, err := n.pinNames(ctx, []cid.Cid{c})
 	if err == nil && names[c] == clusterPinName {
-		err = p.pinRemove(ctx, c)
+		err = n.pinRemove(ctx, c)
 	}
 	if err != nil {
 		return err
 	}
 	if root, err := wrapperOf(c); err == nil {
-		return p.pinRemove(ctx, root)
+		return n.pinRemove(ctx, root)
 	}
 	return nil
 }
 
 // Unpin removes the cluster's pins of cids. It ignores user pins and CIDs that are not pinned.
-func (p *pinning) Unpin(ctx context.Context, cids []cid.Cid) error {
+func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if len(cids) == 0 {
 		return nil
 	}
 	if slices.Contains(cids, cid.Undef) {
 		return errUndefined
 	}
-	ctx, done, err := p.begin(ctx, "unpin")
+	ctx, done, err := n.begin(ctx, "unpin")
 	if err != nil {
 		return err
 	}
@@ -338,13 +312,13 @@ func (p *pinning) Unpin(ctx context.Context, cids []cid.Cid) error {
 	group.SetLimit(maxConcurrent)
 	for _, c := range cids {
 		group.Go(func() error {
-			p.mu.Lock()
-			delete(p.fetched, string(api.ModeRecursive)+c.KeyString())
-			delete(p.fetched, string(api.ModeDirect)+c.KeyString())
-			p.mu.Unlock()
-			err := p.unpinRecursive(ctx, c)
+			n.fetchedMu.Lock()
+			delete(n.fetched, string(api.ModeRecursive)+c.KeyString())
+			delete(n.fetched, string(api.ModeDirect)+c.KeyString())
+			n.fetchedMu.Unlock()
+			err := n.unpinRecursive(ctx, c)
 			if root, wrapErr := wrapperOf(asRaw(c)); err == nil && wrapErr == nil && c.Type() != cid.Raw {
-				err = p.pinRemove(ctx, root)
+				err = n.pinRemove(ctx, root)
 			}
 			if err != nil {
 				return fmt.Errorf("unpin %s: %w", c, withCause(ctx, err))
@@ -353,4 +327,20 @@ func (p *pinning) Unpin(ctx context.Context, cids []cid.Cid) error {
 		})
 	}
 	return group.Wait()
+}
+
+func (c *client) pinnedDirectly(ctx context.Context, id cid.Cid) (bool, error) {
+	err := c.quickCall(ctx, "pin/ls", []string{id.String()}, options{"type": "direct"}, nil)
+	if _, is := notPinned(err); is {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (c *client) pinRemove(ctx context.Context, root cid.Cid) error {
+	err := c.quickCall(ctx, "pin/rm", []string{root.String()}, nil, nil)
+	if api.CodeOf(err) == api.CodeNotFound {
+		return nil
+	}
+	return err
 }

@@ -17,27 +17,27 @@ import (
 // proxy forwards users' HTTP requests to the node.
 type proxy struct {
 	*conn
-	repository *repository
+	mfsChanged chan<- struct{}
 }
 
 // RPC serves the node's share of Kubo's /api/v0, using the same command table as the embedded node.
 // It forwards only the canonical form of a request.
-func (s proxy) RPC() http.Handler {
+func (p proxy) RPC() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r, admitted := s.checkOrigin(w, r)
+		r, admitted := p.checkOrigin(w, r)
 		if !admitted {
 			return
 		}
 		call, ok := kuborpc.Resolve(r)
 		switch {
 		case r.Method != http.MethodPost:
-			s.forward(w, kuborpc.Harmless(r))
+			p.forward(w, kuborpc.Harmless(r))
 		case !ok:
 			kuborpc.NotFound(w)
 		case call.By == kuborpc.Node:
-			s.forward(w, call.Request(r))
+			p.forward(w, call.Request(r))
 			if call.Locks && strings.HasPrefix(call.Name, "files/") {
-				s.repository.touched()
+				notify(p.mfsChanged)
 			}
 		case call.By == kuborpc.Cluster:
 			call.Why = "the cluster manages the pins of its nodes; use the IPFS API proxy"
@@ -50,7 +50,7 @@ func (s proxy) RPC() http.Handler {
 
 // WebUI serves the node's web UI and the content that it shows. Other paths on the node's API port
 // expose its memory, stacks and settings, and are not forwarded.
-func (s proxy) WebUI() http.Handler {
+func (p proxy) WebUI() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			http.Error(w, "405 method not allowed", http.StatusMethodNotAllowed)
@@ -60,44 +60,41 @@ func (s proxy) WebUI() http.Handler {
 			http.NotFound(w, r)
 			return
 		}
-		s.forward(w, r)
+		p.forward(w, r)
 	})
 }
 
-// isWebUIPath reports whether a path belongs to the web UI or to content.
 func isWebUIPath(at string) bool {
 	return at == "/webui" || strings.HasPrefix(at, "/webui/") || strings.HasPrefix(at, "/ipfs/") || strings.HasPrefix(at, "/ipns/")
 }
 
 // Gateway returns a handler that responds with 501; see Lacks.
-func (s proxy) Gateway(func() contract.Reading) http.Handler {
+func (p proxy) Gateway(func() contract.Reading) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, Lacks[contract.ServeGateway], http.StatusNotImplemented)
 	})
 }
 
 // Mount and Unmount are not supported; see Lacks.
-func (s proxy) Mount(context.Context, string) (api.Mounts, error) {
+func (p proxy) Mount(context.Context, string) (api.Mounts, error) {
 	return api.Mounts{}, unsupported(contract.Mounts)
 }
-func (s proxy) Unmount(context.Context) error { return unsupported(contract.Mounts) }
+func (p proxy) Unmount(context.Context) error { return unsupported(contract.Mounts) }
 
-// forward proxies a request to the node.
-func (s proxy) forward(w http.ResponseWriter, r *http.Request) {
-	ctx, done, err := s.begin(r.Context(), "forward "+r.URL.Path)
+func (p proxy) forward(w http.ResponseWriter, r *http.Request) {
+	ctx, done, err := p.begin(r.Context(), "forward "+r.URL.Path)
 	if err != nil {
 		writeError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		return
 	}
 	defer done()
-	(&httputil.ReverseProxy{Transport: s.transport, FlushInterval: -1,
-		Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(s.base) },
+	(&httputil.ReverseProxy{Transport: p.transport, FlushInterval: -1,
+		Rewrite: func(req *httputil.ProxyRequest) { req.SetURL(p.base) },
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			writeError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		}}).ServeHTTP(w, r.WithContext(ctx))
 }
 
-// writeError writes an error response in Kubo's format.
 func writeError(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
@@ -106,13 +103,13 @@ func writeError(w http.ResponseWriter, status int, message string) {
 
 // checkOrigin applies Config.Origins to browser requests. It strips the browser headers from an
 // allowed request, so that the node does not apply its own CORS settings.
-func (s proxy) checkOrigin(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
+func (p proxy) checkOrigin(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	origin := r.Header.Get("Origin")
 	if origin == "" && r.Referer() == "" && !strings.HasPrefix(r.UserAgent(), "Mozilla") {
 		return r, true
 	}
 	w.Header().Set("Vary", "Origin")
-	if origin == "" || !slices.Contains(s.config.Origins, origin) && !slices.Contains(s.config.Origins, "*") {
+	if origin == "" || !slices.Contains(p.config.Origins, origin) && !slices.Contains(p.config.Origins, "*") {
 		http.Error(w, "403 - Forbidden", http.StatusForbidden)
 		return nil, false
 	}

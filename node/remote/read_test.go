@@ -30,7 +30,7 @@ func TestSlowCluster(t *testing.T) {
 	defer n.operations.close()
 	n.transport.cluster.Store(true)
 	before := time.Now().UnixNano()
-	n.looking.lastMiss.Store(before)
+	n.lastMiss.Store(before)
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}.Sum([]byte("on its way"))
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestSlowCluster(t *testing.T) {
 	if _, err := n.LocalBlock(t.Context(), c); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("a block that does not come: %v", err)
 	}
-	if n.looking.lastMiss.Load() != before {
+	if n.lastMiss.Load() != before {
 		t.Error("a block that did not come at once counts as another miss")
 	}
 }

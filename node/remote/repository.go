@@ -16,27 +16,22 @@ const (
 	gcWaitLimit  = 2 * time.Minute // total wait after which the GC fails
 )
 
-type repository struct {
-	*conn
-	changed chan struct{} // signals changes of MFS; capacity 1
-}
-
 // RepoID identifies the repository. The ID is stored in a pin, so it changes when the repository is
 // emptied.
-func (r *repository) RepoID(context.Context) (string, error) {
-	now, err := r.healthy()
+func (n *Node) RepoID(context.Context) (string, error) {
+	now, err := n.healthy()
 	return now.repository, err
 }
 
 // GC runs the node's garbage collection. It first waits until this peer has no add or fetch
 // running, because in Kubo those and GC block each other.
-func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
-	ctx, done, err := r.begin(ctx, "collect garbage")
+func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
+	ctx, done, err := n.begin(ctx, "collect garbage")
 	if err != nil {
 		return err
 	}
 	defer done()
-	release, err := r.gate.Exclude(ctx, gcBlockLimit, gcWaitLimit)
+	release, err := n.gate.Exclude(ctx, gcBlockLimit, gcWaitLimit)
 	if err != nil {
 		return withCause(ctx, err)
 	}
@@ -46,7 +41,7 @@ func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		Error string
 	}
 	failure := "" // the first error reported
-	err = stream(ctx, &r.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
+	err = stream(ctx, &n.client, "repo/gc", nil, options{"stream-errors": true}, func(out removed) error {
 		failure = cmp.Or(failure, out.Error)
 		if report != nil {
 			report(api.RepoGCKey{Key: api.NewCid(out.Key), Error: out.Error})
@@ -54,51 +49,51 @@ func (r *repository) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		return nil
 	})
 	if err == nil && failure != "" {
-		err = api.Errorf(api.CodeUnavailable, "%s: 'repo/gc': %s", r.name, failure).Because(api.ReasonInternal)
+		err = api.Errorf(api.CodeUnavailable, "%s: 'repo/gc': %s", n.name, failure).Because(api.ReasonInternal)
 	}
 	if err == nil { // the stream has no final record: it also ends when the node stops
-		err = r.quickCall(ctx, "version", nil, nil, nil)
+		err = n.quickCall(ctx, "version", nil, nil, nil)
 	}
 	return withCause(ctx, err)
 }
 
 // RepoStat returns the size of the repository. The node counts every block for it.
-func (r *repository) RepoStat(ctx context.Context) (api.RepoStat, error) {
-	ctx, done, err := r.begin(ctx, "read repository statistics")
+func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
+	ctx, done, err := n.begin(ctx, "read repository statistics")
 	if err != nil {
 		return api.RepoStat{}, err
 	}
 	defer done()
 	var out struct{ RepoSize, StorageMax, NumObjects uint64 }
-	if err := r.call(ctx, "repo/stat", nil, nil, &out); err != nil {
+	if err := n.call(ctx, "repo/stat", nil, nil, &out); err != nil {
 		return api.RepoStat{}, withCause(ctx, err)
 	}
 	return api.RepoStat{RepoSize: out.RepoSize, StorageMax: out.StorageMax, NumObjects: out.NumObjects}, nil
 }
 
 // StorageMax returns the node's Datastore.StorageMax as of the last health check.
-func (r *repository) StorageMax() uint64 { return r.lastHealth().capacity }
+func (n *Node) StorageMax() uint64 { return n.lastHealth().capacity }
 
 // RepoSize returns the repository size in bytes as of the last health check.
-func (r *repository) RepoSize(context.Context) (uint64, error) {
-	now, err := r.healthy()
+func (n *Node) RepoSize(context.Context) (uint64, error) {
+	now, err := n.healthy()
 	return now.used, err
 }
 
 // Free returns the bytes left below StorageMax.
-func (r *repository) Free(ctx context.Context) (uint64, error) {
-	_, done, err := r.begin(ctx, "read available space")
+func (n *Node) Free(ctx context.Context) (uint64, error) {
+	_, done, err := n.begin(ctx, "read available space")
 	if err != nil {
 		return 0, err
 	}
 	done()
-	now, err := r.healthy()
+	now, err := n.healthy()
 	return now.capacity - min(now.capacity, now.used), err
 }
 
 // Files returns a root that links to the node's MFS, or cid.Undef if MFS is empty.
-func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
-	ctx, done, err := r.begin(ctx, "read the MFS root")
+func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
+	ctx, done, err := n.begin(ctx, "read the MFS root")
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -108,22 +103,15 @@ func (r *repository) Files(ctx context.Context) (cid.Cid, error) {
 		CumulativeSize uint64
 		Blocks         int
 	}
-	if err := r.quickCall(ctx, "files/stat", []string{"/"}, nil, &top); err != nil {
+	if err := n.quickCall(ctx, "files/stat", []string{"/"}, nil, &top); err != nil {
 		return cid.Undef, withCause(ctx, err)
 	}
 	root, err := cid.Decode(top.Hash)
 	if err != nil || top.Blocks == 0 {
 		return cid.Undef, err
 	}
-	return inlinecid.Folder(r.ID().String(), root, top.CumulativeSize)
+	return inlinecid.Folder(n.ID().String(), root, top.CumulativeSize)
 }
 
 // FilesChanged signals changes of MFS that were made through this peer.
-func (r *repository) FilesChanged() <-chan struct{} { return r.changed }
-
-func (r *repository) touched() {
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
-}
+func (n *Node) FilesChanged() <-chan struct{} { return n.mfsChanged }

@@ -41,7 +41,6 @@ func (h *tempPins) begin() (done func()) {
 	}
 }
 
-// beginAdd is begin for an add.
 func (h *tempPins) beginAdd() (done func()) {
 	end := h.begin()
 	h.mu.Lock()
@@ -55,7 +54,6 @@ func (h *tempPins) beginAdd() (done func()) {
 	})
 }
 
-// adding reports whether an add is running.
 func (h *tempPins) adding() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// listedPin is a pin as the node lists it.
 type listedPin struct {
 	c    cid.Cid
 	name string
@@ -22,15 +21,12 @@ type listedPin struct {
 // listPins calls take for each pin of a type. It requests one JSON document, because a stream of
 // pins has no final record and a truncated one would look complete.
 func (c *client) listPins(ctx context.Context, kind string, opts options, take func(listedPin) error) error {
-	opts = maps.Clone(opts)
-	if opts == nil {
-		opts = options{}
-	}
-	opts["type"], opts["names"] = kind, true
+	all := options{"type": kind, "names": true}
+	maps.Copy(all, opts)
 	var found struct {
 		Keys map[string]struct{ Name string }
 	}
-	if err := c.call(ctx, "pin/ls", nil, opts, &found); err != nil {
+	if err := c.call(ctx, "pin/ls", nil, all, &found); err != nil {
 		return err
 	}
 	for _, text := range slices.Sorted(maps.Keys(found.Keys)) {
@@ -45,7 +41,6 @@ func (c *client) listPins(ctx context.Context, kind string, opts options, take f
 	return nil
 }
 
-// listedCid decodes a CID in a list of pins.
 func (c *client) listedCid(text string) (cid.Cid, error) {
 	one, err := cid.Decode(text)
 	if err != nil {
@@ -57,7 +52,6 @@ func (c *client) listedCid(text string) (cid.Cid, error) {
 // userPins gives access to the pins in the node that the cluster did not make.
 type userPins struct {
 	*conn
-	pins *pinning
 }
 
 var errStopped = errors.New("enough")
@@ -104,11 +98,11 @@ func (u userPins) DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int
 	for _, c := range cids {
 		name, pinned := names[c]
 		if !pinned {
-			pinned, err = u.pins.pinnedDirectly(ctx, c)
+			pinned, err = u.pinnedDirectly(ctx, c)
 		}
 		if err == nil && pinned && !isClusterPin(name) {
 			dropped++
-			err = u.pins.pinRemove(ctx, c)
+			err = u.pinRemove(ctx, c)
 		}
 		if err != nil {
 			return dropped, fmt.Errorf("remove user pins: %w", withCause(ctx, err))

@@ -62,14 +62,14 @@ func Orphan(now int64) Record {
 // IsOrphan reports whether the record has never matched a pin of the pinset.
 func (r *Record) IsOrphan() bool { return r.Revision == 0 }
 
-// Postponed returns the record of an unpin that must wait, by default for the new holders of a moved pin.
-func Postponed(rec Record, pin api.Pin, now int64) Record {
+// Postponed returns the record of an unpin that must wait. why is shown to users.
+func Postponed(rec Record, pin api.Pin, why string, now int64) Record {
 	if !rec.Rejected() {
 		rec.Reason = ""
 	}
 	rec.Revision = max(rec.Revision, pin.Revision)
 	rec.Status, rec.Class, rec.Due = api.StatusUnpinQueued, Unpin, now+int64(PostponeDelay)
-	rec.Code, rec.ErrText = "", "unpin postponed until enough of the new holders have the pin"
+	rec.Code, rec.ErrText = "", why
 	return rec
 }
 

@@ -25,7 +25,6 @@ type Policy struct {
 	OneLane   func() bool   // reports whether all pins must wait in lane 0; may be nil
 }
 
-// lane returns the lane in which pin waits while it is fresh.
 func (p *Policy) lane(pin api.Pin) uint8 {
 	if p.OneLane != nil && p.OneLane() {
 		return 0

@@ -136,7 +136,8 @@ func (r *Record) Kinds() (is [KindCount]bool) {
 func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 	info := api.PinInfo{Cid: c, Name: r.Name, Peer: self, Mode: r.Mode, PinInfoShort: api.PinInfoShort{
 		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
-		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Blocks: r.Blocks, Bytes: r.Bytes,
+		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), Blocks: r.Blocks, Bytes: r.Bytes,
+		PriorityPin: r.rank == rankYoung || r.rank == rankHigh,
 	}}
 	if r.Status.Match(api.StatusError) && r.Class != Idle {
 		next := time.Unix(0, r.Due).UTC()

@@ -17,7 +17,6 @@ const (
 	partCount
 )
 
-// partOf returns the part that pin counts toward on the peer self.
 func partOf(pin api.Pin, self peer.ID) Part {
 	switch {
 	case pin.IsEverywhere():

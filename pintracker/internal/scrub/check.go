@@ -17,7 +17,7 @@ import (
 // check verifies that a pinned CID is complete, and marks it lost if not. The first from blocks
 // were read earlier. nodeErr is set if the node could not check the pin; err is an error of the
 // records and is fatal.
-func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, nodeErr, err error) {
+func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace paceFunc) (lost bool, nodeErr, err error) {
 	pin, since, is, err := s.records.Lookup(key)
 	if err != nil || !is {
 		return false, nil, err
@@ -54,21 +54,20 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace func
 			return false, fmt.Errorf("check blocks: %w", err), nil
 		}
 	}
-	lost, err = markLostDurably(s.records, key, since, why)
+	lost, err = s.markLostDurably(key, since, why)
 	return lost, nil, err
 }
 
 // markLostDurably marks a pin lost and syncs the record. Startup reads no blocks, so after a crash
 // an unsynced record would be reported as pinned again.
-func markLostDurably(records Records, key string, since int64, why error) (bool, error) {
-	lost, err := records.MarkLost(key, since, why)
+func (s *Scrubber) markLostDurably(key string, since int64, why error) (bool, error) {
+	lost, err := s.records.MarkLost(key, since, why)
 	if err != nil || !lost {
 		return false, err
 	}
-	return true, records.Sync()
+	return true, s.records.Sync()
 }
 
-// isCorrupt reports whether the node currently lists a block as corrupt.
 func (s *Scrubber) isCorrupt(block cid.Cid) bool {
 	hash := block.Hash()
 	return slices.ContainsFunc(s.node.Damaged(), func(c cid.Cid) bool { return bytes.Equal(c.Hash(), hash) })
@@ -85,7 +84,7 @@ func (s *Scrubber) missingError(missing cid.Cid) error {
 // checkWithRetry is check for background work. While the node is unavailable it retries
 // indefinitely and logs once. If the node is available, a pin gets maxAttempts attempts, or only
 // one after several pins in a row have failed.
-func (s *Scrubber) checkWithRetry(ctx context.Context, key string, from uint64, pace func(context.Context, int, uint64) error) (lost bool, err error) {
+func (s *Scrubber) checkWithRetry(ctx context.Context, key string, from uint64, pace paceFunc) (lost bool, err error) {
 	tries := 0
 	for logged := false; ; logged = true {
 		lost, nodeErr, err := s.check(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {

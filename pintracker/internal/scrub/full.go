@@ -36,56 +36,56 @@ type Totals struct {
 
 // update calls do with the round locked, loading it on first use. It saves the round if do returns
 // true, with a sync if durable is set.
-func (c *progress) update(durable bool, do func(*round) (keep bool)) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (p *progress) update(durable bool, do func(*round) (keep bool)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	clamped := false
-	if !c.loaded {
-		text, err := c.records.Progress()
+	if !p.loaded {
+		text, err := p.records.Progress()
 		if err != nil {
 			return err
 		}
-		c.round, c.loaded = decodeRound(text), true
-		for _, pin := range c.round.Pending {
-			c.queue.addBackground(string(pin.Key), pin.From)
+		p.round, p.loaded = decodeRound(text), true
+		for _, pin := range p.round.Pending {
+			p.queue.addBackground(string(pin.Key), pin.From)
 		}
-		clamped = c.round.fixClockSkew(c.records.Tick())
+		clamped = p.round.fixClockSkew(p.records.Tick())
 	}
-	if keep := do(&c.round); !keep && !clamped {
+	if keep := do(&p.round); !keep && !clamped {
 		return nil
 	}
-	c.round.Pending = c.queue.pending()
-	text, err := c.round.encode()
+	p.round.Pending = p.queue.pending()
+	text, err := p.round.encode()
 	if err != nil {
 		return err
 	}
-	c.savedAt = time.Now()
-	return c.records.SetProgress(text, durable)
+	p.savedAt = time.Now()
+	return p.records.SetProgress(text, durable)
 }
 
 // addRead counts blocks read of the current pin, and saves the round every saveInterval.
-func (c *progress) addRead(blocks int, bytes uint64) error {
-	return c.update(false, func(r *round) bool {
+func (p *progress) addRead(blocks int, bytes uint64) error {
+	return p.update(false, func(r *round) bool {
 		r.Within += uint64(blocks)
 		r.Read.Blocks += uint64(blocks)
 		r.Read.Bytes += bytes
-		c.total.Blocks += uint64(blocks)
-		c.total.Bytes += bytes
-		return time.Since(c.savedAt) >= saveInterval
+		p.total.Blocks += uint64(blocks)
+		p.total.Bytes += bytes
+		return time.Since(p.savedAt) >= saveInterval
 	})
 }
 
 // saveIfDue saves the round and the background checks if saveInterval has passed.
-func (c *progress) saveIfDue() error {
-	return c.update(false, func(*round) bool { return time.Since(c.savedAt) >= saveInterval })
+func (p *progress) saveIfDue() error {
+	return p.update(false, func(*round) bool { return time.Since(p.savedAt) >= saveInterval })
 }
 
 // redirect applies change to the round and interrupts the scrub goroutine. It returns true, for
 // update. p.mu must be held.
-func (c *progress) redirect(change func(now int64)) bool {
-	change(c.records.Tick())
-	if c.interrupt != nil {
-		c.interrupt()
+func (p *progress) redirect(change func(now int64)) bool {
+	change(p.records.Tick())
+	if p.interrupt != nil {
+		p.interrupt()
 	}
 	return true
 }
@@ -105,18 +105,18 @@ func (s *Scrubber) runFullScrubs(ctx context.Context) error {
 func (s *Scrubber) step(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	c, wait := &s.progress, time.Duration(0)
-	err := c.update(false, func(r *round) (begins bool) {
-		c.interrupt = end
+	p, wait := &s.progress, time.Duration(0)
+	err := p.update(false, func(r *round) (begins bool) {
+		p.interrupt = end
 		now := s.records.Tick()
-		if wait = r.dueIn(now, c.every); wait > 0 {
+		if wait = r.dueIn(now, p.every); wait > 0 {
 			return false
 		}
 		if begins = !r.Running; begins {
 			*r = round{Begun: now, Running: true, Last: r.Last}
 		}
 		r.Paused = 0
-		c.resumedAt, c.resumedFrom = time.Now(), r.fraction(s.records.Size())
+		p.resumedAt, p.resumedFrom = time.Now(), r.fraction(s.records.Size())
 		return begins
 	})
 	switch {
@@ -129,7 +129,6 @@ func (s *Scrubber) step(ctx context.Context) error {
 	return s.scrubRemaining(ctx)
 }
 
-// scrubRemaining reads the remaining pins of the round.
 func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 	speed := &throttle{}
 	for ctx.Err() == nil {
@@ -161,7 +160,6 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 	return nil
 }
 
-// scrubPin reads the remaining blocks of a pin.
 func (s *Scrubber) scrubPin(ctx context.Context, key string, speed *throttle) error {
 	var from uint64
 	failed := s.progress.update(false, func(r *round) bool {
@@ -177,10 +175,7 @@ func (s *Scrubber) scrubPin(ctx context.Context, key string, speed *throttle) er
 		}
 		return speed.wait(ctx, blocks, bytes)
 	})
-	if err == nil {
-		err = failed
-	}
-	if err != nil || ctx.Err() != nil {
+	if err = cmp.Or(err, failed); err != nil || ctx.Err() != nil {
 		return err
 	}
 	return s.progress.update(false, func(r *round) bool {
@@ -210,30 +205,30 @@ func (s *Scrubber) Control(req api.ScrubRequest) (api.Scrub, error) {
 		return api.Scrub{}, err
 	}
 	var out api.Scrub
-	c := &s.progress
-	err := c.update(true, func(r *round) bool {
+	p := &s.progress
+	err := p.update(true, func(r *round) bool {
 		changed := false
 		switch {
 		case req.Start:
-			changed = c.redirect(r.start)
+			changed = p.redirect(r.start)
 		case req.Pause:
-			changed = c.redirect(func(now int64) { r.Paused = now + int64(cmp.Or(req.For, api.DefaultScrubPause)) })
+			changed = p.redirect(func(now int64) { r.Paused = now + int64(cmp.Or(req.For, api.DefaultScrubPause)) })
 		}
-		out = c.status(s.records.Tick())
+		out = p.status(s.records.Tick())
 		return changed
 	})
 	return out, err
 }
 
 // status returns the state of the round for users. p.mu must be held.
-func (c *progress) status(now int64) api.Scrub {
-	r, held := &c.round, c.records.Size()
+func (p *progress) status(now int64) api.Scrub {
+	r, held := &p.round, p.records.Size()
 	out := api.Scrub{State: api.ScrubWaiting, Read: clamp(r.Read, held), Held: held, PinsLost: r.Lost, Last: r.Last}
 	if r.Begun != 0 {
 		began := time.Unix(0, r.Begun).UTC()
 		out.Began = &began
 	}
-	wait := r.dueIn(now, c.every)
+	wait := r.dueIn(now, p.every)
 	if wait > 0 && wait < never {
 		next := time.Unix(0, now+int64(wait)).UTC()
 		out.Next = &next
@@ -243,8 +238,8 @@ func (c *progress) status(now int64) api.Scrub {
 		out.State = api.ScrubPaused
 	case wait == 0:
 		out.State = api.ScrubRunning
-		passed, part := time.Since(c.resumedAt), r.fraction(held)
-		if done := part - c.resumedFrom; !c.resumedAt.IsZero() && passed >= time.Second && done > 0 {
+		passed, part := time.Since(p.resumedAt), r.fraction(held)
+		if done := part - p.resumedFrom; !p.resumedAt.IsZero() && passed >= time.Second && done > 0 {
 			left := (1 - part) / done * passed.Seconds()
 			out.SecondsLeft = &left
 		}
@@ -259,13 +254,13 @@ func clamp(read, held api.Amount) api.Amount {
 
 // Total returns the current Totals.
 func (s *Scrubber) Total() Totals {
-	c := &s.progress
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := c.total
-	out.Part = c.round.fraction(s.records.Size())
-	if c.round.Last != nil {
-		out.Ended = c.round.Last.Ended
+	p := &s.progress
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	out := p.total
+	out.Part = p.round.fraction(s.records.Size())
+	if p.round.Last != nil {
+		out.Ended = p.round.Last.Ended
 	}
 	return out
 }

@@ -65,7 +65,6 @@ func (h *holes) addLocked(key string, from uint64) {
 // full reports whether the table is at capacity. h.mu must be held.
 func (h *holes) full() bool { return len(h.at) >= maxBackground }
 
-// remove forgets the hole of a pin.
 func (h *holes) remove(key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

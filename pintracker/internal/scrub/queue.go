@@ -32,87 +32,85 @@ func newCheckQueue() checkQueue {
 
 // addBackground queues a background check that starts after from blocks. It reports false if the
 // queue is full.
-func (a *checkQueue) addBackground(key string, from uint64) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if other, waits := a.positions[key]; waits {
-		a.positions[key] = min(other, from)
+func (q *checkQueue) addBackground(key string, from uint64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if other, waits := q.positions[key]; waits {
+		q.positions[key] = min(other, from)
 		return true
 	}
-	if len(a.background) >= maxBackground {
+	if len(q.background) >= maxBackground {
 		return false
 	}
-	a.positions[key] = from
-	a.background = append(a.background, key)
-	wake(a.backgroundAdded)
+	q.positions[key] = from
+	q.background = append(q.background, key)
+	wake(q.backgroundAdded)
 	return true
 }
 
 // addRequest queues a check that a caller waits for, or returns the queued request for the same pin.
-func (a *checkQueue) addRequest(key string, timeout time.Duration) *request {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if i := slices.IndexFunc(a.requests, func(q *request) bool { return q.key == key }); i >= 0 {
-		return a.requests[i]
+func (q *checkQueue) addRequest(key string, timeout time.Duration) *request {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if i := slices.IndexFunc(q.requests, func(req *request) bool { return req.key == key }); i >= 0 {
+		return q.requests[i]
 	}
-	q := &request{key: key, timeout: timeout, done: make(chan struct{})}
-	a.requests = append(a.requests, q)
-	wake(a.requestAdded)
-	return q
+	req := &request{key: key, timeout: timeout, done: make(chan struct{})}
+	q.requests = append(q.requests, req)
+	wake(q.requestAdded)
+	return req
 }
 
-// nextRequest dequeues a request, or returns nil.
-func (a *checkQueue) nextRequest() *request {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.requests) == 0 {
+func (q *checkQueue) nextRequest() *request {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.requests) == 0 {
 		return nil
 	}
-	q := a.requests[0]
-	a.requests = a.requests[1:]
-	return q
+	req := q.requests[0]
+	q.requests = q.requests[1:]
+	return req
 }
 
 // nextBackground dequeues a background check and makes it the current one.
-func (a *checkQueue) nextBackground() (key string, from uint64, is bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.background) == 0 {
-		a.background = nil // release the backing array
+func (q *checkQueue) nextBackground() (key string, from uint64, is bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.background) == 0 {
+		q.background = nil // release the backing array
 		return "", 0, false
 	}
-	key, a.background = a.background[0], a.background[1:]
-	from = a.positions[key]
-	delete(a.positions, key)
-	a.current = &pendingCheck{Key: []byte(key), From: from}
+	key, q.background = q.background[0], q.background[1:]
+	from = q.positions[key]
+	delete(q.positions, key)
+	q.current = &pendingCheck{Key: []byte(key), From: from}
 	return key, from, true
 }
 
-// advance adds to the blocks read by the current background check.
-func (a *checkQueue) advance(blocks int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.current.From += uint64(blocks)
+func (q *checkQueue) advance(blocks int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.current.From += uint64(blocks)
 }
 
 // endCurrent ends the current background check and returns its position.
-func (a *checkQueue) endCurrent() (from uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	from, a.current = a.current.From, nil
+func (q *checkQueue) endCurrent() (from uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	from, q.current = q.current.From, nil
 	return from
 }
 
 // pending returns all background checks, including the current one.
-func (a *checkQueue) pending() []pendingCheck {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (q *checkQueue) pending() []pendingCheck {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	var out []pendingCheck
-	if a.current != nil {
-		out = append(out, *a.current)
+	if q.current != nil {
+		out = append(out, *q.current)
 	}
-	for _, key := range a.background {
-		out = append(out, pendingCheck{Key: []byte(key), From: a.positions[key]})
+	for _, key := range q.background {
+		out = append(out, pendingCheck{Key: []byte(key), From: q.positions[key]})
 	}
 	return out
 }

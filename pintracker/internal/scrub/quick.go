@@ -52,7 +52,6 @@ func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 	}
 }
 
-// isSubset reports whether every CID of some is in others.
 func isSubset(some, others []cid.Cid) bool {
 	known := cid.NewSet()
 	for _, c := range others {
@@ -61,7 +60,6 @@ func isSubset(some, others []cid.Cid) bool {
 	return !slices.ContainsFunc(some, func(c cid.Cid) bool { return !known.Has(c) })
 }
 
-// allRepaired reports whether no block is known to be corrupt.
 func (s *Scrubber) allRepaired() bool { return len(s.node.Damaged()) == 0 }
 
 // checkCorruptRoots checks the pins whose root is a corrupt block. Finding them needs no scan, and

@@ -42,11 +42,14 @@ type Records interface {
 	Tick() int64
 }
 
+// paceFunc receives the blocks and bytes read since its last call, and may block.
+type paceFunc = func(ctx context.Context, blocks int, bytes uint64) error
+
 // Node is the IPFS node; see pintracker.Repository.
 type Node interface {
 	RepoID(ctx context.Context) (string, error) // fails while the node is unavailable
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
-	Check(ctx context.Context, pin api.Pin, from uint64, pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
+	Check(ctx context.Context, pin api.Pin, from uint64, pace paceFunc) (missing cid.Cid, err error)
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}
@@ -138,12 +141,12 @@ func (s *Scrubber) RequestFull() { wake(s.fullRequested) }
 // Verify checks a pin ahead of others and reports whether it is incomplete. After timeout it
 // returns false, and the check continues in the background.
 func (s *Scrubber) Verify(key string, timeout time.Duration) (lost bool, err error) {
-	q := s.queue.addRequest(key, timeout)
+	req := s.queue.addRequest(key, timeout)
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
-	case <-q.done:
-		return q.lost, q.err
+	case <-req.done:
+		return req.lost, req.err
 	case <-timer.C:
 		return false, nil
 	}
@@ -152,13 +155,13 @@ func (s *Scrubber) Verify(key string, timeout time.Duration) (lost bool, err err
 // runRequests serves the calls of Verify.
 func (s *Scrubber) runRequests(ctx context.Context) error {
 	for ctx.Err() == nil {
-		q := s.queue.nextRequest()
-		if q == nil {
+		req := s.queue.nextRequest()
+		if req == nil {
 			await(ctx, s.queue.requestAdded)
 			continue
 		}
-		err := s.serve(ctx, q)
-		close(q.done)
+		err := s.serve(ctx, req)
+		close(req.done)
 		if err != nil {
 			return err
 		}
@@ -168,22 +171,21 @@ func (s *Scrubber) runRequests(ctx context.Context) error {
 
 // serve checks a pin until the request times out. It leaves the rest to a background check, so that
 // a very large pin does not block other requests.
-func (s *Scrubber) serve(ctx context.Context, q *request) (err error) {
-	short, cancel := context.WithTimeout(ctx, q.timeout)
+func (s *Scrubber) serve(ctx context.Context, req *request) (err error) {
+	short, cancel := context.WithTimeout(ctx, req.timeout)
 	defer cancel()
 	var read uint64
-	q.lost, q.err, err = s.check(short, q.key, 0, func(ctx context.Context, blocks int, _ uint64) error {
+	req.lost, req.err, err = s.check(short, req.key, 0, func(ctx context.Context, blocks int, _ uint64) error {
 		read += uint64(blocks)
 		return ctx.Err()
 	})
-	if err == nil && !q.lost && short.Err() != nil {
-		q.err = nil
-		s.checkLater(q.key, read)
+	if err == nil && !req.lost && short.Err() != nil {
+		req.err = nil
+		s.checkLater(req.key, read)
 	}
 	return err
 }
 
-// runBackground runs the background checks of single pins.
 func (s *Scrubber) runBackground(ctx context.Context) error {
 	speed := &throttle{blocks: backgroundBlockRate, bytes: backgroundByteRate}
 	for ctx.Err() == nil {
@@ -226,7 +228,6 @@ func await(ctx context.Context, wake <-chan struct{}) {
 	}
 }
 
-// wake signals ch without blocking.
 func wake(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:

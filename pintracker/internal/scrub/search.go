@@ -93,7 +93,8 @@ func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
 	if !s.allRepaired() {
 		backoff.Sleep(ctx, repairGrace)
 	}
-	one := search{Scrubber: s, corrupt: map[string]bool{}, speed: &throttle{blocks: corruptBlockRate, bytes: corruptByteRate, pauseRatio: requestedPause}}
+	one := search{Scrubber: s, corrupt: map[string]bool{},
+		speed: &throttle{blocks: corruptBlockRate, bytes: corruptByteRate, pauseRatio: requestedPause}}
 	for _, c := range s.node.Damaged() {
 		one.corrupt[string(c.Hash())] = true
 	}
@@ -135,7 +136,7 @@ func (s search) searchPin(ctx context.Context, key string) error {
 		return nil
 	}
 	s.holes.addAgain(key)
-	_, err = markLostDurably(s.records, key, since, s.missingError(hit))
+	_, err = s.markLostDurably(key, since, s.missingError(hit))
 	return err
 }
 

@@ -27,7 +27,6 @@ const (
 	readAheadMany = 32  // items buffered for each of the many other lanes
 )
 
-// prefix returns the key prefix of the lane.
 func (l *lane) prefix() []byte { return appendLane(make([]byte, 0, 10), l.class, l.number) }
 
 // appendLane appends the two-byte key prefix of a lane.
@@ -44,7 +43,6 @@ func appendQueuePrefix(key []byte, rec *record.Record) []byte {
 	return binary.BigEndian.AppendUint64(appendLane(key, class, lane), uint64(rec.Due))
 }
 
-// sameLane reports whether a and b have the same class and lane.
 func sameLane(a, b *record.Record) bool {
 	class, lane := a.Queue()
 	otherClass, otherLane := b.Queue()
@@ -93,7 +91,6 @@ func (l *lane) takeNewest(s *Store, now int64) (p Item, found bool, err error) {
 	return p, found, err
 }
 
-// decodeItem parses a queue key.
 func (l *lane) decodeItem(key []byte) Item {
 	return Item{Cid: string(key[10:]), Lane: l.number, class: l.class, due: int64(binary.BigEndian.Uint64(key[2:]))}
 }

@@ -20,15 +20,9 @@ const (
 // Meta returns a metadata value, or "" if it is not set.
 func (s *Store) Meta(key MetaKey) (text string, err error) {
 	err = s.withDB(func() error {
-		data, closer, err := s.db.Get([]byte(key))
-		if errors.Is(err, pebble.ErrNotFound) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("read %q: %w", key, err)
-		}
+		data, err := s.get([]byte(key))
 		text = string(data)
-		return closer.Close()
+		return err
 	})
 	return text, err
 }
@@ -44,4 +38,16 @@ func (s *Store) SetMeta(key MetaKey, text string, durable bool) error {
 		return fmt.Errorf("write %q: %w", key, err)
 	}
 	return nil
+}
+
+// get returns a copy of the value of key, or nil if there is none.
+func (s *Store) get(key []byte) ([]byte, error) {
+	data, closer, err := s.db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %q: %w", key, err)
+	}
+	return append([]byte{}, data...), closer.Close()
 }

@@ -111,7 +111,8 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	cache := pebble.NewCache(cacheBytes + 2*pebbledb.MemTableBytes)
 	defer cache.Unref()
 	bursts := pebbledb.NewBursts()
-	db, disk, err := pebbledb.Open(dir, pebbledb.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
+	db, disk, err := pebbledb.Open(dir,
+		pebbledb.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,8 @@ func (s *Store) load() error {
 		return err
 	}
 	if version > layoutVersion {
-		return api.Errorf(api.CodeInvalid, "the status store has layout version %d, but this release supports up to %d: use a newer release", version, layoutVersion)
+		return api.Errorf(api.CodeInvalid,
+			"the status store has layout version %d, but this release supports up to %d: use a newer release", version, layoutVersion)
 	}
 	if version == 0 {
 		if err := s.writeVersion(); err != nil {
@@ -140,24 +142,20 @@ func (s *Store) load() error {
 	if s.index, err = s.readUint64(keyIndex); err != nil {
 		return err
 	}
-	data, closer, err := s.db.Get(keyCounts)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read counters: %w", err)
+	data, err := s.get(keyCounts)
+	if err != nil || data == nil {
+		return err
 	}
 	for i := 0; i < statusBits && len(data) >= 8*(i+1); i++ {
 		s.counts[i] = binary.BigEndian.Uint64(data[8*i:])
 	}
-	hasTally := len(data) >= 8*(statusBits+len(s.tally))
-	for i := 0; i < len(s.tally) && hasTally; i++ {
+	if len(data) < 8*(statusBits+len(s.tally)) {
+		return s.recount()
+	}
+	for i := range s.tally {
 		s.tally[i] = binary.BigEndian.Uint64(data[8*(statusBits+i):])
 	}
-	if err := closer.Close(); err != nil || hasTally {
-		return err
-	}
-	return s.recount()
+	return nil
 }
 
 // recount rebuilds the tally of a store whose release kept none or a shorter one.
@@ -180,17 +178,14 @@ func (s *Store) recount() (err error) {
 }
 
 func (s *Store) readUint64(key []byte) (uint64, error) {
-	data, closer, err := s.db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, fmt.Errorf("read %q: %w", key, err)
+	data, err := s.get(key)
+	if err != nil || data == nil {
+		return 0, err
 	}
 	if len(data) != 8 {
-		return 0, errors.Join(fmt.Errorf("read %q: %d bytes instead of 8", key, len(data)), closer.Close())
+		return 0, fmt.Errorf("read %q: %d bytes instead of 8", key, len(data))
 	}
-	return binary.BigEndian.Uint64(data), closer.Close()
+	return binary.BigEndian.Uint64(data), nil
 }
 
 // withDB calls f unless the store is closed, and blocks Close meanwhile.
@@ -357,5 +352,29 @@ func (s *Store) Sync(tick int64, last func() int64) error {
 		return fmt.Errorf("sync status store: %w", err)
 	}
 	s.synced = now
+	return nil
+}
+
+// OldLayout reports whether the store still has layout 1, which the first release can open. Such a
+// store must have no record in a lane other than 0.
+func (s *Store) OldLayout() bool { return s.oldLayout.Load() }
+
+// Upgrade moves the store to the current layout. The version is on disk before OldLayout turns
+// false, and so before the first write that the first release would not find.
+func (s *Store) Upgrade() error {
+	if !s.oldLayout.Load() {
+		return nil
+	}
+	if err := s.write(s.writeVersion); err != nil {
+		return err
+	}
+	s.oldLayout.Store(false)
+	return nil
+}
+
+func (s *Store) writeVersion() error {
+	if err := s.db.Set(keyVersion, binary.BigEndian.AppendUint64(nil, layoutVersion), pebble.Sync); err != nil {
+		return fmt.Errorf("write layout version: %w", err)
+	}
 	return nil
 }
