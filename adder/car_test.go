@@ -119,7 +119,7 @@ func TestCAR(t *testing.T) {
 		{"version 2", carV2(whole), "", ""},
 		{"of dag-cbor", carOf([]cid.Cid{cbor.Cid()}, cbor, one), "", ""},
 		{"links in an identity CID", carOf([]cid.Cid{inline.Cid()}, inline, two), "", ""},
-		{"an identity CID that holds too much", carOf([]cid.Cid{stuffed.Cid()}, stuffed), api.CodeInvalid, "holds 129 bytes"},
+		{"an identity CID that holds too much", carOf([]cid.Cid{stuffed.Cid()}, stuffed), api.CodeInvalid, "129 bytes of inline data"},
 		{"missing behind an identity CID", carOf([]cid.Cid{inline.Cid()}, inline), api.CodeInvalid, two.Cid().String()},
 		{"with a block that nothing links", carOf(roots, root, one, two, cbor), "", ""},
 		{"incomplete", carOf(roots, root, one), api.CodeInvalid, two.Cid().String()},

@@ -102,7 +102,7 @@ func TestRepositoryIsGone(t *testing.T) {
 		if pinned := r.all(api.StatusQuery{Filter: api.StatusPinned}); len(pinned) != 0 {
 			t.Fatalf("%d pins are called pinned, and nothing is there", len(pinned))
 		}
-		if info := r.status(nthCid(7)); !strings.Contains(info.Error, "another one") {
+		if info := r.status(nthCid(7)); !strings.Contains(info.Error, "replaced or emptied") {
 			t.Fatalf("it does not say why: %+v", info)
 		}
 		if logged := r.condition(api.AlertPinsLost); !strings.Contains(logged, "1500 pins") {
@@ -185,7 +185,7 @@ func TestRepositoryIsOlder(t *testing.T) {
 		defer r.stop()
 		<-r.tracker.Recognized()
 		r.want(old, api.StatusPinned)
-		if info := r.status(late); info.Status == api.StatusPinned || !strings.Contains(info.Error, "does not have its pin") {
+		if info := r.status(late); info.Status == api.StatusPinned || !strings.Contains(info.Error, "has lost this pin") {
 			t.Fatalf("what the older copy lacks is %+v", info)
 		}
 		if r.node.fetches(old) != 1 {
@@ -212,7 +212,7 @@ func TestRepositoryOfFormerRelease(t *testing.T) {
 		<-r.tracker.Recognized()
 		info := r.status(gone)
 		let()
-		if info.Status == api.StatusPinned || !strings.Contains(info.Error, "does not have its pin") {
+		if info.Status == api.StatusPinned || !strings.Contains(info.Error, "has lost this pin") {
 			t.Fatalf("a pin that the node does not have: %+v", info)
 		}
 		settle()
@@ -256,7 +256,7 @@ func TestRecoverLooks(t *testing.T) {
 		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "missing block") || !strings.Contains(info.Error, "nobody has it") {
 			t.Fatalf("while nobody has it: %+v", info)
 		}
-		if logged := r.condition(api.AlertPinsUnmended); !strings.Contains(logged, "1 pin is not whole") || !strings.Contains(logged, "no other peer") || !strings.Contains(logged, a.String()) {
+		if logged := r.condition(api.AlertPinsUnmended); !strings.Contains(logged, "1 pin is incomplete") || !strings.Contains(logged, "no other peer") || !strings.Contains(logged, a.String()) {
 			t.Fatalf("the condition is %q", logged)
 		}
 		nobody(false)
@@ -324,7 +324,7 @@ func TestDamagedBlock(t *testing.T) {
 		}
 		nobody(true)
 		damage(a, nthCid(9999))
-		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "damaged block "+nthCid(9999).String()) {
+		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "corrupt block "+nthCid(9999).String()) {
 			t.Fatalf("a pin with a damaged block: %+v", info)
 		}
 		if r.condition(api.AlertPinsUnmended) == "" {
@@ -401,7 +401,7 @@ func TestDamageBehindAFetch(t *testing.T) {
 		signal(r.node.damage).wake()
 		time.Sleep(25 * time.Second)
 		synctest.Wait()
-		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "damaged block") {
+		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "corrupt block") {
 			t.Errorf("it is told as %+v", info)
 		}
 	})

@@ -3,6 +3,10 @@ package pintracker
 import (
 	"fmt"
 	"strings"
+	"sync"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"

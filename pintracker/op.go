@@ -2,7 +2,6 @@ package pintracker
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 

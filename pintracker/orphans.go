@@ -2,7 +2,6 @@ package pintracker
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 
 	"github.com/ipfs/go-cid"

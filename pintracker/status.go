@@ -2,6 +2,7 @@ package pintracker
 
 import (
 	"iter"
+	"math"
 	"slices"
 	"strings"
 	"time"

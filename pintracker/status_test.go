@@ -231,7 +231,7 @@ func TestSilenceIsTold(t *testing.T) {
 		r.source.pin(nthCid(1), api.ModeRecursive, "", self)
 		r.source.pin(nthCid(2), api.ModeRecursive, "", self)
 		time.Sleep(65 * time.Second)
-		for i, want := range []string{"no block came for 1m0s: no peer that is reachable has it", "3 blocks came, and then none for 1m0s: no peer that is reachable has the rest"} {
+		for i, want := range []string{"no block received for 1m0s: no reachable peer has the content", "received 3 blocks, then none for 1m0s: no reachable peer has the rest"} {
 			if info := r.want(nthCid(i+1), api.StatusPinError); info.Error != want {
 				t.Errorf("it says %q, not %q", info.Error, want)
 			}

@@ -1,6 +1,7 @@
 package pintracker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"

@@ -2,6 +2,7 @@ package pintracker
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/ipfs/go-cid"

@@ -56,7 +56,7 @@ func TestDeadContentHoldsUpNothing(t *testing.T) {
 			time.Sleep(7 * time.Second)
 		}
 		info := r.want(nthCid(7), api.StatusPinError)
-		if info.ErrorCode != api.CodeUnavailable || info.Reason != api.ReasonNoProviders || !strings.Contains(info.Error, "no block came") || info.NextAttempt == nil {
+		if info.ErrorCode != api.CodeUnavailable || info.Reason != api.ReasonNoProviders || !strings.Contains(info.Error, "no block received") || info.NextAttempt == nil {
 			t.Fatalf("a dead pin says %+v", info)
 		}
 	})

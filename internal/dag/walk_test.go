@@ -105,7 +105,7 @@ func TestWalkMemory(t *testing.T) {
 	t.Run("a million blocks", func(t *testing.T) {
 		w := newWalk()
 		const width = 1000
-		maxCommon := 0
+		peak := 0
 		level := func(from int) []cid.Cid {
 			out := make([]cid.Cid, width)
 			for i := range out {
@@ -117,7 +117,7 @@ func TestWalkMemory(t *testing.T) {
 			if err := w.Visit(linking(take(w), links...)); err != nil {
 				t.Fatal(err)
 			}
-			maxCommon = max(maxCommon, len(w.stack))
+			peak = max(peak, len(w.stack))
 		}
 		visit(level(1)...)
 		for i := range width {
@@ -126,8 +126,8 @@ func TestWalkMemory(t *testing.T) {
 				visit()
 			}
 		}
-		if _, ok := w.Next(); ok || maxCommon > 2*width*perLink || w.seen.Len() != 1+width+width*width {
-			t.Errorf("at most %d bytes, %d blocks seen", maxCommon, w.seen.Len())
+		if _, ok := w.Next(); ok || peak > 2*width*perLink || w.seen.Len() != 1+width+width*width {
+			t.Errorf("at most %d bytes, %d blocks seen", peak, w.seen.Len())
 		}
 	})
 	t.Run("too many links", func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestWalkMemory(t *testing.T) {
 				t.Fatalf("%d bytes", len(w.stack))
 			}
 		}
-		if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "more links") {
+		if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "pending links") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -156,7 +156,7 @@ func TestWalkMemory(t *testing.T) {
 		for ; err == nil && visited < 2000; visited++ {
 			err = w.Visit(linking(take(w), numbered(cid.DagProtobuf, visited+1)))
 		}
-		if visited != 1001 || !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "more than 1000 blocks") {
+		if visited != 1001 || !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "more than 1000 non-raw blocks") {
 			t.Errorf("after %d blocks: error %v", visited, err)
 		}
 	})

@@ -198,11 +198,11 @@ func TestRefused(t *testing.T) {
 		says   string
 	}{
 		"credentials": {http.StatusUnauthorized, "", api.CodeUnauthorized, api.ReasonDenied, "ipfs.node_auth"},
-		"forbidden":   {http.StatusForbidden, `{"Message":"not for you","Type":"error"}`, api.CodeForbidden, api.ReasonDenied, "refuses 'version': not for you"},
+		"forbidden":   {http.StatusForbidden, `{"Message":"not for you","Type":"error"}`, api.CodeForbidden, api.ReasonDenied, "denied 'version': not for you"},
 		"no Kubo":     {http.StatusNotFound, "404 page not found", api.CodeUnsupported, api.ReasonNodeDown, "port 5001"},
 		"starting":    {http.StatusServiceUnavailable, "starting", api.CodeUnavailable, api.ReasonNodeDown, "starting"},
 		"old":         {http.StatusOK, `{"Version":"0.29.0"}`, api.CodeUnsupported, api.ReasonNodeDown, "0.38 or later"},
-		"other":       {http.StatusOK, `{"Version":"blue"}`, api.CodeUnsupported, api.ReasonNodeDown, "none of Kubo's"},
+		"other":       {http.StatusOK, `{"Version":"blue"}`, api.CodeUnsupported, api.ReasonNodeDown, "not a Kubo version"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

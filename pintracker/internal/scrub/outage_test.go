@@ -31,7 +31,7 @@ func TestNodeIsAway(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		if lines := strings.Count(log.String(), "cannot be looked at"); lines != 1 {
+		if lines := strings.Count(log.String(), "cannot verify pin"); lines != 1 {
 			t.Errorf("it is said %d times:\n%.2000s", lines, &log)
 		}
 		if len(p.reads) != pins*blocks {

@@ -41,7 +41,7 @@ func TestSearchReadsNoLeaves(t *testing.T) {
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
 		p.spoil(nthCid(9000), p.pins[98], p.pins[99])
 		for _, key := range p.pins[98:] {
-			if why := p.lostAfter(5*time.Second, key); !strings.Contains(why, "damaged block "+nthCid(9000).String()) {
+			if why := p.lostAfter(5*time.Second, key); !strings.Contains(why, "corrupt block "+nthCid(9000).String()) {
 				t.Errorf("one of two pins that share the block: %q", why)
 			}
 		}

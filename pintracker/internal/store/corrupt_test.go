@@ -18,12 +18,12 @@ import (
 // opens, with less or with nothing, and tells nothing that it was not told.
 func TestStoreLosesFiles(t *testing.T) {
 	base := readableStore(t)
-	hasTally, err := storeOn(crashClone(base))
+	intact, err := storeOn(crashClone(base))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := hasTally.Page(api.StatusUndefined, "", faultyRecords*2)
-	if err := errors.Join(err, hasTally.Close()); err != nil {
+	all, err := intact.Page(api.StatusUndefined, "", faultyRecords*2)
+	if err := errors.Join(err, intact.Close()); err != nil {
 		t.Fatal(err)
 	}
 	told := map[string]string{}

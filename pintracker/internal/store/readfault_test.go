@@ -123,17 +123,17 @@ func crashClone(fs *vfs.MemFS) *vfs.MemFS {
 // fault that passes is forgotten.
 func TestStoreReadFaults(t *testing.T) {
 	base := readableStore(t)
-	hasTally, err := storeOn(crashClone(base))
+	intact, err := storeOn(crashClone(base))
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := map[string]string{}
 	for name, read := range storeReaders {
-		if want[name], err = read(hasTally); err != nil {
+		if want[name], err = read(intact); err != nil {
 			t.Fatal(name, err)
 		}
 	}
-	if err := hasTally.Close(); err != nil {
+	if err := intact.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for name, read := range storeReaders {
@@ -170,12 +170,12 @@ func TestStoreReadFaults(t *testing.T) {
 func TestStoreReadFaultsAtOpen(t *testing.T) {
 	base := readableStore(t)
 	records := map[string]string{}
-	hasTally, err := storeOn(crashClone(base))
+	intact, err := storeOn(crashClone(base))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := hasTally.Page(api.StatusUndefined, "", faultyRecords*2)
-	if err := errors.Join(err, hasTally.Close()); err != nil || len(all) != faultyRecords {
+	all, err := intact.Page(api.StatusUndefined, "", faultyRecords*2)
+	if err := errors.Join(err, intact.Close()); err != nil || len(all) != faultyRecords {
 		t.Fatal(len(all), err)
 	}
 	for _, e := range all {

@@ -249,7 +249,7 @@ func TestLayoutOfNewerRelease(t *testing.T) {
 	if err := errors.Join(s.db.Set(keyVersion, newer, pebble.Sync), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := storeOn(fs); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "layout 3") {
+	if _, err := storeOn(fs); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "layout version 3") {
 		t.Fatalf("got %v", err)
 	}
 }
