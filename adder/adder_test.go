@@ -16,7 +16,7 @@ func tree() files.Directory {
 	return dir(map[string]files.Node{"d": dir(map[string]files.Node{"big": file(noise(7, 5<<20)), "small": file([]byte("s"))})})
 }
 
-func TestBlocksStandBeforeThePin(t *testing.T) {
+func TestBlocksAreStoredBeforeThePin(t *testing.T) {
 	w := newWorld(2, first, second)
 	params := api.NewAddParams()
 	params.Name, params.RequestID = "mine", "r1"
@@ -42,7 +42,7 @@ func TestBlocksStandBeforeThePin(t *testing.T) {
 		t.Errorf("output %+v", root)
 	}
 	for _, id := range []peer.ID{first, second} {
-		// 20 chunks, the file above them, the small file, the folder.
+		// 20 chunks, their file node, the small file and the directory.
 		if len(w.stores[id]) != 23 || w.open[id] != 0 {
 			t.Errorf("%s has %d blocks, %d destinations open", id, len(w.stores[id]), w.open[id])
 		}
@@ -113,8 +113,8 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestLocalStaysHere: a local add is written to this peer alone, if it can take it, and the leader
-// is told of no other that has it.
+// A local add is written only to this peer, if it is eligible, and no other holder is reported to the
+// leader.
 func TestLocalStaysHere(t *testing.T) {
 	for _, noPin := range []bool{false, true} {
 		w := newWorld(2, first, self)
@@ -142,7 +142,7 @@ func TestEverywhere(t *testing.T) {
 	if _, err := w.added(t.Context(), Config{}, upload(t, tree()), api.NewAddParams()); err != nil {
 		t.Fatal(err)
 	}
-	// The pin may be there already, with a number of replicas: those go where the blocks are.
+	// The pin may already exist with a replication factor; its replicas then go where the blocks are.
 	if len(w.pins) != 1 || !slices.Equal(w.pins[0].Allocations, []peer.ID{first, third}) || len(w.stores[third]) != 23 {
 		t.Errorf("pins %+v", w.pins)
 	}
@@ -219,7 +219,7 @@ func TestFilesByNameAlone(t *testing.T) {
 	}
 }
 
-// Folders nest so deep and no deeper, and what is refused leaves no pin.
+// Directories nest up to the limit, and a rejected upload leaves no pin.
 func TestDepthOfFolders(t *testing.T) {
 	for levels, code := range map[int]api.Code{api.MaxAddDepth: "", api.MaxAddDepth + 1: api.CodeInvalid} {
 		w := newWorld(1, first)

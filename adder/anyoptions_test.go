@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// stat is what a client tells of a file or folder.
+// stat is the metadata that a client sends for a file or directory.
 type stat struct {
 	mode os.FileMode
 	time time.Time
@@ -35,63 +35,63 @@ func (s stat) ModTime() time.Time { return s.time }
 func (stat) IsDir() bool          { return false }
 func (stat) Sys() any             { return nil }
 
-// anyTree makes a folder of few and small things.
-func anyTree(dice *rand.Rand, depth int) files.Directory {
+// anyTree returns a small random directory.
+func anyTree(rng *rand.Rand, depth int) files.Directory {
 	entries := map[string]files.Node{}
-	for n := range dice.IntN(14) {
-		about := stat{mode: os.FileMode(dice.IntN(0o1000)), time: time.Unix(dice.Int64N(2e9), dice.Int64N(2)*7)}
+	for n := range rng.IntN(14) {
+		about := stat{mode: os.FileMode(rng.IntN(0o1000)), time: time.Unix(rng.Int64N(2e9), rng.Int64N(2)*7)}
 		name := fmt.Sprint("entry ", n)
-		switch kind := dice.IntN(8); {
+		switch kind := rng.IntN(8); {
 		case kind == 0 && depth < 3:
-			entries[name] = anyTree(dice, depth+1)
+			entries[name] = anyTree(rng, depth+1)
 		case kind == 1:
 			entries[name] = files.NewLinkFile("to "+name, about)
 		case kind == 2:
 			entries[name] = files.NewMapStatDirectory(nil, about)
 		default:
-			entries[name] = files.NewBytesStatFile(noise(dice.Uint64(), dice.IntN(1<<dice.IntN(13))), about)
+			entries[name] = files.NewBytesStatFile(noise(rng.Uint64(), rng.IntN(1<<rng.IntN(13))), about)
 		}
 	}
-	return files.NewMapStatDirectory(entries, stat{mode: 0o755, time: time.Unix(dice.Int64N(2e9), 0)})
+	return files.NewMapStatDirectory(entries, stat{mode: 0o755, time: time.Unix(rng.Int64N(2e9), 0)})
 }
 
-// anyOptions chooses options for us and for Kubo.
-func anyOptions(dice *rand.Rand) (api.AddParams, []options.UnixfsAddOption) {
+// anyOptions returns equivalent random options for the adder and for Kubo.
+func anyOptions(rng *rand.Rand) (api.AddParams, []options.UnixfsAddOption) {
 	params, theirs := api.NewAddParams(), []options.UnixfsAddOption{options.Unixfs.Pin(false, "")}
 	params.OnlyHash = true
 	u := &params.Unixfs
-	sometimes := func() bool { return dice.IntN(3) == 0 }
+	sometimes := func() bool { return rng.IntN(3) == 0 }
 	choose := func(option options.UnixfsAddOption) { theirs = append(theirs, option) }
-	params.Chunker = fmt.Sprint("size-", 50+dice.IntN(3000))
+	params.Chunker = fmt.Sprint("size-", 50+rng.IntN(3000))
 	choose(options.Unixfs.Chunker(params.Chunker))
-	params.CidVersion = dice.IntN(2)
+	params.CidVersion = rng.IntN(2)
 	choose(options.Unixfs.CidVersion(params.CidVersion))
 	if sometimes() {
 		params.Layout = "trickle"
 		choose(options.Unixfs.Layout(options.TrickleLayout))
 	}
 	if sometimes() {
-		u.Inline, u.InlineLimit = true, dice.IntN(maxIdentity+1)
+		u.Inline, u.InlineLimit = true, rng.IntN(maxIdentity+1)
 		choose(options.Unixfs.Inline(true))
 		choose(options.Unixfs.InlineLimit(u.InlineLimit))
 	}
 	if sometimes() {
-		u.FileLinks = 2 + dice.IntN(8)
+		u.FileLinks = 2 + rng.IntN(8)
 		choose(options.Unixfs.MaxFileLinks(u.FileLinks))
 	}
 	if sometimes() {
-		u.DirectoryLinks = dice.IntN(8)
+		u.DirectoryLinks = rng.IntN(8)
 		choose(options.Unixfs.MaxDirectoryLinks(u.DirectoryLinks))
 	}
 	if sometimes() {
-		u.HAMTFanout = 8 << dice.IntN(8)
+		u.HAMTFanout = 8 << rng.IntN(8)
 		choose(options.Unixfs.MaxHAMTFanout(u.HAMTFanout))
 	}
 	if sometimes() {
 		u.NoEmptyFolders = true
 		choose(options.Unixfs.IncludeEmptyDirs(false))
 	}
-	by := dice.IntN(3)
+	by := rng.IntN(3)
 	u.ShardBy = []string{"links", "block", "disabled"}[by]
 	choose(options.Unixfs.SizeEstimationMode([]uio.SizeEstimationMode{uio.SizeEstimationLinks, uio.SizeEstimationBlock, uio.SizeEstimationDisabled}[by]))
 	if sometimes() {
@@ -103,11 +103,11 @@ func anyOptions(dice *rand.Rand) (api.AddParams, []options.UnixfsAddOption) {
 		choose(options.Unixfs.PreserveMtime(true))
 	}
 	if sometimes() {
-		u.Mode = os.FileMode(1 + dice.IntN(0o777))
+		u.Mode = os.FileMode(1 + rng.IntN(0o777))
 		choose(options.Unixfs.Mode(u.Mode))
 	}
 	if sometimes() {
-		seconds, nanoseconds := 1+dice.Int64N(2e9), dice.Uint32N(2)*5
+		seconds, nanoseconds := 1+rng.Int64N(2e9), rng.Uint32N(2)*5
 		u.Mtime = time.Unix(seconds, int64(nanoseconds))
 		choose(options.Unixfs.Mtime(seconds, nanoseconds))
 	}
@@ -116,8 +116,7 @@ func anyOptions(dice *rand.Rand) (api.AddParams, []options.UnixfsAddOption) {
 	return params, theirs
 }
 
-// TestAnyOptions adds small trees with options that a seed chooses, here and in
-// a node of Kubo, and compares every CID.
+// TestAnyOptions adds small trees with random options, here and in Kubo, and compares every CID.
 func TestAnyOptions(t *testing.T) {
 	node, err := core.NewNode(t.Context(), &core.BuildCfg{})
 	if err != nil {
@@ -135,9 +134,9 @@ func TestAnyOptions(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			sent := func() (*multipart.Reader, api.AddParams, []options.UnixfsAddOption) {
-				dice := rand.New(rand.NewPCG(seed, 0))
-				params, theirs := anyOptions(dice)
-				form := files.NewMultiFileReader(dir(map[string]files.Node{"tree": anyTree(dice, 0), "z": file([]byte("a file"))}), true, false)
+				rng := rand.New(rand.NewPCG(seed, 0))
+				params, theirs := anyOptions(rng)
+				form := files.NewMultiFileReader(dir(map[string]files.Node{"tree": anyTree(rng, 0), "z": file([]byte("a file"))}), true, false)
 				return multipart.NewReader(form, form.Boundary()), params, theirs
 			}
 			ours, params, _ := sent()

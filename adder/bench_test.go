@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// null takes blocks and forgets them.
+// null is a Destination that discards blocks.
 type null struct{}
 
 func (null) Put(context.Context, []api.Block) error { return nil }
@@ -49,7 +49,7 @@ func BenchmarkAdd(b *testing.B) {
 	}
 }
 
-// BenchmarkAddFiles adds a folder of 10,000 files of 4 KiB.
+// BenchmarkAddFiles adds a directory of 10,000 files of 4 KiB.
 func BenchmarkAddFiles(b *testing.B) {
 	const count = 10_000
 	var body bytes.Buffer

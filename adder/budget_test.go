@@ -22,7 +22,7 @@ import (
 
 var small = Config{BatchBytes: 1 << 10, QueueBatches: 1, MaxMemory: 1 << 20}
 
-// manyBlocks is a CAR of n blocks that link to nothing.
+// manyBlocks returns a CAR of n blocks without links.
 func manyBlocks(t *testing.T, n int) []byte {
 	var all []blocks.Block
 	for i := range n {
@@ -31,8 +31,8 @@ func manyBlocks(t *testing.T, n int) []byte {
 	return carOf([]cid.Cid{all[0].Cid()}, all...)
 }
 
-// Every kind of thing that an add remembers is counted, an upload that is too
-// much for the peer is refused as too large, and its memory is free then.
+// Every kind of tracked item counts toward the budget. An upload that exceeds it fails as too large
+// and frees its memory.
 func TestMemoryOfAnUpload(t *testing.T) {
 	files := func(n int, name string) []part {
 		var list []part
@@ -41,7 +41,7 @@ func TestMemoryOfAnUpload(t *testing.T) {
 		}
 		return list
 	}
-	array := append([]byte{0x9a, 0, 1, 0, 0}, bytes.Repeat([]byte{0xf6}, 1<<16)...) // of 65,536 nulls
+	array := append([]byte{0x9a, 0, 1, 0, 0}, bytes.Repeat([]byte{0xf6}, 1<<16)...) // an array of 65,536 nulls
 	wide := block(t, cid.DagCBOR, multihash.SHA2_256, array)
 	for name, c := range map[string]struct {
 		format string
@@ -71,7 +71,7 @@ func TestMemoryOfAnUpload(t *testing.T) {
 	}
 }
 
-// Uploads share the memory: who finds too little left is told to come again.
+// Uploads share the budget. One that finds too little left fails with a retryable error.
 func TestMemoryOfAllUploads(t *testing.T) {
 	w := newWorld(1, first)
 	a := w.adder(small)
@@ -121,8 +121,7 @@ func TestMemoryOfAllUploads(t *testing.T) {
 	}
 }
 
-// All of the memory is free again after adds that ended in every way, side by
-// side.
+// All memory is free again after concurrent adds, however they ended.
 func TestMemoryIsFreeAfterAdds(t *testing.T) {
 	const adds, workers = 10_000, 16
 	broke := errors.New("it broke")
@@ -141,12 +140,12 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 	adders := []*Adder{w.adder(small), failing.adder(small), unpinned.adder(small)}
 	for _, a := range adders {
 		a.budget = shared
-		shared.limit = workers * 256 << 10 // too little at times
+		shared.limit = workers * 256 << 10 // sometimes too little
 	}
 	car := manyBlocks(t, 20)
 	var missing bytes.Buffer
 	missing.Write(car[:len(car)-3])
-	ends := make([]int, 3) // that succeeded, failed, were cancelled
+	ends := make([]int, 3) // counts of succeeded, failed and cancelled adds
 	var mu sync.Mutex
 	one := func(i int) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -196,8 +195,8 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 	}
 }
 
-// What an upload does not need any more is for others before it ends.
-func TestMemoryIsGivenBack(t *testing.T) {
+// An upload returns unneeded memory before it ends.
+func TestMemoryIsReleased(t *testing.T) {
 	b := &budget{limit: 100 << 20}
 	large, other := &reservation{budget: b}, &reservation{budget: b}
 	for range 3 {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// carHeader is the header of a CAR of version 1.
+// carHeader returns a CARv1 header.
 func carHeader(roots ...cid.Cid) []byte {
 	header := []byte{0xa2, 0x65, 'r', 'o', 'o', 't', 's', 0x80 | byte(len(roots))}
 	for _, root := range roots {
@@ -41,10 +41,10 @@ func carOf(roots []cid.Cid, list ...blocks.Block) []byte {
 	return out
 }
 
-// carV2 wraps a CAR of version 1.
+// carV2 wraps a CARv1.
 func carV2(inner []byte) []byte { return carV2At(51, inner) }
 
-// carV2At says that the inner CAR begins at an offset, which is 51.
+// carV2At is like carV2 but declares the given data offset; the correct one is 51.
 func carV2At(offset uint64, inner []byte) []byte {
 	out := []byte{0x0a, 0xa1, 0x67, 'v', 'e', 'r', 's', 'i', 'o', 'n', 2}
 	out = append(out, make([]byte, 16)...)
@@ -54,7 +54,7 @@ func carV2At(offset uint64, inner []byte) []byte {
 	return append(out, inner...)
 }
 
-// sample is a folder of two raw files.
+// sample returns a directory with two raw files.
 func sample() (root, one, two blocks.Block) {
 	a, b := merkledag.NewRawNode([]byte("one")), merkledag.NewRawNode([]byte("two"))
 	dir := unixfs.EmptyDirNode()
@@ -81,7 +81,7 @@ func cborLink(c cid.Cid) []byte {
 	return append([]byte{0x81, 0xd8, 42, 0x58, byte(len(raw))}, raw...)
 }
 
-// signed is a dag-jose block, in CBOR, about another block.
+// signed returns a CBOR dag-jose block that links to about.
 func signed(t testing.TB, about cid.Cid) blocks.Block {
 	data := append([]byte("\xa2\x67payload\x58"), byte(about.ByteLen()))
 	data = append(append(data, about.Bytes()...), "\x6asignatures\x81\xa1\x69signature\x41\x00"...)
@@ -168,8 +168,7 @@ func TestCAR(t *testing.T) {
 	}
 }
 
-// TestCARWithOnlyWhatIsNew: what a CAR links to may be in the cluster already, and
-// is sent to all who shall hold the pin.
+// A CAR may link to blocks that the cluster already has. They are sent to all holders.
 func TestCARWithOnlyWhatIsNew(t *testing.T) {
 	root, one, two := sample()
 	old := map[cid.Cid][]byte{two.Cid(): two.RawData(), one.Cid(): one.RawData()}

@@ -21,11 +21,12 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
-		// A node of Kubo leaves these behind when it is closed.
+		// A closed Kubo node leaks these goroutines.
 		goleak.IgnoreAnyFunction("go.opencensus.io/stats/view.(*worker).start"),
 		goleak.IgnoreAnyFunction("github.com/ipfs/boxo/routing/http/client.(*measurement).record"))
 }
@@ -41,12 +42,12 @@ func TestADestinationFails(t *testing.T) {
 			name    string
 			minimum int
 			broken  map[peer.ID]error
-			code    api.Code // "": the add succeeds
+			code    api.Code // empty if the add succeeds
 		}{
-			{"one of three, two must stand", 2, map[peer.ID]error{second: full}, ""},
-			{"two of three, two must stand", 2, map[peer.ID]error{first: gone, third: full}, api.CodeNoSpace},
+			{"one of three, two required", 2, map[peer.ID]error{second: full}, ""},
+			{"two of three, two required", 2, map[peer.ID]error{first: gone, third: full}, api.CodeNoSpace},
 			{"all", 1, map[peer.ID]error{first: gone, second: gone, third: gone}, api.CodeUnavailable},
-			{"two of three, one must stand", 1, map[peer.ID]error{first: gone, second: full}, ""},
+			{"two of three, one required", 1, map[peer.ID]error{first: gone, second: full}, ""},
 		} {
 			t.Run(fmt.Sprintf("%s, at batch %d", c.name, at), func(t *testing.T) {
 				w := newWorld(c.minimum, first, second, third)
@@ -116,7 +117,7 @@ func TestTheClusterRefuses(t *testing.T) {
 			}
 		}
 	})
-	t.Run("fewer peers than must stand", func(t *testing.T) {
+	t.Run("fewer peers than required", func(t *testing.T) {
 		w := newWorld(2, first)
 		if _, err := w.added(t.Context(), Config{}, upload(t, tree()), api.NewAddParams()); !errors.Is(err, api.ErrNotEnoughPeers) || len(w.pins) != 0 {
 			t.Error(err)
@@ -124,9 +125,8 @@ func TestTheClusterRefuses(t *testing.T) {
 	})
 }
 
-// TestASlowDestinationHoldsTheUploadBack checks that memory stays bounded: while
-// one destination takes nothing, no more of the upload is read than fits the
-// queue.
+// Memory stays bounded: while one destination is blocked, no more of the upload is read than fits
+// in its queue.
 func TestASlowDestinationHoldsTheUploadBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const chunk, queue = 256 << 10, 4
@@ -146,7 +146,7 @@ func TestASlowDestinationHoldsTheUploadBack(t *testing.T) {
 			done <- w.adder(Config{BatchBytes: chunk, QueueBatches: queue}).Add(t.Context(), multipart.NewReader(body, boundary), api.NewAddParams(), func(api.AddedOutput) error { return nil })
 		}()
 		synctest.Wait()
-		// What waits, what is being put, what fills, and what the readers hold.
+		// The queue, the batches being sent and filled, and the readers' buffers.
 		if got := read.Load(); got == 0 || got > chunk*(queue+4) {
 			t.Errorf("%d bytes were read while a destination stood still", got)
 		}
@@ -157,14 +157,14 @@ func TestASlowDestinationHoldsTheUploadBack(t *testing.T) {
 	})
 }
 
-// An upload can take longer than its pin is to stay, also until its first block is there.
+// The expiry counts from the pin, since an upload may take longer than it, even to its first block.
 func TestPinStaysAsLongAsAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, first)
 		w.hold = func(context.Context, peer.ID) error { time.Sleep(2 * time.Hour); return nil }
 		params := api.NewAddParams()
 		params.ExpireIn = time.Hour
-		params.ExpireAt = time.Now().Add(-time.Minute) // it was reckoned when the upload began
+		params.ExpireAt = time.Now().Add(-time.Minute) // computed when the upload began
 		until := time.Now().Add(params.ExpireIn)
 		if _, err := w.added(t.Context(), Config{StallTimeout: 3 * time.Hour}, upload(t, tree()), params); err != nil {
 			t.Fatal(err)
@@ -208,12 +208,11 @@ func TestAStalledDestinationIsDropped(t *testing.T) {
 	})
 }
 
-// TestAborts ends uploads in the middle, a thousand times: nothing is pinned
-// and nothing is left running.
+// TestAborts aborts many uploads midway and checks that nothing is pinned or left running.
 func TestAborts(t *testing.T) {
 	data := noise(9, 2<<20)
 	times := 1000
-	if raced {
+	if raced || !slow.Enabled() {
 		times = 150
 	}
 	for i := range times {
@@ -224,17 +223,17 @@ func TestAborts(t *testing.T) {
 		switch i % 3 {
 		case 0: // the connection breaks
 			from = io.MultiReader(bytes.NewReader(data[:cut]), iotest.ErrReader(io.ErrUnexpectedEOF))
-		case 1: // the client goes away: its context ends
+		case 1: // the client disconnects, which cancels the context
 			from = io.MultiReader(bytes.NewReader(data[:cut]), readerFunc(func() error { cancel(); return errors.New("closed") }))
-		case 2: // the client stops to listen
+		case 2: // the client stops reading
 			from = bytes.NewReader(data)
 		}
 		body, boundary := stream(from)
 		params := api.NewAddParams()
 		params.Progress = true
-		heard := 0
+		emitted := 0
 		err := w.adder(Config{BatchBytes: 64 << 10}).Add(ctx, multipart.NewReader(body, boundary), params, func(api.AddedOutput) error {
-			if heard++; i%3 == 2 && heard > 2 {
+			if emitted++; i%3 == 2 && emitted > 2 {
 				return errors.New("broken pipe")
 			}
 			return nil
@@ -299,17 +298,16 @@ type readerFunc func() error
 
 func (f readerFunc) Read([]byte) (int, error) { return 0, f() }
 
-// stream is an upload of one file that is read only as it is asked for.
+// stream returns an upload of one file that is read on demand.
 func stream(from io.Reader) (io.Reader, string) {
 	const boundary = "between"
 	head := "--" + boundary + "\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\nContent-Type: application/octet-stream\r\n\r\n"
 	return io.MultiReader(strings.NewReader(head), from, strings.NewReader("\r\n--"+boundary+"--\r\n")), boundary
 }
 
-// TestAnEndedAddHoldsNothing ends an add whose client sends nothing any more, as
-// the HTTP front does: the upload breaks and the context ends. Nothing holds off
-// garbage collection from then on, here or at the destinations.
-func TestAnEndedAddHoldsNothing(t *testing.T) {
+// An add whose client went silent is aborted as the HTTP server would: the upload breaks and the
+// context is cancelled. All GC leases are then released, here and at the destinations.
+func TestAbortedAddReleasesLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(2, self, first)
 		w.hold = func(ctx context.Context, _ peer.ID) error { <-ctx.Done(); return ctx.Err() }
@@ -339,9 +337,8 @@ func TestAnEndedAddHoldsNothing(t *testing.T) {
 	})
 }
 
-// TestASlowAddShowsThatItLives has a client pause for longer than destinations
-// wait in silence.
-func TestASlowAddShowsThatItLives(t *testing.T) {
+// Keepalives are sent while a client pauses for longer than the destinations' idle timeout.
+func TestSlowAddSendsKeepalives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, first)
 		var last time.Time
@@ -365,8 +362,7 @@ func TestASlowAddShowsThatItLives(t *testing.T) {
 	})
 }
 
-// TestDestinationsWaitForThePin: one that has all blocks is let go when their pin is made, however
-// long another hangs (INV-KEPT).
+// A destination with all blocks stays open until the pin is made, however long another hangs (INV-KEPT).
 func TestDestinationsWaitForThePin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, first, second)
@@ -383,8 +379,8 @@ func TestDestinationsWaitForThePin(t *testing.T) {
 	})
 }
 
-// TestHoldersRestartBeforeThePin: a peer that starts again has forgotten the add, and may collect
-// its blocks before there is a pin. One that has kept them is enough (INV-KEPT).
+// A restarted peer forgets the add and may collect its blocks before the pin exists. One peer that
+// kept them is enough (INV-KEPT).
 func TestHoldersRestartBeforeThePin(t *testing.T) {
 	for _, all := range []bool{false, true} {
 		w := newWorld(2, first, second)

@@ -24,15 +24,14 @@ const (
 	third  = peer.ID("third")
 )
 
-// world is a cluster in memory: it allocates as told, keeps what destinations
-// took and notes what was pinned.
+// world is an in-memory cluster with fixed allocations. It records the blocks and pins that it receives.
 type world struct {
 	placement api.Placement
 	pinError  error
-	fault     func(id peer.ID, put int) error // before the put-th batch, from 0; -1: Flush
+	fault     func(id peer.ID, put int) error // called before batch number put, from 0; -1 for Flush
 	hold      func(ctx context.Context, id peer.ID) error
 	allocate  error
-	broken    map[peer.ID]bool // after their flush
+	broken    map[peer.ID]bool // destinations that break after Flush
 
 	mu     sync.Mutex
 	asked  []api.PinOptions
@@ -42,7 +41,7 @@ type world struct {
 	pins   []api.PinRequest
 	leases int
 
-	openAtPin map[peer.ID]int // open, when the last pin was made
+	openAtPin map[peer.ID]int // copy of open when the last pin was made
 }
 
 func newWorld(minimum int, peers ...peer.ID) *world {
@@ -139,14 +138,14 @@ func (w *world) added(ctx context.Context, config Config, upload *multipart.Read
 	return out, err
 }
 
-// upload is what Kubo's client sends for a tree.
+// upload returns what Kubo's client sends for a tree.
 func upload(t testing.TB, tree files.Directory) *multipart.Reader {
 	t.Helper()
 	r := files.NewMultiFileReader(tree, false, false)
 	return multipart.NewReader(r, r.Boundary())
 }
 
-// part is one part of an upload made by hand.
+// part is one part of a manually built upload.
 type part struct {
 	name string
 	body io.Reader
@@ -175,7 +174,7 @@ func file(data []byte) files.Node { return files.NewBytesFile(data) }
 
 func dir(entries map[string]files.Node) files.Directory { return files.NewMapDirectory(entries) }
 
-// noise is n bytes that do not repeat.
+// noise returns n pseudo-random bytes.
 func noise(seed uint64, n int) []byte {
 	out := make([]byte, n)
 	x := seed*2862933555777941757 + 3037000493

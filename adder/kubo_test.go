@@ -13,10 +13,11 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// TestSameAsKubo adds the same trees with the same options here and in a node
-// of Kubo, and compares every output.
+// TestSameAsKubo adds the same trees with the same options here and in Kubo, and compares every
+// output. The default run samples the options.
 func TestSameAsKubo(t *testing.T) {
 	node, err := core.NewNode(t.Context(), &core.BuildCfg{})
 	if err != nil {
@@ -41,7 +42,7 @@ func TestSameAsKubo(t *testing.T) {
 	}
 	for name, tree := range trees {
 		for n, o := range optionTable() {
-			if strings.HasPrefix(name, "many") && o.slow || raced && n%4 != 0 {
+			if strings.HasPrefix(name, "many") && o.slow || raced && n%4 != 0 || !raced && !slow.Enabled() && n%5 != 0 {
 				continue
 			}
 			t.Run(name+"/"+o.String(), func(t *testing.T) {
@@ -56,7 +57,7 @@ func nested() files.Directory {
 		"empty": dir(nil), "link": files.NewLinkFile("../a", nil)}), "z": file(nil)})
 }
 
-// combination is one choice of options; nil takes the default.
+// combination is one set of options; nil means the default.
 type combination struct {
 	version *int
 	raw     *bool
@@ -84,7 +85,7 @@ func optionTable() []combination {
 		for _, raw := range []*bool{nil, new(true), new(false)} {
 			for _, hash := range []string{"sha2-256", "blake2b-256", "sha2-512", "blake3"} {
 				if hash != "sha2-256" && version != nil && *version == 0 {
-					continue // Kubo refuses it, and the edges with it
+					continue // rejected by Kubo and by the HTTP APIs
 				}
 				for _, trickle := range []bool{false, true} {
 					out = append(out, combination{version: version, raw: raw, hash: hash, chunker: "size-262144", trickle: trickle, slow: hash != "sha2-256" || trickle})
@@ -108,7 +109,7 @@ func compare(t *testing.T, kubo coreiface.CoreAPI, tree func() files.Directory, 
 	if o.version != nil {
 		params.CidVersion = *o.version
 	}
-	// What an edge does with the absent and the given.
+	// Apply the defaults as the HTTP APIs do.
 	if o.hash != "sha2-256" && o.version == nil {
 		params.CidVersion = 1
 	}

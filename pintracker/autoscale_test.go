@@ -12,18 +12,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// conditions are those in which pins are fetched, without end.
+// conditions describes a steady, endless fetch load.
 type conditions struct {
 	name               string
 	given              int
-	memory, rate, held int64 // bytes: of the process, in a second for each fetch, waiting for the disk
+	memory, rate, held int64 // bytes: process limit, per fetch and second, waiting to be written
 	block              int64
-	rationed           bool         // it is the node that waits
-	class              record.Class // Fresh if not given
+	throttled          bool         // the node delays the fetches on purpose
+	class              record.Class // default Fresh
 	want, later        int
 }
 
-// run lets some seconds pass in which each fetch gets rate bytes, and says how many there are then.
+// run simulates seconds in which each fetch receives rate bytes, and returns the resulting number of
+// fetches.
 func (c conditions) run(w *workerPool, seconds int, rate int64) int {
 	for range seconds {
 		now := time.Now()
@@ -39,7 +40,7 @@ func (c conditions) run(w *workerPool, seconds int, rate int64) int {
 			}
 			blocks, bytes := f.blocks.Load()+uint64(rate/c.block), f.bytes.Load()+uint64(rate)
 			f.progress(blocks, bytes)
-			if c.rationed {
+			if c.throttled {
 				f.progress(blocks, bytes)
 			}
 			if bytes > 100<<20 {
@@ -52,17 +53,17 @@ func (c conditions) run(w *workerPool, seconds int, rate int64) int {
 	return taken
 }
 
-// While sources are slow more pins are fetched at once, up to a bound; when there is enough to
-// do they become fewer. A number that an operator has set stays.
-func TestWorkersFollowTheWork(t *testing.T) {
+// The pool grows to a limit while sources are slow and shrinks when the peer is busy. A configured
+// size is fixed.
+func TestAutoscaling(t *testing.T) {
 	for _, c := range []conditions{
-		{name: "slow sources", rate: 100 << 10, block: 50 << 10, want: 164, later: 32}, // together they bring 16 MiB
+		{name: "slow sources", rate: 100 << 10, block: 50 << 10, want: 164, later: 32}, // 16 MiB/s in total
 		{name: "very slow sources", rate: 10 << 10, block: 10 << 10, want: 256, later: 32},
-		{name: "old pins alone", class: record.Backlog, rate: 10 << 10, block: 10 << 10, want: 192, later: 24}, // a quarter is not for them
+		{name: "old pins alone", class: record.Backlog, rate: 10 << 10, block: 10 << 10, want: 192, later: 24}, // a quarter is reserved
 		{name: "quick sources", rate: 1 << 20, block: 256 << 10, want: 32, later: 32},
 		{name: "many blocks", rate: 32 << 10, block: 1 << 10, want: 32, later: 32},
 		{name: "slow disk", rate: 10 << 10, block: 10 << 10, held: 100 << 20, want: 32, later: 32},
-		{name: "within pins.bytes_per_second", rate: 10 << 10, block: 10 << 10, rationed: true, want: 32, later: 32},
+		{name: "within pins.bytes_per_second", rate: 10 << 10, block: 10 << 10, throttled: true, want: 32, later: 32},
 		{name: "16 GiB of memory", memory: 16 << 30, rate: 10 << 10, block: 10 << 10, want: 85, later: 32},
 		{name: "2 GiB of memory", memory: 2 << 30, rate: 10 << 10, block: 10 << 10, want: 32, later: 32},
 		{name: "little memory", memory: 512 << 20, rate: 10 << 10, block: 10 << 10, want: 16, later: 16},
@@ -82,7 +83,7 @@ func TestWorkersFollowTheWork(t *testing.T) {
 	}
 }
 
-// A tracker has such workers, and tells how many there are.
+// The tracker autoscales and reports the number of workers.
 func TestTrackerAddsWorkers(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		var running atomic.Int64
@@ -103,8 +104,8 @@ func TestTrackerAddsWorkers(t *testing.T) {
 		r.start()
 		defer r.stop()
 		time.Sleep(30 * time.Second)
-		if got, logged := running.Load(), r.tracker.Stats().Workers; got <= defaultWorkers || int(got) != logged {
-			t.Errorf("%d are fetched at once, and there are %d workers", got, logged)
+		if got, reported := running.Load(), r.tracker.Stats().Workers; got <= defaultWorkers || int(got) != reported {
+			t.Errorf("%d are fetched at once, and there are %d workers", got, reported)
 		}
 	})
 }

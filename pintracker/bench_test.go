@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// BenchmarkPins pins small pins with a node that takes no time; the figure is
-// what the tracker itself costs.
+// BenchmarkPins measures the tracker's own cost, using small pins and a node that takes no time.
 func BenchmarkPins(b *testing.B) {
 	b.Run("memory", func(b *testing.B) { benchmarkPins(b, vfs.NewMem()) })
 	b.Run("disk", func(b *testing.B) { benchmarkPins(b, vfs.Default) })

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// lostBlocks makes a node that lacks blocks of some pins until it fetches them;
-// fetching fails for as long as nobody has them.
+// lostBlocks makes the node lack blocks of some pins until it fetches them. The returned function
+// sets whether such fetches fail.
 func (r *rig) lostBlocks(lost map[string]bool) (nobody func(bool)) {
 	none := false
 	r.node.missing = func(pin api.Pin) cid.Cid {
@@ -42,8 +42,7 @@ func (r *rig) lostBlocks(lost map[string]bool) (nobody func(bool)) {
 	}
 }
 
-// holdFetches makes fetches wait until let is called: whoever looks at what waits
-// for them would else look too late at times.
+// holdFetches blocks fetches until let is called, so that a test can observe the queued state.
 func (r *rig) holdFetches() (let func()) {
 	held, fetch := make(chan struct{}), r.node.fetch
 	r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
@@ -53,8 +52,8 @@ func (r *rig) holdFetches() (let func()) {
 	return func() { close(held) }
 }
 
-// stopAsFormerRelease leaves what a release left that looked at no repository.
-func (r *rig) stopAsFormerRelease() {
+// stopAsOldRelease stops the tracker and leaves the store of a release that kept no repository ID.
+func (r *rig) stopAsOldRelease() {
 	r.t.Helper()
 	r.cancel()
 	records := r.tracker.reconciler.store
@@ -73,8 +72,7 @@ func (r *rig) condition(name string) string {
 	return ""
 }
 
-// A repository that was emptied or exchanged while the peer was down has none
-// of the pins: nothing is called pinned from the first moment on.
+// If the repository was emptied or replaced while the peer was down, no pin is ever reported as pinned.
 func TestRepositoryIsGone(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		for i := range 1500 { // more than a page
@@ -105,11 +103,11 @@ func TestRepositoryIsGone(t *testing.T) {
 		if info := r.status(nthCid(7)); !strings.Contains(info.Error, "replaced or emptied") {
 			t.Fatalf("it does not say why: %+v", info)
 		}
-		if logged := r.condition(api.AlertPinsLost); !strings.Contains(logged, "1500 pins") {
-			t.Fatalf("the condition is %q", logged)
+		if message := r.condition(api.AlertPinsLost); !strings.Contains(message, "1500 pins") {
+			t.Fatalf("the condition is %q", message)
 		}
 		settle()
-		r.stop() // in the middle: what was found out is not forgotten
+		r.stop() // midway: the requeued pins must stay requeued
 		r.start()
 		<-r.tracker.Recognized()
 		if pinned := r.all(api.StatusQuery{Filter: api.StatusPinned}); len(pinned) != 0 {
@@ -124,14 +122,13 @@ func TestRepositoryIsGone(t *testing.T) {
 			t.Fatalf("in the end: %+v, the node has %q", info, r.node.has(nthCid(7)))
 		}
 		time.Sleep(repairAge)
-		if logged := r.tracker.Conditions(); len(logged) != 0 || len(r.node.pins) != 1500 {
-			t.Fatalf("in the end: %+v, %d pins", logged, len(r.node.pins))
+		if message := r.tracker.Conditions(); len(message) != 0 || len(r.node.pins) != 1500 {
+			t.Fatalf("in the end: %+v, %d pins", message, len(r.node.pins))
 		}
 	})
 }
 
-// What had failed for long is looked for at once in another repository: it may be the one that
-// had been away, and has all of it.
+// Failed pins are retried at once in a new repository, which may be the original one with all their blocks.
 func TestRepositoryComesBack(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.source.pin(nthCid(1), api.ModeRecursive, "", self)
@@ -150,7 +147,7 @@ func TestRepositoryComesBack(t *testing.T) {
 	})
 }
 
-// A repository that is emptied while the peer runs is noticed, and all is fetched again.
+// A repository that is emptied while the peer runs is detected, and everything is fetched again.
 func TestRepositoryIsEmptied(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.source.pin(nthCid(1), api.ModeRecursive, "", self)
@@ -170,7 +167,7 @@ func TestRepositoryIsEmptied(t *testing.T) {
 	})
 }
 
-// An older copy of the repository has its ID, and lacks the pins made since.
+// A restored backup of the repository has the same ID but lacks the newer pins.
 func TestRepositoryIsOlder(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		old, late := nthCid(1), nthCid(2)
@@ -194,9 +191,8 @@ func TestRepositoryIsOlder(t *testing.T) {
 	})
 }
 
-// The records of a release that kept no repository's ID are not believed blindly,
-// and what is there is not fetched again.
-func TestRepositoryOfFormerRelease(t *testing.T) {
+// Records without a repository ID are verified, and pins that the node has are not fetched again.
+func TestRecordsWithoutRepoID(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		kept, gone, holed := nthCid(1), nthCid(2), nthCid(3)
 		for _, c := range []cid.Cid{kept, gone, holed} {
@@ -204,7 +200,7 @@ func TestRepositoryOfFormerRelease(t *testing.T) {
 		}
 		r.start()
 		settle()
-		r.stopAsFormerRelease()
+		r.stopAsOldRelease()
 		delete(r.node.pins, gone.KeyString())
 		r.lostBlocks(map[string]bool{holed.KeyString(): true})
 		let := r.holdFetches()
@@ -232,7 +228,7 @@ func TestRepositoryOfFormerRelease(t *testing.T) {
 	})
 }
 
-func TestRecoverLooks(t *testing.T) {
+func TestRecoverVerifies(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		a := nthCid(1)
 		lost := map[string]bool{}
@@ -256,8 +252,8 @@ func TestRecoverLooks(t *testing.T) {
 		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "missing block") || !strings.Contains(info.Error, "nobody has it") {
 			t.Fatalf("while nobody has it: %+v", info)
 		}
-		if logged := r.condition(api.AlertPinsUnmended); !strings.Contains(logged, "1 pin is incomplete") || !strings.Contains(logged, "no other peer") || !strings.Contains(logged, a.String()) {
-			t.Fatalf("the condition is %q", logged)
+		if message := r.condition(api.AlertPinsUnmended); !strings.Contains(message, "1 pin is incomplete") || !strings.Contains(message, "no other peer") || !strings.Contains(message, a.String()) {
+			t.Fatalf("the condition is %q", message)
 		}
 		nobody(false)
 		if again, err := r.tracker.Recover(a); !again || err != nil {
@@ -274,11 +270,11 @@ func TestRecoverLooks(t *testing.T) {
 		if _, err := r.tracker.Recover(a); err == nil || !strings.Contains(err.Error(), "too many open files") {
 			t.Fatalf("a pin that cannot be looked at: %v", err)
 		}
-		r.want(a, api.StatusPinned) // it is not known to be otherwise
+		r.want(a, api.StatusPinned) // no loss is known
 	})
 }
 
-func TestRepeatedPinLooks(t *testing.T) {
+func TestRepeatedPinIsVerified(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		a := nthCid(1)
 		lost := map[string]bool{}
@@ -286,7 +282,7 @@ func TestRepeatedPinLooks(t *testing.T) {
 		r.source.pin(a, api.ModeRecursive, "", self)
 		r.start()
 		defer r.stop()
-		time.Sleep(time.Second) // the times of pins are whole seconds
+		time.Sleep(time.Second) // pin timestamps have a resolution of one second
 		r.node.mu.Lock()
 		lost[a.KeyString()] = true
 		r.node.mu.Unlock()
@@ -299,9 +295,9 @@ func TestRepeatedPinLooks(t *testing.T) {
 	})
 }
 
-// A damaged block takes the pins that need it out of pinned, by whatever way it
-// was found, and they are mended from elsewhere without anybody's doing.
-func TestDamagedBlock(t *testing.T) {
+// A corrupt block requeues the pins that contain it, however it was found, and they are repaired
+// automatically.
+func TestCorruptBlock(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.ScrubEvery = 1000 * time.Hour
 		lost := map[string]bool{}
@@ -342,10 +338,10 @@ func TestDamagedBlock(t *testing.T) {
 		nobody(false)
 		time.Sleep(8 * time.Hour)
 		r.want(a, api.StatusPinned)
-		if logged := r.tracker.Conditions(); len(logged) != 0 {
-			t.Fatalf("mended, and it says %+v", logged)
+		if message := r.tracker.Conditions(); len(message) != 0 {
+			t.Fatalf("mended, and it says %+v", message)
 		}
-		// A pin of one block is found without a scrub of the others.
+		// A single-block pin is found without scrubbing the others.
 		before := r.node.checks(nthCid(1))
 		damage(alone, cid.NewCidV1(cid.Raw, alone.Hash()))
 		r.want(alone, api.StatusPinned)
@@ -355,7 +351,7 @@ func TestDamagedBlock(t *testing.T) {
 	})
 }
 
-// What was taken back for a missing block is not called pinned again after a crash.
+// A pin marked lost is not reported as pinned again after a crash.
 func TestCrashKeepsLosses(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.ScrubEvery = 1000 * time.Hour
@@ -381,9 +377,9 @@ func TestCrashKeepsLosses(t *testing.T) {
 	})
 }
 
-// A block may be found damaged when a fetch has passed it, and the search for its pins may be over
-// before that one is called pinned.
-func TestDamageBehindAFetch(t *testing.T) {
+// A block may be found corrupt after a fetch has passed it, and the search may end before that pin is
+// pinned.
+func TestCorruptionDuringFetch(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.ScrubEvery = 1000 * time.Hour
 		a, lost := nthCid(1), map[string]bool{}
@@ -407,13 +403,12 @@ func TestDamageBehindAFetch(t *testing.T) {
 	})
 }
 
-// Damage rarely comes alone. Who has found some of it, be it by a look that a user asked for, has
-// not seen the rest of the pin: it is looked at again when it is mended, until it is whole.
-func TestDamageRarelyComesAlone(t *testing.T) {
+// A check stops at the first bad block, so the pin is rechecked after each repair until it is complete.
+func TestRecheckAfterRepair(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const holes = 5
 		r.cfg.ScrubEvery = 1000 * time.Hour
-		a, left, known := nthCid(1), 0, false // known: the next fetch gets the first of them
+		a, left, known := nthCid(1), 0, false // known: the next fetch repairs the first of them
 		r.node.missing = func(api.Pin) cid.Cid {
 			if known = left > 0; known {
 				return nthCid(9000 + left)
@@ -446,12 +441,11 @@ func TestDamageRarelyComesAlone(t *testing.T) {
 	})
 }
 
-// What was lost without anybody's reading it is found by the slow scrub, which
-// goes on after a restart from where it was, and begins again in the end.
-func TestSlowScrub(t *testing.T) {
+// The full scrub finds silent losses, resumes after a restart, and repeats.
+func TestFullScrub(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const n = 600
-		r.cfg.ScrubBytes, r.cfg.ScrubEvery = 32<<10, time.Hour // a block in a second: a scrub takes ten minutes
+		r.cfg.ScrubBytes, r.cfg.ScrubEvery = 32<<10, time.Hour // one block per second: a scrub takes ten minutes
 		lost := map[string]bool{}
 		r.lostBlocks(lost)
 		var last cid.Cid
@@ -462,7 +456,7 @@ func TestSlowScrub(t *testing.T) {
 			}
 		}
 		r.start()
-		time.Sleep(time.Hour + 5*time.Minute) // in the middle of the second at the latest
+		time.Sleep(time.Hour + 5*time.Minute) // at the latest in the middle of the second scrub
 		r.node.mu.Lock()
 		clear(r.node.checked)
 		lost[last.KeyString()] = true
@@ -490,11 +484,11 @@ func TestSlowScrub(t *testing.T) {
 	})
 }
 
-// While damage is being mended, and when pins have gone, a scrub has read no more than there is to read.
-func TestFiguresOfAScrub(t *testing.T) {
+// The amount read never exceeds the total, during repairs or after pins are removed.
+func TestScrubTotals(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const n, size = 20, 1000
-		r.cfg.ScrubBytes, r.cfg.ScrubEvery = 32<<10, 0 // a block in a second
+		r.cfg.ScrubBytes, r.cfg.ScrubEvery = 32<<10, 0 // one block per second
 		r.node.blockBytes = size
 		lost := map[string]bool{}
 		r.lostBlocks(lost)
@@ -549,8 +543,8 @@ func TestFiguresOfAScrub(t *testing.T) {
 	})
 }
 
-// A scrub that began by a clock that was years ahead is not waited for.
-func TestSlowScrubAfterWrongClock(t *testing.T) {
+// A scrub start recorded by a clock that was years ahead does not delay the next scrub.
+func TestFullScrubAfterClockSkew(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.ScrubEvery = time.Hour
 		r.source.pin(nthCid(1), api.ModeRecursive, "", self)
@@ -569,8 +563,7 @@ func TestSlowScrubAfterWrongClock(t *testing.T) {
 	})
 }
 
-// Content that can never be pinned fails with its reason, is told of, and holds
-// up nobody.
+// Invalid content fails with its reason, raises an alert, and blocks no other pin.
 func TestUnusablePins(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 2
@@ -591,23 +584,23 @@ func TestUnusablePins(t *testing.T) {
 		if info := r.want(nthCid(3), api.StatusPinError); !strings.Contains(info.Error, "no protobuf") || time.Until(*info.NextAttempt) < 4*time.Hour {
 			t.Fatalf("a pin of what cannot be decoded: %+v", info)
 		}
-		logged := r.condition(api.AlertPinsUnusable)
-		if !strings.Contains(logged, "20 pins") || !strings.Contains(logged, "unpin") || strings.Count(logged, "no protobuf") != maxExamples {
-			t.Fatalf("the condition is %q", logged)
+		message := r.condition(api.AlertPinsUnusable)
+		if !strings.Contains(message, "20 pins") || !strings.Contains(message, "unpin") || strings.Count(message, "no protobuf") != maxExamples {
+			t.Fatalf("the condition is %q", message)
 		}
 		r.stop()
 		r.start()
 		defer r.stop()
 		settle()
-		if again := r.condition(api.AlertPinsUnusable); again != logged {
+		if again := r.condition(api.AlertPinsUnusable); again != message {
 			t.Fatalf("after a restart the condition is %q", again)
 		}
 		for i := range 20 {
 			r.source.unpin(nthCid(i))
 		}
 		settle()
-		if logged := r.tracker.Conditions(); len(logged) != 0 {
-			t.Fatalf("they are gone, and it says %+v", logged)
+		if message := r.tracker.Conditions(); len(message) != 0 {
+			t.Fatalf("they are gone, and it says %+v", message)
 		}
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// However many pins there are whose content nobody has, new ones are pinned within seconds, also
-// when their names make them one group, and after a restart. PINTRACKER_DEAD says how many there are.
+// New pins are pinned within seconds however many unavailable pins exist, also in the same group
+// and after a restart. PINTRACKER_DEAD sets their number.
 func TestLivePinsAmongDeadOnes(t *testing.T) {
 	dead := 3000
 	if raced {
@@ -27,8 +27,8 @@ func TestLivePinsAmongDeadOnes(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name      string
-		deadAfter int           // failures; 0: none was tried
-		rest      time.Duration // until they are due again
+		deadAfter int           // failures; 0 if never tried
+		rest      time.Duration // time until they are due again
 	}{
 		{"not tried yet", 0, 2 * time.Second},
 		{"failed lately", 100, time.Minute},
@@ -43,7 +43,7 @@ func TestLivePinsAmongDeadOnes(t *testing.T) {
 func liveAmongDead(t *testing.T, r *rig, dead, deadAfter int, rest time.Duration) {
 	r.fs, r.cfg.DeadAfter = vfs.NewMem(), deadAfter
 	r.source.keep = 2 * dead
-	r.node.small = func(api.Pin) bool { return true } // the first block never comes
+	r.node.small = func(api.Pin) bool { return true } // the first block never arrives
 	r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
 		if pin.Name == "live" {
 			return takeTime(ctx, 100*time.Millisecond)
@@ -89,8 +89,8 @@ func liveAmongDead(t *testing.T, r *rig, dead, deadAfter int, rest time.Duration
 	ask("a minute after that")
 }
 
-// failOnce writes the records of a tracker that has tried each pin once, in vain. Having one do so
-// costs several times as much.
+// failOnce writes the records of one failed attempt per pin, which is several times cheaper than
+// running the attempts.
 func failOnce(t *testing.T, r *rig) {
 	tracker := r.open()
 	l, nobody := tracker.reconciler, api.Errorf(api.CodeUnavailable, "nobody has it")
@@ -113,8 +113,8 @@ func failOnce(t *testing.T, r *rig) {
 	}
 }
 
-// What was under way when the tracker stopped stands where it stood before, and dead pins that
-// were being tried not before live ones that came later.
+// Interrupted fetches keep their queue positions across a restart, and dead pins do not overtake
+// later live ones.
 func TestRestartKeepsPlaces(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const dead, live = 1000, 30
@@ -122,7 +122,7 @@ func TestRestartKeepsPlaces(t *testing.T) {
 		r.node.small = func(api.Pin) bool { return true }
 		r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
 			if pin.Name == "live" {
-				return takeTime(ctx, 9*time.Second) // until the first block comes
+				return takeTime(ctx, 9*time.Second) // until the first block arrives
 			}
 			return silent(ctx, pin, progress)
 		}
@@ -139,7 +139,7 @@ func TestRestartKeepsPlaces(t *testing.T) {
 			t.Fatalf("%d pins are pinned before the restart", n)
 		}
 		r.stop()
-		time.Sleep(time.Second) // as a process takes to start; it makes the places of the past matter
+		time.Sleep(time.Second) // startup time, which moves the old positions into the past
 		r.start()
 		defer r.stop()
 		time.Sleep(20 * time.Second)

@@ -36,7 +36,7 @@ func nthCid(n int) cid.Cid {
 	return cid.NewCidV1(cid.Raw, sum)
 }
 
-// fakeSource is a pinset in memory. Its feed keeps only so many changes.
+// fakeSource is an in-memory pinset whose feed keeps a limited number of changes.
 type fakeSource struct {
 	mu      sync.Mutex
 	pins    map[string]api.Pin
@@ -123,7 +123,7 @@ func (s *fakeSource) set(pins ...api.Pin) {
 		pin.Revision = s.index
 		s.pins[pin.Cid.KeyString()] = pin
 	}
-	s.tell()
+	s.notify()
 }
 
 func (s *fakeSource) unpin(c cid.Cid) {
@@ -131,7 +131,7 @@ func (s *fakeSource) unpin(c cid.Cid) {
 	defer s.mu.Unlock()
 	delete(s.pins, c.KeyString())
 	s.log(api.NewCid(c))
-	s.tell()
+	s.notify()
 }
 
 func (s *fakeSource) log(c api.Cid) {
@@ -143,32 +143,31 @@ func (s *fakeSource) log(c api.Cid) {
 	}
 }
 
-func (s *fakeSource) tell() {
+func (s *fakeSource) notify() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-// fakeNode keeps pins; it survives crashes of the tracker, as a node does
-// whose pins are durable when Pin returns.
+// fakeNode is an in-memory node. Its pins survive crashes of the tracker.
 type fakeNode struct {
 	mu         sync.Mutex
 	pins       map[string]api.PinMode
-	left       map[string]bool // to the user
-	fetched    map[string]int  // how often
-	calls      int             // of Pin
+	left       map[string]bool // converted to user pins
+	fetched    map[string]int  // count per CID
+	calls      int             // calls of Pin
 	fetch      func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error
-	small      func(api.Pin) bool // pins that have one block; nil: none has
+	small      func(api.Pin) bool // selects single-block pins; may be nil
 	pinErr     func(api.Pin) error
 	unpinErr   func(cid.Cid) error
 	pinTakes   time.Duration
 	repoID     string
-	away       error                 // why the node cannot be used
-	missing    func(api.Pin) cid.Cid // the first block that is not there; nil: none
-	checked    map[string]int        // how often
+	away       error                 // why the node is unavailable
+	missing    func(api.Pin) cid.Cid // returns the first missing block; may be nil
+	checked    map[string]int        // count per CID
 	checkErr   error
 	damaged    []cid.Cid
 	damage     chan struct{}
-	blockBytes uint64 // of each block; set before the start
+	blockBytes uint64 // size of each block; set before start
 }
 
 func newNode() *fakeNode {
@@ -193,13 +192,13 @@ func (n *fakeNode) Kept(_ context.Context, cids []cid.Cid) ([]bool, error) {
 }
 
 func (n *fakeNode) Check(ctx context.Context, pin api.Pin, _ uint64, pace func(context.Context, int, uint64) error) (cid.Cid, error) {
-	if missing, err := n.look(pin); err != nil || missing.Defined() || pace == nil {
+	if missing, err := n.firstMissing(pin); err != nil || missing.Defined() || pace == nil {
 		return missing, err
 	}
 	return cid.Undef, pace(ctx, 1, n.blockBytes)
 }
 
-func (n *fakeNode) look(pin api.Pin) (missing cid.Cid, err error) {
+func (n *fakeNode) firstMissing(pin api.Pin) (missing cid.Cid, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.checked[pin.Cid.KeyString()]++
@@ -209,7 +208,7 @@ func (n *fakeNode) look(pin api.Pin) (missing cid.Cid, err error) {
 	return n.missing(pin), nil
 }
 
-// Below tells of the block that a pin lacks, and of no other.
+// Below visits only the missing block of a pin.
 func (n *fakeNode) Below(_ context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
 	for pin, err := range roots {
 		if err != nil {
@@ -323,7 +322,7 @@ func (n *fakeNode) LeaveToUser(_ context.Context, cids []cid.Cid) error {
 	return nil
 }
 
-// takes is how long the node needs to pin and to unpin.
+// takes returns how long Pin and Unpin take.
 func (n *fakeNode) takes() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -359,14 +358,14 @@ type rig struct {
 	dir    string
 	cfg    Config
 	events Events
-	// released answers for pins that moved away; nil: they may go.
-	released  Released
-	needed    func(context.Context, []cid.Cid) []bool
-	current   func(context.Context) error
-	elsewhere bool // the node is not the peer's own
-	updater   Updater
-	held      func() int64
-	wall      func() time.Time
+	// released is Deps.Released.
+	released Released
+	needed   func(context.Context, []cid.Cid) []bool
+	current  func(context.Context) error
+	external bool // simulates an external node
+	updater  Updater
+	held     func() int64
+	wall     func() time.Time
 
 	tracker *Tracker
 	cancel  context.CancelFunc
@@ -378,11 +377,11 @@ func newRig(t testing.TB) *rig {
 		cfg: Config{Self: self, Rand: rand.New(rand.NewPCG(1, 1))}}
 }
 
-// open opens the tracker, which does nothing yet.
+// open creates the tracker without running it.
 func (r *rig) open() *Tracker {
 	r.t.Helper()
 	strays := Strays(r.node)
-	if r.elsewhere {
+	if r.external {
 		strays = nil
 	}
 	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Needed: r.needed, Held: r.held, Wall: r.wall})
@@ -408,7 +407,7 @@ func (r *rig) stop() {
 	}
 }
 
-// settle waits until what can be done at once is done.
+// settle waits until the tracker is idle.
 func settle() {
 	time.Sleep(3 * pinInterval)
 	synctest.Wait()

@@ -10,12 +10,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A customer who goes on asking for more than the peer can fetch, small pins or large ones, does
-// not hold up another who asks for one.
+// A group that keeps requesting more than the peer can fetch does not delay a single pin of another group.
 func TestGroupsTakeTurns(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 4
-		slow(r)
+		slowLargePins(r)
 		large := r.node.fetch
 		r.node.small = func(pin api.Pin) bool { return pin.Name != "films/large" }
 		r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
@@ -38,7 +37,7 @@ func TestGroupsTakeTurns(t *testing.T) {
 		ask := func(when string) {
 			t.Helper()
 			for i := range 20 {
-				for range 100 { // in a second the peer fetches 32
+				for range 100 { // the peer fetches 32 per second
 					pin("greedy/more")
 				}
 				var one []int
@@ -62,11 +61,11 @@ func TestGroupsTakeTurns(t *testing.T) {
 	})
 }
 
-// Those that wait for a worker have them in turns, too.
+// Groups also take turns for workers.
 func TestGroupsTakeTurnsWithWorkers(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 1
-		order := slow(r)
+		order := slowLargePins(r)
 		r.start()
 		defer r.stop()
 		for i, name := range []string{"a/1", "a/2", "a/3", "a/4", "b/1", "b/2", "c"} {

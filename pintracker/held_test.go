@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// What is pinned is summed as it comes and goes, and by whose the first copy is.
+// The pinned totals follow pins and unpins, split by first holder.
 func TestHeld(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.node.fetch = func(_ context.Context, _ api.Pin, progress func(blocks, bytes uint64)) error {
@@ -37,7 +37,7 @@ func TestHeld(t *testing.T) {
 		settle()
 		want(api.Held{First: one.Plus(one)})
 
-		// The records of an earlier release do not say whose the first copy is.
+		// Records of an earlier release have no Part.
 		err := r.tracker.reconciler.update(func(b *store.Batch) error {
 			rec, _, err := r.tracker.reconciler.store.Get(nthCid(1).KeyString())
 			if err != nil {

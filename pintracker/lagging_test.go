@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// startBehind starts a tracker again with a pinset that has lost all its entries, as in a crash.
-// replay brings them back.
+// startBehind restarts the tracker with a pinset that lost all entries in a crash. replay restores them.
 func (r *rig) startBehind() (replay func()) {
 	r.stop()
 	r.source.mu.Lock()
@@ -23,12 +22,11 @@ func (r *rig) startBehind() (replay func()) {
 		r.source.mu.Lock()
 		defer r.source.mu.Unlock()
 		r.source.pins, r.source.index = pins, index
-		r.source.tell()
+		r.source.notify()
 	}
 }
 
-// While the pinset is behind what this peer has seen, nothing is said to be on
-// its way out only because the pinset has not come to it.
+// While the pinset lags, pins that it lacks are not reported as queued for unpin.
 func TestStatusWhileThePinsetIsBehind(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		a, b := nthCid(1), nthCid(2)
@@ -53,8 +51,8 @@ func TestStatusWhileThePinsetIsBehind(t *testing.T) {
 	})
 }
 
-// A pinset stays behind for as long as there is no leader. What the disk loses meanwhile is not
-// called pinned (INV-PINNED), however it is found, and nothing is fetched or unpinned (T3).
+// The pinset lags while there is no leader. Content lost meanwhile is not reported as pinned
+// (INV-PINNED), and nothing is fetched or unpinned (T3).
 func TestLossWhileThePinsetIsBehind(t *testing.T) {
 	a, whole := nthCid(1), nthCid(2)
 	for name, find := range map[string]func(*rig){

@@ -19,18 +19,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// mortal is the node as one process sees it: when that process is dead, its
-// calls have no effect any more.
-type mortal struct {
+// processNode is the node as seen by one process. Its calls have no effect once that process has crashed.
+type processNode struct {
 	*fakeNode
 	dead atomic.Bool
 }
 
 var errDead = errors.New("the process is dead")
 
-func (m *mortal) Pin(ctx context.Context, pins []api.Pin) error {
+func (m *processNode) Pin(ctx context.Context, pins []api.Pin) error {
 	if err := takeTime(ctx, m.takes()); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (m *mortal) Pin(ctx context.Context, pins []api.Pin) error {
 	return m.fakeNode.Pin(ctx, pins)
 }
 
-func (m *mortal) Unpin(ctx context.Context, cids []cid.Cid) error {
+func (m *processNode) Unpin(ctx context.Context, cids []cid.Cid) error {
 	if err := takeTime(ctx, m.takes()); err != nil {
 		return err
 	}
@@ -50,27 +50,27 @@ func (m *mortal) Unpin(ctx context.Context, cids []cid.Cid) error {
 	return m.fakeNode.Unpin(ctx, cids)
 }
 
-// event is one entry of the log that a source can fall back in and replay.
+// event is a log entry that the source can lose and replay.
 type event struct {
 	cid cid.Cid
 	pin *api.Pin
 }
 
-// world drives a tracker at random. What it must come to is simple: the node
-// has what the source asks for, and says so.
+// world drives a tracker with random events. In the end the node must hold what the source
+// allocates, and the statuses must agree.
 type world struct {
 	*rig
 	rng    *rand.Rand
-	luck   *rand.Rand // of fetches; under node.mu
+	luck   *rand.Rand // decides the outcome of fetches; guarded by node.mu
 	cids   []cid.Cid
 	log    []event
-	mortal *mortal
-	local  map[string]api.PinMode // what is complete in the node's store; under node.mu
-	bad    map[string]string      // what fails: "fetch", "pin", "unpin", "silent"; under node.mu
+	mortal *processNode
+	local  map[string]api.PinMode // complete content in the node; guarded by node.mu
+	bad    map[string]string      // what fails: "fetch", "pin", "unpin", "silent"; guarded by node.mu
 	behind atomic.Bool            // the source has not caught up
-	taken  map[string]bool        // what the disk has taken of what was pinned; under node.mu
-	lives  int                    // repositories that there were
-	lost   bool                   // the last of them, and no process has begun since
+	taken  map[string]bool        // pinned content that the disk has lost; guarded by node.mu
+	lives  int                    // number of repositories so far
+	lost   bool                   // the repository was lost and no process has started since
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -89,20 +89,20 @@ func newWorld(t *testing.T, seed uint64) *world {
 		if w.bad[key] == "pin" {
 			return api.Errorf(api.CodeInternal, "pinner is unhappy")
 		}
-		if !w.whole(pin) && !w.taken[key] {
+		if !w.complete(pin) && !w.taken[key] {
 			mode := w.local[key]
 			t.Errorf("%s is pinned %s without its blocks (%q)", pin.Cid, pin.Mode, mode)
 		}
 		if w.behind.Load() {
 			t.Error("the tracker pins though the source is behind")
 		}
-		if w.whole(pin) {
+		if w.complete(pin) {
 			delete(w.taken, key)
 		}
 		return nil
 	}
 	w.node.missing = func(pin api.Pin) cid.Cid {
-		if w.whole(pin) {
+		if w.complete(pin) {
 			return cid.Undef
 		}
 		return pin.Cid.Cid
@@ -115,25 +115,24 @@ func newWorld(t *testing.T, seed uint64) *world {
 			t.Error("the tracker unpins though the source is behind")
 		}
 		delete(w.local, c.KeyString())
-		w.mend(c.KeyString())
+		w.repair(c.KeyString())
 		return nil
 	}
 	return w
 }
 
-// whole says whether the node has the blocks of a pin. Under node.mu.
-func (w *world) whole(pin api.Pin) bool {
+// complete reports whether the node has the blocks of a pin. node.mu must be held.
+func (w *world) complete(pin api.Pin) bool {
 	mode := w.local[pin.Cid.KeyString()]
 	return mode == api.ModeRecursive || mode != "" && mode == pin.Mode
 }
 
-// mend makes a CID's blocks no longer count as damaged. Under node.mu.
-func (w *world) mend(key string) {
+// repair clears the corruption of a CID. node.mu must be held.
+func (w *world) repair(key string) {
 	w.node.damaged = slices.DeleteFunc(w.node.damaged, func(c cid.Cid) bool { return c.KeyString() == key })
 }
 
-// take makes the disk lose something of what is pinned: blocks, with or without
-// anybody noticing, or the node's own pin.
+// take makes the disk lose the node's pin of c or its blocks, detected or silently.
 func (w *world) take(c cid.Cid) {
 	w.node.mu.Lock()
 	defer w.node.mu.Unlock()
@@ -149,14 +148,13 @@ func (w *world) take(c cid.Cid) {
 		delete(w.local, key)
 	default:
 		delete(w.local, key)
-		w.mend(key)
+		w.repair(key)
 		w.node.damaged = append(w.node.damaged, c)
 		signal(w.node.damage).wake()
 	}
 }
 
-// loseRepository exchanges the node's repository for an empty one. No process
-// runs meanwhile.
+// loseRepository replaces the node's repository with an empty one. No process may be running.
 func (w *world) loseRepository() {
 	w.node.mu.Lock()
 	defer w.node.mu.Unlock()
@@ -182,7 +180,7 @@ func (w *world) fetch(ctx context.Context, pin api.Pin, progress func(blocks, by
 	}
 	for i := range max(0, int(takes/time.Second)) {
 		progress(uint64(i), uint64(i)*1000)
-		if stubborn { // comes through though it was called off
+		if stubborn { // succeeds despite being cancelled
 			time.Sleep(time.Second)
 		} else if err := takeTime(ctx, time.Second); err != nil {
 			return err
@@ -193,13 +191,13 @@ func (w *world) fetch(ctx context.Context, pin api.Pin, progress func(blocks, by
 	if w.local[key] != api.ModeRecursive {
 		w.local[key] = pin.Mode
 	}
-	w.mend(key)
+	w.repair(key)
 	return nil
 }
 
 func (w *world) start() {
 	w.t.Helper()
-	w.mortal = &mortal{fakeNode: w.node}
+	w.mortal = &processNode{fakeNode: w.node}
 	tracker, err := New(w.cfg, Deps{Source: w.source, Node: w.mortal, FS: w.fs, Dir: w.dir})
 	if err != nil {
 		w.t.Fatal(err)
@@ -212,14 +210,14 @@ func (w *world) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel, w.done = cancel, make(chan error, 1)
 	go func() { w.done <- tracker.Run(ctx) }()
-	if w.lost { // from when it speaks of pins, it says nothing of the old repository
+	if w.lost { // the first statuses must not describe the old repository
 		<-tracker.Recognized()
 		w.checkStore()
 		w.lost = false
 	}
 }
 
-// crash ends the process; the disk keeps some of what was not synced.
+// crash kills the process. The disk keeps a random part of the unsynced writes.
 func (w *world) crash() {
 	w.mortal.dead.Store(true)
 	fs := w.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: w.rng.IntN(101), RNG: w.rng})
@@ -240,7 +238,7 @@ func (w *world) crash() {
 	w.start()
 }
 
-// rewind makes the source what it was after n entries.
+// rewind resets the source to its first n entries.
 func (w *world) rewind(n int) {
 	s := w.source
 	s.mu.Lock()
@@ -255,10 +253,10 @@ func (w *world) rewind(n int) {
 		}
 	}
 	s.index, s.dropped, s.feed = uint64(n), uint64(n), nil
-	s.tell()
+	s.notify()
 }
 
-// act does one random thing.
+// act performs one random event.
 func (w *world) act() {
 	c := w.cids[w.rng.IntN(len(w.cids))]
 	switch n := w.rng.IntN(100); {
@@ -315,8 +313,8 @@ func (w *world) pinSome(c cid.Cid, mode api.PinMode, peers ...peer.ID) {
 	w.source.set(pin)
 }
 
-// checkStore checks what must hold at any time: what is recorded as pinned is
-// pinned, and counters and indexes agree with the records.
+// checkStore checks the invariants: pinned records are pinned in the node, and counters and indexes
+// match the records.
 func (w *world) checkStore() {
 	w.t.Helper()
 	l := w.tracker.reconciler
@@ -338,14 +336,14 @@ func (w *world) checkStore() {
 	}
 }
 
-// checkEnd checks that all converged.
+// checkEnd checks that the tracker has converged.
 func (w *world) checkEnd() {
 	w.node.mu.Lock()
 	clear(w.bad)
 	w.node.mu.Unlock()
 	time.Sleep(2 * time.Hour)
 	synctest.Wait()
-	for range 4 { // of which nobody tells
+	for range 4 { // silent losses
 		w.take(w.cids[w.rng.IntN(len(w.cids))])
 	}
 	time.Sleep(2 * time.Hour)
@@ -364,8 +362,8 @@ func (w *world) checkEnd() {
 			w.t.Errorf("name is %q, want %q", info.Name, pin.Name)
 		}
 	}
-	if logged := w.tracker.Conditions(); len(logged) > len(w.tracker.reconciler.repairs.conditions()) {
-		w.t.Errorf("all is well, and it says %+v", logged)
+	if reported := w.tracker.Conditions(); len(reported) > len(w.tracker.reconciler.repairs.conditions()) {
+		w.t.Errorf("all is well, and it says %+v", reported)
 	}
 	w.node.mu.Lock()
 	defer w.node.mu.Unlock()
@@ -382,11 +380,11 @@ func (w *world) checkEnd() {
 	}
 }
 
-// TestConverges is the property: whatever happens, all converges in the end.
-// PINTRACKER_SEED repeats one run; PINTRACKER_RUNS asks for more of them.
+// TestConverges checks that the tracker converges after any random history. PINTRACKER_SEED repeats
+// one run; PINTRACKER_RUNS sets the number of runs.
 func TestConverges(t *testing.T) {
 	first, runs := uint64(1), uint64(40)
-	if raced {
+	if raced || !slow.Enabled() {
 		runs = 10
 	}
 	if n, err := strconv.ParseUint(os.Getenv("PINTRACKER_RUNS"), 10, 64); err == nil {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// A copy that moved away is kept until enough of the new holders have theirs;
-// one that was removed from the pinset is not asked about.
+// A moved pin is kept until enough new holders have it. Released is not called for a removed pin.
 func TestMovedPinIsKeptUntilOthersHaveIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var allowed atomic.Bool
@@ -37,7 +36,7 @@ func TestMovedPinIsKeptUntilOthersHaveIt(t *testing.T) {
 			t.Fatal("a removed pin is kept")
 		}
 		r.stop()
-		r.start() // the question is asked again after a restart
+		r.start() // Released is called again after a restart
 		defer r.stop()
 		time.Sleep(time.Minute)
 		r.want(moved, api.StatusUnpinQueued)
@@ -49,11 +48,11 @@ func TestMovedPinIsKeptUntilOthersHaveIt(t *testing.T) {
 	})
 }
 
-// Of a pin that was too large or found no space there is no copy to keep, and others may never have
-// one: it goes at once when it moves. Where there may be one it is kept as ever.
-func TestMovedPinThatWasRefused(t *testing.T) {
+// A pin that was too large or did not fit is dropped at once when it moves, unless the node may
+// have a replica.
+func TestMovedPinThatWasRejected(t *testing.T) {
 	for name, test := range map[string]struct {
-		before func(*rig, cid.Cid) // it was refused; nil: nothing
+		before func(*rig, cid.Cid) // runs before the rejection; may be nil
 		after  func(*rig, cid.Cid)
 		kept   bool
 	}{
@@ -120,7 +119,7 @@ func TestMovedPinThatWasRefused(t *testing.T) {
 	}
 }
 
-// refuse has a pin fail here with an error of its size.
+// refuse makes a pin fail for its size.
 func refuse(r *rig, c cid.Cid, code api.Code) {
 	r.t.Helper()
 	r.node.mu.Lock()
@@ -140,8 +139,8 @@ func refuse(r *rig, c cid.Cid, code api.Code) {
 	}
 }
 
-// A node can be too full even to let go of a pin. That says nothing of what it has of it: others are
-// asked again before the next attempt, and may have lost it by then.
+// An unpin can fail on a full node. The new holders are checked again before the retry, since they
+// may have lost the pin.
 func TestMovedPinThatAFullNodeKeeps(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		var background atomic.Bool

@@ -14,10 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Pins of a repository about which the records know nothing are let go of as if they
-// were known: what moved when others have it. What the pinset does not have is the
-// user's, and is never taken away by itself.
-func TestPinsWithoutRecords(t *testing.T) {
+// Orphan pins that moved are dropped once the new holders have them. Those that the pinset does not
+// know become user pins.
+func TestOrphanPins(t *testing.T) {
 	for name, lose := range map[string]func(*rig){
 		"the records are lost":       func(r *rig) { r.fs = vfs.NewCrashableMem() },
 		"the repository was another": func(r *rig) { r.node.repoID = "a dead peer's" },
@@ -46,7 +45,7 @@ func TestPinsWithoutRecords(t *testing.T) {
 			if r.node.has(unknown) == "" || r.node.has(moved) == "" || r.node.has(late) == "" {
 				t.Fatalf("%s: pins are gone before the pinset was current", name)
 			}
-			r.source.pin(late, api.ModeRecursive, "", self) // comes with the log
+			r.source.pin(late, api.ModeRecursive, "", self) // arrives with the log
 			current.Store(true)
 			time.Sleep(time.Minute)
 			r.want(moved, api.StatusUnpinQueued)
@@ -66,8 +65,8 @@ func TestPinsWithoutRecords(t *testing.T) {
 	}
 }
 
-// What moved and is then removed from the pinset goes, though it was found as a stray.
-func TestHeldStrayIsRemoved(t *testing.T) {
+// An orphan pin that moved and is then removed from the pinset is unpinned.
+func TestPostponedOrphanIsRemoved(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.released = func(context.Context, api.Pin) bool { return false }
 		moved := nthCid(1)
@@ -85,9 +84,9 @@ func TestHeldStrayIsRemoved(t *testing.T) {
 	})
 }
 
-// In a node that runs elsewhere pins may be anybody's: none is looked for, and one that was
-// found before, in another node, is not touched.
-func TestStraysElsewhere(t *testing.T) {
+// An external node is not scanned for orphan pins, and an orphan recorded for an earlier node is
+// not touched.
+func TestOrphansInExternalNode(t *testing.T) {
 	for _, found := range []bool{false, true} {
 		bubble(t, func(t *testing.T, r *rig) {
 			unknown := nthCid(1)
@@ -99,7 +98,7 @@ func TestStraysElsewhere(t *testing.T) {
 				r.stop()
 				r.node.unpinErr = nil
 			}
-			r.elsewhere = true
+			r.external = true
 			r.start()
 			defer r.stop()
 			time.Sleep(2 * record.PostponeDelay)

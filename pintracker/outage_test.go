@@ -12,21 +12,20 @@ import (
 
 var errNotOpen = api.Errorf(api.CodeUnavailable, "the IPFS node is not open")
 
-// A node that is away for hours fails no pin. It is not asked for each of them meanwhile,
-// and when it is back all goes on at once. An IPFS node in this process that opens says no
-// more than that it is unavailable.
-func TestNodeIsAway(t *testing.T) {
+// An outage of hours fails no pin and causes no request per pin, and work resumes at once
+// afterwards. An embedded node that is opening reports only that it is unavailable.
+func TestNodeOutage(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		gone  error
-		knows error // what it says of itself in the first moment
+		knows error // what RepoID returns at first
 	}{
 		{name: "one that runs elsewhere", gone: api.Errorf(api.CodeUnavailable, "the node %w: connection refused", api.ErrNodeAway)},
 		{name: "one that opens", gone: errNotOpen, knows: errNotOpen},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, r *rig) {
-				asked, outage := 0, false // under the node's mu
+				asked, outage := 0, false // guarded by the node's mu
 				answer := func() error {
 					if asked++; outage {
 						return c.gone
@@ -82,8 +81,8 @@ func TestNodeIsAway(t *testing.T) {
 	}
 }
 
-// A pin whose requests break off while the node works has failed, and holds up no others.
-func TestNodeIsThere(t *testing.T) {
+// A pin whose requests abort while the node is available fails normally and blocks no other pin.
+func TestFailureWithoutOutage(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 2
 		bad := nthCid(0)

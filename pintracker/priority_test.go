@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Of what waits the higher is fetched first, and while much of it waits the others
-// get on, too. A pin that becomes more urgent while it waits moves up at once.
+// Higher priorities are fetched first without starving the others. A raised priority applies at once.
 func TestPriority(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 1
@@ -62,8 +61,7 @@ func TestPriority(t *testing.T) {
 	})
 }
 
-// Repairs that wait for their turn within the node's budget, for days, leave workers to new
-// pins and to urgent ones, which may need nothing but a look.
+// Repairs that the rate limit delays for days leave workers for new and urgent pins.
 func TestRepairsLeaveWorkers(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 4

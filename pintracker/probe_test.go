@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// slow has pins of a name other than "small" take an hour each, and returns in which order they
+// slowLargePins makes pins not named "small" take an hour each, and returns the order in which they
 // got a worker.
-func slow(r *rig) (order func() []string) {
+func slowLargePins(r *rig) (order func() []string) {
 	var mu sync.Mutex
 	var names []string
 	r.node.small = func(pin api.Pin) bool { return pin.Name == "small" }
@@ -41,12 +41,12 @@ func slow(r *rig) (order func() []string) {
 	}
 }
 
-// Small pins do not wait for large ones, of which no more are fetched at a time than there are
-// workers. One of high priority begins also when everything is taken.
+// Small pins do not wait for large ones, which are limited to the workers. A high-priority pin
+// starts even when all slots are taken.
 func TestSmallPinsPassLargeOnes(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 4
-		order := slow(r)
+		order := slowLargePins(r)
 		r.source.age = 48 * time.Hour
 		for i := range 500 {
 			r.source.pin(nthCid(i), api.ModeRecursive, "repair", self)
@@ -62,12 +62,12 @@ func TestSmallPinsPassLargeOnes(t *testing.T) {
 		for i := range many {
 			r.source.pin(nthCid(2000+i), api.ModeRecursive, "small", self)
 		}
-		time.Sleep(time.Second) // one at a time they would take eight
+		time.Sleep(time.Second) // serially they would take eight
 		if counts := r.tracker.Counts(); counts[api.StatusPinned] != many || len(order()) != r.cfg.Workers {
 			t.Errorf("of %d small pins %d are pinned; %v have workers", many, counts[api.StatusPinned], order())
 		}
 
-		for i := range 200 { // now nothing more may begin
+		for i := range 200 { // fills all slots
 			r.source.pin(nthCid(3000+i), api.ModeRecursive, "large", self)
 		}
 		time.Sleep(time.Minute)
@@ -83,18 +83,17 @@ func TestSmallPinsPassLargeOnes(t *testing.T) {
 		r.want(nthCid(4001), api.StatusPinned)
 		r.want(nthCid(4002), api.StatusPinning)
 		time.Sleep(time.Hour)
-		if got := order(); !slices.Contains(got[4:8], "urgent") { // the four end together, and so the next ones begin
+		if got := order(); !slices.Contains(got[4:8], "urgent") { // the four workers finish together and start the next four
 			t.Errorf("the workers went to %v", got)
 		}
 	})
 }
 
-// Who asks for one pin does not wait for the thousands that another asked for before, be they
-// small or large; nor do those wait for ever.
+// A single pin does not wait behind thousands of earlier ones, small or large, and those do not starve.
 func TestOneAmongMany(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 4
-		order := slow(r)
+		order := slowLargePins(r)
 		large := r.node.fetch
 		r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
 			if pin.Name == "small" {
@@ -102,7 +101,7 @@ func TestOneAmongMany(t *testing.T) {
 			}
 			return large(ctx, pin, progress)
 		}
-		const many = 5000 // that take more than two minutes
+		const many = 5000 // takes more than two minutes
 		for i := range many {
 			r.source.pin(nthCid(i), api.ModeRecursive, "small", self)
 		}
@@ -124,15 +123,15 @@ func TestOneAmongMany(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		r.source.pin(nthCid(20_000), api.ModeRecursive, "one", self)
-		time.Sleep(4 * time.Hour) // of fifty
+		time.Sleep(4 * time.Hour) // out of fifty
 		if got := order(); !slices.Contains(got, "one") || len(got) > 20 {
 			t.Errorf("the workers went to %v", got)
 		}
 	})
 }
 
-// Pins that were unpinned while they waited are put aside in one go, each once.
-func TestManyPutAside(t *testing.T) {
+// Queued pins that were removed from the pinset are requeued as unpins in one batch, each once.
+func TestManyRemovedWhileQueued(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.start()
 		defer r.stop()
@@ -144,7 +143,7 @@ func TestManyPutAside(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		r.source.mu.Lock()
-		clear(r.source.pins) // and the tracker has not read that yet
+		clear(r.source.pins) // without notifying the tracker
 		r.source.mu.Unlock()
 		time.Sleep(2 * time.Minute)
 		if counts := r.tracker.Counts(); len(counts) != 0 || r.tracker.Queued() != 0 {
@@ -156,12 +155,12 @@ func TestManyPutAside(t *testing.T) {
 	})
 }
 
-// A pin that waits for a worker says so, for as long as it takes, and one that is unpinned
-// meanwhile waits no more.
+// A pin that waits for a worker shows that in its status, never times out, and stops waiting when
+// it is unpinned.
 func TestWaitingForWorkers(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 1
-		order := slow(r)
+		order := slowLargePins(r)
 		r.start()
 		defer r.stop()
 		for i, name := range []string{"first", "second", "third"} {
@@ -186,11 +185,11 @@ func TestWaitingForWorkers(t *testing.T) {
 	})
 }
 
-// A pin whose priority is raised while it waits for a worker is the next to have one.
+// A pin whose priority is raised while it waits for a worker gets the next one.
 func TestPriorityWhileWaiting(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 1
-		order := slow(r)
+		order := slowLargePins(r)
 		r.start()
 		defer r.stop()
 		for i, name := range []string{"first", "second", "third"} {

@@ -2,6 +2,5 @@
 
 package pintracker
 
-// raced says that the race detector runs, which makes everything ten times as
-// slow. What finds races is that code runs at the same time, not how often.
+// raced reports whether the race detector is on. It slows tests tenfold, so they do fewer iterations.
 const raced = true

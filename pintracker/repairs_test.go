@@ -26,12 +26,12 @@ func TestFastRepairIsReported(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		r.want(a, api.StatusPinned)
-		if logged := r.condition(api.AlertPinsLost); !strings.Contains(logged, "repaired") || !strings.Contains(logged, a.String()) {
-			t.Errorf("after the repair the condition is %q", logged)
+		if message := r.condition(api.AlertPinsLost); !strings.Contains(message, "repaired") || !strings.Contains(message, a.String()) {
+			t.Errorf("after the repair the condition is %q", message)
 		}
 		time.Sleep(time.Minute)
-		if logged := r.tracker.Conditions(); len(logged) > 0 {
-			t.Errorf("a minute later the conditions are %+v", logged)
+		if message := r.tracker.Conditions(); len(message) > 0 {
+			t.Errorf("a minute later the conditions are %+v", message)
 		}
 	})
 }

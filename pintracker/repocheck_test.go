@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// What was read before the repository was known is not believed, also when it is
-// known by the time it is shown: it may be about another repository (INV-PINNED).
-func TestOldRecordsAreNotBelieved(t *testing.T) {
+// Records read before the repository was verified are rejected, even if it is verified by the time
+// they are returned (INV-PINNED).
+func TestUnverifiedRecordsAreRejected(t *testing.T) {
 	r := &repoCheck{verified: make(chan struct{})}
 	records := func(status api.TrackerStatus, meanwhile func()) func() ([]store.Entry, error) {
 		return func() ([]store.Entry, error) {

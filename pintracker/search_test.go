@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A fetch that finds no block says so within seconds, long before the attempt fails.
+// A fetch that finds no block shows a reason within seconds, long before the attempt fails.
 func TestSearchingHasAReason(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.node.fetch = silent

@@ -104,7 +104,7 @@ func TestRecover(t *testing.T) {
 		}
 		r.start()
 		defer r.stop()
-		time.Sleep(20 * time.Hour) // all that fail are nearly given up
+		time.Sleep(20 * time.Hour) // the failing pins are now dead
 		failed := r.all(api.StatusQuery{Filter: api.StatusError})
 		if len(failed) < store.PageSize {
 			t.Fatalf("only %d have failed", len(failed))
@@ -140,7 +140,7 @@ func TestRecover(t *testing.T) {
 	})
 }
 
-// The status considers the pinset even where the tracker has not come to it.
+// Status reflects the pinset before the tracker has processed the change.
 func TestStatusIsNeverBehindThePinset(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.start()
@@ -148,7 +148,7 @@ func TestStatusIsNeverBehindThePinset(t *testing.T) {
 		r.source.pin(a, api.ModeRecursive, "", self)
 		settle()
 		r.cancel()
-		if err := <-r.done; err != nil { // nobody follows any more
+		if err := <-r.done; err != nil { // the follower has stopped
 			t.Fatal(err)
 		}
 		r.source.unpin(a)
@@ -161,8 +161,7 @@ func TestStatusIsNeverBehindThePinset(t *testing.T) {
 	})
 }
 
-// The tracker has looked at all pins once the first comparison is over, and again when changes
-// were too many to be told one by one.
+// Looked is set after the first diff, and again after the diff that follows a gap in the feed.
 func TestLooked(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.source.keep = 10
@@ -175,7 +174,7 @@ func TestLooked(t *testing.T) {
 		if scanned, applied := r.tracker.Looked(), r.source.Applied(); scanned != applied {
 			t.Errorf("it has looked up to %d of %d", scanned, applied)
 		}
-		r.source.mu.Lock() // the comparison cannot end
+		r.source.mu.Lock() // blocks the diff
 		r.tracker.follower.requestDiff()
 		if scanned := r.tracker.Looked(); scanned != 0 {
 			t.Errorf("while all is to be compared it has looked up to %d", scanned)
@@ -189,7 +188,7 @@ func TestLooked(t *testing.T) {
 	})
 }
 
-// What went wrong with a pin is known after a crash, though nothing was pinned or unpinned since.
+// Failures survive a crash even if nothing was pinned or unpinned since.
 func TestCrashKeepsFailures(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.node.fetch = func(context.Context, api.Pin, func(uint64, uint64)) error {
@@ -211,9 +210,8 @@ func TestCrashKeepsFailures(t *testing.T) {
 	})
 }
 
-// A fetch that was called off says for how long nothing came, also when the node tells once more
-// at the end how much it has, as it does.
-func TestSilenceIsTold(t *testing.T) {
+// A stalled fetch reports how long it was idle, even though the node repeats its totals at the end.
+func TestStallIsReported(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Patience = time.Minute
 		r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(uint64, uint64)) error {

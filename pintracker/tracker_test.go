@@ -74,13 +74,13 @@ func TestFailureIsRetried(t *testing.T) {
 	})
 }
 
-// A fetch that stops half way has made no progress, and is incomplete when it gets no further
-// the next time. A restart changes nothing about it.
+// A fetch that stops halfway has the reason no progress, and incomplete if the next attempt gets no
+// further, also across a restart.
 func TestReasons(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		a := nthCid(1)
-		var has uint64 // blocks that can be had; written between attempts
+		var has uint64 // available blocks; written between attempts
 		r.node.fetch = func(ctx context.Context, _ api.Pin, progress func(uint64, uint64)) error {
 			if has > 0 {
 				progress(has, 1000*has)
@@ -116,8 +116,8 @@ func TestReasons(t *testing.T) {
 	})
 }
 
-// What is too large for this peer is not tried again and again, but at the next start, when
-// the limit may be another, and when somebody asks for it.
+// A pin that exceeds the peer's limit is retried only at the next start, when the limit may differ,
+// or on request.
 func TestTooLargeWaitsForAnotherLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -149,8 +149,8 @@ func TestTooLargeWaitsForAnotherLimit(t *testing.T) {
 	})
 }
 
-// A pin that is larger than it may be waits until that changes: a start is no reason to try it,
-// and a fetch under way goes by what is wished now.
+// A pin that exceeds its own max-size waits until that changes, also across restarts. A running
+// fetch follows the new limit.
 func TestTooLargeWaitsForAnotherPin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -175,12 +175,12 @@ func TestTooLargeWaitsForAnotherPin(t *testing.T) {
 			}
 			r.stop()
 			r.start()
-			ask(500, other) // again, or with another holder
+			ask(500, other) // repeated, or with another holder
 		}
 		defer r.stop()
 		ask(600)
 		time.Sleep(time.Second / 2)
-		ask(1000) // the attempt under way would fail
+		ask(1000) // the running attempt would fail
 		time.Sleep(3 * time.Second)
 		r.want(a, api.StatusPinned)
 		if n := r.node.fetches(a); n != 3 {
@@ -189,7 +189,7 @@ func TestTooLargeWaitsForAnotherPin(t *testing.T) {
 	})
 }
 
-// What was given up for want of space waits until somebody asks for it.
+// A pin given up for lack of space is retried only on request.
 func TestGiveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -235,8 +235,8 @@ func TestGiveUp(t *testing.T) {
 	})
 }
 
-// What was here as a whole and lacks a few blocks keeps the others, though there is no space now.
-func TestWhatWasWholeIsNotGivenUp(t *testing.T) {
+// A once complete pin that lacks a few blocks is not given up for lack of space.
+func TestOnceCompletePinIsNotGivenUp(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		a := nthCid(1)
 		r.source.pin(a, api.ModeRecursive, "", self)
@@ -263,8 +263,7 @@ func TestWhatWasWholeIsNotGivenUp(t *testing.T) {
 	})
 }
 
-// Who names an origin for a pin that nobody else has does not wait until the attempt without it
-// has failed.
+// Adding an origin restarts a stalled fetch instead of waiting for it to fail.
 func TestOriginNamedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// While new pins come in, a peer spends a small part of its time on letting go of
-// others; when they stop, it does nothing else.
-func TestUnpinsRestWhilePinsCome(t *testing.T) {
+// Unpinning takes a small share of the time while new pins arrive, and all of it afterwards.
+func TestUnpinsYieldToNewPins(t *testing.T) {
 	for name, pins := range map[string]bool{"pins come": true, "none come": false} {
 		bubble(t, func(t *testing.T, r *rig) {
 			const many = 6 * batchSize
@@ -21,13 +20,13 @@ func TestUnpinsRestWhilePinsCome(t *testing.T) {
 			settle()
 			time.Sleep(time.Minute)
 			r.node.mu.Lock()
-			r.node.pinTakes = 100 * time.Millisecond // for a batch
+			r.node.pinTakes = 100 * time.Millisecond // per batch
 			r.node.mu.Unlock()
 			for i := range many {
 				r.source.unpin(nthCid(i))
 			}
 			begun := time.Now()
-			time.Sleep(followInterval) // until all are known of
+			time.Sleep(followInterval) // until the follower has seen them all
 			for next := many; r.tracker.Counts()[api.StatusUnpinQueued] > 0 || next == many; next++ {
 				if pins {
 					r.source.pin(nthCid(next), api.ModeRecursive, "", self)
@@ -41,8 +40,7 @@ func TestUnpinsRestWhilePinsCome(t *testing.T) {
 	}
 }
 
-// New pins do not put unpins off for ever: what waited for long is let go of without
-// rests, or the disk would fill.
+// New pins cannot delay unpins forever, or the disk would fill.
 func TestUnpinsDoNotFallBehind(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const batches, takes = 40, 2 * time.Second

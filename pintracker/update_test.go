@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// fakeUpdater notes from how much each pin was updated.
+// fakeUpdater records the base size of each update.
 type fakeUpdater struct {
 	was []api.Amount
-	do  func() // while it is at work
+	do  func() // called during the update
 }
 
 func (u *fakeUpdater) FetchUpdate(ctx context.Context, _ api.Pin, was api.Amount, _ []peer.AddrInfo, progress func(blocks, bytes uint64), more func(context.Context) error) error {
@@ -31,8 +31,7 @@ func (u *fakeUpdater) FetchUpdate(ctx context.Context, _ api.Pin, was api.Amount
 	return nil
 }
 
-// TestUpdate: of a pin that was made from another one only what is new is looked at, as long as
-// that other one is called pinned here.
+// An updated pin fetches only the difference, provided that its base is pinned here.
 func TestUpdate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, updates := newRig(t), &fakeUpdater{}
@@ -49,7 +48,7 @@ func TestUpdate(t *testing.T) {
 			settle()
 		}
 		first, second, third, fourth, fifth := nthCid(1), nthCid(2), nthCid(3), nthCid(4), nthCid(5)
-		update(nthCid(9), first) // of which nothing is here
+		update(nthCid(9), first) // the base is not here
 		update(first, second)
 		if info := r.want(second, api.StatusPinned); info.Blocks != 11 || info.Bytes != 1001 || r.node.fetches(second) != 0 ||
 			!slices.Equal(updates.was, []api.Amount{{Pins: 1, Blocks: 10, Bytes: 1000}}) {
@@ -67,7 +66,7 @@ func TestUpdate(t *testing.T) {
 			}
 		}
 		updates.do = func() {
-			r.tracker.workers.pause(diskFullPause) // it is not fetched again meanwhile
+			r.tracker.workers.pause(diskFullPause) // prevents refetching meanwhile
 			lose(second)
 		}
 		update(second, third)
@@ -89,7 +88,7 @@ func TestUpdate(t *testing.T) {
 			r.tracker.workers.pause(diskFullPause)
 			lose(fourth)
 			r.source.unpin(fourth)
-			time.Sleep(time.Second) // by then there is no record of it any more
+			time.Sleep(time.Second) // by then its record is gone
 		}
 		update(fourth, fifth)
 		time.Sleep(time.Minute)

@@ -13,11 +13,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// Repair, and a user who gives a pin another name, an expiry or metadata, change
-// its revision and ask for nothing that must be read: of a million pins that are
-// moved when a peer is lost, no block is looked at.
-func TestOtherChangesDoNotLook(t *testing.T) {
-	for _, former := range []bool{false, true} { // records of a release that kept no time of asking
+// A reallocation, or a new name, expiry or metadata, changes a pin's revision but causes no block reads.
+func TestOtherChangesReadNoBlocks(t *testing.T) {
+	for _, former := range []bool{false, true} { // records of a release without RequestedAt
 		bubble(t, func(t *testing.T, r *rig) {
 			r.cfg.ScrubEvery = 1000 * time.Hour
 			a := nthCid(1)
@@ -26,9 +24,9 @@ func TestOtherChangesDoNotLook(t *testing.T) {
 			r.source.set(pin)
 			r.start()
 			defer r.stop()
-			time.Sleep(time.Minute) // the slow scrub
+			time.Sleep(time.Minute) // the full scrub
 			if former {
-				r.forgetAsked(a)
+				r.clearRequestedAt(a)
 			}
 			before := r.node.checks(a)
 			quiet := func(what string) {
@@ -71,9 +69,8 @@ func TestOtherChangesDoNotLook(t *testing.T) {
 	}
 }
 
-// forgetAsked makes a record one of a release that did not keep when its pin was
-// asked for.
-func (r *rig) forgetAsked(c cid.Cid) {
+// clearRequestedAt turns a record into one of a release without RequestedAt.
+func (r *rig) clearRequestedAt(c cid.Cid) {
 	r.t.Helper()
 	err := r.tracker.reconciler.update(func(b *store.Batch) error {
 		rec, _, err := r.tracker.reconciler.store.Get(c.KeyString())
@@ -86,9 +83,8 @@ func (r *rig) forgetAsked(c cid.Cid) {
 	}
 }
 
-// The first start after an upgrade is not felt: what a release before did not
-// look at is left to the slow scrub.
-func TestUpgradeLooksSlowly(t *testing.T) {
+// The first start after an upgrade causes no burst of reads: verification is left to the full scrub.
+func TestUpgradeVerifiesSlowly(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		const n = 1000
 		r.source.keep = 2 * n
@@ -99,13 +95,13 @@ func TestUpgradeLooksSlowly(t *testing.T) {
 		for r.tracker.Counts()[api.StatusPinned] < n {
 			settle()
 		}
-		r.stopAsFormerRelease()
+		r.stopAsOldRelease()
 		clear(r.node.checked)
 		r.start()
 		defer r.stop()
 		time.Sleep(4 * time.Second)
 		r.node.mu.Lock()
-		looks, limit := len(r.node.checked), 5*32 // blocks in a second
+		looks, limit := len(r.node.checked), 5*32 // blocks per second
 		r.node.mu.Unlock()
 		if looks == 0 || looks > limit {
 			t.Fatalf("%d pins were looked at in 4 s; at most %d", looks, limit)

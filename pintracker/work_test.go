@@ -16,18 +16,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// bubble runs a test with a rig in fake time.
+// bubble runs a test with a rig in simulated time.
 func bubble(t *testing.T, f func(t *testing.T, r *rig)) {
 	synctest.Test(t, func(t *testing.T) { f(t, newRig(t)) })
 }
 
-// silent is a fetch that no block ever reaches.
+// silent is a fetch that never receives a block.
 func silent(ctx context.Context, _ api.Pin, _ func(blocks, bytes uint64)) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func TestDeadContentHoldsUpNothing(t *testing.T) {
+func TestDeadContentBlocksNothing(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 2
 		live := nthCid(1000)
@@ -42,14 +42,14 @@ func TestDeadContentHoldsUpNothing(t *testing.T) {
 		}
 		r.start()
 		defer r.stop()
-		for range 20 { // at any time, for the dead are tried again and again
+		for range 20 { // at any time, since dead pins are retried repeatedly
 			time.Sleep(7 * time.Minute)
 			r.source.pin(live, api.ModeRecursive, "live", self)
 			time.Sleep(5 * time.Second)
 			r.want(live, api.StatusPinned)
 			r.source.unpin(live)
 		}
-		for range 60 { // unless it is just being tried again
+		for range 60 { // unless it is being retried right now
 			if r.status(nthCid(7)).Status == api.StatusPinError {
 				break
 			}
@@ -89,7 +89,7 @@ func TestSlowFetchIsNotStalled(t *testing.T) {
 	})
 }
 
-func TestUnpinCallsOffFetch(t *testing.T) {
+func TestUnpinCancelsFetch(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		a := nthCid(1)
 		r.node.fetch = silent
@@ -221,7 +221,7 @@ func TestFullDiskPauses(t *testing.T) {
 		if counts := r.tracker.Counts(); counts[api.StatusPinError] > 21 {
 			t.Fatalf("%d pins were failed by a full disk in ten minutes", counts[api.StatusPinError])
 		}
-		r.source.unpin(nthCid(1)) // what makes space is not held up
+		r.source.unpin(nthCid(1)) // unpins free space and are not paused
 		settle()
 		if _, found, _ := r.tracker.Status(nthCid(1)); found {
 			t.Fatal("an unpin waits for space")
@@ -236,7 +236,7 @@ func TestFullDiskPauses(t *testing.T) {
 	})
 }
 
-// Failed pins may take part of the workers only, and old ones do not starve.
+// Retries take only part of the workers, and the backlog does not starve.
 func TestFreshBeforeRetries(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.cfg.Workers = 8
@@ -262,7 +262,7 @@ func TestFreshBeforeRetries(t *testing.T) {
 		mu.Lock()
 		failing, order = false, nil
 		mu.Unlock()
-		time.Sleep(20 * time.Second) // the retries are due by now, and under way
+		time.Sleep(20 * time.Second) // the retries are running by now
 		r.source.age = 48 * time.Hour
 		for i := range 100 {
 			r.source.pin(nthCid(1000+i), api.ModeRecursive, "backlog", self)
@@ -300,7 +300,7 @@ func TestSourceBehindIsWaitedFor(t *testing.T) {
 		settle()
 		r.stop()
 		whole := r.source
-		r.source = newSource(10) // it lost all, and will replay it
+		r.source = newSource(10) // it lost everything and will replay it
 		r.start()
 		defer r.stop()
 		time.Sleep(time.Hour)
@@ -354,9 +354,8 @@ func TestRestartKeepsFailures(t *testing.T) {
 	})
 }
 
-// A clock that jumped ahead by years while a pin failed, and was set right
-// again, holds nothing up: neither in the process that saw it nor after a
-// restart.
+// A clock that jumps years ahead during a failure and is then corrected delays nothing, with or
+// without a restart.
 func TestWrongClock(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		bubble(t, func(t *testing.T, r *rig) {
@@ -392,7 +391,7 @@ func TestWrongClock(t *testing.T) {
 	}
 }
 
-// A node that hangs must not keep the peer from stopping.
+// A hung node must not keep the peer from stopping.
 func TestStopWithHangingNode(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		r.node.pinTakes = time.Hour
@@ -407,7 +406,7 @@ func TestStopWithHangingNode(t *testing.T) {
 		r.node.pinTakes = time.Second
 		r.start()
 		time.Sleep(1100 * time.Millisecond)
-		r.stop() // finishes what it had begun
+		r.stop() // finishes the running Pin
 		if r.node.has(nthCid(1)) == "" {
 			t.Fatal("after the restart it is not pinned")
 		}

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// begun is a fetch that looks for the first block of its pin, and how it ends.
-func begun(w *workerPool, class record.Class) (*fetch, context.Context) {
+// startProbe starts a probing fetch and returns it with its context.
+func startProbe(w *workerPool, class record.Class) (*fetch, context.Context) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	f := &fetch{class: class, startedAt: time.Now(), cancel: cancel}
 	w.begin(f)
 	return f, ctx
 }
 
-// served says whether a fetch that wants a worker has one.
-func served(w *workerPool, f *fetch) bool {
+// hasWorker requests a worker for f and reports whether it got one.
+func hasWorker(w *workerPool, f *fetch) bool {
 	select {
 	case <-w.request(f):
 		return true
@@ -29,26 +29,26 @@ func served(w *workerPool, f *fetch) bool {
 	}
 }
 
-// What no block reaches gives its worker back, takes one again when blocks come,
-// and is called off in the end, or when too many are so.
-func TestWorkersArePaidInBlocks(t *testing.T) {
+// An idle fetch gives up its worker and gets one again when blocks arrive. It is cancelled after
+// the timeout, or when too many are parked.
+func TestIdleFetchesAreParked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorkerPool(1, 2*time.Minute)
-		f, ctx := begun(w, record.Fresh)
-		next, _ := begun(w, record.Fresh)
-		if !served(w, f) || served(w, next) {
+		f, ctx := startProbe(w, record.Fresh)
+		next, _ := startProbe(w, record.Fresh)
+		if !hasWorker(w, f) || hasWorker(w, next) {
 			t.Fatal("one worker does not serve one")
 		}
 		time.Sleep(parkAfter)
 		w.park(time.Now())
-		if !served(w, next) || w.parkedCount() != 1 {
+		if !hasWorker(w, next) || w.parkedCount() != 1 {
 			t.Fatal("a silent fetch keeps its worker")
 		}
 		w.end(next)
 		f.progress(1, 1)
 		w.park(time.Now())
-		next, _ = begun(w, record.Fresh)
-		if served(w, next) || w.parkedCount() != 0 {
+		next, _ = startProbe(w, record.Fresh)
+		if hasWorker(w, next) || w.parkedCount() != 0 {
 			t.Fatal("a fetch that receives has no worker")
 		}
 		w.end(next)
@@ -58,9 +58,9 @@ func TestWorkersArePaidInBlocks(t *testing.T) {
 			t.Fatal("a silent fetch goes on for ever")
 		}
 		w.end(f)
-		dead, deadCtx := begun(w, record.Dead)
+		dead, deadCtx := startProbe(w, record.Dead)
 		for range parkedPerWorker {
-			begun(w, record.Fresh)
+			startProbe(w, record.Fresh)
 		}
 		time.Sleep(parkAfter)
 		w.park(time.Now())
@@ -76,18 +76,18 @@ func TestWorkersArePaidInBlocks(t *testing.T) {
 		if w.parkedCount() != parkedPerWorker || len(w.running) != parkedPerWorker {
 			t.Fatalf("%d of %d are parked", w.parkedCount(), len(w.running))
 		}
-		for i := range 2 { // else what nobody has would be tried more often
+		for i := range 2 { // otherwise unavailable content would be retried more often
 			if allowed, _ := w.startable(time.Now()); allowed[record.Fresh] != (i == 0) {
 				t.Fatalf("beside as many silent ones as there may be, and %d others: another may begin: %v", i, allowed[record.Fresh])
 			}
-			begun(w, record.Fresh)
+			startProbe(w, record.Fresh)
 		}
 	})
 }
 
-// What failed before may not take all places, nor may all that nobody waits for. Many more
-// can look for the first block of a pin than there are workers for the rest.
-func TestSharesOfWorkers(t *testing.T) {
+// Neither retries nor background classes may take all slots. Many more fetches may probe than there
+// are workers.
+func TestClassLimits(t *testing.T) {
 	type share struct {
 		class        record.Class
 		begin, serve int
@@ -102,7 +102,7 @@ func TestSharesOfWorkers(t *testing.T) {
 		for _, c := range shares {
 			got := 0
 			for allowed, _ := w.startable(time.Now()); allowed[c.class]; allowed, _ = w.startable(time.Now()) {
-				f, _ := begun(w, c.class)
+				f, _ := startProbe(w, c.class)
 				all = append(all, f)
 				got++
 			}
@@ -112,7 +112,7 @@ func TestSharesOfWorkers(t *testing.T) {
 		}
 		got := map[record.Class]int{}
 		for _, f := range all {
-			if served(w, f) {
+			if hasWorker(w, f) {
 				got[f.class]++
 			}
 		}
@@ -124,7 +124,7 @@ func TestSharesOfWorkers(t *testing.T) {
 	}
 }
 
-// However much waits in each class, every class is asked first at some turn.
+// Every class comes first at some turn.
 func TestEveryClassHasItsTurn(t *testing.T) {
 	first := map[record.Class]int{}
 	const all = 16 * 5 * 17
@@ -138,8 +138,8 @@ func TestEveryClassHasItsTurn(t *testing.T) {
 	}
 }
 
-// jumped is the same instant after the machine's clock was set: another wall
-// time, the same time passed. The fields are those of package time.
+// jumped returns t as it would read after the wall clock was set, with the same monotonic time. It
+// mirrors the fields of time.Time.
 func jumped(t time.Time, by time.Duration) time.Time {
 	const nanosecondBits = 30
 	wall := (*uint64)(unsafe.Pointer(&t))
@@ -147,9 +147,8 @@ func jumped(t time.Time, by time.Duration) time.Time {
 	return t
 }
 
-// A clock that is set ahead or back calls off no fetch that gets blocks, and
-// keeps none alive that gets nothing.
-func TestSetClockCallsNothingOff(t *testing.T) {
+// Setting the clock neither cancels a live fetch nor keeps an idle one alive.
+func TestClockChangeCancelsNothing(t *testing.T) {
 	now := time.Now()
 	if back := jumped(now, 2*time.Hour); back.Sub(now) != 0 || back.Unix()-now.Unix() != 7200 {
 		t.Fatalf("the test's own clock does not jump: %s, %s", now, back)
@@ -167,15 +166,14 @@ func TestSetClockCallsNothingOff(t *testing.T) {
 	}
 }
 
-// A fetch that waits for its turn within the node's budget is not silent: nobody else is
-// the reason, and to begin others in its place would only make the wait longer. Nor is one that
-// waits for a worker.
-func TestWaitingIsNotSilence(t *testing.T) {
+// Waiting for the node's rate limit or for a worker is not idle time. Starting other fetches would
+// only lengthen the wait.
+func TestWaitingIsNotIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorkerPool(1, 2*time.Minute)
-		f, ctx := begun(w, record.Fresh)
-		next, nextCtx := begun(w, record.Fresh)
-		if !served(w, f) || served(w, next) {
+		f, ctx := startProbe(w, record.Fresh)
+		next, nextCtx := startProbe(w, record.Fresh)
+		if !hasWorker(w, f) || hasWorker(w, next) {
 			t.Fatal("one worker does not serve one")
 		}
 		for range 300 {
@@ -188,7 +186,7 @@ func TestWaitingIsNotSilence(t *testing.T) {
 		}
 		w.end(f)
 		w.park(time.Now())
-		if !served(w, next) || w.parkedCount() != 0 {
+		if !hasWorker(w, next) || w.parkedCount() != 0 {
 			t.Error("the next one has no worker, or counts as silent for as long as it waited")
 		}
 	})

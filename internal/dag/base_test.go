@@ -11,20 +11,22 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// shelf has blocks, and counts how often one is read.
-type shelf struct {
+// memStore is an in-memory block store that counts reads.
+type memStore struct {
 	blocks map[cid.Cid]blocks.Block
 	reads  int
 }
 
-func (s *shelf) put(n ipld.Node) cid.Cid {
+func (s *memStore) put(n ipld.Node) cid.Cid {
 	s.blocks[n.Cid()] = n
 	return n.Cid()
 }
 
-func (s *shelf) read(c cid.Cid) (blocks.Block, error) {
+func (s *memStore) read(c cid.Cid) (blocks.Block, error) {
 	s.reads++
 	b, ok := s.blocks[c]
 	if !ok {
@@ -33,20 +35,20 @@ func (s *shelf) read(c cid.Cid) (blocks.Block, error) {
 	return b, nil
 }
 
-// walk goes through all that a walk asks for, and returns it.
-func (s *shelf) walk(t *testing.T, w *Walk) (looked []cid.Cid) {
+// walk runs w to its end and returns the visited CIDs.
+func (s *memStore) walk(t *testing.T, w *Walk) (visited []cid.Cid) {
 	t.Helper()
 	for c, more := w.Next(); more; c, more = w.Next() {
 		s.reads++
-		looked = append(looked, c)
+		visited = append(visited, c)
 		if err := w.Visit(s.blocks[c]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return looked
+	return visited
 }
 
-func (s *shelf) count(t *testing.T, root cid.Cid) (count, bytes uint64) {
+func (s *memStore) count(t *testing.T, root cid.Cid) (count, bytes uint64) {
 	t.Helper()
 	w, err := NewWalk(root, -1)
 	if err != nil {
@@ -56,13 +58,13 @@ func (s *shelf) count(t *testing.T, root cid.Cid) (count, bytes uint64) {
 	return w.Progress()
 }
 
-// folder is a tree that can be changed: a file of one raw leaf for each number, or folders.
-type folder struct {
+// dirTree is a mutable tree: a file with one raw leaf, or a directory.
+type dirTree struct {
 	text    string
-	entries []*folder
+	entries []*dirTree
 }
 
-func (f *folder) write(t *testing.T, s *shelf) ipld.Node {
+func (f *dirTree) write(t *testing.T, s *memStore) ipld.Node {
 	t.Helper()
 	if len(f.entries) == 0 && f.text != "" {
 		n := merkledag.NewRawNode([]byte(f.text))
@@ -82,21 +84,21 @@ func (f *folder) write(t *testing.T, s *shelf) ipld.Node {
 	return n
 }
 
-// grow makes a tree of which no two leaves are the same.
-func grow(depth, width int, next *int) *folder {
+// grow returns a tree whose leaves are all distinct.
+func grow(depth, width int, next *int) *dirTree {
 	if depth == 0 {
 		*next++
-		return &folder{text: fmt.Sprint("leaf ", *next)}
+		return &dirTree{text: fmt.Sprint("leaf ", *next)}
 	}
-	f := &folder{}
+	f := &dirTree{}
 	for range width {
 		f.entries = append(f.entries, grow(depth-1, width, next))
 	}
 	return f
 }
 
-// change does one thing somewhere to a tree.
-func (f *folder) change(r *rand.Rand, next *int) {
+// change makes one random change to the tree.
+func (f *dirTree) change(r *rand.Rand, next *int) {
 	at := r.IntN(len(f.entries))
 	if down := f.entries[at]; len(down.entries) > 0 && r.IntN(4) > 0 {
 		down.change(r, next)
@@ -121,12 +123,16 @@ func (f *folder) change(r *rand.Rand, next *int) {
 	}
 }
 
-// TestFormer: whatever was changed, a walk beside the former DAG looks at all that is new, its
-// count is that of a whole walk, and it costs what was changed.
+// After any change, a walk with a base visits every new block, gives the totals of a full walk, and
+// reads a bounded amount.
 func TestFormer(t *testing.T) {
-	for seed := range uint64(100) {
+	seeds := uint64(20)
+	if slow.Enabled() {
+		seeds = 100
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 0))
-		s, next := &shelf{blocks: map[cid.Cid]blocks.Block{}}, 0
+		s, next := &memStore{blocks: map[cid.Cid]blocks.Block{}}, 0
 		tree := grow(4, 6, &next)
 		before := tree.write(t, s).Cid()
 		inBase := map[cid.Cid]bool{}
@@ -152,12 +158,12 @@ func TestFormer(t *testing.T) {
 		}
 		former := NewFormer(before, s.read)
 		w.Beside(former)
-		looked := map[cid.Cid]bool{}
+		visited := map[cid.Cid]bool{}
 		for _, c := range s.walk(t, w) {
-			looked[c] = true
+			visited[c] = true
 		}
 		for _, c := range all {
-			if !inBase[c] && !looked[c] {
+			if !inBase[c] && !visited[c] {
 				t.Fatalf("seed %d: %s is new, and was not looked at", seed, c)
 			}
 		}
@@ -180,12 +186,12 @@ func TestFormer(t *testing.T) {
 	}
 }
 
-// TestFormerCost: one leaf of very many costs the way to it.
-func TestFormerCost(t *testing.T) {
-	s, next := &shelf{blocks: map[cid.Cid]blocks.Block{}}, 0
+// Changing one leaf of a large tree costs only the path to it.
+func TestBaseCost(t *testing.T) {
+	s, next := &memStore{blocks: map[cid.Cid]blocks.Block{}}, 0
 	tree := grow(4, 12, &next)
 	before := tree.write(t, s).Cid()
-	tree.entries = slices.Insert(tree.entries, 3, grow(0, 0, &next)) // what comes in moves the others
+	tree.entries = slices.Insert(tree.entries, 3, grow(0, 0, &next)) // an insertion shifts the siblings
 	tree.entries[8].entries[5].entries[11].entries[0] = grow(0, 0, &next)
 	after := tree.write(t, s).Cid()
 	w, err := NewWalk(after, -1)
@@ -202,9 +208,9 @@ func TestFormerCost(t *testing.T) {
 	}
 }
 
-// TestFormerMissing: what cannot be read is no ground to leave anything out.
-func TestFormerMissing(t *testing.T) {
-	s, next := &shelf{blocks: map[cid.Cid]blocks.Block{}}, 0
+// An unreadable base block causes nothing to be skipped.
+func TestBaseMissing(t *testing.T) {
+	s, next := &memStore{blocks: map[cid.Cid]blocks.Block{}}, 0
 	root := grow(2, 3, &next).write(t, s)
 	w, err := NewWalk(root.Cid(), -1)
 	if err != nil {
@@ -216,10 +222,9 @@ func TestFormerMissing(t *testing.T) {
 	}
 }
 
-// TestFormerHostile: large blocks of a former DAG are not read again and again for small ones of
-// a new one that was made for that.
-func TestFormerHostile(t *testing.T) {
-	s, made := &shelf{blocks: map[cid.Cid]blocks.Block{}}, 0
+// A crafted new DAG cannot cause large base blocks to be read repeatedly.
+func TestBaseCrafted(t *testing.T) {
+	s, made := &memStore{blocks: map[cid.Cid]blocks.Block{}}, 0
 	node := func(size int, below ...ipld.Node) ipld.Node {
 		made++
 		n := merkledag.NodeWithData(append(make([]byte, size), fmt.Sprint(made)...))
@@ -234,7 +239,7 @@ func TestFormerHostile(t *testing.T) {
 	const depth, size = 12, 1 << 20
 	old := node(size)
 	for range depth {
-		old = node(size, old) // each is beside both below a new one
+		old = node(size, old) // each is paired with both children of a new block
 	}
 	var tree func(depth int) ipld.Node
 	tree = func(depth int) ipld.Node {
@@ -252,7 +257,7 @@ func TestFormerHostile(t *testing.T) {
 		reads++
 		return s.read(c)
 	}))
-	if looked := len(s.walk(t, w)); looked != 2<<depth-1 || reads > baseReadAllowance/size+1 {
-		t.Errorf("%d blocks were looked at, and %d large ones read beside them", looked, reads)
+	if visited := len(s.walk(t, w)); visited != 2<<depth-1 || reads > baseReadAllowance/size+1 {
+		t.Errorf("%d blocks were looked at, and %d large ones read beside them", visited, reads)
 	}
 }

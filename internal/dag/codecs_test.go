@@ -12,7 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// made is a block of a codec.
+// made returns a block with the given codec and hash.
 func made(t testing.TB, codec multicodec.Code, hash uint64, data []byte) blocks.Block {
 	t.Helper()
 	c, err := cid.V1Builder{Codec: uint64(codec), MhType: hash}.Sum(data)
@@ -26,7 +26,7 @@ func made(t testing.TB, codec multicodec.Code, hash uint64, data []byte) blocks.
 	return b
 }
 
-// jose is a signed dag-jose block about another block.
+// jose returns a signed dag-jose block that links to of.
 func jose(t testing.TB, of cid.Cid) blocks.Block {
 	t.Helper()
 	payload := of.Bytes()
@@ -49,7 +49,7 @@ func gitTree(t testing.TB, of cid.Cid) blocks.Block {
 	return made(t, multicodec.GitRaw, multihash.SHA1, append(fmt.Appendf(nil, "tree %d\x00", len(entry)), entry...))
 }
 
-// TestCodecs has a block of every codec that Kubo decodes, and of one that nobody does.
+// TestCodecs covers every codec that Kubo decodes, and an unknown one.
 func TestCodecs(t *testing.T) {
 	leaf := made(t, multicodec.Raw, multihash.SHA2_256, []byte("leaf")).Cid()
 	blob := made(t, multicodec.GitRaw, multihash.SHA1, []byte("blob 4\x00leaf"))
@@ -79,7 +79,7 @@ func TestCodecs(t *testing.T) {
 	}
 }
 
-// seedCodecs are for FuzzLinks.
+// seedCodecs seeds FuzzLinks.
 func seedCodecs(f *testing.F) {
 	leaf := made(f, multicodec.Raw, multihash.SHA2_256, []byte("leaf")).Cid()
 	blob := made(f, multicodec.GitRaw, multihash.SHA1, []byte("blob 4\x00leaf"))

@@ -71,7 +71,7 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// FuzzLinks: whatever a block holds, it has links or is invalid.
+// Any block either decodes or fails as invalid.
 func FuzzLinks(f *testing.F) {
 	for _, codec := range []uint64{cid.DagProtobuf, cid.DagCBOR, cid.DagJSON} {
 		f.Add(codec, []byte{})
@@ -94,7 +94,7 @@ func FuzzLinks(f *testing.F) {
 	})
 }
 
-// TestIsLeaf: what is said to be a leaf has no links, and those of files are.
+// IsLeaf is true for file leaves, and never for a block with links.
 func TestIsLeaf(t *testing.T) {
 	link := numbered(cid.Raw, 1)
 	linked := linking(link, link).RawData()

@@ -19,8 +19,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// TestDescent finds all that is below files of every kind, and reads of them only
-// what has links.
+// Descent finds all links of every kind of file, and reads only blocks with links.
 func TestDescent(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -88,7 +87,7 @@ func TestDescent(t *testing.T) {
 	}
 }
 
-// count walks all that is below a node, and counts the blocks with links.
+// count walks the DAG below c and counts the blocks with links.
 func count(t *testing.T, store ipld.DAGService, c cid.Cid, below map[cid.Cid]bool, inner *int) {
 	t.Helper()
 	node, err := store.Get(t.Context(), c)
@@ -106,8 +105,8 @@ func count(t *testing.T, store ipld.DAGService, c cid.Cid, below map[cid.Cid]boo
 	}
 }
 
-// TestDescentOfManyPaths: thirty levels, each of which leads to the next one twice, with more
-// between than is remembered, are a billion paths to ten thousand blocks.
+// Thirty levels that each link to the next twice, with more blocks in between than are remembered,
+// give a billion paths to ten thousand blocks.
 func TestDescentOfManyPaths(t *testing.T) {
 	const levels, between, limit = 30, 300, 100
 	all := map[cid.Cid]blocks.Block{}

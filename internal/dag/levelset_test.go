@@ -33,7 +33,7 @@ func randomShape(r *rand.Rand, count int) shape {
 	return s
 }
 
-// within are the lowest levels of all that is at most so far below a root.
+// within returns the shortest distance of every block at most depth levels below root.
 func (s shape) within(root cid.Cid, depth int) map[cid.Cid]int {
 	found, level := map[cid.Cid]int{root: 0}, []cid.Cid{root}
 	for at := 1; at <= depth; at++ {
@@ -51,9 +51,9 @@ func (s shape) within(root cid.Cid, depth int) map[cid.Cid]int {
 	return found
 }
 
-// A walk that ends at a depth finds what is that near by the shortest way, in whatever order
-// blocks come, and counts an inner block once.
-func TestWalkOfSomeLevels(t *testing.T) {
+// A depth-limited walk finds every block within the depth by its shortest path, in any visiting
+// order, and counts an inner block once.
+func TestDepthLimitedWalk(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		s := randomShape(r, 60)
@@ -71,7 +71,7 @@ func TestWalkOfSomeLevels(t *testing.T) {
 			count(c)
 			var previous cid.Cid
 			for _, link := range s.links[c] {
-				if level < depth && link.Type() == cid.Raw && link != previous { // leaves count for each block that links to them
+				if level < depth && link.Type() == cid.Raw && link != previous { // a leaf counts once per parent
 					count(link)
 				}
 				previous = link
@@ -116,9 +116,8 @@ func TestWalkOfSomeLevels(t *testing.T) {
 	}
 }
 
-// Where each block leads to the next ones, the longest way first, a walk looks at each once for
-// each level at most, and not once for each way.
-func TestWalkOfManyWays(t *testing.T) {
+// Even when the longest path comes first, a block is visited at most once per level, not once per path.
+func TestWalkOfManyPaths(t *testing.T) {
 	const count, depth = 400, 64
 	w, err := NewWalk(numbered(cid.DagProtobuf, 0), depth)
 	if err != nil {

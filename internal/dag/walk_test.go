@@ -12,9 +12,10 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// numbered is a CID that no block need have.
+// numbered returns a synthetic CID.
 func numbered(codec uint64, n int) cid.Cid {
 	digest := binary.BigEndian.AppendUint64(make([]byte, 24, 32), uint64(n))
 	hash, err := multihash.Encode(digest, multihash.SHA2_256)
@@ -24,7 +25,7 @@ func numbered(codec uint64, n int) cid.Cid {
 	return cid.NewCidV1(codec, hash)
 }
 
-// linking is a dag-pb block with these links, under a CID that it need not have.
+// linking returns a dag-pb block with the given links under the CID c, which need not match.
 func linking(c cid.Cid, links ...cid.Cid) blocks.Block {
 	var data []byte
 	for _, l := range links {
@@ -38,8 +39,7 @@ func linking(c cid.Cid, links ...cid.Cid) blocks.Block {
 	return b
 }
 
-// TestWalkMemory: whatever the shape of a DAG, what a walk remembers of it is
-// bounded by bytes, which are counted here.
+// The memory of a walk is bounded for every shape of DAG.
 func TestWalkMemory(t *testing.T) {
 	const perLink = 36 + 4
 	newWalk := func() *Walk {
@@ -70,6 +70,7 @@ func TestWalkMemory(t *testing.T) {
 		}
 	})
 	t.Run("two blocks in turn", func(t *testing.T) {
+		slow.Test(t)
 		w := newWalk()
 		links := make([]cid.Cid, 1<<20)
 		for i := range links {
@@ -103,6 +104,7 @@ func TestWalkMemory(t *testing.T) {
 		}
 	})
 	t.Run("a million blocks", func(t *testing.T) {
+		slow.Test(t)
 		w := newWalk()
 		const width = 1000
 		peak := 0
@@ -134,7 +136,7 @@ func TestWalkMemory(t *testing.T) {
 		w := newWalk()
 		w.stackLimit = 1 << 20
 		var err error
-		for i := 0; err == nil && i < 1000; i++ { // each node has the next one and a thousand others
+		for i := 0; err == nil && i < 1000; i++ { // each node links to the next and to a thousand others
 			links := make([]cid.Cid, 1000)
 			for j := range links {
 				links[j] = numbered(cid.DagProtobuf, 1+i*1000+j)
@@ -162,7 +164,7 @@ func TestWalkMemory(t *testing.T) {
 	})
 }
 
-// TestSet: what differs in codec, hash or digest is another CID; the version is not looked at.
+// Set distinguishes codec, hash function and digest, but not the CID version.
 func TestSet(t *testing.T) {
 	var s Set
 	sum := func(codec, hash uint64, length int, text string) cid.Cid {
@@ -202,7 +204,7 @@ func TestSet(t *testing.T) {
 	}
 }
 
-// TestNesting: no decoder of links follows nesting without end, whatever it is of.
+// Every decoder limits its nesting depth.
 func TestNesting(t *testing.T) {
 	const size = 2 << 20
 	half := func(open, inner, end string) []byte {

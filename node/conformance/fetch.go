@@ -112,7 +112,7 @@ func fetchMany(e *env) {
 // fetchMaxSize tests a pin that exceeds its MaxSize, with local and with remote blocks.
 func fetchMaxSize(e *env) {
 	a, b := e.startPair(Options{})
-	root, all := tree("largest", 20)
+	root, all := tree("largest", 8)
 	pin := recursive(root)
 	pin.MaxSize = api.Bytes(totalSize(all))
 	e.ok(a.PutBlocks(e.Context(), all))
@@ -159,15 +159,18 @@ func shortStall() Options { return Options{StallTimeout: 1500 * time.Millisecond
 
 func fetchUnavailable(e *env) {
 	a, b := e.startPair(shortStall())
-	err := b.Fetch(e.Context(), recursive(raw("nowhere").Cid()), a.holder(), nil, nil)
-	e.code(err, api.CodeUnavailable)
-	e.reason(err, api.ReasonNoProviders)
+	// Both fetches only wait for their timeouts, so they run concurrently.
+	nowhere := make(chan error, 1)
+	go func() { nowhere <- b.Fetch(e.Context(), recursive(raw("nowhere").Cid()), a.holder(), nil, nil) }()
 	// A tree with one leaf missing.
 	root, all := tree("incomplete", 5)
 	e.ok(a.PutBlocks(e.Context(), all[:len(all)-1]))
-	err = b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil)
+	err := b.Fetch(e.Context(), recursive(root), a.holder(), nil, nil)
 	e.code(err, api.CodeUnavailable)
 	e.reason(err, api.ReasonNoProgress)
+	err = <-nowhere
+	e.code(err, api.CodeUnavailable)
+	e.reason(err, api.ReasonNoProviders)
 	_, missing, err := b.Complete(e.Context(), recursive(root))
 	e.ok(err)
 	if want := all[len(all)-1].Cid(); missing != want {

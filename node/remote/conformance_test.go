@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -17,16 +18,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/conformance"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
 
-// Its pins may be anybody's, so the peer has no way to look for strays in it and to give
-// them another name.
-func TestPinsAreNotLeft(t *testing.T) {
+// An external node may hold pins of others, so it must not offer the scan for orphan pins.
+func TestNoOrphanScan(t *testing.T) {
 	if _, can := any((*remote.Node)(nil)).(contract.ClusterPinner); can {
-		t.Error("a node that runs elsewhere is searched for strays")
+		t.Error("an external node is scanned for orphan pins")
 	}
 }
 
@@ -37,19 +38,19 @@ func testLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// folder is the repository of a Kubo, for one peer.
-type folder struct {
+// kuboRepo is the repository of a Kubo that one peer uses.
+type kuboRepo struct {
 	dir   string
 	owner peer.ID
 }
 
-// both is a Kubo and a peer's way to it, which the tests see as one node.
-type both struct {
+// kuboNode is a Kubo together with a peer's connection to it, which the suite treats as one node.
+type kuboNode struct {
 	*remote.Node
 	kubo *kubo
 }
 
-func (b both) Run(ctx context.Context) error {
+func (b kuboNode) Run(ctx context.Context) error {
 	stop, err := b.kubo.open()
 	if err != nil {
 		return err
@@ -57,24 +58,24 @@ func (b both) Run(ctx context.Context) error {
 	return errors.Join(b.Node.Run(ctx), stop())
 }
 
-func (f folder) New(t *testing.T, o conformance.Options) conformance.Node {
+func (f kuboRepo) New(t *testing.T, o conformance.Options) conformance.Node {
 	k := newKubo(t, f.dir, "127.0.0.1:0")
 	n, err := remote.New(remote.Config{URL: k.url(), Owner: f.owner, StallTimeout: o.StallTimeout, StallLimit: o.StallLimit, LeaseLinger: o.LeaseLinger,
 		LookEvery: 100 * time.Millisecond}, testLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return both{n, k}
+	return kuboNode{n, k}
 }
 
-func (f folder) Info(n conformance.Node) peer.AddrInfo {
-	host := n.(both).kubo.node.PeerHost
+func (f kuboRepo) Info(n conformance.Node) peer.AddrInfo {
+	host := n.(kuboNode).kubo.node.PeerHost
 	return peer.AddrInfo{ID: host.ID(), Addrs: host.Addrs()}
 }
 
-func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.PinMode) {
+func (f kuboRepo) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.PinMode) {
 	t.Helper()
-	user, err := coreapi.NewCoreAPI(n.(both).kubo.node)
+	user, err := coreapi.NewCoreAPI(n.(kuboNode).kubo.node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,9 +89,9 @@ func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.
 	}
 }
 
-func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
+func (f kuboRepo) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
 	t.Helper()
-	pinning := n.(both).kubo.node.Pinning
+	pinning := n.(kuboNode).kubo.node.Pinning
 	for pin := range pinning.RecursiveKeys(t.Context(), true) {
 		if pin.Pin.Key == c && pin.Pin.Name == "user" {
 			return api.ModeRecursive
@@ -104,23 +105,31 @@ func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.Pi
 	return ""
 }
 
-func (f folder) Damage(t *testing.T, _ conformance.Node, _ cid.Cid) {
-	t.Fatal("a node that runs elsewhere looks after its own disk")
+func (f kuboRepo) Damage(t *testing.T, _ conformance.Node, _ cid.Cid) {
+	t.Fatal("an external node manages its own disk")
 }
 
-func (f folder) Wipe(t *testing.T) {
+func (f kuboRepo) Wipe(t *testing.T) {
 	t.Helper()
 	if err := os.RemoveAll(f.dir); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func newFolder(t *testing.T) folder {
+func newKuboRepo(t *testing.T) kuboRepo {
 	t.Helper()
-	return folder{dir: filepath.Join(t.TempDir(), "ipfs"), owner: test.RandPeerIDFatal(t)}
+	return kuboRepo{dir: filepath.Join(t.TempDir(), "ipfs"), owner: test.RandPeerIDFatal(t)}
 }
 
+// slowCases matches the cases that wait for Kubo to stall, or make thousands of requests.
+var slowCases = regexp.MustCompile("unavailable|outlives|appears|a_tree|deep_tree|many_small")
+
 func TestConformance(t *testing.T) {
-	conformance.Suite(t, func(t *testing.T) conformance.Store { return newFolder(t) },
-		func(t *testing.T, test func(*testing.T)) { test(t) }, remote.Lacks)
+	conformance.Suite(t, func(t *testing.T) conformance.Store { return newKuboRepo(t) },
+		func(t *testing.T, test func(*testing.T)) {
+			if slowCases.MatchString(t.Name()) {
+				slow.Test(t)
+			}
+			test(t)
+		}, remote.Lacks)
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// hangs leads to who takes all that is sent and says nothing.
+// hangs dials a server that reads everything and never responds.
 func hangs(context.Context, string, string) (net.Conn, error) {
 	near, far := net.Pipe()
-	go func() { _, _ = io.Copy(io.Discard, far) }() // until the near end is closed
+	go func() { _, _ = io.Copy(io.Discard, far) }() // until the client closes
 	return near, nil
 }
 
-// A node that takes connections and says nothing is found out in seconds.
+// A hung node is detected within seconds.
 func TestNodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, err := New(Config{URL: "http://node"}, nil)
@@ -38,7 +38,7 @@ func TestNodeHangs(t *testing.T) {
 	})
 }
 
-// What a node answers says why a pin fails, and so does one that answers too late.
+// The node's errors and timeouts map to pin failure reasons.
 func TestReasons(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := newClient(Config{URL: "http://node"})

@@ -27,7 +27,7 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 )
 
-// registerDatastores tells Kubo of its own datastores, once in a process.
+// registerDatastores registers Kubo's datastore plugins, once per process.
 var registerDatastores = sync.OnceValue(func() error {
 	for _, p := range append(append([]plugin.Plugin{}, flatfs.Plugins...), levelds.Plugins...) {
 		store := p.(plugin.PluginDatastore)
@@ -38,15 +38,14 @@ var registerDatastores = sync.OnceValue(func() error {
 	return nil
 })
 
-// kubo is a Kubo as its users run it: a repository, a node, and the RPC API.
+// kubo is a standalone Kubo: a repository, a node and the RPC API.
 type kubo struct {
 	dir    string
-	server *httptest.Server // its listener is there before the node
+	server *httptest.Server // listens before the node starts
 	node   *core.IpfsNode
 }
 
-// newKubo makes a Kubo that does not run yet. at is where it listens: a port of this
-// machine, or the path of a unix socket.
+// newKubo returns a Kubo that is not running yet. at is a local TCP address or the path of a Unix socket.
 func newKubo(t *testing.T, dir, at string) *kubo {
 	t.Helper()
 	network := "tcp"
@@ -57,11 +56,11 @@ func newKubo(t *testing.T, dir, at string) *kubo {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = l.Close() }) // where the node never ran
+	t.Cleanup(func() { _ = l.Close() }) // in case the node never ran
 	return &kubo{dir: dir, server: &httptest.Server{Listener: l, Config: &http.Server{}}}
 }
 
-// run opens it until the test ends, or the returned function is called.
+// run starts the Kubo until the test ends or stop is called.
 func (k *kubo) run(t *testing.T) (stop func()) {
 	t.Helper()
 	end, err := k.open()
@@ -84,8 +83,7 @@ func (k *kubo) url() string {
 	return "http://" + k.server.Listener.Addr().String()
 }
 
-// open makes the repository unless there is one, and serves until the returned function
-// is called.
+// open creates the repository if necessary and serves until stop is called.
 func (k *kubo) open() (stop func() error, err error) {
 	if err := errors.Join(registerDatastores(), k.init()); err != nil {
 		return nil, err
@@ -132,7 +130,7 @@ func (k *kubo) init() error {
 	}
 	c.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
 	c.Bootstrap, c.Discovery.MDNS.Enabled, c.AutoConf.Enabled = nil, false, config.False
-	c.Provide.Enabled = config.False // there is nobody to tell
+	c.Provide.Enabled = config.False // there is no routing
 	c.AutoTLS.Enabled, c.Swarm.DisableNatPortMap = config.False, true
 	c.DNS.Resolvers, c.Routing.DelegatedRouters, c.Ipns.DelegatedPublishers = nil, nil, nil
 	if err := os.MkdirAll(filepath.Dir(k.dir), 0o700); err != nil {
@@ -141,7 +139,7 @@ func (k *kubo) init() error {
 	return fsrepo.Init(k.dir, c)
 }
 
-// tree is a root over so many leaves.
+// tree returns a root with width leaves.
 func tree(t *testing.T, width int) (top blocks.Block, leaves []blocks.Block) {
 	t.Helper()
 	root := merkledag.NodeWithData(nil)

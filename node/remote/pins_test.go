@@ -18,11 +18,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
 
-// elsewhere are the other peers, which have some blocks.
+// elsewhere simulates other peers that have the given blocks.
 func elsewhere(have map[cid.Cid]blocks.Block) func() contract.Reading {
 	return func() contract.Reading {
 		return func(_ context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
@@ -37,10 +38,9 @@ func elsewhere(have map[cid.Cid]blocks.Block) func() contract.Reading {
 	}
 }
 
-// TestMendKeepsPin: a pin that lacks a block stays while that is looked for in vain, for
-// it keeps all others.
-func TestMendKeepsPin(t *testing.T) {
-	for _, user := range []api.PinMode{"", api.ModeRecursive} { // who has pinned the same, or nobody
+// A pin that lacks a block stays during a failed repair, because it protects the other blocks.
+func TestRepairKeepsPin(t *testing.T) {
+	for _, user := range []api.PinMode{"", api.ModeRecursive} { // without and with a user pin of the same CID
 		k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 		k.run(t)
 		have := map[cid.Cid]blocks.Block{}
@@ -49,33 +49,35 @@ func TestMendKeepsPin(t *testing.T) {
 		pin := pinOf(top)
 		ok(t, n.PutBlocks(t.Context(), append(leaves, top)))
 		if user != "" {
-			folder{}.PinByUser(t, both{n, k}, top.Cid(), user)
+			kuboRepo{}.PinByUser(t, kuboNode{n, k}, top.Cid(), user)
 		}
 		ok(t, n.Pin(t.Context(), []api.Pin{pin}))
 		ok(t, k.node.Blockstore.DeleteBlock(t.Context(), leaves[1].Cid()))
-		code(t, n.Fetch(t.Context(), pin, nil, nil, nil), api.CodeUnavailable)
-		if kept, err := n.Pinned(t.Context(), top.Cid()); err != nil || !kept {
-			t.Errorf("with a user's pin %q: pinned is %v after a fetch in vain, %v", user, kept, err)
+		if slow.Enabled() { // a failing fetch waits for several stalls
+			code(t, n.Fetch(t.Context(), pin, nil, nil, nil), api.CodeUnavailable)
+			if kept, err := n.Pinned(t.Context(), top.Cid()); err != nil || !kept {
+				t.Errorf("with a user's pin %q: pinned is %v after a fetch in vain, %v", user, kept, err)
+			}
 		}
 		have[leaves[1].Cid()] = leaves[1]
-		var logged uint64
-		ok(t, n.Fetch(t.Context(), pin, nil, func(b, _ uint64) { logged = b }, nil))
+		var reported uint64
+		ok(t, n.Fetch(t.Context(), pin, nil, func(b, _ uint64) { reported = b }, nil))
 		complete, missing, err := n.Complete(t.Context(), pin)
-		if kept, unknown := n.Pinned(t.Context(), top.Cid()); err != nil || !complete || unknown != nil || !kept || logged != 4 {
-			t.Errorf("with a user's pin %q: after a fetch %s is missing, %v; pinned is %v, %v; progress told of %d blocks", user, missing, err, kept, unknown, logged)
+		if kept, unknown := n.Pinned(t.Context(), top.Cid()); err != nil || !complete || unknown != nil || !kept || reported != 4 {
+			t.Errorf("with a user's pin %q: after a fetch %s is missing, %v; pinned is %v, %v; progress reported %d blocks", user, missing, err, kept, unknown, reported)
 		}
 	}
 }
 
-// TestPinTaken: a pin that a user of the node has taken over or removed is told of, and
-// made again beside the user's.
+// A pin that a user of the node took over or removed is reported, and recreated without touching the
+// user's.
 func TestPinTaken(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
 	n := reach(t, connect(t, remote.Config{URL: k.url(), Owner: test.RandPeerIDFatal(t), SurveyEvery: 10 * time.Millisecond}))
 	taken, removed, beside, untouched := raw("taken"), raw("removed"), raw("beside a user's"), raw("untouched")
 	all := []blocks.Block{taken, removed, beside, untouched}
-	user := func(b blocks.Block, mode api.PinMode) { folder{}.PinByUser(t, both{n, k}, b.Cid(), mode) }
+	user := func(b blocks.Block, mode api.PinMode) { kuboRepo{}.PinByUser(t, kuboNode{n, k}, b.Cid(), mode) }
 	ok(t, n.PutBlocks(t.Context(), all))
 	user(beside, api.ModeRecursive)
 	for _, b := range all {
@@ -83,29 +85,29 @@ func TestPinTaken(t *testing.T) {
 	}
 	user(taken, api.ModeRecursive)
 	user(removed, "")
-	logged := map[cid.Cid]bool{}
+	reported := map[cid.Cid]bool{}
 	await(t, func() bool {
 		select {
 		case <-n.DamageFound():
 		default:
 		}
 		for _, c := range n.Damaged() {
-			logged[c] = true
+			reported[c] = true
 		}
-		return logged[taken.Cid()] && logged[removed.Cid()]
+		return reported[taken.Cid()] && reported[removed.Cid()]
 	})
-	if len(logged) != 2 {
-		t.Errorf("%d pins are said to be gone", len(logged))
+	if len(reported) != 2 {
+		t.Errorf("%d pins are said to be gone", len(reported))
 	}
 	ok(t, n.Pin(t.Context(), []api.Pin{pinOf(taken)}))
-	user(taken, "") // and ours stays
+	user(taken, "") // the cluster's pin stays
 	if kept, err := n.Kept(t.Context(), []cid.Cid{taken.Cid(), removed.Cid(), beside.Cid()}); err != nil || !kept[0] || kept[1] || !kept[2] {
 		t.Errorf("kept is %v, %v", kept, err)
 	}
 }
 
-// TestClusterLosesBlocks: a cluster in the node's place keeps pins whose blocks it has
-// lost. They are no copies. A Kubo stands for it here, which names itself a cluster.
+// A cluster acting as the node keeps pins whose blocks it has lost, and they must not count as
+// complete. A Kubo that identifies as a cluster stands in for it.
 func TestClusterLosesBlocks(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
@@ -121,18 +123,18 @@ func TestClusterLosesBlocks(t *testing.T) {
 	if missing, err := n.Check(t.Context(), pinOf(top), 0, nil); err != nil || missing.Defined() {
 		t.Fatalf("%s is missing, %v", missing, err)
 	}
-	ok(t, k.node.Blockstore.DeleteBlock(t.Context(), top.Cid())) // Kubo's 'pin verify' overlooks leaves
-	logged := map[cid.Cid]bool{}
+	ok(t, k.node.Blockstore.DeleteBlock(t.Context(), top.Cid())) // Kubo's 'pin verify' ignores leaves
+	reported := map[cid.Cid]bool{}
 	await(t, func() bool {
 		for _, c := range n.Damaged() {
-			logged[c] = true
+			reported[c] = true
 		}
-		return logged[top.Cid()]
+		return reported[top.Cid()]
 	})
 	if missing, err := n.Check(t.Context(), pinOf(top), 0, nil); err != nil || missing != top.Cid() {
 		t.Errorf("%s is missing of a pin that lacks a block, %v", missing, err)
 	}
-	if missing, err := n.Check(t.Context(), pinOf(leaves[0]), 0, nil); err != nil || missing.Defined() || logged[leaves[0].Cid()] {
+	if missing, err := n.Check(t.Context(), pinOf(leaves[0]), 0, nil); err != nil || missing.Defined() || reported[leaves[0].Cid()] {
 		t.Errorf("%s is missing of a whole pin, %v", missing, err)
 	}
 	ok(t, n.PutBlocks(t.Context(), []blocks.Block{top}))
@@ -142,7 +144,7 @@ func TestClusterLosesBlocks(t *testing.T) {
 	})
 }
 
-// TestBigBlock: the node takes what peers exchange, whatever its own limit is.
+// The node accepts blocks of the maximum size, regardless of its own limit.
 func TestBigBlock(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)

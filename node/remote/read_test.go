@@ -14,11 +14,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestSlowCluster: that a cluster does not bring a block in the little time that it is
-// given after a miss does not make that time longer.
+// A short timeout after a miss does not prolong the period of short timeouts.
 func TestSlowCluster(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // else the end of the request is not noticed
+		_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice the cancellation
 		<-r.Context().Done()
 	}))
 	defer server.Close()
@@ -43,9 +42,8 @@ func TestSlowCluster(t *testing.T) {
 	}
 }
 
-// TestMendedInCluster: what a cluster has said of a pin does not hold any more when the pin was made
-// again, be it while the cluster was about to say it.
-func TestMendedInCluster(t *testing.T) {
+// Pinning again overrides a cluster's report of a broken pin, even a report that is in flight.
+func TestRepairedInCluster(t *testing.T) {
 	c, err := cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}.Sum([]byte("lost"))
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +81,7 @@ func TestMendedInCluster(t *testing.T) {
 		}
 	}
 	check("at first", c)
-	n.pinAudit.cachedUntil = time.Now().Add(time.Hour) // the answer is good enough for so long
+	n.pinAudit.cachedUntil = time.Now().Add(time.Hour) // keep the result cached
 	mend()
 	check("mended", cid.Undef)
 	n.pinAudit.cachedUntil = time.Time{}

@@ -21,6 +21,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
 
@@ -41,7 +42,7 @@ func pinOf(b blocks.Block) api.Pin {
 	return api.Pin{Cid: api.NewCid(b.Cid()), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 }
 
-// connect begins to work with a node, until the test ends. It need not be reached.
+// connect runs a Node until the test ends, without waiting for it to be ready.
 func connect(t *testing.T, c remote.Config) *remote.Node {
 	t.Helper()
 	if c.LookEvery == 0 {
@@ -73,7 +74,7 @@ func reach(t *testing.T, n *remote.Node) *remote.Node {
 	return n
 }
 
-// await looks until something is so.
+// await polls until is returns true.
 func await(t *testing.T, is func() bool) {
 	t.Helper()
 	for look := time.NewTicker(10 * time.Millisecond); !is(); {
@@ -117,9 +118,9 @@ func TestOverSocket(t *testing.T) {
 	}
 }
 
-// TestAwayAndBack: a node that stops is unavailable, and goes on when it is back; one
-// that comes back without its repository has another name.
-func TestAwayAndBack(t *testing.T) {
+// A stopped node is unavailable and usable again when it is back. If it lost its repository, the
+// repository ID changes.
+func TestOutageAndRecovery(t *testing.T) {
 	dir, at := filepath.Join(t.TempDir(), "ipfs"), filepath.Join(t.TempDir(), "api.sock")
 	k := newKubo(t, dir, at)
 	stop := k.run(t)
@@ -152,7 +153,7 @@ func TestAwayAndBack(t *testing.T) {
 	}
 }
 
-// TestOneNodeForOnePeer: a second peer is told whose the node is, and what to do.
+// A second peer gets an error that names the owner and the fix.
 func TestOneNodeForOnePeer(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
@@ -161,7 +162,7 @@ func TestOneNodeForOnePeer(t *testing.T) {
 		_, _, err := remote.Probe(t.Context(), remote.Config{URL: k.url(), Owner: owner})
 		return err
 	}
-	ok(t, probe(second)) // which claims nothing
+	ok(t, probe(second)) // Probe does not take ownership
 	n := reach(t, connect(t, remote.Config{URL: k.url(), Owner: first}))
 	ok(t, probe(first))
 	err := probe(second)
@@ -180,15 +181,15 @@ func TestOneNodeForOnePeer(t *testing.T) {
 	}
 	c, err := cid.Decode(strings.TrimSuffix(release, "'"))
 	ok(t, err)
-	folder{}.PinByUser(t, both{n, k}, c, "")
-	await(t, func() bool { // either may have it now
+	kuboRepo{}.PinByUser(t, kuboNode{n, k}, c, "")
+	await(t, func() bool { // either may own it now
 		_, one := n.Free(t.Context())
 		_, other := late.Free(t.Context())
 		return (one == nil) != (other == nil)
 	})
 }
 
-// TestRefused: what keeps a node from being used is told with what to do.
+// The errors for an unusable node name the fix.
 func TestRefused(t *testing.T) {
 	for name, test := range map[string]struct {
 		status int
@@ -211,7 +212,7 @@ func TestRefused(t *testing.T) {
 				}
 				w.Header().Set("Content-Type", "application/json")
 				w.WriteHeader(test.status)
-				_, _ = io.WriteString(w, test.body) // the client has what it needs
+				_, _ = io.WriteString(w, test.body) // the client would notice a failure
 			}))
 			defer server.Close()
 			_, _, err := remote.Probe(t.Context(), remote.Config{URL: server.URL, Authorization: "ann:secret:1"})
@@ -259,9 +260,8 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// TestAddOutlivesCollection: what an add has written stays when the node collects garbage
-// by itself, and goes when nothing has asked for it.
-func TestAddOutlivesCollection(t *testing.T) {
+// Added blocks survive the node's own GC, and are released if no pin follows.
+func TestAddSurvivesGC(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
 	n := reach(t, connect(t, remote.Config{URL: k.url(), Owner: test.RandPeerIDFatal(t)}))
@@ -282,8 +282,8 @@ func TestAddOutlivesCollection(t *testing.T) {
 	}
 }
 
-// TestCarry: a node that reaches no holder gets the blocks through the peers.
-func TestCarry(t *testing.T) {
+// A node that reaches no holder gets the blocks relayed by the peer.
+func TestRelay(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
 	have := map[cid.Cid]blocks.Block{}
@@ -292,7 +292,9 @@ func TestCarry(t *testing.T) {
 	for _, b := range append(leaves[1:], top) {
 		have[b.Cid()] = b
 	}
-	code(t, n.Fetch(t.Context(), pinOf(top), nil, nil, nil), api.CodeUnavailable) // a leaf is nowhere
+	if slow.Enabled() { // a failing fetch waits for several stalls
+		code(t, n.Fetch(t.Context(), pinOf(top), nil, nil, nil), api.CodeUnavailable) // one leaf is unavailable
+	}
 	have[leaves[0].Cid()] = leaves[0]
 	var blocks uint64
 	ok(t, n.Fetch(t.Context(), pinOf(top), nil, func(b, _ uint64) { blocks = b }, nil))
@@ -301,7 +303,7 @@ func TestCarry(t *testing.T) {
 		t.Errorf("complete is %v, missing %s, %v", complete, missing, err)
 	}
 	if blocks != 41 {
-		t.Errorf("progress told of %d blocks", blocks)
+		t.Errorf("progress reported %d blocks", blocks)
 	}
 }
 

@@ -92,13 +92,13 @@ func TestCheckWithoutTrailers(t *testing.T) {
 	check(top, leaves[70].Cid())
 }
 
-// A response that was cut is an error. It is not a shorter list, a missing block or a success.
+// A truncated response is an error, not a shorter list, a missing block or a success.
 func TestTruncatedResponses(t *testing.T) {
 	n, proxy := behindLossyProxy(t)
 	top, leaves := tree(t, 3)
 	ok(t, n.PutBlocks(t.Context(), append([]blocks.Block{top}, leaves...)))
 	for _, leaf := range leaves {
-		folder{}.PinByUser(t, both{n, proxy.kubo}, leaf.Cid(), "mine")
+		kuboRepo{}.PinByUser(t, kuboNode{n, proxy.kubo}, leaf.Cid(), "mine")
 	}
 	userPins := func() error {
 		for _, err := range n.UserPins(t.Context()) {

@@ -8,13 +8,12 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// TestHolding: what an add has written is held while the add is at work, for some time
-// after, and until the pins that began by then have ended.
-func TestHolding(t *testing.T) {
+// A temporary pin stays during its add, for some time after, and until the pins started by then have ended.
+func TestTempPinExpiry(t *testing.T) {
 	h := &tempPins{linger: time.Hour, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
 	at := func(after time.Duration) []cid.Cid { return h.takeExpired(began.Add(after)) }
-	h.track(ownerMarker, began.Add(-time.Second)) // by a process that was killed
+	h.track(ownerMarker, began.Add(-time.Second)) // left by a killed process
 	end := h.beginAdd()
 	if !h.adding() {
 		t.Error("an add at work is not noticed")
@@ -28,7 +27,7 @@ func TestHolding(t *testing.T) {
 		t.Errorf("%v go while an add is at work", due)
 	}
 	end()
-	end() // harmless
+	end() // idempotent
 	pinned := h.begin()
 	if due := at(6 * time.Hour); h.adding() || len(due) != 0 {
 		t.Errorf("%v go right after the add", due)
@@ -45,8 +44,8 @@ func TestHolding(t *testing.T) {
 	}
 }
 
-// TestHeldAgain: what an add pins again while old pins are removed stays.
-func TestHeldAgain(t *testing.T) {
+// A temporary pin that is recreated while expired ones are being removed stays.
+func TestTempPinRecreated(t *testing.T) {
 	h := &tempPins{running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
 	root, err := wrapperOf(ownerMarker)
@@ -72,8 +71,8 @@ func TestHeldAgain(t *testing.T) {
 	}
 }
 
-// TestHeldWithoutLeader: a peer that may not have heard of an add's pin keeps what the add wrote (INV-KEPT).
-func TestHeldWithoutLeader(t *testing.T) {
+// A peer that may not have seen an add's pin keeps the temporary pins (INV-KEPT).
+func TestTempPinWithoutLeader(t *testing.T) {
 	h := &tempPins{linger: time.Hour, running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
 	began := time.Now()
 	h.track(ownerMarker, began)

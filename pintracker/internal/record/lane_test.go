@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What stands before the first slash of a name decides, and groups are spread evenly.
+// The lane depends on the name up to the first slash, and groups are spread evenly.
 func TestLaneOf(t *testing.T) {
 	lane := func(name string) uint8 { return laneOf(api.Pin{PinOptions: api.PinOptions{Name: name}}) }
 	for _, name := range []string{"", "photo.jpg", "/photo.jpg", "customer17"} {

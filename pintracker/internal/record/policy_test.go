@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// now is the instant of these tests.
+// now is the current time in these tests.
 var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano()
 
 func newPolicy() *Policy {
@@ -18,14 +18,14 @@ func newPolicy() *Policy {
 		YoungFor: 24 * time.Hour, Rand: rand.New(rand.NewPCG(1, 1))}
 }
 
-// wish is a pin that was asked for some time ago.
-func wish(ago time.Duration, mode api.PinMode, revision uint64) api.Pin {
+// pinAged returns a pin that was requested some time ago.
+func pinAged(ago time.Duration, mode api.PinMode, revision uint64) api.Pin {
 	return api.Pin{PinOptions: api.PinOptions{Mode: mode}, Revision: revision, Timestamp: time.Unix(0, now).Add(-ago)}
 }
 
 func TestConverge(t *testing.T) {
 	p := newPolicy()
-	young, old := wish(time.Hour, api.ModeRecursive, 1), wish(48*time.Hour, api.ModeRecursive, 1)
+	young, old := pinAged(time.Hour, api.ModeRecursive, 1), pinAged(48*time.Hour, api.ModeRecursive, 1)
 	queued, _ := p.Converge(Record{}, false, young, true, now)
 	pinned := Pinned(Started(queued, now), api.ModeRecursive, now)
 	failed := p.Failed(queued, api.StatusPinError, errors.New("no"), now)
@@ -35,7 +35,7 @@ func TestConverge(t *testing.T) {
 	large := p.Failed(queued, api.StatusPinError, api.Errorf(api.CodeTooLarge, "too large"), now)
 	large.Bytes = 1000
 	sized := func(mode api.PinMode, size api.Bytes) api.Pin {
-		pin := wish(0, mode, 2)
+		pin := pinAged(0, mode, 2)
 		pin.MaxSize = size
 		return pin
 	}
@@ -55,12 +55,12 @@ func TestConverge(t *testing.T) {
 		{"still queued", queued, true, young, true, api.StatusPinQueued, Fresh, false},
 		{"more urgent by now", queued, true, high, true, api.StatusPinQueued, High, true},
 		{"still pinned", pinned, true, young, true, api.StatusPinned, Idle, false},
-		{"another name", pinned, true, wish(0, api.ModeRecursive, 2), true, api.StatusPinned, Idle, true},
-		{"another mode", pinned, true, wish(0, api.ModeDirect, 2), true, api.StatusPinQueued, Fresh, true},
+		{"another name", pinned, true, pinAged(0, api.ModeRecursive, 2), true, api.StatusPinned, Idle, true},
+		{"another mode", pinned, true, pinAged(0, api.ModeDirect, 2), true, api.StatusPinQueued, Fresh, true},
 		{"failed, and not asked again", failed, true, young, true, api.StatusPinError, Retry, false},
-		{"failed, and asked again", failed, true, wish(0, api.ModeRecursive, 2), true, api.StatusPinQueued, Retry, true},
+		{"failed, and asked again", failed, true, pinAged(0, api.ModeRecursive, 2), true, api.StatusPinQueued, Retry, true},
 		{"given up", full, true, young, true, api.StatusPinError, Idle, false},
-		{"given up, and asked again", full, true, wish(0, api.ModeRecursive, 2), true, api.StatusPinQueued, Retry, true}, // it may have been added
+		{"given up, and asked again", full, true, pinAged(0, api.ModeRecursive, 2), true, api.StatusPinQueued, Retry, true}, // it may have been added
 		{"given up, and moved away", full, true, api.Pin{}, false, api.StatusUnpinQueued, Unpin, true},
 		{"too large, and asked again", large, true, sized(api.ModeRecursive, 1000), true, api.StatusPinError, Idle, true},
 		{"too large, and less of it asked", large, true, sized(api.ModeDirect, 1000), true, api.StatusPinQueued, Retry, true},
@@ -79,8 +79,8 @@ func TestConverge(t *testing.T) {
 	}
 }
 
-// The delay doubles up to its maximum; many failures, and content that can never be
-// right, are dead; a full disk never makes a pin dead.
+// The delay doubles up to its maximum. Many failures or invalid content make a pin dead; a full
+// disk never does.
 func TestFailed(t *testing.T) {
 	p := newPolicy()
 	delay := func(rec Record) time.Duration { return time.Duration(rec.Due - now) }
@@ -108,7 +108,7 @@ func TestFailed(t *testing.T) {
 	}
 }
 
-// What failed together comes back spread evenly over a fifth more or less than its delay.
+// Retries of simultaneous failures are spread evenly within 20% of the delay.
 func TestFailedAreSpread(t *testing.T) {
 	p := newPolicy()
 	for attempts, usual := range map[uint64]time.Duration{0: p.RetryMin, 10: p.RetryMax, 11: p.DeadDelay} {

@@ -12,7 +12,7 @@ import (
 var full = Record{Status: api.StatusPinError, Since: 1, Mode: api.ModeDirect, Revision: 2, Name: "n", Class: Dead,
 	Due: 3, Attempts: 4, Code: api.CodeInvalid, ErrText: "e", Blocks: 5, Bytes: 6, LastBlock: 7, rank: rankYoung, Loss: "r", Reason: api.ReasonUndecodable, RequestedAt: 8, OptionsHash: 9, Part: partEverywhere, Lane: 10}
 
-// What was once written must be readable for ever.
+// Stored records must stay readable.
 func TestRecordGolden(t *testing.T) {
 	const golden = "08021001180120022a016e3005380340044a07696e76616c696452016558056006680770017a0172800108880109900102" + "9a010b756e6465636f6461626c65" + "a0010a"
 	if got := hex.EncodeToString(full.Encode(nil)); got != golden {
@@ -36,7 +36,7 @@ func TestRecordOfEachMode(t *testing.T) {
 	}
 }
 
-// Records of an earlier release have no reason: it is what most likely was.
+// Records of an earlier release have no reason, so it is inferred.
 func TestReasonOfOldRecords(t *testing.T) {
 	for _, test := range []struct {
 		rec  Record
@@ -72,7 +72,7 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-// What is stored was made by hash/crc32.
+// Stored checksums were computed with hash/crc32.
 func TestChecksum(t *testing.T) {
 	data := []byte("a name, and what else a user wishes")
 	for i := range data {

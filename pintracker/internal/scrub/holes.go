@@ -25,7 +25,7 @@ type holes struct {
 type hole struct {
 	from     uint64    // blocks read before the missing one
 	times    int       // number of checks that stopped here
-	lastSeen time.Time // time of the last one
+	lastSeen time.Time // time of the last check
 }
 
 // add records that a check stopped after from blocks. It does nothing if the table is full.

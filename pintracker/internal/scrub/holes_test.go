@@ -15,22 +15,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// holed is a peer with one pin, of which some blocks are missing. What a look has found is
-// fetched a moment later.
+// holed is a peer with one pin that lacks some blocks. A block that a check finds missing is
+// fetched shortly after.
 type holed struct {
 	*peer
 	scrubber *Scrubber
-	missing  map[int]bool // by their place
+	missing  map[int]bool // by position
 	found    int
-	spoils   bool // its disk loses again what was fetched
+	spoils   bool // the disk loses refetched blocks again
 	fetches  int
-	cannot   error // what the node answers for a while after each fetch
+	nodeErr  error // returned by the node for a while after each fetch
 	failing  atomic.Bool
 }
 
 func (h *holed) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	if h.failing.Load() {
-		return nil, h.cannot
+		return nil, h.nodeErr
 	}
 	return h.peer.Kept(ctx, cids)
 }
@@ -57,7 +57,7 @@ func (h *holed) MarkLost(key string, _ int64, _ error) (bool, error) {
 		if !h.spoils {
 			delete(h.missing, h.found)
 		}
-		if h.cannot != nil {
+		if h.nodeErr != nil {
 			h.failing.Store(true)
 			time.AfterFunc(5*time.Second, func() { h.failing.Store(false) })
 		}
@@ -66,9 +66,8 @@ func (h *holed) MarkLost(key string, _ int64, _ error) (bool, error) {
 	return true, nil
 }
 
-// A pin that has lost several blocks is whole after one scrub, and none of it is read twice. On a
-// disk that loses whatever is written there is an end of it. A node that cannot answer just then is
-// asked again.
+// A pin with several missing blocks is complete after one scrub, and no block is read twice.
+// Rechecks end on a disk that loses every write. A temporary node error is retried.
 func TestSeveralHoles(t *testing.T) {
 	const blocks, holes = 3000, 100
 	for _, test := range []struct {
@@ -78,7 +77,7 @@ func TestSeveralHoles(t *testing.T) {
 	}{{"mended", false, nil}, {"lost again", true, nil}, {"node is away", false, errGone}, {"node cannot tell", false, syscall.EMFILE}} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &holed{peer: newPeer(1), missing: map[int]bool{}, spoils: test.spoils, cannot: test.cannot}
+				h := &holed{peer: newPeer(1), missing: map[int]bool{}, spoils: test.spoils, nodeErr: test.cannot}
 				h.blocks = blocks
 				for i := range holes {
 					h.missing[i*blocks/holes] = true
@@ -87,7 +86,7 @@ func TestSeveralHoles(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error, 1)
 				go func() { done <- h.scrubber.Run(ctx) }()
-				steer(t, h.scrubber, api.ScrubRequest{Start: true})
+				control(t, h.scrubber, api.ScrubRequest{Start: true})
 				time.Sleep(time.Hour)
 				cancel()
 				if err := <-done; err != nil {
@@ -105,8 +104,8 @@ func TestSeveralHoles(t *testing.T) {
 	}
 }
 
-// A disk that spoils more pins than are remembered has none of them fetched for ever. What was
-// given up before it was mended makes room after a day.
+// No pin is refetched forever, even if more are corrupt than the table holds. Unrepaired entries
+// expire after a day.
 func TestHolesOfManyPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h holes

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// While the node is away a scrub waits for it, says so once, and goes on where it was.
-func TestNodeIsAway(t *testing.T) {
+// During an outage the scrub waits, logs once, and then resumes.
+func TestNodeOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins, blocks = 20, 300
 		p := newPeer(pins)
@@ -45,21 +45,19 @@ func TestNodeIsAway(t *testing.T) {
 	})
 }
 
-// A node that is there, and breaks off its answers for one pin, does not keep a scrub from
-// the others.
-func TestAnswersEndEarly(t *testing.T) {
+// A pin whose responses always end early does not keep the scrub from the others.
+func TestResponsesEndEarly(t *testing.T) {
 	p := newPeer(20)
 	p.held, p.breaksOff = api.Amount{Pins: 20, Blocks: 20}, p.pins[3]
 	running(t, Config{Every: 24 * time.Hour, Bytes: 1 << 20}, p, func(t *testing.T, _ *Scrubber) {
-		if looked := p.looksIn(12 * time.Hour); looked != len(p.pins)-1 {
+		if looked := p.checksIn(12 * time.Hour); looked != len(p.pins)-1 {
 			t.Errorf("%d pins of %d were looked at", looked, len(p.pins))
 		}
 	})
 }
 
-// What waits for a look when the process ends is looked at by the next one, from where it was: a
-// mended pin is called pinned, and nothing else says that it has more holes.
-func TestLooksOutliveTheProcess(t *testing.T) {
+// Pending checks resume after a restart. Nothing else records that a repaired pin may have more holes.
+func TestPendingChecksSurviveRestart(t *testing.T) {
 	p := newPeer(10)
 	p.long = p.pins[0]
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
@@ -81,8 +79,8 @@ func TestLooksOutliveTheProcess(t *testing.T) {
 	}
 }
 
-// A crash forgets next to nothing of what waits for a look.
-func TestLooksOutliveACrash(t *testing.T) {
+// A crash loses almost no pending checks.
+func TestPendingChecksSurviveCrash(t *testing.T) {
 	p := newPeer(10)
 	p.long, p.busy = p.pins[0], 10*time.Millisecond
 	crashed := ""
@@ -103,12 +101,12 @@ func TestLooksOutliveACrash(t *testing.T) {
 	}
 }
 
-// Where no pin can be looked at, though the node is there, a scrub takes next to no time for each.
+// If no pin can be checked although the node is available, the scrub spends little time on each.
 func TestNothingCanBeRead(t *testing.T) {
 	p := newPeer(1000)
 	p.held, p.breaksOff = api.Amount{Pins: 1000, Blocks: 1000}, allOf
 	running(t, Config{Every: -1, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
-		steer(t, s, api.ScrubRequest{Start: true})
+		control(t, s, api.ScrubRequest{Start: true})
 		time.Sleep(time.Hour)
 		if s.Total().Ended.IsZero() {
 			t.Error("it is not through after an hour")

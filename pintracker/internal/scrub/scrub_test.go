@@ -30,26 +30,26 @@ func nthCid(n int) cid.Cid {
 	return cid.NewCidV1(cid.Raw, sum)
 }
 
-// peer is a ledger and its node, in memory: so many pins of as many blocks each.
+// peer implements Records and Node in memory, with pins of equal size.
 type peer struct {
 	mu         sync.Mutex
-	pins       []string // in order
-	blocks     int      // of each; 0: 1
+	pins       []string // sorted
+	blocks     int      // per pin; default 1
 	blockBytes uint64
-	busy       time.Duration // how long the disk takes for a block
+	busy       time.Duration // read time per block
 	held       api.Amount
-	checked    map[string]int       // pins
-	checkedAt  map[string]time.Time // time of the last one
-	reads      map[string]int       // blocks, by their pin and place in it
+	checked    map[string]int       // checks per pin
+	checkedAt  map[string]time.Time // time of the last check
+	reads      map[string]int       // reads by pin and position
 	missing    map[string]bool
-	needs      map[string]cid.Cid // the last link of pins
-	searched   int                // pins whose links were followed
-	lost       map[string]string  // with their reasons
+	needs      map[string]cid.Cid // the last link of each pin
+	searched   int                // number of pins searched
+	lost       map[string]string  // reason per pin
 	damaged    []cid.Cid
 	damage     chan struct{}
 	progress   string
-	gone       atomic.Bool // the node runs elsewhere and does not answer
-	breaksOff  string      // the pin for which its answers always end early, or allOf
+	gone       atomic.Bool // the external node does not respond
+	breaksOff  string      // the pin whose responses always end early, or allOf
 	long       string      // the pin that has longBlocks blocks
 }
 
@@ -188,9 +188,8 @@ func (p *peer) Damaged() []cid.Cid {
 
 func (p *peer) DamageFound() <-chan struct{} { return p.damage }
 
-// looksIn is how many pins are looked at in a time. Looks of this very instant count: what was
-// just begun goes on beside the test.
-func (p *peer) looksIn(d time.Duration) int {
+// checksIn returns how many pins are checked within d, including checks that have just started.
+func (p *peer) checksIn(d time.Duration) int {
 	from := time.Now()
 	time.Sleep(d)
 	synctest.Wait()
@@ -203,7 +202,7 @@ func (p *peer) looksIn(d time.Duration) int {
 // running runs a test with a Scrubber in simulated time.
 func running(t *testing.T, cfg Config, p *peer, f func(t *testing.T, s *Scrubber)) {
 	synctest.Test(t, func(t *testing.T) {
-		p.damage = make(chan struct{}, 1) // of this bubble
+		p.damage = make(chan struct{}, 1) // must be created in this bubble
 		s := New(cfg, p, p, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
@@ -216,8 +215,7 @@ func running(t *testing.T, cfg Config, p *peer, f func(t *testing.T, s *Scrubber
 	})
 }
 
-// Large blocks are read no faster than small ones: what a disk must do is counted
-// in bytes, too.
+// The rate limit also applies to bytes, not only to blocks.
 func TestPacedByBytes(t *testing.T) {
 	const size, leisurely = 1 << 20, 16 << 20
 	cfg := Config{Every: 100 * time.Hour, Bytes: backgroundByteRate}
@@ -233,7 +231,7 @@ func TestPacedByBytes(t *testing.T) {
 			p.damaged = []cid.Cid{nthCid(9999)}
 			p.mu.Unlock()
 			wake(p.damage)
-			time.Sleep(2 * repairGrace) // and that of the search before it
+			time.Sleep(2 * repairGrace) // and the grace period of the preceding search
 		}, corruptByteRate},
 	} {
 		t.Run(speed.what, func(t *testing.T) {
@@ -241,10 +239,10 @@ func TestPacedByBytes(t *testing.T) {
 			p.blockBytes = size
 			p.held = api.Amount{Blocks: 1 << 30, Bytes: leisurely / 2 * uint64(cfg.Every/time.Second)}
 			running(t, cfg, p, func(t *testing.T, s *Scrubber) {
-				time.Sleep(time.Hour) // the first slow one is through
+				time.Sleep(time.Hour) // the first full scrub has finished
 				speed.begin(p, s)
 				want := 4 * speed.bytes / size
-				if got := p.looksIn(4 * time.Second); got < want*8/10 || got > want*12/10 {
+				if got := p.checksIn(4 * time.Second); got < want*8/10 || got > want*12/10 {
 					t.Errorf("%d blocks of 1 MiB in 4 s, want %d", got, want)
 				}
 			})
@@ -252,12 +250,12 @@ func TestPacedByBytes(t *testing.T) {
 	}
 }
 
-// Damage that no pin needs has all pins looked at once a day, and not without end.
-func TestDamageOfNoPin(t *testing.T) {
-	const itself = 4 // CIDs under which the damaged block may be pinned, which are looked at each time
+// A corrupt block that no pin contains causes one quick scrub a day, not an endless series.
+func TestCorruptUnpinnedBlock(t *testing.T) {
+	const itself = 4 // CIDs under which the corrupt block may be pinned; checked each time
 	p := newPeer(600)
 	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
-		time.Sleep(2 * time.Hour) // the first slow one is through
+		time.Sleep(2 * time.Hour) // the first full scrub has finished
 		p.mu.Lock()
 		p.damaged = []cid.Cid{nthCid(9999)}
 		p.mu.Unlock()
@@ -266,31 +264,30 @@ func TestDamageOfNoPin(t *testing.T) {
 			after time.Duration
 			looks int
 		}{{time.Minute, itself + 600}, {12 * time.Hour, itself}, {13 * time.Hour, itself + 600}} {
-			if looks := p.looksIn(step.after); looks != step.looks {
+			if looks := p.checksIn(step.after); looks != step.looks {
 				t.Errorf("%d pins were looked at in %v, want %d", looks, step.after, step.looks)
 			}
 		}
 	})
 }
 
-// A long list of pins that are here already is looked at in the background,
-// slowly, and takes a bounded memory.
+// Many repeated pins are checked slowly in the background, with bounded memory.
 func TestManyRepeated(t *testing.T) {
 	const n = maxBackground + 2000
 	p := newPeer(n)
 	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
-		time.Sleep(2 * time.Hour) // the first slow one is through
+		time.Sleep(2 * time.Hour) // the first full scrub has finished
 		for i, key := range p.pins {
 			s.Repeated(key)
 			s.Repeated(key)
 			if i == backgroundBlockRate {
-				synctest.Wait() // who looks at them rests from here on
+				synctest.Wait() // the background checker is now sleeping
 			}
 		}
 		if waits := len(s.queue.pending()) - 1; waits != maxBackground { // one is being read
 			t.Errorf("%d wait", waits)
 		}
-		if looks := p.looksIn(time.Second); looks == 0 || looks > 3*backgroundBlockRate {
+		if looks := p.checksIn(time.Second); looks == 0 || looks > 3*backgroundBlockRate {
 			t.Errorf("%d pins were looked at in a second", looks)
 		}
 		time.Sleep(time.Hour)
@@ -301,8 +298,8 @@ func TestManyRepeated(t *testing.T) {
 	})
 }
 
-// Who asks goes before all that was repeated, and hears what was found.
-func TestAsk(t *testing.T) {
+// Verify goes before background checks and returns the result.
+func TestVerify(t *testing.T) {
 	p := newPeer(5000)
 	p.missing[p.pins[4000]] = true
 	running(t, Config{Every: 1000 * time.Hour, Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
@@ -322,9 +319,9 @@ func TestAsk(t *testing.T) {
 	})
 }
 
-// A long look holds up nobody who asks for another pin, be it one that was asked for itself: that
-// goes on beside, and reads next to nothing twice.
-func TestAskBesideALongLook(t *testing.T) {
+// A long check does not block Verify for another pin. It continues in the background and rereads
+// almost nothing.
+func TestVerifyDuringLongCheck(t *testing.T) {
 	for name, begin := range map[string]func(*Scrubber, string){
 		"mended": (*Scrubber).Repaired,
 		"asked for": func(s *Scrubber, key string) {
@@ -362,9 +359,8 @@ func TestAskBesideALongLook(t *testing.T) {
 	}
 }
 
-// Whoever asks for a pin that waits to be looked at already waits for the same look: it may
-// be of terabytes.
-func TestAskedByMany(t *testing.T) {
+// Concurrent calls of Verify for the same queued pin share one check.
+func TestConcurrentVerify(t *testing.T) {
 	p := newPeer(1)
 	p.busy = time.Hour
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
@@ -377,13 +373,13 @@ func TestAskedByMany(t *testing.T) {
 		synctest.Wait()
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if reads := p.checked[p.pins[0]]; reads < 1 || reads > 2 { // the second begins after they have asked
+		if reads := p.checked[p.pins[0]]; reads < 1 || reads > 2 { // the second check starts after the calls
 			t.Errorf("it was read %d times", reads)
 		}
 	})
 }
 
-// Everything is read once within the interval, and not much sooner.
+// Everything is read once per period, and not much faster.
 func TestSpread(t *testing.T) {
 	const pins = 600
 	p := newPeer(pins)
@@ -391,24 +387,24 @@ func TestSpread(t *testing.T) {
 	p.held = api.Amount{Pins: pins, Blocks: pins, Bytes: pins << 30}
 	running(t, Config{Every: 10 * time.Hour, Bytes: 1 << 30}, p, func(t *testing.T, s *Scrubber) {
 		time.Sleep(3 * time.Hour)
-		if logged := steer(t, s, api.ScrubRequest{}); logged.State != api.ScrubRunning || logged.Read.Bytes == 0 || logged.Read.Bytes > p.held.Bytes*2/3 {
-			t.Errorf("after 3 of 10 hours: %+v", logged)
-		} else if left := time.Duration(*logged.SecondsLeft * float64(time.Second)); left < time.Hour || left > 7*time.Hour {
+		if state := control(t, s, api.ScrubRequest{}); state.State != api.ScrubRunning || state.Read.Bytes == 0 || state.Read.Bytes > p.held.Bytes*2/3 {
+			t.Errorf("after 3 of 10 hours: %+v", state)
+		} else if left := time.Duration(*state.SecondsLeft * float64(time.Second)); left < time.Hour || left > 7*time.Hour {
 			t.Errorf("it says that it takes %s more", left)
 		}
 		time.Sleep(6*time.Hour + 59*time.Minute)
 		synctest.Wait()
-		logged := steer(t, s, api.ScrubRequest{})
-		if logged.State != api.ScrubWaiting || logged.Last == nil || logged.Last.Read != p.held {
-			t.Errorf("after 10 hours: %+v", logged)
+		state := control(t, s, api.ScrubRequest{})
+		if state.State != api.ScrubWaiting || state.Last == nil || state.Last.Read != p.held {
+			t.Errorf("after 10 hours: %+v", state)
 		}
-		if begins := time.Until(*logged.Next); begins < 0 || begins > time.Minute {
+		if begins := time.Until(*state.Next); begins < 0 || begins > time.Minute {
 			t.Errorf("the next begins in %s", begins)
 		}
 	})
 }
 
-// A disk that others keep busy is read less.
+// The scrub slows down on a busy disk.
 func TestYields(t *testing.T) {
 	p := newPeer(5000)
 	p.busy = 100 * time.Millisecond
@@ -416,24 +412,23 @@ func TestYields(t *testing.T) {
 		for _, requested := range []bool{false, true} {
 			rest := scheduledPause
 			if requested {
-				steer(t, s, api.ScrubRequest{Start: true})
+				control(t, s, api.ScrubRequest{Start: true})
 				rest = requestedPause
 			}
 			want := int(time.Minute / (p.busy * time.Duration(1+rest)))
-			if got := p.looksIn(time.Minute); got < want*9/10 || got > want*11/10 {
+			if got := p.checksIn(time.Minute); got < want*9/10 || got > want*11/10 {
 				t.Errorf("started by somebody: %v; %d blocks in a minute, want %d", requested, got, want)
 			}
 		}
 	})
 }
 
-// A process that ends in the middle of a large pin reads none of it twice later, and a
-// pause holds over restarts.
-func TestGoesOn(t *testing.T) {
+// A scrub resumes in the middle of a large pin after a restart, and a pause survives restarts.
+func TestResume(t *testing.T) {
 	const blocks = 2000
 	p := newPeer(3)
 	p.blocks, p.held = blocks, api.Amount{Pins: 3, Blocks: 3 * blocks}
-	cfg := Config{Every: 1000 * time.Hour, Bytes: 1 << 20} // 32 blocks in a second
+	cfg := Config{Every: 1000 * time.Hour, Bytes: 1 << 20} // 32 blocks per second
 	read := func() int {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -447,8 +442,8 @@ func TestGoesOn(t *testing.T) {
 		t.Fatalf("%d blocks in 135 s", before)
 	}
 	running(t, cfg, p, func(t *testing.T, s *Scrubber) {
-		if logged := steer(t, s, api.ScrubRequest{Pause: true, For: time.Hour}); logged.State != api.ScrubPaused || time.Until(*logged.Next) != time.Hour {
-			t.Errorf("paused: %+v", logged)
+		if state := control(t, s, api.ScrubRequest{Pause: true, For: time.Hour}); state.State != api.ScrubPaused || time.Until(*state.Next) != time.Hour {
+			t.Errorf("paused: %+v", state)
 		}
 		synctest.Wait()
 		before = read()
@@ -459,12 +454,12 @@ func TestGoesOn(t *testing.T) {
 		if now := read(); now != before {
 			t.Errorf("%d blocks were read in a pause", now-before)
 		}
-		if logged := steer(t, s, api.ScrubRequest{Start: true}); logged.State != api.ScrubRunning || logged.Read.Blocks != uint64(before) {
-			t.Errorf("it does not go on: %+v", logged)
+		if state := control(t, s, api.ScrubRequest{Start: true}); state.State != api.ScrubRunning || state.Read.Blocks != uint64(before) {
+			t.Errorf("it does not go on: %+v", state)
 		}
 		time.Sleep(10 * time.Minute)
-		if logged := steer(t, s, api.ScrubRequest{}); logged.Last == nil || logged.Last.Read != p.held {
-			t.Errorf("in the end: %+v", logged)
+		if state := control(t, s, api.ScrubRequest{}); state.Last == nil || state.Last.Read != p.held {
+			t.Errorf("in the end: %+v", state)
 		}
 	})
 	for block, times := range p.reads {
@@ -477,24 +472,23 @@ func TestGoesOn(t *testing.T) {
 	}
 }
 
-// Without an interval nothing is read unless somebody wants it, and what is started
-// begins with the first pin.
+// Without a period, a scrub runs only on request, and starts at the first pin.
 func TestStart(t *testing.T) {
 	p := newPeer(100)
 	p.missing[p.pins[7]] = true
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
-		if looks := p.looksIn(100 * 24 * time.Hour); looks != 0 {
+		if looks := p.checksIn(100 * 24 * time.Hour); looks != 0 {
 			t.Errorf("%d pins were looked at", looks)
 		}
-		if logged := steer(t, s, api.ScrubRequest{}); logged.State != api.ScrubWaiting || logged.Next != nil || logged.Began != nil {
-			t.Errorf("before: %+v", logged)
+		if state := control(t, s, api.ScrubRequest{}); state.State != api.ScrubWaiting || state.Next != nil || state.Began != nil {
+			t.Errorf("before: %+v", state)
 		}
-		steer(t, s, api.ScrubRequest{Start: true})
-		if looks := p.looksIn(time.Minute); looks != 100 {
+		control(t, s, api.ScrubRequest{Start: true})
+		if looks := p.checksIn(time.Minute); looks != 100 {
 			t.Errorf("%d pins were looked at", looks)
 		}
-		if logged := steer(t, s, api.ScrubRequest{}); logged.Last == nil || logged.Last.PinsLost != 1 || logged.PinsLost != 1 {
-			t.Errorf("afterwards: %+v", logged)
+		if state := control(t, s, api.ScrubRequest{}); state.Last == nil || state.Last.PinsLost != 1 || state.PinsLost != 1 {
+			t.Errorf("afterwards: %+v", state)
 		}
 		if total := s.Total(); total.Lost != 1 || total.Blocks != 100 || total.Ended.IsZero() {
 			t.Errorf("counted: %+v", total)
@@ -505,18 +499,18 @@ func TestStart(t *testing.T) {
 	})
 }
 
-func steer(t *testing.T, s *Scrubber, req api.ScrubRequest) api.Scrub {
+func control(t *testing.T, s *Scrubber, req api.ScrubRequest) api.Scrub {
 	t.Helper()
-	logged, err := s.Control(req)
+	state, err := s.Control(req)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return logged
+	return state
 }
 
 func FuzzRound(f *testing.F) {
 	f.Add("")
-	f.Add("\x17\x00\x00\x00\x00\x00\x00\x00\x01x") // of an earlier release
+	f.Add("\x17\x00\x00\x00\x00\x00\x00\x00\x01x") // format of an earlier release
 	text, err := round{Begun: 7, Running: true, After: []byte{1}, Last: &api.ScrubResult{PinsLost: 1}}.encode()
 	if err != nil {
 		f.Fatal(err)
@@ -526,7 +520,7 @@ func FuzzRound(f *testing.F) {
 		at := decodeRound(text)
 		once, err := at.encode()
 		if err != nil {
-			t.Skip(err) // a year that JSON does not have
+			t.Skip(err) // a year that JSON cannot encode
 		}
 		if again, err := decodeRound(once).encode(); again != once || err != nil {
 			t.Fatalf("%s became %s, %v", once, again, err)

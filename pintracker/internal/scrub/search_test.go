@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// spoil has the node find a block damaged, which some pins need.
+// spoil makes the node report a corrupt block that the given pins contain.
 func (p *peer) spoil(block cid.Cid, keys ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -23,7 +23,7 @@ func (p *peer) spoil(block cid.Cid, keys ...string) {
 	wake(p.damage)
 }
 
-// lostAfter tells why a pin was taken back within a time; "": it was not.
+// lostAfter returns why a pin was marked lost within d, or "" if it was not.
 func (p *peer) lostAfter(d time.Duration, key string) string {
 	time.Sleep(d)
 	synctest.Wait()
@@ -32,9 +32,8 @@ func (p *peer) lostAfter(d time.Duration, key string) string {
 	return p.lost[key]
 }
 
-// A hundred pins of a GiB each take half an hour to read. The last of them is not called pinned for
-// so long with a block that is known to be damaged: not while they are read for other damage, and
-// not when the same block goes bad again.
+// Scrubbing a hundred 1 GiB pins takes half an hour. A pin with a known corrupt block must be
+// marked lost much sooner, also during another scrub and when the same block is corrupted again.
 func TestSearchReadsNoLeaves(t *testing.T) {
 	p := newPeer(100)
 	p.blocks, p.blockBytes, p.needs = 4096, 256<<10, map[string]cid.Cid{}
@@ -63,7 +62,7 @@ func TestSearchReadsNoLeaves(t *testing.T) {
 	})
 }
 
-// Damage that stays costs nothing for the pins that are fetched when it is known.
+// Unrepaired corruption causes no search of pins whose fetch began after it was known.
 func TestOnlyStragglersAreSearched(t *testing.T) {
 	p := newPeer(100)
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, s *Scrubber) {
@@ -93,8 +92,9 @@ func TestOnlyStragglersAreSearched(t *testing.T) {
 	})
 }
 
-// A block that was mended for one pin is none that the next one lacks, be other damage left or not.
-func TestSearchForgetsWhatIsMended(t *testing.T) {
+// A block repaired for one pin does not count as missing for the next, whether or not other blocks
+// are corrupt.
+func TestSearchIgnoresRepairedBlocks(t *testing.T) {
 	p := newPeer(100)
 	p.blocks, p.needs = 4096, map[string]cid.Cid{}
 	running(t, Config{Bytes: backgroundByteRate}, p, func(t *testing.T, _ *Scrubber) {
@@ -113,7 +113,7 @@ func TestSearchForgetsWhatIsMended(t *testing.T) {
 	})
 }
 
-// spoiling is a peer whose disk spoils a block of its pin whenever that was fetched.
+// spoiling is a peer whose disk corrupts a block of its pin after every fetch.
 type spoiling struct {
 	*peer
 	scrubber *Scrubber
@@ -127,8 +127,8 @@ func (d *spoiling) MarkLost(key string, _ int64, _ error) (bool, error) {
 	return true, nil
 }
 
-// Such a pin is not fetched for ever, and not given up for ever.
-func TestSearchOnASpoilingDisk(t *testing.T) {
+// Such a pin is neither refetched forever nor given up forever.
+func TestSearchOnFailingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &spoiling{peer: newPeer(1)}
 		d.needs = map[string]cid.Cid{}
@@ -139,7 +139,7 @@ func TestSearchOnASpoilingDisk(t *testing.T) {
 		for round := range 2 {
 			d.spoil(nthCid(9000), d.pins[0])
 			time.Sleep(time.Hour)
-			if n := d.fetches.Swap(0); n < maxHoleRepeats || n > 2*maxHoleRepeats { // a quick scrub finds the place, and the count begins anew
+			if n := d.fetches.Swap(0); n < maxHoleRepeats || n > 2*maxHoleRepeats { // a quick scrub finds the position, which restarts the count
 				t.Errorf("round %d: it was fetched %d times in an hour", round, n)
 			}
 			d.mu.Lock()

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Whichever file of the store is gone, empty, cut or has a wrong bit: the store
-// opens, with less or with nothing, and tells nothing that it was not told.
+// If any file is missing, empty, truncated or has a flipped bit, the store opens with fewer records
+// or none, and never returns wrong data.
 func TestStoreLosesFiles(t *testing.T) {
 	base := readableStore(t)
 	intact, err := storeOn(crashClone(base))
@@ -45,7 +45,7 @@ func TestStoreLosesFiles(t *testing.T) {
 					}
 					return
 				}
-				// What opening does not read is read here, and found at the next start.
+				// Corruption that Open does not read is hit here, and detected at the next start.
 				found := all[:0:0]
 				for n := range 3 {
 					s, err := storeOn(fs)
@@ -74,9 +74,8 @@ func TestStoreLosesFiles(t *testing.T) {
 	}
 }
 
-// A list of tables with a wrong bit names a database of an earlier time. What is
-// left of the records then is none, not some.
-func TestStoreListOfTables(t *testing.T) {
+// A manifest with a flipped bit describes an earlier state. The store must then be empty, not partial.
+func TestCorruptManifest(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s, err := storeOn(fs)
 	if err != nil {

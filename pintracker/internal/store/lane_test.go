@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// queue writes fresh records, of which the first is due at from, into a lane.
+// queue writes fresh records into a lane, the first of them due at from.
 func queue(t *testing.T, s *Store, lane uint8, from, to int64) {
 	t.Helper()
 	b := s.Batch()
@@ -27,7 +27,7 @@ func queue(t *testing.T, s *Store, lane uint8, from, to int64) {
 	}
 }
 
-// take takes places until there is none, and returns from which lanes they came.
+// take dequeues up to limit items and returns their lanes.
 func take(t *testing.T, s *Store, q *Queue, limit int, load func(uint8) (int, bool)) (lanes []uint8) {
 	t.Helper()
 	for len(lanes) < limit {
@@ -44,8 +44,7 @@ func take(t *testing.T, s *Store, q *Queue, limit int, load func(uint8) (int, bo
 	return lanes
 }
 
-// However much waits in one lane, the next place is that of another which has one, and less
-// under way.
+// However long one lane is, the next item comes from a lane with fewer pins in progress.
 func TestLanesTakeTurns(t *testing.T) {
 	s, err := storeOn(vfs.NewMem())
 	if err != nil {
@@ -75,9 +74,9 @@ func TestLanesTakeTurns(t *testing.T) {
 	}
 }
 
-// What waits in the queue of a release that had no lanes is found, and an earlier release
-// does not open a store that may have some.
-func TestQueueOfFormerRelease(t *testing.T) {
+// Items queued by a release without lanes are found, and that release cannot open a store that may have
+// lanes.
+func TestQueueOfOldRelease(t *testing.T) {
 	fs := vfs.NewMem()
 	s, err := storeOn(fs)
 	if err != nil {

@@ -16,11 +16,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// faultyRecords is how many records the stores of these tests have: enough for
-// tables of many blocks.
+// faultyRecords is the number of records in these tests, enough for tables of many blocks.
 const faultyRecords = 300
 
-// readableStore makes a store of tables and a log.
+// readableStore creates a store with both tables and a log.
 func readableStore(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
@@ -28,12 +27,12 @@ func readableStore(t *testing.T) *vfs.MemFS {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dice := rand.New(rand.NewPCG(3, 3))
+	rng := rand.New(rand.NewPCG(3, 3))
 	statuses := []api.TrackerStatus{api.StatusPinned, api.StatusPinQueued, api.StatusPinError}
 	for n := range faultyRecords {
-		junk := make([]byte, 200) // that no compression makes smaller
+		junk := make([]byte, 200) // incompressible
 		for i := range junk {
-			junk[i] = byte('0' + dice.IntN(75))
+			junk[i] = byte('0' + rng.IntN(75))
 		}
 		rec := record.Record{Status: statuses[n%3], Mode: api.ModeRecursive, Name: fmt.Sprint(n), ErrText: string(junk), Revision: uint64(n + 1)}
 		if n%3 > 0 {
@@ -43,7 +42,7 @@ func readableStore(t *testing.T) *vfs.MemFS {
 		if err := errors.Join(b.Put(nthCid(n).KeyString(), nil, &rec), b.Commit()); err != nil {
 			t.Fatal(err)
 		}
-		if n == faultyRecords/2 || n == faultyRecords-10 { // the rest is in the log alone
+		if n == faultyRecords/2 || n == faultyRecords-10 { // the rest is only in the log
 			if err := s.db.Flush(); err != nil {
 				t.Fatal(err)
 			}
@@ -58,7 +57,7 @@ func readableStore(t *testing.T) *vfs.MemFS {
 	return fs
 }
 
-// storeReaders are all ways to read a store, each with what it gives in words.
+// storeReaders holds every way to read a store, each returning its result as text.
 var storeReaders = map[string]func(*Store) (string, error){
 	"get": func(s *Store) (string, error) {
 		var out strings.Builder
@@ -119,8 +118,7 @@ func crashClone(fs *vfs.MemFS) *vfs.MemFS {
 	return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 }
 
-// Whatever goes wrong in reading, what the store tells is right or an error, and a
-// fault that passes is forgotten.
+// Under any read fault the store returns correct data or an error, and it recovers when the fault ends.
 func TestStoreReadFaults(t *testing.T) {
 	base := readableStore(t)
 	intact, err := storeOn(crashClone(base))
@@ -165,8 +163,8 @@ func TestStoreReadFaults(t *testing.T) {
 	}
 }
 
-// A store that is opened over a disk with faults is right, or behind (which the
-// diff at the start repairs), or not opened; it is there when the fault is gone.
+// Under read faults, Open gives a correct or merely outdated store, or fails. The store is usable
+// once the fault ends.
 func TestStoreReadFaultsAtOpen(t *testing.T) {
 	base := readableStore(t)
 	records := map[string]string{}

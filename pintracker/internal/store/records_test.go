@@ -26,10 +26,10 @@ func nthCid(n int) cid.Cid {
 	return cid.NewCidV1(cid.Raw, sum)
 }
 
-// randomRecord is one that waits somewhere, or for nothing.
-func randomRecord(dice *rand.Rand) record.Record {
-	rec := record.Record{Mode: api.ModeRecursive, Revision: dice.Uint64N(1000) + 1}
-	switch dice.IntN(4) {
+// randomRecord returns a record that may or may not be queued.
+func randomRecord(rng *rand.Rand) record.Record {
+	rec := record.Record{Mode: api.ModeRecursive, Revision: rng.Uint64N(1000) + 1}
+	switch rng.IntN(4) {
 	case 0:
 		rec.Status = api.StatusPinned
 	case 1:
@@ -40,16 +40,15 @@ func randomRecord(dice *rand.Rand) record.Record {
 		rec.Status, rec.Class = api.StatusUnpinQueued, record.Unpin
 	}
 	if rec.Class != record.Idle {
-		rec.Due = dice.Int64N(50) + 1
+		rec.Due = rng.Int64N(50) + 1
 	}
 	return rec
 }
 
-// Whatever is written, pages and queues give what a plain map of records would,
-// also after the store was opened again.
+// Pages and queues match a plain map of records after any writes, also after reopening.
 func TestAgainstMap(t *testing.T) {
 	const seed = 20261217
-	dice := rand.New(rand.NewPCG(seed, 0))
+	rng := rand.New(rand.NewPCG(seed, 0))
 	fs := vfs.NewMem()
 	s, err := storeOn(fs)
 	if err != nil {
@@ -58,13 +57,13 @@ func TestAgainstMap(t *testing.T) {
 	want := map[string]record.Record{}
 	for round := range 300 {
 		b := s.Batch()
-		for _, n := range dice.Perm(40)[:dice.IntN(10)] {
-			key, next := nthCid(n).KeyString(), randomRecord(dice)
+		for _, n := range rng.Perm(40)[:rng.IntN(10)] {
+			key, next := nthCid(n).KeyString(), randomRecord(rng)
 			var old *record.Record
 			if rec, known := want[key]; known {
 				old = &rec
 			}
-			if old != nil && dice.IntN(3) == 0 {
+			if old != nil && rng.IntN(3) == 0 {
 				err = b.Put(key, old, nil)
 				delete(want, key)
 			} else {
@@ -81,7 +80,7 @@ func TestAgainstMap(t *testing.T) {
 		for _, filter := range []api.TrackerStatus{api.StatusUndefined, api.StatusPinned, api.StatusError, api.StatusQueued} {
 			comparePage(t, s, want, filter)
 		}
-		compareQueue(t, s, want, record.Fresh, dice.Int64N(60))
+		compareQueue(t, s, want, record.Fresh, rng.Int64N(60))
 		if round%50 == 49 {
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
@@ -157,7 +156,7 @@ func compareQueue(t *testing.T, s *Store, records map[string]record.Record, clas
 	}
 }
 
-// What came last is given first by Newest, and each place once.
+// Newest returns the latest item first, and each item once.
 func TestNewest(t *testing.T) {
 	s, err := storeOn(vfs.NewMem())
 	if err != nil {
@@ -188,7 +187,7 @@ func TestNewest(t *testing.T) {
 			if err != nil || found != (due > 0) || p.due != due {
 				t.Fatalf("got %+v, %v, %v; want what is due at %d", p, found, err, due)
 			}
-			if found { // its work begins
+			if found { // start its operation
 				b, rec := s.Batch(), at(due)
 				if err := errors.Join(b.Put(p.Cid, &rec, nil), b.Commit()); err != nil {
 					t.Fatal(err)
@@ -204,13 +203,13 @@ func TestNewest(t *testing.T) {
 	want(10, 5, 4)
 	put(11, 12)
 	want(12, 12, 11, 3, 2, 1, 0)
-	put(13, 14) // a clock was ahead when the second was written
+	put(13, 14) // the second was written by a clock that was ahead
 	want(13, 13, 0, 0)
 	want(14, 14, 0)
 }
 
-// A release that counted no kinds left shorter counters.
-func TestCountersOfFormerRelease(t *testing.T) {
+// A release without the tally stored shorter counters.
+func TestCountersOfOldRelease(t *testing.T) {
 	fs := vfs.NewMem()
 	s, err := storeOn(fs)
 	if err != nil {

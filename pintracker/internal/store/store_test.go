@@ -17,8 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// failingAt is a file system whose writes fail from the n-th on, counted from
-// 0, with one error.
+// failingAt is a file system whose writes fail from the n-th on, counting from 0.
 type failingAt struct {
 	mu   sync.Mutex
 	left int
@@ -46,8 +45,7 @@ func (f *failingAt) met() bool {
 	return f.left == 0
 }
 
-// fill writes records until the store refuses, and returns how many were known
-// to be on disk.
+// fill writes records until the store fails, and returns how many were synced.
 func fill(s *Store, records int, filler string) (safe int, err error) {
 	for n := range records {
 		b := s.Batch()
@@ -63,9 +61,8 @@ func fill(s *Store, records int, filler string) (safe int, err error) {
 	return safe, nil
 }
 
-// A disk that fails must not end the process, whichever write it is: the store
-// says so with its next write, can be closed, and after that is as a crash at
-// the failed write would have left it.
+// A failed write must not crash the process. The store reports it at the next write, can be closed,
+// and is left as after a crash at that write.
 func TestStoreSurvivesFailingWrites(t *testing.T) {
 	const seed, records = 20261121, 40
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -81,7 +78,7 @@ func TestStoreSurvivesFailingWrites(t *testing.T) {
 				if _, again := fill(s, 1, ""); err != nil && again == nil {
 					t.Fatalf("%v at write %d: a store that failed goes on", cause, at)
 				}
-				_ = s.Close() // it cannot write either
+				_ = s.Close() // Close cannot write either
 			}
 			if done = !disk.met(); done && err != nil {
 				t.Fatalf("without a failure: %v", err)
@@ -108,7 +105,7 @@ func TestStoreSurvivesFailingWrites(t *testing.T) {
 	}
 }
 
-// The same in flushes and compactions, which happen in the background.
+// The same holds for background flushes and compactions.
 func TestStoreSurvivesFailingBackground(t *testing.T) {
 	const seed = 20261122
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
 
-// TestPages: of what a node serves beside its commands, the web UI and content are for the
-// peer's users, and nothing else is.
+// Besides commands, only the web UI and content are forwarded to the node.
 func TestPages(t *testing.T) {
 	k := newKubo(t, filepath.Join(t.TempDir(), "ipfs"), "127.0.0.1:0")
 	k.run(t)
@@ -28,7 +27,7 @@ func TestPages(t *testing.T) {
 			commands.ServeHTTP(w, r)
 			return
 		}
-		_, _ = io.WriteString(w, "the node's page") // the client sees what is missing
+		_, _ = io.WriteString(w, "the node's page") // the client would notice a failure
 	}))
 	t.Cleanup(front.Close)
 	n := reach(t, connect(t, remote.Config{URL: front.URL, Owner: test.RandPeerIDFatal(t)}))
