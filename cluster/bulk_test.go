@@ -99,7 +99,7 @@ func errorCode(err *api.Error) api.Code {
 
 // Repeated lines return the same results, with the same or with new request IDs, and log only
 // unpins and one barrier per chunk.
-func TestBulkAgain(t *testing.T) {
+func TestBulkIsIdempotent(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	var lines []api.BulkLine
 	for n := range 3000 {

@@ -105,7 +105,7 @@ func TestConcurrentChangeIsDecidedAgain(t *testing.T) {
 }
 
 // A retry after a lost response returns the stored result and does not execute again.
-func TestLostAnswerIsRepeated(t *testing.T) {
+func TestRetryAfterLostResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
 		w.lose = 1
@@ -298,7 +298,7 @@ func TestStatusOfPeersBehind(t *testing.T) {
 		if short.Status != want {
 			t.Errorf("INV-STATUS: peer%d is %s, want %s", i, short.Status, want)
 		}
-		if behind := want == api.StatusPinQueued; behind != strings.Contains(short.Error, "behind the entry") {
+		if behind := want == api.StatusPinQueued; behind != strings.Contains(short.Error, "behind on the Raft log") {
 			t.Errorf("peer%d says %q", i, short.Error)
 		}
 	}
@@ -327,16 +327,18 @@ func TestReleasedWhenOthersHaveIt(t *testing.T) {
 }
 
 func TestFullPeersAreNoSpace(t *testing.T) {
-	w := newWorld(t, 2, nil)
-	w.view[0].Report.FreeBytes = 0
-	two := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}
-	if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), two)); !errors.Is(err, api.ErrNoSpace) {
-		t.Errorf("one of two peers is full: %v", err)
-	}
-	w.setState(1, api.PeerDown)
-	if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), two)); !errors.Is(err, api.ErrNotEnoughPeers) {
-		t.Errorf("one is full and one down: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2, nil)
+		w.view[0].Report.FreeBytes = 0
+		two := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}
+		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), two)); !errors.Is(err, api.ErrNoSpace) {
+			t.Errorf("one of two peers is full: %v", err)
+		}
+		w.setState(1, api.PeerDown)
+		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), two)); !errors.Is(err, api.ErrNotEnoughPeers) {
+			t.Errorf("one is full and one down: %v", err)
+		}
+	})
 }
 
 // A starting peer is suspect until its first report. That report may arrive at any point of a
@@ -391,7 +393,7 @@ func TestFirstReportDuringDecision(t *testing.T) {
 }
 
 // A decision waits only for peers whose state is about to be known.
-func TestFirstSeconds(t *testing.T) {
+func TestDecisionWaitsForFirstReports(t *testing.T) {
 	for name, view := range map[string]struct {
 		of    func() api.PeerView
 		waits bool

@@ -14,30 +14,31 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // fetchWorld is a world whose peers take time to fetch each pin.
-type fetching struct {
+type fetchWorld struct {
 	*world
 	takes time.Duration
 
-	mu    sync.Mutex
-	since map[peer.ID]map[string]time.Time // when a peer's status for an allocated pin was first queried
-	dead  map[string]bool                  // pins that no peer can fetch
+	mu          sync.Mutex
+	since       map[peer.ID]map[string]time.Time // when a peer's status for an allocated pin was first queried
+	unfetchable map[string]bool                  // pins that no peer can fetch
 }
 
 // newFetchWorld returns a cluster of n peers at the newest command version.
-func newFetching(t *testing.T, n int, takes time.Duration, change func(*Config)) *fetching {
+func newFetchWorld(t *testing.T, n int, takes time.Duration, change func(*Config)) *fetchWorld {
 	t.Helper()
-	f := &fetching{world: newWorld(t, n, change), takes: takes, since: map[peer.ID]map[string]time.Time{}, dead: map[string]bool{}}
+	f := &fetchWorld{world: newWorld(t, n, change), takes: takes, since: map[peer.ID]map[string]time.Time{}, unfetchable: map[string]bool{}}
 	for i := range n {
 		id := testPeer(i)
 		tracker := f.tracker
 		if i > 0 {
 			tracker = f.others[id]
 		}
-		tracker.tell = func(c api.Cid) (api.PinInfoShort, bool) { return f.tell(id, c) }
+		tracker.statusOf = func(c api.Cid) (api.PinInfoShort, bool) { return f.statusOf(id, c) }
 		tracker.held = func() (held []api.Cid) {
 			for pin, err := range f.state.Select(t.Context(), api.PinFilter{Peer: id}) {
 				if err != nil {
@@ -53,7 +54,7 @@ func newFetching(t *testing.T, n int, takes time.Duration, change func(*Config))
 	return f
 }
 
-func (f *fetching) tell(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
+func (f *fetchWorld) statusOf(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 	pin := f.get(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,7 +70,7 @@ func (f *fetching) tell(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 		f.since[id][c.KeyString()] = begun
 	}
 	switch {
-	case f.dead[c.KeyString()]:
+	case f.unfetchable[c.KeyString()]:
 		return api.PinInfoShort{Status: api.StatusPinError, Error: "not found"}, true
 	case time.Since(begun) >= f.takes:
 		return api.PinInfoShort{Status: api.StatusPinned, Bytes: 1000}, true
@@ -78,7 +79,7 @@ func (f *fetching) tell(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 }
 
 // have creates a pin that is already complete on its holders.
-func (f *fetching) have(i int, options api.PinOptions, holders ...int) {
+func (f *fetchWorld) have(i int, options api.PinOptions, holders ...int) {
 	f.t.Helper()
 	for _, holder := range holders {
 		options.UserAllocations = append(options.UserAllocations, testPeer(holder))
@@ -100,17 +101,17 @@ func (f *fetching) have(i int, options api.PinOptions, holders ...int) {
 }
 
 // completeCopies counts the holders that have a complete copy of a pin.
-func (f *fetching) whole(i int) int {
+func (f *fetchWorld) completeCopies(i int) int {
 	n := 0
 	for _, holder := range f.get(testCid(i)).Allocations {
-		if short, _ := f.tell(holder, testCid(i)); short.Status == api.StatusPinned {
+		if short, _ := f.statusOf(holder, testCid(i)); short.Status == api.StatusPinned {
 			n++
 		}
 	}
 	return n
 }
 
-func (f *fetching) drain(req api.DrainRequest) api.Drain {
+func (f *fetchWorld) drain(req api.DrainRequest) api.Drain {
 	f.t.Helper()
 	drain, err := f.cluster.Drain(f.t.Context(), req)
 	if err != nil {
@@ -120,7 +121,7 @@ func (f *fetching) drain(req api.DrainRequest) api.Drain {
 }
 
 // lead runs the mover until stop is called.
-func (f *fetching) lead() (stop func()) {
+func (f *fetchWorld) lead() (stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -137,7 +138,7 @@ func factors(lo, hi int) api.PinOptions {
 // depends on it. A new leader resumes the drain.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 3*time.Second, func(c *Config) { c.RepairRate = 100 })
+		f := newFetchWorld(t, 4, 3*time.Second, func(c *Config) { c.RepairRate = 100 })
 		const pins = 600
 		want := make([]int, pins)
 		for i := range pins {
@@ -151,7 +152,7 @@ func TestDrain(t *testing.T) {
 			case 3:
 				f.have(i, factors(-1, -1))
 			}
-			want[i] = min(f.whole(i), 3)
+			want[i] = min(f.completeCopies(i), 3)
 		}
 		drained := testPeer(1)
 		if got := f.drain(api.DrainRequest{Peer: drained, Begin: true}); !got.Draining || got.Done || got.PinsLeft != pins*3/4 {
@@ -168,7 +169,7 @@ func TestDrain(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			for i := range pins {
-				if got := f.whole(i); got < want[i] {
+				if got := f.completeCopies(i); got < want[i] {
 					t.Fatalf("after %d s pin %d has %d copies of %d", second, i, got, want[i])
 				}
 			}
@@ -209,7 +210,7 @@ func TestDrain(t *testing.T) {
 // changes at that moment.
 func TestDrainCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 10*time.Second, func(c *Config) { c.RepairRate = 100 })
+		f := newFetchWorld(t, 4, 10*time.Second, func(c *Config) { c.RepairRate = 100 })
 		const pins = 1000
 		for i := range pins {
 			f.have(i, factors(1, 2), 1, 2)
@@ -229,8 +230,8 @@ func TestDrainCancelled(t *testing.T) {
 			t.Errorf("of %d pins %d were left when the drain was cancelled, and %d later", pins, left, now)
 		}
 		for i := range pins {
-			if pin := f.get(testCid(i)); len(pin.Allocations) != 2 || f.whole(i) != 2 {
-				t.Fatalf("pin %d is on %v, %d have it", i, pin.Allocations, f.whole(i))
+			if pin := f.get(testCid(i)); len(pin.Allocations) != 2 || f.completeCopies(i) != 2 {
+				t.Fatalf("pin %d is on %v, %d have it", i, pin.Allocations, f.completeCopies(i))
 			}
 		}
 	})
@@ -238,7 +239,7 @@ func TestDrainCancelled(t *testing.T) {
 
 // A drain that cannot finish does not start, and the error names the pins.
 func TestDrainRefused(t *testing.T) {
-	f := newFetching(t, 3, 0, nil)
+	f := newFetchWorld(t, 3, 0, nil)
 	drain := func(i int) error {
 		_, err := f.cluster.Drain(t.Context(), api.DrainRequest{Peer: testPeer(i), Begin: true})
 		return err
@@ -248,7 +249,7 @@ func TestDrainRefused(t *testing.T) {
 	}
 	f.have(8, factors(2, 3), 0, 1, 2)
 	err := drain(1)
-	if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "8 pins would have fewer replicas than their minimum") || !strings.Contains(err.Error(), "and 3 more") {
+	if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "8 pins below their minimum replicas") || !strings.Contains(err.Error(), "and 3 more") {
 		t.Errorf("three replicas on two peers: %v", err)
 	}
 	named := 0
@@ -282,15 +283,15 @@ func TestDrainRefused(t *testing.T) {
 // a copy. Pins that cannot be placed are reported.
 func TestDrainProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, time.Second, nil)
+		f := newFetchWorld(t, 3, time.Second, nil)
 		f.have(0, factors(1, 2), 1, 2)
 		f.have(1, factors(1, 2), 1, 2)
-		f.dead[testCid(0).KeyString()] = true
+		f.unfetchable[testCid(0).KeyString()] = true
 		f.down(0)
 		f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true})
 		stop := f.lead()
 		time.Sleep(10 * time.Second)
-		if got := f.drain(api.DrainRequest{Peer: testPeer(1)}); got.PinsLeft != 2 || len(got.Problems) != 2 || !strings.Contains(got.Problems[0].Error, "bring back those that are away") {
+		if got := f.drain(api.DrainRequest{Peer: testPeer(1)}); got.PinsLeft != 2 || len(got.Problems) != 2 || !strings.Contains(got.Problems[0].Error, "restart the peers that are down") {
 			t.Errorf("with a peer away: %+v", got)
 		}
 		f.setState(0, api.PeerUp)
@@ -303,10 +304,10 @@ func TestDrainProblems(t *testing.T) {
 }
 
 // The pins that block a drain are reported within seconds, not only after a fetch has failed.
-func TestDrainTellsWhatItWaitsFor(t *testing.T) {
+func TestDrainReportsSlowMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 8
-		f := newFetching(t, 3, time.Minute, nil)
+		f := newFetchWorld(t, 3, time.Minute, nil)
 		for i := range pins {
 			options := factors(1, 1)
 			options.Name = "film"
@@ -339,11 +340,11 @@ func TestDrainTellsWhatItWaitsFor(t *testing.T) {
 
 // A returning peer retains the pins that repair reallocated until their new holders have them. Its
 // drain is not done before that.
-func TestDrainOfKeptPins(t *testing.T) {
+func TestDrainOfRetainedPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, time.Minute, nil)
+		f := newFetchWorld(t, 3, time.Minute, nil)
 		moved, nobodys := testCid(0), testCid(1)
-		f.dead[nobodys.KeyString()] = true
+		f.unfetchable[nobodys.KeyString()] = true
 		for _, c := range []api.Cid{moved, nobodys} {
 			options := factors(1, 1)
 			options.UserAllocations = []peer.ID{testPeer(2)}
@@ -374,9 +375,10 @@ func TestDrainOfKeptPins(t *testing.T) {
 
 // While others fetch a draining peer's retained pins, it is not listed in full over and over, and
 // the remaining count is still reported.
-func TestDrainOfManyKeptPins(t *testing.T) {
+func TestDrainOfManyRetainedPins(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, 30*time.Second, nil)
+		f := newFetchWorld(t, 3, 30*time.Second, nil)
 		const pins = 5000 // more than fit in the window
 		keeper := f.others[testPeer(1)]
 		options := factors(1, 1)
@@ -408,7 +410,7 @@ func TestDrainOfManyKeptPins(t *testing.T) {
 // The drain of a peer that is down cannot finish, because its data is unknown.
 func TestDrainOfDeadPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, time.Second, nil)
+		f := newFetchWorld(t, 3, time.Second, nil)
 		f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true})
 		f.down(1)
 		stop := f.lead()
@@ -428,7 +430,7 @@ func TestDrainOfDeadPeer(t *testing.T) {
 // The byte limit applies to the sizes that holders report.
 func TestRepairBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, time.Second, func(c *Config) { c.RepairBytes = 10_000 })
+		f := newFetchWorld(t, 3, time.Second, func(c *Config) { c.RepairBytes = 10_000 })
 		for i := range 600 {
 			f.have(i, factors(2, 2), 0, 1)
 		}
@@ -444,10 +446,10 @@ func TestRepairBytes(t *testing.T) {
 
 // A drain is cancelled during moves, and some of the pins are pinned again before the mover
 // notices. The complete copy stays, not the partial one, whichever peer the allocator prefers.
-func TestWholeCopyStaysWhenADrainIsCancelled(t *testing.T) {
+func TestCancelledDrainKeepsCompleteCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
-		f := newFetching(t, 4, time.Hour, nil)
+		f := newFetchWorld(t, 4, time.Hour, nil)
 		for i := range pins {
 			f.have(i, factors(1, 1), 1)
 		}
@@ -471,7 +473,7 @@ func TestWholeCopyStaysWhenADrainIsCancelled(t *testing.T) {
 			if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
 				t.Fatal(err)
 			}
-			if f.whole(i) != 1 {
+			if f.completeCopies(i) != 1 {
 				t.Errorf("pin %d is on %v, and none of them has it whole", i, f.get(testCid(i)).Allocations)
 			}
 		}

@@ -13,20 +13,20 @@ import (
 )
 
 // silence makes a peer fail status queries, while it still reports, until over is called.
-func (f *fetching) silence(i int) (over func()) {
+func (f *fetchWorld) silence(i int) (over func()) {
 	f.others[testPeer(i)].silent.Store(true)
 	return func() { f.others[testPeer(i)].silent.Store(false) }
 }
 
 // Lowering the maximum while possible holders do not answer leaves the pin over-replicated
 // (INV-LAST). The same leader trims it when they answer.
-func TestTooManyWhileHoldersAreSilent(t *testing.T) {
-	lower := map[string]func(*fetching, int) error{
-		"pin": func(f *fetching, i int) error {
+func TestExcessWhileHoldersAreUnresponsive(t *testing.T) {
+	lower := map[string]func(*fetchWorld, int) error{
+		"pin": func(f *fetchWorld, i int) error {
 			_, err := f.cluster.Pin(f.t.Context(), pinRequest(testCid(i), factors(1, 1)))
 			return err
 		},
-		"bulk": func(f *fetching, i int) error {
+		"bulk": func(f *fetchWorld, i int) error {
 			line := api.BulkLine{Cid: testCid(i), Options: factors(1, 1)}
 			for result := range f.cluster.Bulk(f.t.Context(), slices.Values([]api.BulkLine{line})) {
 				if result.Err != nil {
@@ -40,7 +40,7 @@ func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const pins = 10
-				f := newFetching(t, 4, time.Hour, nil)
+				f := newFetchWorld(t, 4, time.Hour, nil)
 				for i := range pins {
 					f.have(i, factors(3, 3), 1, 2, 3)
 					f.mu.Lock()
@@ -64,8 +64,8 @@ func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 				three()
 				time.Sleep(10 * time.Minute)
 				for i := range pins {
-					if held := f.get(testCid(i)).Allocations; len(held) != 1 || f.whole(i) != 1 {
-						t.Errorf("pin %d is on %v, whole on %d", i, held, f.whole(i))
+					if held := f.get(testCid(i)).Allocations; len(held) != 1 || f.completeCopies(i) != 1 {
+						t.Errorf("pin %d is on %v, whole on %d", i, held, f.completeCopies(i))
 					}
 				}
 			})
@@ -75,9 +75,9 @@ func TestTooManyWhileHoldersAreSilent(t *testing.T) {
 
 // A new leader has not verified its predecessor's failed proofs. Until it has, the replacement copy
 // stays, while other excess replicas go.
-func TestTooManyBecauseOfDoubt(t *testing.T) {
+func TestExcessAfterFailedProof(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, time.Hour, nil)
+		f := newFetchWorld(t, 5, time.Hour, nil)
 		for i := range 2 {
 			f.have(i, factors(3, 3), 1, 2, 3)
 			pin := f.get(testCid(i))

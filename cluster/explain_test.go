@@ -13,7 +13,7 @@ import (
 // Explain gives the reason for every peer, holder or not.
 func TestExplain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, time.Minute, nil)
+		f := newFetchWorld(t, 4, time.Minute, nil)
 		f.tag("ssd", "hdd", "hdd", "hdd")
 		f.down(3)
 		time.Sleep(time.Hour)
@@ -36,8 +36,9 @@ func TestExplain(t *testing.T) {
 		if !e.Peers[0].Allocated || !e.Peers[1].Allocated || e.Peers[2].Allocated || e.Peers[3].Score != 0 {
 			t.Errorf("order: %+v", e.Peers)
 		}
-		for _, part := range []string{"0 of its 2 holders have every block", "kept: it was chosen before, and is up / looks for it, and no block has come yet",
-			"kept: the pin requires or avoids other tags, but too few peers comply", "not chosen: the pin requires or avoids other tags / nothing: others hold it", "not usable: it is down"} {
+		for _, part := range []string{"0 of its 2 holders have every block", "kept: it was chosen before, and is up / is searching for it; no block has arrived yet",
+			"kept: its tags do not meet the pin's constraints, but too few peers do",
+			"not chosen: its tags do not meet the pin's require or avoid constraints / nothing: other peers hold it", "not usable: it is down"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("no %q in\n%s", part, text)
 			}
@@ -47,10 +48,10 @@ func TestExplain(t *testing.T) {
 			t.Errorf("when they have it: %s", text)
 		}
 		next := time.Now().Add(5 * time.Minute)
-		f.tracker.tell = func(api.Cid) (api.PinInfoShort, bool) {
+		f.tracker.statusOf = func(api.Cid) (api.PinInfoShort, bool) {
 			return api.PinInfoShort{Status: api.StatusPinError, Error: "nobody has it", Reason: api.ReasonNoProviders, AttemptCount: 3, NextAttempt: &next}, true
 		}
-		if _, text = explain(); !strings.Contains(text, "does not have it whole, after 3 attempts: nobody has it (no_providers); tries again 5 minutes from now") {
+		if _, text = explain(); !strings.Contains(text, "has no complete copy, after 3 attempts: nobody has it (no_providers); next attempt 5 minutes from now") {
 			t.Errorf("when one failed: %s", text)
 		}
 		if _, err := f.cluster.Explain(t.Context(), testCid(1)); api.CodeOf(err) != api.CodeNotFound {
@@ -61,11 +62,11 @@ func TestExplain(t *testing.T) {
 
 // A partial pin is not described as keeping every block.
 func TestExplainModes(t *testing.T) {
-	f := newFetching(t, 2, 0, nil)
+	f := newFetchWorld(t, 2, 0, nil)
 	for i, test := range []struct {
 		mode api.PinMode
 		want string
-	}{{api.ModeDirect, "its one block"}, {"recursive-2", "every block down to level 2"}, {api.ModeRecursive, "every block"}} {
+	}{{api.ModeDirect, "its one block"}, {"recursive-2", "every block down to depth 2"}, {api.ModeRecursive, "every block"}} {
 		options := factors(1, 1)
 		options.Mode = test.mode
 		f.have(i, options, 1)
@@ -77,7 +78,7 @@ func TestExplainModes(t *testing.T) {
 }
 
 func TestExplainHolderThatIsDown(t *testing.T) {
-	f := newFetching(t, 3, 0, nil)
+	f := newFetchWorld(t, 3, 0, nil)
 	f.have(1, factors(1, 2), 1, 2)
 	f.down(1)
 	explanation, err := f.cluster.Explain(t.Context(), testCid(1))

@@ -365,7 +365,7 @@ type fakeTracker struct {
 	silent atomic.Bool
 	after  int // statuses that StatusAll gives before err
 	// statusOf, if set, overrides the status of every CID.
-	tell func(api.Cid) (api.PinInfoShort, bool)
+	statusOf func(api.Cid) (api.PinInfoShort, bool)
 	// held, if set, returns more CIDs for full listings; statusOf supplies their statuses.
 	held func() []api.Cid
 	// listed counts the statuses read in full listings.
@@ -396,8 +396,8 @@ func (f *fakeTracker) current() []api.PinInfo {
 }
 
 func (f *fakeTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
-	if f.tell != nil {
-		short, known := f.tell(api.NewCid(c))
+	if f.statusOf != nil {
+		short, known := f.statusOf(api.NewCid(c))
 		return short, known, nil
 	}
 	for _, info := range f.current() {
@@ -413,8 +413,8 @@ func (f *fakeTracker) one(c api.Cid) (api.PinInfo, bool, error) {
 	if f.silent.Load() {
 		return api.PinInfo{}, false, errSilent
 	}
-	if f.tell != nil && f.err == nil {
-		if short, known := f.tell(c); known {
+	if f.statusOf != nil && f.err == nil {
+		if short, known := f.statusOf(c); known {
 			return api.PinInfo{Cid: c, PinInfoShort: short}, true, nil
 		}
 	}
@@ -476,7 +476,7 @@ func (f *fakeTracker) statusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 func (f *fakeTracker) withHeld() []api.PinInfo {
 	infos := slices.Clone(f.infos)
 	for _, c := range f.held() {
-		if short, known := f.tell(c); known {
+		if short, known := f.statusOf(c); known {
 			infos = append(infos, api.PinInfo{Cid: c, PinInfoShort: short})
 		}
 	}

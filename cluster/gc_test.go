@@ -22,32 +22,32 @@ func TestGarbageCollectionIsReported(t *testing.T) {
 }
 
 // fakeGC removes one 1,000-byte block per second, on any peer.
-type sweeper struct {
+type fakeGC struct {
 	blocks int
 	at     []peer.ID // the peers that were called
 	ended  int
 	during func()
 }
 
-type sweptNode struct {
+type gcNode struct {
 	fakeNode
-	*sweeper
+	*fakeGC
 }
 
-func (s sweptNode) GC(ctx context.Context, removed func(api.RepoGCKey)) error {
+func (s gcNode) GC(ctx context.Context, removed func(api.RepoGCKey)) error {
 	return s.sweep(ctx, testPeer(0), removed)
 }
 
-type sweptRemote struct {
+type gcRemote struct {
 	remote
-	*sweeper
+	*fakeGC
 }
 
-func (s sweptRemote) CollectGarbage(ctx context.Context, at peer.ID, removed func(api.RepoGCKey)) error {
+func (s gcRemote) CollectGarbage(ctx context.Context, at peer.ID, removed func(api.RepoGCKey)) error {
 	return s.sweep(ctx, at, removed)
 }
 
-func (s *sweeper) sweep(ctx context.Context, at peer.ID, removed func(api.RepoGCKey)) error {
+func (s *fakeGC) sweep(ctx context.Context, at peer.ID, removed func(api.RepoGCKey)) error {
 	s.at = append(s.at, at)
 	defer func() { s.ended++ }()
 	for i := range s.blocks {
@@ -64,9 +64,9 @@ func (s *sweeper) sweep(ctx context.Context, at peer.ID, removed func(api.RepoGC
 	return nil
 }
 
-func newSweeper(w *world, blocks int) *sweeper {
-	s := &sweeper{blocks: blocks}
-	w.restart(func(d *Deps) { d.Node, d.Remote = sweptNode{sweeper: s}, sweptRemote{remote{world: w}, s} })
+func newFakeGC(w *world, blocks int) *fakeGC {
+	s := &fakeGC{blocks: blocks}
+	w.restart(func(d *Deps) { d.Node, d.Remote = gcNode{fakeGC: s}, gcRemote{remote{world: w}, s} })
 	return s
 }
 
@@ -74,7 +74,7 @@ func TestGarbageIsCollectedInTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
 		w.view[1].State = api.PeerDown
-		s := newSweeper(w, 2)
+		s := newFakeGC(w, 2)
 		s.during = func() {
 			if report := w.cluster.LocalReport(t.Context()); (report.Collecting > 0) != (len(s.at) == 2) {
 				t.Errorf("asked %d peers, and this one says it has collected for %s", len(s.at), report.Collecting)
@@ -100,10 +100,10 @@ func TestGarbageIsCollectedInTurns(t *testing.T) {
 }
 
 // A client that disconnects stops the running GC, and no other starts.
-func TestGarbageCollectionIsLeft(t *testing.T) {
+func TestGarbageCollectionIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
-		s := newSweeper(w, 100)
+		s := newFakeGC(w, 100)
 		for step, err := range w.cluster.RepoGC(t.Context(), false) {
 			if err != nil {
 				t.Fatal(err)

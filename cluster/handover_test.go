@@ -15,13 +15,13 @@ import (
 )
 
 // prePinnedNode is a node with pre-existing pins.
-type broughtNode struct {
+type prePinnedNode struct {
 	fakeNode
 	pins []api.NodePin
 	ours []cid.Cid // the CIDs that it has pinned for the cluster
 }
 
-func (n *broughtNode) Kept(_ context.Context, cids []cid.Cid) ([]bool, error) {
+func (n *prePinnedNode) Kept(_ context.Context, cids []cid.Cid) ([]bool, error) {
 	kept := make([]bool, len(cids))
 	for i, c := range cids {
 		kept[i] = slices.Contains(n.ours, c)
@@ -29,7 +29,7 @@ func (n *broughtNode) Kept(_ context.Context, cids []cid.Cid) ([]bool, error) {
 	return kept, nil
 }
 
-func (n *broughtNode) UserPins(context.Context) iter.Seq2[api.NodePin, error] {
+func (n *prePinnedNode) UserPins(context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
 		for _, pin := range slices.Clone(n.pins) {
 			if !yield(pin, nil) {
@@ -39,7 +39,7 @@ func (n *broughtNode) UserPins(context.Context) iter.Seq2[api.NodePin, error] {
 	}
 }
 
-func (n *broughtNode) DropUserPins(_ context.Context, cids []cid.Cid) (int, error) {
+func (n *prePinnedNode) DropUserPins(_ context.Context, cids []cid.Cid) (int, error) {
 	before := len(n.pins)
 	n.pins = slices.DeleteFunc(n.pins, func(pin api.NodePin) bool { return slices.Contains(cids, pin.Cid.Cid) })
 	return before - len(n.pins), nil
@@ -48,7 +48,7 @@ func (n *broughtNode) DropUserPins(_ context.Context, cids []cid.Cid) (int, erro
 // TestHandOver checks that a node drops exactly the pre-existing pins that the cluster keeps.
 func TestHandOver(t *testing.T) {
 	w := newWorld(t, 2, func(c *Config) { c.KeepsWanted = true })
-	node := &broughtNode{}
+	node := &prePinnedNode{}
 	for i := range 5 {
 		node.pins = append(node.pins, api.NodePin{Cid: testCid(i), Mode: api.ModeRecursive})
 	}
@@ -95,7 +95,7 @@ func TestHandOver(t *testing.T) {
 func TestFollowImports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, func(c *Config) { c.KeepsWanted = true })
-		node := &broughtNode{ours: []cid.Cid{testCid(0).Cid, testCid(3).Cid}}
+		node := &prePinnedNode{ours: []cid.Cid{testCid(0).Cid, testCid(3).Cid}}
 		for i := range 6 {
 			node.pins = append(node.pins, api.NodePin{Cid: testCid(i), Mode: api.ModeRecursive})
 		}
@@ -140,9 +140,9 @@ func TestFollowImports(t *testing.T) {
 
 // An external node's GC removes whatever is unpinned. So its own pin is dropped only when it has
 // the cluster's pin, whatever the pinset and the status say.
-func TestHandOverElsewhere(t *testing.T) {
+func TestHandOverOnExternalNode(t *testing.T) {
 	w := newWorld(t, 1, nil)
-	node := &broughtNode{}
+	node := &prePinnedNode{}
 	for i := range 3 {
 		c := testCid(i)
 		node.pins = append(node.pins, api.NodePin{Cid: c, Mode: api.ModeRecursive})

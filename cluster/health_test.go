@@ -64,7 +64,7 @@ func TestWithoutLeader(t *testing.T) {
 		}
 		alerts := c.Alerts()
 		if len(alerts) != 1 || alerts[0].Name != api.AlertNoLeader || alerts[0].Peer != testPeer(0) || alerts[0].TriggeredAt.Sub(lost).Abs() > time.Second ||
-			!strings.Contains(alerts[0].Message, "of 3 voters 2 must") || !strings.Contains(alerts[0].Message, "peer2") || strings.Contains(alerts[0].Message, "peer1") {
+			!strings.Contains(alerts[0].Message, "of the 3 voters, 2 must") || !strings.Contains(alerts[0].Message, "peer2") || strings.Contains(alerts[0].Message, "peer1") {
 			t.Errorf("without a leader the alerts are %+v", alerts)
 		}
 		time.Sleep(time.Minute)

@@ -29,7 +29,7 @@ func (w *world) mustImport(line api.BulkLine) api.BulkResult {
 	return result
 }
 
-func TestImportKeepsWhatTheExportSays(t *testing.T) {
+func TestImportKeepsExportedFields(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	got := w.mustImport(importOf(1, 2, 2, testPeer(2), testPeer(1))).Pin
 	if !slices.Equal(got.Allocations, []peer.ID{testPeer(2), testPeer(1)}) || got.Name != "old" || got.PinUpdate != testCid(99) ||
@@ -119,7 +119,7 @@ func TestImportIntoTooSmallCluster(t *testing.T) {
 	}
 }
 
-func TestImportRefusesWhatCannotBe(t *testing.T) {
+func TestImportRefusesInvalidPins(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	w.mustImport(importOf(1, 1, 2))
 	direct := importOf(1, 1, 2)
@@ -134,7 +134,7 @@ func TestImportRefusesWhatCannotBe(t *testing.T) {
 }
 
 // A deposed leader that has not noticed has a stale pinset, and must not confirm that a pin exists.
-func TestDeposedLeaderDoesNotSayThatAnImportStands(t *testing.T) {
+func TestDeposedLeaderDoesNotConfirmImport(t *testing.T) {
 	w := newWorld(t, 3, func(c *Config) { c.LeaderWait = time.Nanosecond })
 	w.mustImport(importOf(1, 1, 2))
 	w.restart(func(d *Deps) { d.Log = deposed{w} })

@@ -14,13 +14,13 @@ import (
 )
 
 // dagNode is an IPFS node that knows only the links between CIDs.
-type family struct {
+type dagNode struct {
 	fakeNode
 	links map[cid.Cid][]cid.Cid
 	roots []cid.Cid // the roots that were traversed
 }
 
-func (f *family) Has(_ context.Context, cids []cid.Cid) ([]bool, error) {
+func (f *dagNode) Has(_ context.Context, cids []cid.Cid) ([]bool, error) {
 	var has []bool
 	for _, c := range cids {
 		_, ok := f.links[c]
@@ -29,7 +29,7 @@ func (f *family) Has(_ context.Context, cids []cid.Cid) ([]bool, error) {
 	return has, nil
 }
 
-func (f *family) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
+func (f *dagNode) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
 	for pin, err := range roots {
 		if err != nil || ctx.Err() != nil {
 			return err
@@ -46,12 +46,12 @@ func (f *family) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], vis
 }
 
 // dagRemote serves the dagNodes of other peers.
-type relatives struct {
+type dagRemote struct {
 	remote
-	of map[peer.ID]*family
+	of map[peer.ID]*dagNode
 }
 
-func (r relatives) Below(ctx context.Context, to peer.ID, q api.BelowQuery) iter.Seq2[api.Below, error] {
+func (r dagRemote) Below(ctx context.Context, to peer.ID, q api.BelowQuery) iter.Seq2[api.Below, error] {
 	return asking.NewLineage(asking.Config{Self: to}, r.world.state, r.of[to], nil, nil).LocalBelow(ctx, q)
 }
 
@@ -60,8 +60,8 @@ func inner(i int) api.Cid { return api.NewCid(cid.NewCidV1(cid.DagProtobuf, test
 // TestLineage uses a local pin, a pin on two other peers, a direct pin, and a pin below another.
 func TestLineage(t *testing.T) {
 	w := newWorld(t, 3, nil)
-	own, others := &family{links: map[cid.Cid][]cid.Cid{}}, map[peer.ID]*family{testPeer(1): {links: map[cid.Cid][]cid.Cid{}}, testPeer(2): {links: map[cid.Cid][]cid.Cid{}}}
-	w.restart(func(d *Deps) { d.Node, d.Remote = own, relatives{remote{world: w}, others} })
+	own, others := &dagNode{links: map[cid.Cid][]cid.Cid{}}, map[peer.ID]*dagNode{testPeer(1): {links: map[cid.Cid][]cid.Cid{}}, testPeer(2): {links: map[cid.Cid][]cid.Cid{}}}
+	w.restart(func(d *Deps) { d.Node, d.Remote = own, dagRemote{remote{world: w}, others} })
 	put := func(root int, mode api.PinMode, on []int, below ...api.Cid) {
 		t.Helper()
 		options := api.PinOptions{ReplicationFactorMin: len(on), ReplicationFactorMax: len(on), Mode: mode}

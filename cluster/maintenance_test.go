@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func (f *fetching) maintain(req api.MaintenanceRequest) []api.Maintenance {
+func (f *fetchWorld) maintain(req api.MaintenanceRequest) []api.Maintenance {
 	f.t.Helper()
 	all, err := f.cluster.Maintain(f.t.Context(), req)
 	if err != nil {
@@ -19,7 +19,7 @@ func (f *fetching) maintain(req api.MaintenanceRequest) []api.Maintenance {
 	return all
 }
 
-func (f *fetching) repair() map[api.RepairReason]api.RepairSource {
+func (f *fetchWorld) repair() map[api.RepairReason]api.RepairSource {
 	f.t.Helper()
 	repair, err := f.cluster.Repair(f.t.Context())
 	if err != nil {
@@ -32,7 +32,7 @@ func (f *fetching) repair() map[api.RepairReason]api.RepairSource {
 	return out
 }
 
-func (f *fetching) on(pin, holder int) bool {
+func (f *fetchWorld) on(pin, holder int) bool {
 	return slices.Contains(f.get(testCid(pin)).Allocations, testPeer(holder))
 }
 
@@ -40,7 +40,7 @@ func (f *fetching) on(pin, holder int) bool {
 // lost meanwhile are repaired.
 func TestMaintenanceOfAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 5, 0, nil)
+		w := newFetchWorld(t, 5, 0, nil)
 		two, three := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 3}
 		w.have(0, two, 1, 2)
 		w.have(1, three, 1, 2, 3)
@@ -72,7 +72,7 @@ func TestMaintenanceOfAPeer(t *testing.T) {
 		if w.on(1, 1) {
 			t.Errorf("the maintenance is over, and pins still wait: %v", w.get(testCid(1)).Allocations)
 		}
-		if all := w.maintain(api.MaintenanceRequest{}); len(all) != 1 || all[0].On || !strings.Contains(all[0].Note, "ended by itself") {
+		if all := w.maintain(api.MaintenanceRequest{}); len(all) != 1 || all[0].On || !strings.Contains(all[0].Note, "it expired") {
 			t.Errorf("%+v", all)
 		}
 	})
@@ -81,7 +81,7 @@ func TestMaintenanceOfAPeer(t *testing.T) {
 // During cluster-wide maintenance only pins below their minimum move.
 func TestMaintenanceOfAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 4, 0, nil)
+		w := newFetchWorld(t, 4, 0, nil)
 		w.have(0, api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2}, 1, 2)
 		w.have(1, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}, 1, 2)
 		w.maintain(api.MaintenanceRequest{Begin: true})
@@ -109,7 +109,7 @@ func TestMaintenanceOfAll(t *testing.T) {
 
 // New pins avoid a peer in maintenance if there are enough others.
 func TestNewPinsDuringMaintenance(t *testing.T) {
-	w := newFetching(t, 3, 0, nil)
+	w := newFetchWorld(t, 3, 0, nil)
 	w.maintain(api.MaintenanceRequest{Begin: true, Peer: testPeer(1)})
 	for i, test := range []struct{ lo, hi, want int }{{1, 2, 2}, {1, 3, 2}, {3, 3, 3}} {
 		for n := range 10 {
@@ -126,7 +126,7 @@ func TestNewPinsDuringMaintenance(t *testing.T) {
 
 func TestMaintenanceForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 3, 0, nil)
+		w := newFetchWorld(t, 3, 0, nil)
 		w.maintain(api.MaintenanceRequest{Begin: true, Peer: testPeer(1), For: 2 * time.Hour})
 		reminded := func() (alerts int) {
 			for _, condition := range w.cluster.duties.Conditions() {

@@ -16,7 +16,7 @@ import (
 // not block a drain.
 func TestPinsThatExceedTheirSizeStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, 0, nil)
+		f := newFetchWorld(t, 5, 0, nil)
 		options := factors(2, 2)
 		options.MaxSize, options.UserAllocations = 1000, []peer.ID{testPeer(1), testPeer(2)}
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(1), options)); err != nil {
@@ -27,7 +27,7 @@ func TestPinsThatExceedTheirSizeStay(t *testing.T) {
 			if i > 0 {
 				tracker = f.others[testPeer(i)]
 			}
-			tracker.tell = func(c api.Cid) (api.PinInfoShort, bool) {
+			tracker.statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
 				return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Error: "too large", Bytes: 1000 + uint64(i), Blocks: uint64(9 - i)}, f.get(c).AllocatedTo(testPeer(i))
 			}
 		}
@@ -67,7 +67,7 @@ func TestSizeOfPinnedAgain(t *testing.T) {
 		first, again, kept, replaced api.Bytes
 	}{{0, 0, 0, 0}, {500, 0, 0, 0}, {0, 1500, 0, 1500}, {500, 1500, 1500, 1500}, {1500, 1200, 1500, 1200}, {1500, 500, 1500, 1500}, {0, 500, 0, 0}} {
 		for _, keep := range []bool{true, false} {
-			f := newFetching(t, 3, 0, nil)
+			f := newFetchWorld(t, 3, 0, nil)
 			f.have(1, api.PinOptions{MaxSize: test.first}, 1) // it has 1000 bytes
 			request := pinRequest(testCid(1), api.PinOptions{MaxSize: test.again})
 			request.Keep = keep
@@ -88,7 +88,7 @@ func TestSizeOfPinnedAgain(t *testing.T) {
 }
 
 // An update or import sets no max-size for an existing pin, which keeps its own.
-func TestSizeThatNobodyLowers(t *testing.T) {
+func TestUpdateAndImportKeepMaxSize(t *testing.T) {
 	direct := api.PinOptions{Mode: api.ModeDirect}
 	for _, test := range []struct {
 		name        string
@@ -101,7 +101,7 @@ func TestSizeThatNobodyLowers(t *testing.T) {
 		{"one, and the other any", api.PinOptions{MaxSize: 1500}, 0, 0},
 		{"any size for its root alone", direct, 500, 500},
 	} {
-		f := newFetching(t, 3, 0, nil)
+		f := newFetchWorld(t, 3, 0, nil)
 		f.have(1, test.there, 1) // it has 1000 bytes
 		f.have(2, test.there, 1)
 		f.have(3, api.PinOptions{MaxSize: test.other}, 1)
@@ -120,8 +120,8 @@ func TestSizeThatNobodyLowers(t *testing.T) {
 }
 
 // Lowering the max-size of many pins queries their holders once.
-func TestSizesAreAskedForTogether(t *testing.T) {
-	f := newFetching(t, 3, 0, nil)
+func TestSizeQueriesAreBatched(t *testing.T) {
+	f := newFetchWorld(t, 3, 0, nil)
 	var lines []api.BulkLine
 	for i := range 100 {
 		f.have(i, factors(1+i%2, 1+i%2), 1)

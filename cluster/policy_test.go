@@ -14,13 +14,13 @@ import (
 )
 
 // defaults restarts the peer under test with other replication defaults.
-func (f *fetching) defaults(lo, hi int) {
+func (f *fetchWorld) defaults(lo, hi int) {
 	f.t.Helper()
 	f.cfg.DefaultMin, f.cfg.DefaultMax = lo, hi
 	f.restart(func(*Deps) {})
 }
 
-func (f *fetching) policy(req api.PolicyRequest) api.PolicyChange {
+func (f *fetchWorld) policy(req api.PolicyRequest) api.PolicyChange {
 	f.t.Helper()
 	out, err := f.cluster.Policy(f.t.Context(), req)
 	if err != nil {
@@ -31,7 +31,7 @@ func (f *fetching) policy(req api.PolicyRequest) api.PolicyChange {
 
 // applyPolicy applies the defaults, each round in a new term as if the leader had failed. It fails
 // if a pin ever has too few complete copies.
-func (f *fetching) adopt(req api.PolicyRequest, pins, least int) {
+func (f *fetchWorld) applyPolicy(req api.PolicyRequest, pins, least int) {
 	f.t.Helper()
 	req.Begin = true
 	if out := f.policy(req); !out.Running || out.Since == nil {
@@ -43,8 +43,8 @@ func (f *fetching) adopt(req api.PolicyRequest, pins, least int) {
 		}
 		f.cluster.duties.Mover().Round(f.t.Context())
 		for i := range pins {
-			if f.whole(i) < least {
-				f.t.Fatalf("pin %d has %d whole copies", i, f.whole(i))
+			if f.completeCopies(i) < least {
+				f.t.Fatalf("pin %d has %d whole copies", i, f.completeCopies(i))
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func (f *fetching) adopt(req api.PolicyRequest, pins, least int) {
 func TestNewDefaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 30
-		w := newFetching(t, 5, 3*time.Second, func(c *Config) { c.DefaultMin, c.DefaultMax = 1, 2 })
+		w := newFetchWorld(t, 5, 3*time.Second, func(c *Config) { c.DefaultMin, c.DefaultMax = 1, 2 })
 		for i := range pins {
 			w.have(i, api.PinOptions{})
 		}
@@ -89,7 +89,7 @@ func TestNewDefaults(t *testing.T) {
 			t.Errorf("with those that have the old ones: %+v", more)
 		}
 		before := w.index
-		w.adopt(api.PolicyRequest{}, pins, 2)
+		w.applyPolicy(api.PolicyRequest{}, pins, 2)
 		if entries := w.index - before; entries != pins+2 {
 			t.Errorf("%d entries of the log for %d pins", entries, pins)
 		}
@@ -104,7 +104,7 @@ func TestNewDefaults(t *testing.T) {
 		if moved := w.repair()[api.RepairPolicy].PinsMoved; moved != pins {
 			t.Errorf("repair says that %d pins moved", moved)
 		}
-		w.adopt(api.PolicyRequest{FromMin: 1, FromMax: 2}, pins, 2)
+		w.applyPolicy(api.PolicyRequest{FromMin: 1, FromMax: 2}, pins, 2)
 		if pin := w.get(testCid(100)); pin.ReplicationFactorMax != 3 || len(pin.Allocations) != 3 {
 			t.Errorf("it does not follow: %+v", pin)
 		}
@@ -115,7 +115,7 @@ func TestNewDefaults(t *testing.T) {
 func TestFewerReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
-		w := newFetching(t, 5, time.Hour, func(c *Config) { c.DefaultMin, c.DefaultMax = -1, -1 })
+		w := newFetchWorld(t, 5, time.Hour, func(c *Config) { c.DefaultMin, c.DefaultMax = -1, -1 })
 		for i := range pins {
 			w.have(i, api.PinOptions{})
 			w.mu.Lock()
@@ -128,20 +128,20 @@ func TestFewerReplicas(t *testing.T) {
 		if diff := w.policy(api.PolicyRequest{Diff: true}); diff.Changed != pins || len(diff.Peers) != 5 || diff.Peers[0].Loses == 0 {
 			t.Errorf("the comparison: %+v", diff)
 		}
-		w.adopt(api.PolicyRequest{}, 0, 0)
+		w.applyPolicy(api.PolicyRequest{}, 0, 0)
 		for i := range pins {
-			if pin := w.get(testCid(i)); len(pin.Allocations) != 2 || w.whole(i) != 2 {
-				t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, w.whole(i))
+			if pin := w.get(testCid(i)); len(pin.Allocations) != 2 || w.completeCopies(i) != 2 {
+				t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, w.completeCopies(i))
 			}
 		}
 	})
 }
 
 // Replicas are spread by the new defaults, and none is released before its replacement is complete.
-func TestSpreadAnew(t *testing.T) {
+func TestNewSpreadDefaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
-		w := newFetching(t, 4, 3*time.Second, func(c *Config) { c.SpreadBy = []string{"rack"} })
+		w := newFetchWorld(t, 4, 3*time.Second, func(c *Config) { c.SpreadBy = []string{"rack"} })
 		w.tag("a", "a", "b", "b")
 		for i := range pins {
 			w.have(i, factors(2, 2), 2*(i%2), 2*(i%2)+1)
@@ -152,7 +152,7 @@ func TestSpreadAnew(t *testing.T) {
 			t.Errorf("the comparison: %+v", diff)
 		}
 		before := w.index
-		w.adopt(api.PolicyRequest{}, pins, 2)
+		w.applyPolicy(api.PolicyRequest{}, pins, 2)
 		for i := range pins {
 			if holders := w.get(testCid(i)).Allocations; len(holders) != 2 || (w.on(i, 0) || w.on(i, 1)) != (w.on(i, 2) || w.on(i, 3)) {
 				t.Errorf("pin %d is on %v", i, holders)
@@ -167,7 +167,7 @@ func TestSpreadAnew(t *testing.T) {
 // An impossible change is refused or reported, and an operator can cancel it.
 func TestPolicyHeldUpAndCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 4, time.Second, func(c *Config) { c.DefaultMin, c.DefaultMax = 1, 1 })
+		w := newFetchWorld(t, 4, time.Second, func(c *Config) { c.DefaultMin, c.DefaultMax = 1, 1 })
 		for i := range 10 {
 			w.have(i, api.PinOptions{}, i%3)
 		}
@@ -204,7 +204,7 @@ func TestPolicyHeldUpAndCancelled(t *testing.T) {
 func TestFewerReplicasOfALastCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 10
-		w := newFetching(t, 5, 5*time.Minute, func(c *Config) { c.DefaultMin, c.DefaultMax = -1, -1 })
+		w := newFetchWorld(t, 5, 5*time.Minute, func(c *Config) { c.DefaultMin, c.DefaultMax = -1, -1 })
 		for i := range pins {
 			w.have(i, api.PinOptions{})
 			w.mu.Lock()
@@ -235,18 +235,18 @@ func TestFewerReplicasOfALastCopy(t *testing.T) {
 		defer w.lead()()
 		time.Sleep(time.Hour)
 		for i := range pins {
-			if pin := w.get(testCid(i)); len(pin.Allocations) != 1 || w.whole(i) != 1 {
-				t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, w.whole(i))
+			if pin := w.get(testCid(i)); len(pin.Allocations) != 1 || w.completeCopies(i) != 1 {
+				t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, w.completeCopies(i))
 			}
 		}
 	})
 }
 
 // Pins expire on time during a policy change, even in the middle of a move, and block no others.
-func TestPinsExpireWhileTheyFollow(t *testing.T) {
+func TestPinsExpireDuringPolicyChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 60
-		f := newFetching(t, 4, 10*time.Second, func(c *Config) {
+		f := newFetchWorld(t, 4, 10*time.Second, func(c *Config) {
 			c.DefaultMin, c.DefaultMax, c.SpreadBy, c.RepairRate = 1, 2, []string{"rack"}, 4
 		})
 		f.tag("a", "a", "b", "b")
@@ -278,8 +278,8 @@ func TestPinsExpireWhileTheyFollow(t *testing.T) {
 					t.Fatalf("%s after its end pin %d is there: %+v", time.Since(end(i)), i, pin)
 				case (i%2 == 1 || time.Now().Before(end(i))) && pin.Revision == 0:
 					t.Fatalf("pin %d is gone", i)
-				case pin.Revision != 0 && f.whole(i) < 2:
-					t.Fatalf("pin %d has %d whole copies", i, f.whole(i))
+				case pin.Revision != 0 && f.completeCopies(i) < 2:
+					t.Fatalf("pin %d has %d whole copies", i, f.completeCopies(i))
 				}
 			}
 		}

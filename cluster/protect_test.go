@@ -11,7 +11,7 @@ import (
 )
 
 // useVersion2 raises the cluster to command version 2.
-func (w *world) agreeOn2() {
+func (w *world) useVersion2() {
 	for i := range w.members {
 		w.propose(state.PutMemberCommand{Member: api.Member{ID: testPeer(i), CommandVersion: 2}}.Encode())
 	}
@@ -49,7 +49,7 @@ func TestProtect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, nil)
 		protected := pinRequest(testCid(1), api.PinOptions{Protect: true, ExpireAt: time.Now().Add(time.Hour)})
-		w.agreeOn2()
+		w.useVersion2()
 		if _, err := w.cluster.Pin(t.Context(), protected); err != nil {
 			t.Fatal(err)
 		}
@@ -84,9 +84,9 @@ func TestProtect(t *testing.T) {
 }
 
 // Pinning again removes the protection or shortens the expiry only with force.
-func TestForcedPinLetsGo(t *testing.T) {
+func TestForcedPinRemovesProtection(t *testing.T) {
 	w := newWorld(t, 1, nil)
-	w.agreeOn2()
+	w.useVersion2()
 	soon := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
 	for i := range 2 {
 		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(i), api.PinOptions{Protect: true})); err != nil {
@@ -124,7 +124,7 @@ func TestProtectedPinEndsNoEarlier(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)
-			w.agreeOn2()
+			w.useVersion2()
 			for i := range 3 {
 				if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(i), api.PinOptions{Protect: true, ExpireAt: test.has})); err != nil {
 					t.Fatal(err)

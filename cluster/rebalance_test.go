@@ -14,18 +14,18 @@ import (
 
 // uneven returns a cluster whose first peer holds every pin, each with a second replica, and whose
 // last peer is empty.
-func uneven(t *testing.T, pins int, change func(*Config)) *fetching {
+func uneven(t *testing.T, pins int, change func(*Config)) *fetchWorld {
 	t.Helper()
-	w := newFetching(t, 4, 3*time.Second, change)
+	w := newFetchWorld(t, 4, 3*time.Second, change)
 	for i := range pins {
 		w.have(i, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}, 0, 1+i%2)
 	}
-	w.weigh()
+	w.reportUsage()
 	return w
 }
 
 // reportUsage makes each peer report the size of its pins. The capacity is 100,000 bytes.
-func (f *fetching) weigh() {
+func (f *fetchWorld) reportUsage() {
 	pins := f.state.Stats().Peers
 	for i := range f.members {
 		used := 1000 * pins[testPeer(i)]
@@ -33,7 +33,7 @@ func (f *fetching) weigh() {
 	}
 }
 
-func (f *fetching) rebalance(req api.RebalanceRequest) api.Rebalance {
+func (f *fetchWorld) rebalance(req api.RebalanceRequest) api.Rebalance {
 	f.t.Helper()
 	out, err := f.cluster.Rebalance(f.t.Context(), req)
 	if err != nil {
@@ -43,13 +43,13 @@ func (f *fetching) rebalance(req api.RebalanceRequest) api.Rebalance {
 }
 
 // held counts the pins of each peer, and fails unless every pin has two holders.
-func (f *fetching) held(pins int) map[peer.ID]int {
+func (f *fetchWorld) held(pins int) map[peer.ID]int {
 	f.t.Helper()
 	out := map[peer.ID]int{}
 	for i := range pins {
 		holders := f.get(testCid(i)).Allocations
-		if len(holders) != 2 || f.whole(i) != 2 {
-			f.t.Errorf("pin %d is on %v, whole on %d", i, holders, f.whole(i))
+		if len(holders) != 2 || f.completeCopies(i) != 2 {
+			f.t.Errorf("pin %d is on %v, whole on %d", i, holders, f.completeCopies(i))
 		}
 		for _, id := range holders {
 			out[id]++
@@ -82,11 +82,11 @@ func TestRebalance(t *testing.T) {
 			// Each round is a new term, as after a leader failure.
 			w.cluster.duties.Mover().Round(t.Context())
 			for i := range pins {
-				if w.whole(i) < 2 {
-					t.Fatalf("pin %d has %d whole copies", i, w.whole(i))
+				if w.completeCopies(i) < 2 {
+					t.Fatalf("pin %d has %d whole copies", i, w.completeCopies(i))
 				}
 			}
-			w.weigh()
+			w.reportUsage()
 			time.Sleep(time.Second)
 		}
 		got := w.held(pins)
@@ -141,7 +141,7 @@ func TestRebalanceHeldUpAndCancelled(t *testing.T) {
 }
 
 // A rebalance starts automatically only if a threshold is set and exceeded.
-func TestRebalanceByItself(t *testing.T) {
+func TestAutomaticRebalance(t *testing.T) {
 	for above, want := range map[float64]bool{0: false, 0.2: true, 0.5: false} {
 		synctest.Test(t, func(t *testing.T) {
 			w := uneven(t, 60, func(cfg *Config) { cfg.RebalanceAbove = above })

@@ -36,7 +36,7 @@ func TestPinDecidedBeforeRemoval(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 4, nil)
-			w.agreeOn2()
+			w.useVersion2()
 			w.before = func() { w.propose(state.RemoveMemberCommand{ID: testPeer(1)}.Encode()) }
 			if err := pin(w); err != nil {
 				t.Fatal(err)
@@ -52,7 +52,7 @@ func TestPinDecidedBeforeRemoval(t *testing.T) {
 // fetching is no copy.
 func TestRemovalKeepsLastCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, time.Minute, nil)
+		f := newFetchWorld(t, 5, time.Minute, nil)
 		remove := func(i int, force bool) error {
 			return f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(i), Force: force})
 		}
@@ -65,8 +65,8 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 			delete(f.since[testPeer(3)], testCid(i).KeyString()) // it starts to fetch now
 		}
 		f.have(8, factors(1, 1), 1)
-		f.dead[testCid(8).KeyString()] = true // the peer itself has nothing of it
-		if err := remove(1, false); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "and 2 more") || !strings.Contains(err.Error(), "cluster-ctl peers drain") {
+		f.unfetchable[testCid(8).KeyString()] = true // the peer itself has nothing of it
+		if err := remove(1, false); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "and at least 2 more") || !strings.Contains(err.Error(), "cluster-ctl peers drain") {
 			t.Errorf("while another fetches 7 pins: %v", err)
 		}
 		time.Sleep(time.Minute)
@@ -94,7 +94,7 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 			t.Errorf("while it is down: %v", err)
 		}
 		f.setState(4, api.PeerUp) // its failure is not detected yet
-		f.others[testPeer(4)].tell, f.others[testPeer(4)].held = nil, nil
+		f.others[testPeer(4)].statusOf, f.others[testPeer(4)].held = nil, nil
 		f.others[testPeer(4)].err = api.Errorf(api.CodeUnavailable, "connection refused")
 		if err := remove(4, false); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), testCid(11).String()) {
 			t.Errorf("when it has just died: %v", err)
@@ -109,7 +109,7 @@ func TestRemovalKeepsLastCopies(t *testing.T) {
 // a remaining copy (INV-LAST).
 func TestRemovalWithoutOwnNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, 0, nil)
+		f := newFetchWorld(t, 3, 0, nil)
 		f.have(1, factors(2, 2), 0, 1)
 		f.down(1)
 		remove := func() error { return f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1)}) }
@@ -143,9 +143,9 @@ func TestRemovalWithoutOwnNode(t *testing.T) {
 
 // A peer that has just started on a pin may have unique blocks: they were added there earlier, or
 // its records were lost.
-func TestRemovalWaitsUntilThePeerHasLooked(t *testing.T) {
+func TestRemovalWaitsForFirstAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, time.Minute, nil)
+		f := newFetchWorld(t, 4, time.Minute, nil)
 		options := factors(1, 1)
 		options.UserAllocations = []peer.ID{testPeer(1)}
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(1), options)); err != nil {
@@ -155,7 +155,7 @@ func TestRemovalWaitsUntilThePeerHasLooked(t *testing.T) {
 		if err := remove(); api.CodeOf(err) != api.CodeConflict {
 			t.Errorf("before it has looked: %v", err)
 		}
-		f.dead[testCid(1).KeyString()] = true
+		f.unfetchable[testCid(1).KeyString()] = true
 		if err := remove(); err != nil {
 			t.Errorf("when it has nothing: %v", err)
 		}

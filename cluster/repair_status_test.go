@@ -13,12 +13,12 @@ import (
 func TestRepairStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pins = 20
-		w := newFetching(t, 4, 0, func(cfg *Config) { cfg.RepairRate = 10 })
+		w := newFetchWorld(t, 4, 0, func(cfg *Config) { cfg.RepairRate = 10 })
 		for i := range pins {
 			w.have(i, api.PinOptions{ReplicationFactorMin: 1 + i%2, ReplicationFactorMax: 2}, 1, 2)
 		}
 		w.have(pins, api.PinOptions{ReplicationFactorMin: 4, ReplicationFactorMax: 4}, 0, 1, 2, 3)
-		w.weigh()
+		w.reportUsage()
 		w.down(1)
 		time.Sleep(5 * time.Second)
 		r := w.cluster.duties.Mover()
@@ -28,7 +28,7 @@ func TestRepairStatus(t *testing.T) {
 			t.Errorf("half of the pins were below their minimum: %+v", lost)
 		}
 		blocked := strings.Join(lost.Blocked, "\n")
-		if !strings.Contains(blocked, "no other peer can take: 1.") || !strings.Contains(blocked, "wait for another 9m") {
+		if !strings.Contains(blocked, "no other peer can take: 1.") || !strings.Contains(blocked, "are moved in 9m") {
 			t.Errorf("it is held up by: %s", blocked)
 		}
 		time.Sleep(10 * time.Minute)

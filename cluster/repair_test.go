@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -26,7 +27,7 @@ func TestRepairWithoutNode(t *testing.T) { testRepair(t, api.PeerNodeDown) }
 
 func testRepair(t *testing.T, lost api.PeerState) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 3, 0, nil)
+		w := newFetchWorld(t, 3, 0, nil)
 		now := time.Now()
 		two := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{testPeer(0), testPeer(1)}}
 		loose := two
@@ -72,9 +73,9 @@ func testRepair(t *testing.T, lost api.PeerState) {
 
 // A pin that falls below its minimum after the first repair, through a higher minimum or an import,
 // does not wait for the long grace period.
-func TestRepairLooksAgain(t *testing.T) {
+func TestRepairRescansLostPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 4, 0, nil)
+		w := newFetchWorld(t, 4, 0, nil)
 		w.have(1, factors(1, 2), 0, 1)
 		w.down(1)
 		stop := w.lead()
@@ -89,7 +90,7 @@ func TestRepairLooksAgain(t *testing.T) {
 		w.mustImport(importOf(2, 1, 1, testPeer(1)))
 		time.Sleep(time.Minute)
 		for i := 1; i <= 2; i++ {
-			if n := w.whole(i); n < i%2+1 {
+			if n := w.completeCopies(i); n < i%2+1 {
 				t.Errorf("pin %d has %d live copies, on %v", i, n, w.get(testCid(i)).Allocations)
 			}
 		}
@@ -97,7 +98,7 @@ func TestRepairLooksAgain(t *testing.T) {
 }
 
 func TestRepairAfterRemovalAndTopUp(t *testing.T) {
-	w := newFetching(t, 3, 0, nil)
+	w := newFetchWorld(t, 3, 0, nil)
 	last := w.members[2]
 	w.members = w.members[:2]
 	for i := range 20 {
@@ -126,7 +127,7 @@ func TestRepairAfterRemovalAndTopUp(t *testing.T) {
 }
 
 // A pin written while a peer was away is topped up, although the number of peers has not grown.
-func TestTopUpFromTimeToTime(t *testing.T) {
+func TestPeriodicTopUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
 		r := w.cluster.duties.Mover()
@@ -150,7 +151,7 @@ func TestTopUpFromTimeToTime(t *testing.T) {
 // Pins move at the configured rate, and a returning peer keeps those not yet moved.
 func TestRepairEndsWhenThePeerReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 3, 0, func(c *Config) { c.RepairRate = 100 })
+		w := newFetchWorld(t, 3, 0, func(c *Config) { c.RepairRate = 100 })
 		const pins = 1000
 		options := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{testPeer(0), testPeer(1)}}
 		for i := range pins {
@@ -267,7 +268,7 @@ func TestRepairSeesAnotherLoss(t *testing.T) {
 
 // An alert lasts while pins are below their minimum for lack of peers, including pins that never reached
 // it.
-func TestShortageIsTold(t *testing.T) {
+func TestShortageAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
 		for i := range 3 {
@@ -298,7 +299,7 @@ func TestShortageIsTold(t *testing.T) {
 }
 
 // A partly repaired pin that is still below its minimum keeps the alert.
-func TestHalfARepairIsTold(t *testing.T) {
+func TestShortageAlertAfterPartialRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
 		holders := []peer.ID{testPeer(0), testPeer(1), testPeer(2), testPeer(3)}
@@ -325,9 +326,10 @@ func TestHalfARepairIsTold(t *testing.T) {
 
 // Losing a peer with thousands of pins costs one log entry for each of them, and none for other pins.
 func TestLossOfManyPins(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		const pins, batch = 3000, 1000
-		f := newFetching(t, 4, 0, func(c *Config) { c.RepairRate = 1000 })
+		f := newFetchWorld(t, 4, 0, func(c *Config) { c.RepairRate = 1000 })
 		commands := make([][]byte, 0, batch)
 		for i := range pins {
 			pin := api.Pin{Cid: testCid(i), Type: api.TypeData, PinOptions: factors(2, 2), Allocations: []peer.ID{testPeer(i % 3), testPeer(3)}}

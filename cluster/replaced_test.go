@@ -12,7 +12,7 @@ import (
 
 // Any request for a pin that is being replaced changes it, even an identical one. So the update
 // notices, and the pin stays.
-func TestAskedForWhileReplaced(t *testing.T) {
+func TestRequestedWhileReplaced(t *testing.T) {
 	options := api.PinOptions{Name: "n", Metadata: map[string]string{"k": "v"}}
 	bulk := func(w *world, line api.BulkLine) { bulkAll(t, w.cluster, []api.BulkLine{line}) }
 	pin := func(w *world, request api.PinRequest) { _, _ = w.cluster.Pin(t.Context(), request) } // the test checks the pin instead

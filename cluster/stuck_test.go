@@ -15,7 +15,7 @@ import (
 
 // makeUnfetchable makes every holder fail to find some pins. As in a real tracker, a change of such
 // a pin queues it again, and a long queue keeps it there.
-func (f *fetching) nobodyHas(pins ...int) {
+func (f *fetchWorld) makeUnfetchable(pins ...int) {
 	revisions := map[api.Cid]uint64{}
 	for _, i := range pins {
 		revisions[testCid(i)] = f.get(testCid(i)).Revision
@@ -25,8 +25,8 @@ func (f *fetching) nobodyHas(pins ...int) {
 		if i > 0 {
 			tracker = f.others[id]
 		}
-		tracker.tell = func(c api.Cid) (api.PinInfoShort, bool) {
-			short, known := f.tell(id, c)
+		tracker.statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
+			short, known := f.statusOf(id, c)
 			if revision, dead := revisions[c]; known && dead {
 				short = api.PinInfoShort{Status: api.StatusPinning, Reason: api.ReasonNoProviders}
 				if f.get(c).Revision != revision {
@@ -39,7 +39,7 @@ func (f *fetching) nobodyHas(pins ...int) {
 }
 
 // run runs the background work of a member until the function that it returns is called.
-func (f *fetching) run() (stop func()) {
+func (f *fetchWorld) run() (stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -53,12 +53,12 @@ func (f *fetching) run() (stop func()) {
 // The voter that remembers this need not have been the leader when the holder died.
 func TestNeverFetchedIsNoLastCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 0, nil)
+		f := newFetchWorld(t, 4, 0, nil)
 		f.have(1, factors(1, 1), 1)
 		f.have(2, factors(1, 2), 1, 2)
 		f.have(3, factors(1, 1), 1) // a real last copy
 		f.have(4, factors(1, 1), 1) // added just before the holder dies
-		f.nobodyHas(1, 2, 4)
+		f.makeUnfetchable(1, 2, 4)
 		defer f.run()()
 		synctest.Wait()
 		f.setLeader(testPeer(1))
@@ -86,10 +86,10 @@ func TestNeverFetchedIsNoLastCopy(t *testing.T) {
 
 func TestNeverFetchedDelaysNoDrainOrRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, 0, nil)
+		f := newFetchWorld(t, 5, 0, nil)
 		f.have(1, factors(1, 2), 1, 2)
 		f.have(2, factors(1, 1), 3)
-		f.nobodyHas(1, 2)
+		f.makeUnfetchable(1, 2)
 		defer f.run()()
 		defer f.lead()()
 		time.Sleep(7 * time.Second)
@@ -106,10 +106,10 @@ func TestNeverFetchedDelaysNoDrainOrRemoval(t *testing.T) {
 
 func TestStuckAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, 0, nil)
+		f := newFetchWorld(t, 3, 0, nil)
 		f.have(1, factors(1, 2), 1, 2)
 		f.have(2, factors(1, 2), 1, 2)
-		f.nobodyHas(1)
+		f.makeUnfetchable(1)
 		defer f.lead()()
 		after := func(wait time.Duration) string {
 			time.Sleep(wait)
@@ -136,7 +136,7 @@ func TestStuckAlert(t *testing.T) {
 }
 
 func TestStuckFilter(t *testing.T) {
-	f := newFetching(t, 5, time.Hour, nil)
+	f := newFetchWorld(t, 5, time.Hour, nil)
 	f.have(1, factors(1, 2), 0, 1) // no peer has it
 	f.have(2, factors(1, 1), 2)    // its holder is down
 	f.have(3, factors(1, 1), 3)    // its holder was removed, as by a quorum recovery
@@ -144,7 +144,7 @@ func TestStuckFilter(t *testing.T) {
 	f.have(5, factors(1, 1), 4)    // being fetched
 	f.have(6, factors(1, 2), 3, 4) // its holder was removed, and the replacement has no block
 	clear(f.since[testPeer(4)])
-	f.nobodyHas(1)
+	f.makeUnfetchable(1)
 	f.down(2)
 	if err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(3), Force: true}); err != nil {
 		t.Fatal(err)

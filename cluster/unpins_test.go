@@ -211,8 +211,8 @@ func TestUnpinsOutliveTheirLeader(t *testing.T) {
 // A preview lists what would be unpinned and changes nothing.
 func TestPreviewUnpins(t *testing.T) {
 	w := newWorld(t, 1, nil)
-	w.agreeOn2()
-	node := &family{links: map[cid.Cid][]cid.Cid{}}
+	w.useVersion2()
+	node := &dagNode{links: map[cid.Cid][]cid.Cid{}}
 	w.restart(func(d *Deps) { d.Node = node })
 	for i, options := range []api.PinOptions{{Name: "folder"}, {Name: "file"}, {Protect: true}} {
 		if _, err := w.cluster.Pin(t.Context(), pinRequest(inner(i), options)); err != nil {

@@ -65,7 +65,7 @@ func TestUsageOfSome(t *testing.T) {
 		}
 	}
 	has := func(f *fakeTracker, of ...int) {
-		f.tell = func(c api.Cid) (api.PinInfoShort, bool) {
+		f.statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
 			for _, i := range of {
 				if c.Equals(testCid(i).Cid) {
 					return api.PinInfoShort{Status: api.StatusPinned, Blocks: 2, Bytes: 10}, true
@@ -139,13 +139,13 @@ func TestSizesAreSignedOnce(t *testing.T) {
 }
 
 // A cancelled size listing does not report the pins as missing.
-func TestSizesGivenUp(t *testing.T) {
+func TestSizeListingCancelled(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{})); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	w.others[testPeer(1)].tell = func(api.Cid) (api.PinInfoShort, bool) {
+	w.others[testPeer(1)].statusOf = func(api.Cid) (api.PinInfoShort, bool) {
 		cancel()
 		return api.PinInfoShort{}, false
 	}
@@ -200,7 +200,7 @@ func TestScrubOfPeers(t *testing.T) {
 
 // A pin counts if any holder has it, also when its first holder is down, removed or still fetching.
 func TestUsageWithoutFirstHolder(t *testing.T) {
-	f := newFetching(t, 5, time.Hour, nil)
+	f := newFetchWorld(t, 5, time.Hour, nil)
 	for i := 1; i <= 3; i++ {
 		f.have(i, factors(1, 2), i, 4)
 		pin := f.get(testCid(i))

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-func TestWhoIsWaitedFor(t *testing.T) {
+func TestOtherCollector(t *testing.T) {
 	view := func(id peer.ID, state api.PeerState, collecting time.Duration) api.PeerView {
 		return api.PeerView{State: state, Report: api.PeerReport{Peer: id, Collecting: collecting}}
 	}
@@ -45,19 +45,19 @@ func TestWhoIsWaitedFor(t *testing.T) {
 }
 
 // fakeLeader holds the leader's view, which each peer receives in reply to its report.
-type board struct {
+type fakeLeader struct {
 	mu   sync.Mutex
 	view map[peer.ID]api.PeerView
 }
 
-type seat struct {
-	board *board
+type fakeMonitor struct {
+	board *fakeLeader
 	self  *Collector
-	told  atomic.Pointer[[]api.PeerView]
+	view  atomic.Pointer[[]api.PeerView]
 	lost  bool // there is no leader
 }
 
-func (s *seat) Report(context.Context) error {
+func (s *fakeMonitor) Report(context.Context) error {
 	if s.lost {
 		return api.ErrNoLeader
 	}
@@ -68,19 +68,19 @@ func (s *seat) Report(context.Context) error {
 	told := slices.Collect(maps.Values(s.board.view))
 	s.board.mu.Unlock()
 	time.Sleep(time.Millisecond)
-	s.told.Store(&told)
+	s.view.Store(&told)
 	return nil
 }
 
-func (s *seat) View() []api.PeerView {
-	if told := s.told.Load(); told != nil && !s.lost { // without a leader no peer's state is known
+func (s *fakeMonitor) View() []api.PeerView {
+	if told := s.view.Load(); told != nil && !s.lost { // without a leader no peer's state is known
 		return *told
 	}
 	return nil
 }
 
-func newSeat(b *board, id int) (*seat, *Collector) {
-	s := &seat{board: b}
+func newFakeMonitor(b *fakeLeader, id int) (*fakeMonitor, *Collector) {
+	s := &fakeMonitor{board: b}
 	s.self = New(Deps{Self: peer.ID(fmt.Sprint(id)), Monitor: s, Logger: slog.New(slog.DiscardHandler)})
 	return s, s.self
 }
@@ -88,12 +88,12 @@ func newSeat(b *board, id int) (*seat, *Collector) {
 // Peers whose GC is due at the same moment run it one at a time.
 func TestOneCollectsAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &board{view: map[peer.ID]api.PeerView{}}
+		b := &fakeLeader{view: map[peer.ID]api.PeerView{}}
 		ctx, cancel := context.WithCancel(t.Context())
 		var atWork, most atomic.Int32
 		var all sync.WaitGroup
 		for id := range 10 {
-			s, c := newSeat(b, id)
+			s, c := newFakeMonitor(b, id)
 			go backoff.Every(ctx, 2*time.Second, func() { _ = s.Report(ctx) })
 			chance := rand.New(rand.NewPCG(11, uint64(id)))
 			all.Go(func() {
@@ -117,14 +117,14 @@ func TestOneCollectsAtATime(t *testing.T) {
 }
 
 // A full peer does not wait for another's GC, but does wait for a leader.
-func TestWhoDoesNotWait(t *testing.T) {
+func TestUrgentTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &board{view: map[peer.ID]api.PeerView{}}
-		_, first := newSeat(b, 1)
+		b := &fakeLeader{view: map[peer.ID]api.PeerView{}}
+		_, first := newFakeMonitor(b, 1)
 		if first.Turn(t.Context(), false) == nil {
 			t.Fatal("nobody else collects")
 		}
-		s, second := newSeat(b, 2)
+		s, second := newFakeMonitor(b, 2)
 		if second.Turn(t.Context(), false) != nil || second.Collecting() != 0 {
 			t.Error("two collect at once")
 		}

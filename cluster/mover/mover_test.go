@@ -21,25 +21,25 @@ import (
 )
 
 // fakeSource offers pins with given numbers of live copies until all were tried.
-type reason struct {
+type fakeSource struct {
 	why  string
 	pins []api.Pin
 	move func(context.Context, Task) (uint64, error)
 
-	mu     sync.Mutex
-	asked  int
-	off    bool // the work is obsolete
-	done   bool
-	failed int
-	moved  []Task
-	totals Totals
+	mu       sync.Mutex
+	asked    int
+	obsolete bool // the work is obsolete
+	done     bool
+	failed   int
+	moved    []Task
+	totals   Totals
 }
 
-func (r *reason) Due() *Work {
+func (r *fakeSource) Due() *Work {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked++
-	if r.done || r.off {
+	if r.done || r.obsolete {
 		return nil
 	}
 	list := func(context.Context) iter.Seq2[api.Pin, error] {
@@ -53,7 +53,7 @@ func (r *reason) Due() *Work {
 	}
 	return &Work{Why: r.why, AtOnce: 4, Totals: &r.totals,
 		Tasks:  FewestFirst(list, func(pin api.Pin) (int, bool) { return len(pin.Allocations), pin.Name != "stays" }),
-		Stands: func() bool { return !r.isOff() },
+		Stands: func() bool { return !r.isObsolete() },
 		Move: func(ctx context.Context, task Task, spend func(uint64)) error {
 			r.mu.Lock()
 			r.moved = append(r.moved, task)
@@ -72,19 +72,19 @@ func (r *reason) Due() *Work {
 		}}
 }
 
-func (r *reason) isOff() bool {
+func (r *fakeSource) isObsolete() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.off
+	return r.obsolete
 }
 
-func (r *reason) callOff() {
+func (r *fakeSource) invalidate() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.off = true
+	r.obsolete = true
 }
 
-func (r *reason) count() int {
+func (r *fakeSource) count() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.moved)
@@ -121,8 +121,8 @@ func TestFewestCopiesFirst(t *testing.T) {
 			order = append(order, task.Live)
 			return 0, nil
 		}
-		a := &reason{pins: slices.Concat(testPins(150, 3), testPins(150, 1), []api.Pin{{PinOptions: api.PinOptions{Name: "stays"}}}), move: note}
-		b := &reason{pins: slices.Concat(testPins(150, 2), testPins(150, 4)), move: note}
+		a := &fakeSource{pins: slices.Concat(testPins(150, 3), testPins(150, 1), []api.Pin{{PinOptions: api.PinOptions{Name: "stays"}}}), move: note}
+		b := &fakeSource{pins: slices.Concat(testPins(150, 2), testPins(150, 4)), move: note}
 		begun := time.Now()
 		testMover(Budget{Pins: 100}, a, b).Round(t.Context())
 		if len(order) != 600 {
@@ -145,10 +145,10 @@ func TestFewestCopiesFirst(t *testing.T) {
 }
 
 // Bytes are charged after a move starts, so that no pin is too large for the limit.
-func TestBytesInASecond(t *testing.T) {
+func TestByteLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes := map[int]uint64{1: 1000, 2: 0, 3: 50}
-		r := &reason{pins: slices.Concat(testPins(3, 1), testPins(20, 2), testPins(20, 3)),
+		r := &fakeSource{pins: slices.Concat(testPins(3, 1), testPins(20, 2), testPins(20, 3)),
 			move: func(_ context.Context, task Task) (uint64, error) { return sizes[task.Live], nil }}
 		begun := time.Now()
 		testMover(Budget{Pins: 1000, Bytes: 100}, r).Round(t.Context())
@@ -159,10 +159,10 @@ func TestBytesInASecond(t *testing.T) {
 }
 
 // Obsolete work stops, and its waiting tasks are cancelled without counting as failures.
-func TestCalledOff(t *testing.T) {
+func TestObsoleteWorkStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		paced := &reason{pins: testPins(1000, 1)}
-		stuck := &reason{pins: testPins(10, 1), move: func(ctx context.Context, _ Task) (uint64, error) {
+		paced := &fakeSource{pins: testPins(1000, 1)}
+		stuck := &fakeSource{pins: testPins(10, 1), move: func(ctx context.Context, _ Task) (uint64, error) {
 			<-ctx.Done()
 			return 0, ctx.Err()
 		}}
@@ -172,8 +172,8 @@ func TestCalledOff(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		before := paced.count()
-		paced.callOff()
-		stuck.callOff()
+		paced.invalidate()
+		stuck.invalidate()
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if after := paced.count(); before < 300 || after > before+20 {
@@ -192,7 +192,7 @@ func TestCalledOff(t *testing.T) {
 
 func TestOutcomes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &reason{pins: slices.Concat(testPins(5, 1), testPins(3, 2), testPins(2, 3)), move: func(_ context.Context, task Task) (uint64, error) {
+		r := &fakeSource{pins: slices.Concat(testPins(5, 1), testPins(3, 2), testPins(2, 3)), move: func(_ context.Context, task Task) (uint64, error) {
 			return 0, []error{nil, nil, errors.New("no place"), fmt.Errorf("as it is: %w", agreement.ErrNothingToDo)}[task.Live]
 		}}
 		testMover(Budget{Pins: 100}, r).Round(t.Context())
@@ -227,10 +227,10 @@ func (o *once) Due() *Work {
 }
 
 // Pins below their minimum are not delayed by the bytes of large, non-urgent pins.
-func TestShortOfCopies(t *testing.T) {
+func TestUrgentPinsSkipByteDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		large := &reason{why: "drained", pins: testPins(100, 2), move: func(context.Context, Task) (uint64, error) { return 1 << 40, nil }}
-		lost := &reason{why: "lost", pins: testPins(10, 1)}
+		large := &fakeSource{why: "drained", pins: testPins(100, 2), move: func(context.Context, Task) (uint64, error) { return 1 << 40, nil }}
+		lost := &fakeSource{why: "lost", pins: testPins(10, 1)}
 		for i := range lost.pins {
 			lost.pins[i].ReplicationFactorMin = 2
 		}

@@ -153,7 +153,7 @@ func (k *disk) pinned() (out []bool) {
 
 // A pin that runs out of space keeps its blocks until after a GC. If that does not help it is
 // abandoned, and it is retried when there is enough space.
-func TestWhatFindsNoSpace(t *testing.T) {
+func TestAbandonAndRetry(t *testing.T) {
 	for name, test := range map[string]struct {
 		pins           []*pin
 		other, garbage uint64
@@ -182,7 +182,7 @@ func TestWhatFindsNoSpace(t *testing.T) {
 						t.Errorf("after two hours these are pinned: %v, want %v", got, test.hour)
 					}
 					for _, p := range pins {
-						if p.status.Status != api.StatusPinned && (p.part != 0 || !strings.Contains(p.status.Error, "no peer has room for it: it has much; the others have little")) {
+						if p.status.Status != api.StatusPinned && (p.part != 0 || !strings.Contains(p.status.Error, "no peer has enough free space for the pin: it has much; the others have little")) {
 							t.Errorf("%d bytes of it are kept, and it says %q", p.part, p.status.Error)
 						}
 					}
@@ -214,7 +214,7 @@ func same(a, b []bool) bool {
 }
 
 // After a restart, abandoned pins are retried as soon as there is more free space.
-func TestRoomAfterARestart(t *testing.T) {
+func TestRetryAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, d := newDisk(t, 100, 90, 0, &pin{needs: 95, shared: 80})
 		k.run(t, d, 120)
@@ -233,7 +233,7 @@ func TestRoomAfterARestart(t *testing.T) {
 }
 
 // The leader does not verify declines, so a pin that has completed since it failed is not declined.
-func TestWhatIsPinnedByNowIsNotDeclined(t *testing.T) {
+func TestCompletedPinIsNotDeclined(t *testing.T) {
 	k, d := newDisk(t, 100, 0, 0, &pin{})
 	large := k.pins[0].status
 	large.Status, large.ErrorCode = api.StatusPinError, api.CodeTooLarge

@@ -22,12 +22,12 @@ import (
 
 // pinset is a cluster of one peer, in memory.
 type pinset struct {
-	mu     sync.Mutex
-	pins   map[api.Cid]api.Pin
-	whole  map[api.Cid]int // complete copies
-	unable bool            // marking a pin fails
-	refuse error           // the error of Unpin
-	asked  func()          // called during a status query
+	mu        sync.Mutex
+	pins      map[api.Cid]api.Pin
+	complete  map[api.Cid]int // complete copies
+	markFails bool            // marking a pin fails
+	unpinErr  error           // the error of Unpin
+	onStatus  func()          // called during a status query
 }
 
 func (p *pinset) change(do func()) {
@@ -71,13 +71,13 @@ func (p *pinset) Allocations(_ context.Context, filter api.PinFilter) iter.Seq2[
 func (p *pinset) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.asked != nil {
-		p.asked()
+	if p.onStatus != nil {
+		p.onStatus()
 	}
 	info := p.pins[c].GlobalInfo()
 	for i, id := range p.pins[c].Allocations {
 		status := api.StatusPinning
-		if i < p.whole[c] {
+		if i < p.complete[c] {
 			status = api.StatusPinned
 		}
 		info.PeerMap[id.String()] = api.PinInfoShort{Status: status}
@@ -89,7 +89,7 @@ func (p *pinset) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	pin := p.pins[r.Cid]
-	if p.unable || r.Revision != pin.Revision {
+	if p.markFails || r.Revision != pin.Revision {
 		return api.PinResult{}, api.Errorf(api.CodeConflict, "changed meanwhile")
 	}
 	pin.PinOptions, pin.Revision, pin.Timestamp = r.Options, pin.Revision+100, time.Now()
@@ -103,10 +103,10 @@ func (p *pinset) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, er
 	if r.Revision != 0 && r.Revision != p.pins[r.Cid].Revision {
 		return api.PinResult{}, api.Errorf(api.CodeConflict, "changed meanwhile")
 	}
-	if p.refuse == nil {
+	if p.unpinErr == nil {
 		delete(p.pins, r.Cid)
 	}
-	return api.PinResult{}, p.refuse
+	return api.PinResult{}, p.unpinErr
 }
 
 func numbered(t *testing.T, n byte) api.Cid {
@@ -147,24 +147,24 @@ func TestOldPinGoes(t *testing.T) {
 			p.pins[old] = pin
 		}, false},
 		{"it is asked for again while the peers are asked", func(p *pinset) {
-			p.asked = func() {
-				p.asked = nil
+			p.onStatus = func() {
+				p.onStatus = nil
 				pin := p.pins[old]
 				pin.Revision, pin.Timestamp = 9, time.Now()
 				p.pins[old] = pin
 			}
 		}, false},
 		{"repair moves it while the peers are asked", func(p *pinset) {
-			p.asked = func() { p.asked = nil; pin := p.pins[old]; pin.Revision = 9; p.pins[old] = pin }
+			p.onStatus = func() { p.onStatus = nil; pin := p.pins[old]; pin.Revision = 9; p.pins[old] = pin }
 		}, true},
 		{"the new one is taken back", func(p *pinset) { delete(p.pins, next) }, false},
-		{"it is protected", func(p *pinset) { p.refuse = api.Errorf(api.CodeProtected, "no") }, false},
+		{"it is protected", func(p *pinset) { p.unpinErr = api.Errorf(api.CodeProtected, "no") }, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "replacing.json")
 			synctest.Test(t, func(t *testing.T) {
 				logger := slog.New(slog.DiscardHandler)
-				p := &pinset{whole: map[api.Cid]int{old: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+				p := &pinset{complete: map[api.Cid]int{old: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
 				run := func(l *List, during func()) {
 					ctx, stop := context.WithCancel(t.Context())
 					var ended sync.WaitGroup
@@ -183,14 +183,14 @@ func TestOldPinGoes(t *testing.T) {
 						t.Error("it is said to be gone")
 					}
 					for copies := range 2 { // one copy satisfies the new pin, but is too few to replace the old one
-						p.change(func() { p.whole[next] = copies })
+						p.change(func() { p.complete[next] = copies })
 						time.Sleep(time.Minute)
 						if !p.has(old) {
 							t.Errorf("it is gone while the new one has %d copies", copies)
 						}
 					}
 				})
-				p.change(func() { test.meanwhile(p); p.whole[next] = 2 })
+				p.change(func() { test.meanwhile(p); p.complete[next] = 2 })
 				l = Open(path, p, logger)
 				run(l, func() { time.Sleep(time.Minute) })
 				if p.has(old) == test.goes {
@@ -213,7 +213,7 @@ func TestReplacedTwice(t *testing.T) {
 		fast  bool
 	}{{1, false}, {1, true}, {2, false}, {2, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &pinset{pins: map[api.Cid]api.Pin{first: pinned(first, 1), second: pinned(second, 2), third: pinned(third, 3)}, whole: map[api.Cid]int{first: 2}}
+			p := &pinset{pins: map[api.Cid]api.Pin{first: pinned(first, 1), second: pinned(second, 2), third: pinned(third, 3)}, complete: map[api.Cid]int{first: 2}}
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
 			lists := make([]*List, test.peers)
@@ -232,7 +232,7 @@ func TestReplacedTwice(t *testing.T) {
 				t.Error("the first one went before the second was whole")
 			}
 			if test.fast {
-				p.change(func() { p.whole[third] = 2 })
+				p.change(func() { p.complete[third] = 2 })
 			}
 			if stays := replace(lists[test.peers-1], second, third); test.fast != (stays == "") {
 				t.Errorf("the second one: %q", stays)
@@ -242,7 +242,7 @@ func TestReplacedTwice(t *testing.T) {
 				if !p.has(first) {
 					t.Error("the only whole version is gone")
 				}
-				p.change(func() { p.whole[third] = 2 })
+				p.change(func() { p.complete[third] = 2 })
 			}
 			time.Sleep(time.Minute)
 			if p.has(first) || p.has(second) || !p.has(third) {
@@ -258,7 +258,7 @@ func TestReplacedTwice(t *testing.T) {
 func TestUnmarkedPinStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, next := numbered(t, 1), numbered(t, 2)
-		p := &pinset{unable: true, whole: map[api.Cid]int{next: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+		p := &pinset{markFails: true, complete: map[api.Cid]int{next: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
 		l := Open("", p, slog.New(slog.DiscardHandler))
 		was := l.Begin(t.Context(), p.pins[old], next)
 		again := was
@@ -287,7 +287,7 @@ func TestCancel(t *testing.T) {
 }
 
 // A corrupt file causes no unpins.
-func TestDamagedFile(t *testing.T) {
+func TestCorruptFile(t *testing.T) {
 	for _, text := range []string{"", "null", `{"x":`, `{"x":{"next":"y"}}`} {
 		path := filepath.Join(t.TempDir(), "replacing.json")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -209,7 +209,7 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-func TestPatientWaitReportsProgress(t *testing.T) {
+func TestWaitWithoutStallTimeoutReportsProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pin := api.Pin{Allocations: []peer.ID{a}}
 		cluster := &fakeCluster{members: map[peer.ID]member{a: stuck}, pin: pin, begun: time.Now()}

@@ -3,7 +3,7 @@ package rebalance
 import "testing"
 
 // The largest pins that fit are moved, if there are enough of them.
-func TestSmallest(t *testing.T) {
+func TestMinSizeToMove(t *testing.T) {
 	s := &sizeHistogram{}
 	for range 1000 {
 		s.add(100)

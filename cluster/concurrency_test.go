@@ -37,7 +37,7 @@ func TestWritersOfOnePinQueue(t *testing.T) {
 }
 
 // A bulk write proposes small batches while there are single writes, and full ones otherwise.
-func TestBulkLeavesGaps(t *testing.T) {
+func TestBulkYieldsToSingleWrites(t *testing.T) {
 	for name, single := range map[string]func(context.Context, *world) error{
 		"pin": func(ctx context.Context, w *world) error {
 			_, err := w.cluster.Pin(ctx, pinRequest(testCid(5000), api.PinOptions{}))

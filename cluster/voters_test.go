@@ -133,7 +133,7 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		began := time.Now()
-		for i, want := range map[int]string{1: "no vote", 2: "not up", 3: "behind", 4: "did not take over", 9: "not a peer"} {
+		for i, want := range map[int]string{1: "not a voter", 2: "not up", 3: "behind", 4: "did not take over", 9: "not a peer"} {
 			err := w.cluster.TransferLeadership(t.Context(), testPeer(i))
 			if err == nil || !strings.Contains(err.Error(), want) || api.CodeOf(err) == api.CodeUnavailable {
 				t.Errorf("to peer %d: %v, want %q", i, err, want)
@@ -157,7 +157,7 @@ func TestTransferLeadershipSaysWhyNot(t *testing.T) {
 
 // A leader that is being removed retries, a limited number of times, a transfer that a stalled disk made
 // fail.
-func TestLeaderThatGoesAsksAgain(t *testing.T) {
+func TestLeavingLeaderRetriesTransfer(t *testing.T) {
 	for stalls, want := range map[int]api.Code{3: api.CodeNoLeader, 1000: api.CodeConflict} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 3, nil)

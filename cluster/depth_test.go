@@ -26,7 +26,7 @@ func newLevelsWorld(t *testing.T, n int) *world {
 }
 
 // A request can deepen an existing pin; making it shallower needs force.
-func TestModesFollowOneAnother(t *testing.T) {
+func TestModeChanges(t *testing.T) {
 	modes := []api.PinMode{api.ModeDirect, "recursive-1", "recursive-5", api.ModeRecursive}
 	for i, from := range modes {
 		for j, to := range modes {
@@ -52,7 +52,7 @@ func TestModesFollowOneAnother(t *testing.T) {
 
 // A peer with an external node cannot hold a depth-limited pin. The pin goes to others, or is
 // refused before any write if there are none.
-func TestLevelsAndNodesElsewhere(t *testing.T) {
+func TestDepthLimitAndExternalNodes(t *testing.T) {
 	w := newLevelsWorld(t, 3)
 	w.change(0, func(view *api.PeerView) { view.Report.NoLevels = true })
 	some := api.PinOptions{Mode: "recursive-2", ReplicationFactorMin: 2, ReplicationFactorMax: 3}
@@ -63,7 +63,7 @@ func TestLevelsAndNodesElsewhere(t *testing.T) {
 	before := w.index
 	for _, factor := range []int{3, api.Everywhere} {
 		some.ReplicationFactorMin, some.ReplicationFactorMax = factor, factor
-		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(2), some)); err == nil || !strings.Contains(err.Error(), "some levels of a DAG") {
+		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(2), some)); err == nil || !strings.Contains(err.Error(), "depth-limited pins") {
 			t.Errorf("%d replicas: %v", factor, err)
 		}
 	}
@@ -73,9 +73,9 @@ func TestLevelsAndNodesElsewhere(t *testing.T) {
 }
 
 // A depth-limited pin does not protect a pin below it, whose blocks may be deeper than the limit.
-func TestPreviewBelowSomeLevels(t *testing.T) {
+func TestPreviewBelowDepthLimitedPin(t *testing.T) {
 	w := newLevelsWorld(t, 1)
-	node := &family{links: map[cid.Cid][]cid.Cid{inner(0).Cid: {inner(1).Cid}, inner(1).Cid: nil}}
+	node := &dagNode{links: map[cid.Cid][]cid.Cid{inner(0).Cid: {inner(1).Cid}, inner(1).Cid: nil}}
 	w.restart(func(d *Deps) { d.Node = node })
 	for _, test := range []struct {
 		mode api.PinMode
@@ -167,7 +167,7 @@ func TestHolderKnowsEarlierMode(t *testing.T) {
 
 // Nor is it a copy when the other holder is lost. Removal waits for a peer that lags or has not
 // checked all its pins yet (INV-LAST).
-func TestRemovalBesideWhoIsBehind(t *testing.T) {
+func TestRemovalWaitsForLaggingHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newLevelsWorld(t, 3)
 		options := factors(2, 2)
@@ -182,7 +182,7 @@ func TestRemovalBesideWhoIsBehind(t *testing.T) {
 		remove := func() error { return w.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1)}) }
 		refused := func(when string) {
 			t.Helper()
-			if err := remove(); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "try again") {
+			if err := remove(); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "Try again") {
 				t.Errorf("INV-LAST: %s: %v", when, err)
 			}
 		}

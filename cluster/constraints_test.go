@@ -15,7 +15,7 @@ import (
 )
 
 // tag sets the tag "disk" of each peer.
-func (f *fetching) tag(values ...string) {
+func (f *fetchWorld) tag(values ...string) {
 	for i, value := range values {
 		f.change(i, func(v *api.PeerView) { v.Report.Version, v.Report.Tags = "1", map[string]string{"disk": value} })
 	}
@@ -23,9 +23,9 @@ func (f *fetching) tag(values ...string) {
 
 // A pin's constraints are met as far as its minimum allows, raise an alert where they are not, and
 // are met later. No holder is released before the others have the pin.
-func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
+func TestConstraintsAreMetWhenPossible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, time.Minute, nil)
+		f := newFetchWorld(t, 5, time.Minute, nil)
 		f.tag("hdd", "hdd", "hdd", "tape", "ssd")
 		f.have(0, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 3, Require: []string{"disk=ssd"}})
 		f.have(1, api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 3, Avoid: []string{"disk=hdd"}})
@@ -53,7 +53,7 @@ func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
 			return alerts[0].Message
 		}
 		time.Sleep(20 * time.Second)
-		if text := unmet(); !strings.Contains(text, "too few others comply: 1.") || !strings.Contains(text, testCid(0).String()) {
+		if text := unmet(); !strings.Contains(text, "too few peers satisfy them: 1.") || !strings.Contains(text, testCid(0).String()) {
 			t.Errorf("alert %q", text)
 		}
 		before := holders(0)
@@ -85,7 +85,7 @@ func TestWishesAreMetWhenTheyCanBe(t *testing.T) {
 // Like any pin, a local add uses a peer without the required tags to reach its minimum.
 func TestLocalAddReachesItsMinimum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 2, time.Minute, nil)
+		f := newFetchWorld(t, 2, time.Minute, nil)
 		f.tag("ssd", "hdd")
 		request := pinRequest(testCid(1), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Require: []string{"disk=ssd"}})
 		request.Allocations = []peer.ID{testPeer(0)}

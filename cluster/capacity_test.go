@@ -14,7 +14,7 @@ import (
 
 // A pin above a peer's size limit moves to a peer that accepts it, not to one with the same limit.
 // Its other holders keep it whatever their limits.
-func TestTooLargePinsGoToThoseWhoTakeThem(t *testing.T) {
+func TestDeclinedPinMovesToPeerWithHigherLimit(t *testing.T) {
 	w := newWorld(t, 5, nil)
 	made, err := w.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}))
 	if err != nil {
@@ -47,18 +47,18 @@ func TestTooLargePinsGoToThoseWhoTakeThem(t *testing.T) {
 }
 
 // No kind of move sends a pin of known size to a peer whose size limit it exceeds.
-func TestLargePinsAreNotTriedInVain(t *testing.T) {
-	for name, begin := range map[string]func(*fetching){
-		"drain": func(f *fetching) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
-		"loss":  func(f *fetching) { f.down(1) },
-		"more replicas": func(f *fetching) {
+func TestMovesRespectSizeLimits(t *testing.T) {
+	for name, begin := range map[string]func(*fetchWorld){
+		"drain": func(f *fetchWorld) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
+		"loss":  func(f *fetchWorld) { f.down(1) },
+		"more replicas": func(f *fetchWorld) {
 			for i := range 20 {
 				if _, err := f.cluster.Pin(f.t.Context(), pinRequest(testCid(i), factors(2, 3))); err != nil {
 					t.Error(err)
 				}
 			}
 		},
-		"wishes": func(f *fetching) {
+		"wishes": func(f *fetchWorld) {
 			f.tag("ssd", "hdd", "ssd", "ssd")
 			for i := range 20 {
 				if _, err := f.cluster.Pin(f.t.Context(), pinRequest(testCid(i), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Require: []string{"disk=ssd"}})); err != nil {
@@ -69,7 +69,7 @@ func TestLargePinsAreNotTriedInVain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFetching(t, 4, 3*time.Second, nil)
+				f := newFetchWorld(t, 4, 3*time.Second, nil)
 				for i := range 20 {
 					f.have(i, factors(2, 2), 0, 1)
 				}
@@ -92,7 +92,7 @@ func TestLargePinsAreNotTriedInVain(t *testing.T) {
 				}
 				e, err := f.cluster.Explain(t.Context(), testCid(0))
 				if err != nil || !slices.ContainsFunc(e.Peers, func(p api.PeerReason) bool {
-					return p.Peer == testPeer(2) && strings.Contains(p.Why, "it fetches pins of 999 B at most")
+					return p.Peer == testPeer(2) && strings.Contains(p.Why, "exceeds its size limit of 999 B")
 				}) {
 					t.Errorf("explained as %+v, %v", e, err)
 				}
@@ -104,7 +104,7 @@ func TestLargePinsAreNotTriedInVain(t *testing.T) {
 // A pin gets the replicas that are possible, even if they are fewer than it needs.
 func TestSomeCopiesAreBetterThanNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 5, 3*time.Second, nil)
+		f := newFetchWorld(t, 5, 3*time.Second, nil)
 		f.have(0, factors(3, 3), 0, 1, 2)
 		f.change(4, func(view *api.PeerView) { view.Report.PinMost = 999 })
 		f.down(1)
@@ -123,10 +123,10 @@ func TestSomeCopiesAreBetterThanNone(t *testing.T) {
 
 // No kind of move sends a replica of known size to a peer where it does not fit.
 func TestPinsGoWhereTheyFit(t *testing.T) {
-	for name, begin := range map[string]func(*fetching){
-		"drain": func(f *fetching) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
-		"loss":  func(f *fetching) { f.down(1) },
-		"more replicas": func(f *fetching) {
+	for name, begin := range map[string]func(*fetchWorld){
+		"drain": func(f *fetchWorld) { f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true}) },
+		"loss":  func(f *fetchWorld) { f.down(1) },
+		"more replicas": func(f *fetchWorld) {
 			for i := range 20 {
 				if _, err := f.cluster.Pin(f.t.Context(), pinRequest(testCid(i), factors(2, 3))); err != nil {
 					t.Error(err)
@@ -136,7 +136,7 @@ func TestPinsGoWhereTheyFit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFetching(t, 4, 3*time.Second, nil)
+				f := newFetchWorld(t, 4, 3*time.Second, nil)
 				for i := range 20 {
 					f.have(i, factors(2, 2), 0, 1)
 				}
@@ -158,7 +158,7 @@ func TestPinsGoWhereTheyFit(t *testing.T) {
 
 // A pin that fills a disk moves only to a peer with more free space, and its holders learn how much
 // there is. It moves as soon as a peer has enough.
-func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
+func TestDeclinedPinMovesToMoreFreeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5, nil)
 		free := func(i int, bytes uint64) { w.view[i].Report.FreeBytes = bytes << 30 }
@@ -182,7 +182,7 @@ func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
 		}
 		decline(0, 500, 4, "")
 		time.Sleep(time.Hour) // the declining peer is forgotten, but not the size
-		decline(4, 1000, 4, "it has more than 1000 GiB, and is tried where 1.2 TiB are free; the emptiest other peer has 600 GiB free")
+		decline(4, 1000, 4, "more than 1000 GiB (needs at least 1.2 TiB free); the emptiest other peer has 600 GiB free")
 		free(2, 1200)
 		decline(4, 1000, 4, "the emptiest other peer has 1.2 TiB free")
 		free(2, 1300)
@@ -191,7 +191,7 @@ func TestWhatFillsDisksGoesWhereThereIsMoreRoom(t *testing.T) {
 }
 
 // A pin that wants two replicas gets one if only one peer has the space.
-func TestOneCopyWhereThereIsRoomForOne(t *testing.T) {
+func TestOneCopyIfOnlyOnePeerHasSpace(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	w.view[3].Report.FreeBytes = 1 << 40
 	options := factors(2, 2)
@@ -239,9 +239,9 @@ func TestGarbageIsTriedOnce(t *testing.T) {
 }
 
 // A peer that declined a pin but has completed it since keeps it, although its disk is full.
-func TestWhoHasItByNowKeepsIt(t *testing.T) {
+func TestCompletedPinStaysAfterDecline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 0, nil)
+		f := newFetchWorld(t, 4, 0, nil)
 		f.have(1, factors(2, 2), 0, 1)
 		free := func(i int, bytes uint64) { f.change(i, func(view *api.PeerView) { view.Report.FreeBytes = bytes }) }
 		decline := func(who int) {
@@ -261,7 +261,7 @@ func TestWhoHasItByNowKeepsIt(t *testing.T) {
 }
 
 // Bytes that a peer has yet to fetch do not count as free space.
-func TestWhatIsToBeFetchedTakesRoom(t *testing.T) {
+func TestPendingBytesReduceFreeSpace(t *testing.T) {
 	w := newWorld(t, 4, nil)
 	for i := range w.view {
 		w.view[i].Report.FreeBytes, w.view[i].Report.RepoBytes = 200<<30, 10<<30
@@ -286,7 +286,7 @@ func TestWhatIsToBeFetchedTakesRoom(t *testing.T) {
 
 // A pin that takes more disk space than its size does not return to a peer that declined it until
 // that has much more free space.
-func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
+func TestDeclinedPinDoesNotReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)
 		free := func(i int, bytes uint64) { w.view[i].Report.FreeBytes = bytes << 30 }
@@ -316,9 +316,9 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 }
 
 // A peer that the user names gets a pin even if it seems not to fit: it may have most of the blocks.
-func TestAPinComesBackToWhomTheUserNames(t *testing.T) {
+func TestUserAllocationOverridesFreeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, 0, nil)
+		f := newFetchWorld(t, 3, 0, nil)
 		f.have(1, factors(1, 1), 1)
 		f.change(0, func(view *api.PeerView) { view.Report.FreeBytes = 10 })
 		options := factors(2, 2)
@@ -335,14 +335,14 @@ func TestAPinComesBackToWhomTheUserNames(t *testing.T) {
 // During a bulk write the peers' pending bytes are unknown. Pins that lose a holder are still repaired.
 func TestRepairDuringBulkWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFetching(t, 4, 0, nil)
+		w := newFetchWorld(t, 4, 0, nil)
 		for i := range w.view {
 			tracker := w.tracker
 			if i > 0 {
 				tracker = w.others[testPeer(i)]
 			}
-			tell := tracker.tell
-			tracker.tell = func(c api.Cid) (api.PinInfoShort, bool) {
+			tell := tracker.statusOf
+			tracker.statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
 				short, known := tell(c)
 				short.Bytes = 100 << 20
 				return short, known

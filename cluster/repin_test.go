@@ -90,7 +90,7 @@ func TestPermanentPinStays(t *testing.T) {
 
 // A peer unpins its previous MFS root automatically, so a user's pin of the same CID must not look
 // like the peer's, whichever came first.
-func TestFilesThatSomebodyPins(t *testing.T) {
+func TestUserPinOfMFSRoot(t *testing.T) {
 	digest, err := multihash.Sum([]byte("a folder"), multihash.IDENTITY, -1)
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +130,7 @@ func TestFilesThatSomebodyPins(t *testing.T) {
 
 // An updated pin gets the full lifetime of its predecessor, however little of that was left.
 // Otherwise nightly updates would all expire with the first.
-func TestUpdateStaysAsLong(t *testing.T) {
+func TestUpdateKeepsLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil)
 		const stays = time.Hour

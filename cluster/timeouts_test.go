@@ -127,7 +127,7 @@ func TestStoppedPeerIsWaitedForOnce(t *testing.T) {
 }
 
 // A call that the caller cancels does not mark the peer as timed out.
-func TestImpatientCallerBlamesNobody(t *testing.T) {
+func TestCancelledCallIsNoTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil)
 		far := &stopped{remote: remote{world: w}, who: testPeer(1)}

@@ -15,8 +15,8 @@ import (
 )
 
 // An unproven copy does not count as the copy that allows another peer to be removed.
-func TestLastCopyBesideDoubt(t *testing.T) {
-	f := newFetching(t, 4, 0, nil)
+func TestLastCopyBesideUnprovenCopy(t *testing.T) {
+	f := newFetchWorld(t, 4, 0, nil)
 	f.have(1, factors(1, 2), 1, 2)
 	f.have(2, factors(1, 3), 1, 2, 3)
 	f.have(3, factors(1, 2), 2, 3)
@@ -45,13 +45,13 @@ func TestLastCopyBesideDoubt(t *testing.T) {
 }
 
 // lastCopies returns the message of the last-copy alert, or "".
-func (f *fetching) lastCopies() string {
+func (f *fetchWorld) lastCopies() string {
 	f.cluster.duties.LookForLastCopies(f.t.Context())
-	return f.toldLastCopies()
+	return f.lastCopiesWhileLeading()
 }
 
 // lastCopiesWhileLeading is lastCopies for a peer whose leader loops are running.
-func (f *fetching) toldLastCopies() string {
+func (f *fetchWorld) lastCopiesWhileLeading() string {
 	for _, alert := range f.cluster.Alerts() {
 		if alert.Name == api.AlertLastCopy {
 			return alert.Message
@@ -62,14 +62,14 @@ func (f *fetching) toldLastCopies() string {
 
 // The last copy of a pin is on a dead peer, and the new holder cannot fetch it. Every leader keeps
 // the dead holder allocated and raises an alert until others have the pin (INV-LAST).
-func TestLastCopyIsTold(t *testing.T) {
+func TestLastCopyAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 0, nil)
+		f := newFetchWorld(t, 4, 0, nil)
 		f.have(1, factors(1, 1), 1)
 		f.have(2, factors(1, 2), 1, 2)
 		f.have(3, factors(-1, -1))
 		f.down(1)
-		f.dead[testCid(1).KeyString()], f.dead[testCid(3).KeyString()] = true, true // none of the others has them
+		f.unfetchable[testCid(1).KeyString()], f.unfetchable[testCid(3).KeyString()] = true, true // none of the others has them
 		round := func(after time.Duration) {
 			time.Sleep(after)
 			f.cluster.duties.Mover().Round(t.Context())
@@ -91,21 +91,21 @@ func TestLastCopyIsTold(t *testing.T) {
 		if held := f.get(testCid(1)).Allocations; len(held) != 2 || !slices.Contains(held, testPeer(1)) {
 			t.Errorf("the pin is on %v", held)
 		}
-		expect("after repair", "whole: 2 (", testCid(1).String(), testCid(3).String(), "peer1")
+		expect("after repair", "live peer: 2 (", testCid(1).String(), testCid(3).String(), "peer1")
 		round(15 * time.Minute)
 		if held := f.get(testCid(2)).Allocations; slices.Contains(held, testPeer(1)) {
 			t.Errorf("a pin that others have is still on %v", held)
 		}
 		f.restart(func(*Deps) {})
-		expect("another leader", "whole: 2 (", testCid(1).String())
+		expect("another leader", "live peer: 2 (", testCid(1).String())
 
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(1), factors(1, 1))); err != nil {
 			t.Fatal(err)
 		}
-		expect("somebody pins it again", "whole: 2 (", testCid(1).String())
+		expect("somebody pins it again", "live peer: 2 (", testCid(1).String())
 		f.mustImport(importOf(1, 1, 1, testPeer(2)))
-		expect("an old export is imported", "whole: 2 (", testCid(1).String(), "peer1")
-		clear(f.dead)
+		expect("an old export is imported", "live peer: 2 (", testCid(1).String(), "peer1")
+		clear(f.unfetchable)
 		round(time.Minute)
 		expect("others found it")
 		if held := f.get(testCid(1)).Allocations; len(held) != 1 || slices.Contains(held, testPeer(1)) {
@@ -117,7 +117,7 @@ func TestLastCopyIsTold(t *testing.T) {
 // A peer that returns with the last copy keeps it, and the replacement is removed.
 func TestLastCopyReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 3, time.Hour, nil)
+		f := newFetchWorld(t, 3, time.Hour, nil)
 		f.have(1, factors(1, 1), 1)
 		f.down(1)
 		stop := f.lead()
@@ -137,17 +137,17 @@ func TestLastCopyReturns(t *testing.T) {
 // A removed peer stays allocated to a pin of which it may have the last copy. An update of that pin
 // goes to other peers, as it does while a holder is down, and marking the pin keeps its holders (INV-LAST).
 func TestSuccessorOfALastCopy(t *testing.T) {
-	for name, lose := range map[string]func(*fetching) error{
-		"removed": func(f *fetching) error {
+	for name, lose := range map[string]func(*fetchWorld) error{
+		"removed": func(f *fetchWorld) error {
 			return f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1), Force: true})
 		},
-		"down": func(f *fetching) error { f.down(1); return nil },
+		"down": func(f *fetchWorld) error { f.down(1); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFetching(t, 4, 0, nil)
+				f := newFetchWorld(t, 4, 0, nil)
 				f.have(1, factors(1, 1), 1)
-				f.dead[testCid(1).KeyString()] = true
+				f.unfetchable[testCid(1).KeyString()] = true
 				if err := lose(f); err != nil {
 					t.Fatal(err)
 				}
@@ -178,8 +178,8 @@ func TestSuccessorOfALastCopy(t *testing.T) {
 // A peer that is removed without force had no unique data, so no last-copy alert names it.
 func TestRemovalLeavesNoLastCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFetching(t, 4, 0, nil)
-		f.dead[testCid(1).KeyString()], f.dead[testCid(2).KeyString()] = true, true
+		f := newFetchWorld(t, 4, 0, nil)
+		f.unfetchable[testCid(1).KeyString()], f.unfetchable[testCid(2).KeyString()] = true, true
 		f.have(1, factors(1, 1), 1)
 		f.have(2, factors(1, 2), 1, 2)
 		stop := f.lead()
@@ -190,7 +190,7 @@ func TestRemovalLeavesNoLastCopies(t *testing.T) {
 		}
 		for range 60 {
 			time.Sleep(time.Second)
-			if text := f.toldLastCopies(); text != "" {
+			if text := f.lastCopiesWhileLeading(); text != "" {
 				t.Fatal(text)
 			}
 		}
@@ -203,11 +203,11 @@ func TestRemovalLeavesNoLastCopies(t *testing.T) {
 }
 
 // Lowering the maximum keeps the complete copies, whichever peers the allocator prefers (INV-LAST).
-func TestFewerAreWhole(t *testing.T) {
+func TestLowerMaximumKeepsCompleteCopies(t *testing.T) {
 	for name, before := range map[string]api.PinOptions{"on three peers": factors(3, 3), "everywhere": factors(-1, -1)} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFetching(t, 3, time.Hour, nil)
+				f := newFetchWorld(t, 3, time.Hour, nil)
 				for i := range 20 {
 					f.have(i, before)
 					f.mu.Lock()
@@ -230,8 +230,8 @@ func TestFewerAreWhole(t *testing.T) {
 							}
 						}
 					}
-					if pin := f.get(testCid(i)); len(pin.Allocations) != 1 || f.whole(i) != 1 {
-						t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, f.whole(i))
+					if pin := f.get(testCid(i)); len(pin.Allocations) != 1 || f.completeCopies(i) != 1 {
+						t.Errorf("pin %d is on %v, whole on %d", i, pin.Allocations, f.completeCopies(i))
 					}
 				}
 			})

@@ -9,7 +9,7 @@ import (
 
 // A decline because of max-size lifts that limit only if another peer has a larger complete copy.
 // Otherwise the limit would have no effect.
-func TestLargestSizeGivesWayToACopyAlone(t *testing.T) {
+func TestMaxSizeIsLiftedOnlyForLargerCopy(t *testing.T) {
 	const most = 1000
 	refused := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Bytes: most}
 	for name, test := range map[string]struct {
@@ -25,10 +25,10 @@ func TestLargestSizeGivesWayToACopyAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFetching(t, 3, 0, nil)
+				f := newFetchWorld(t, 3, 0, nil)
 				f.have(1, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, MaxSize: most}, 1, 2)
-				f.others[testPeer(1)].tell = func(api.Cid) (api.PinInfoShort, bool) { return refused, true }
-				f.others[testPeer(2)].tell = func(api.Cid) (api.PinInfoShort, bool) { return test.other, true }
+				f.others[testPeer(1)].statusOf = func(api.Cid) (api.PinInfoShort, bool) { return refused, true }
+				f.others[testPeer(2)].statusOf = func(api.Cid) (api.PinInfoShort, bool) { return test.other, true }
 				before := f.get(testCid(1))
 				for range 3 { // declines are repeated
 					if err := f.cluster.Decline(t.Context(), api.DeclineRequest{Cid: testCid(1), Peer: testPeer(1), Reason: "too large", Bytes: most}); err != nil {
