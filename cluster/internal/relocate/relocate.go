@@ -54,7 +54,7 @@ func (r *Relocator) Update(ctx context.Context, id api.Cid,
 
 // Reallocate runs the allocator on a pin, passes the bytes of any new holders to spend, and returns
 // the pin as it is then. The error is agreement.ErrNothingToDo if the pin needs no change, is gone,
-// is an everywhere pin, or is rejected by the optional skip.
+// is pinned on every peer, or is rejected by the optional skip.
 func (r *Relocator) Reallocate(ctx context.Context, id api.Cid, skip func(api.Pin) bool, spend func(uint64)) (api.Pin, error) {
 	var current api.Pin
 	result, err := r.Update(ctx, id, func(ctx context.Context, pin api.Pin, exists bool) (agreement.Command, error) {
@@ -80,8 +80,8 @@ var ErrChanged = errors.New("pin changed concurrently")
 
 // HandOver moves a pin without ever lowering its number of complete copies. addHolders allocates
 // the new holders, unless that is done, and returns the pin and the holders to release (none: the
-// pin stays as it is). When the other holders have the pin, HandOver releases these and calls moved, if not nil,
-// with the last status.
+// pin stays as it is). When the other holders have the pin, HandOver releases these and calls
+// moved, if not nil, with the last status.
 func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (api.Pin, []peer.ID, error),
 	moved func(api.GlobalPinInfo)) error {
 	for start := time.Now(); ; {
@@ -138,8 +138,7 @@ const (
 )
 
 // CompareCopies checks that there are at least wanted other holders and that each has a complete
-// copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but
-// Copied.
+// copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but Copied.
 //
 // The blocks of a pin that exceeds its max-size go with the next GC. They count only if all leaving
 // holders also refused the pin and never had a complete copy.
