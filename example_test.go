@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// A program begins a cluster of one peer, adds a text, waits until every block
-// of it is kept, and stops.
+// This example bootstraps a single-peer cluster, adds a text, waits until it is pinned, and stops.
 func Example() {
 	dir, err := os.MkdirTemp("", "holdfast")
 	if err != nil {
@@ -22,10 +21,10 @@ func Example() {
 	}
 	defer os.RemoveAll(dir)
 	peer, err := holdfast.New(holdfast.Options{Dir: dir, Settings: map[string]string{
-		"ipfs.public":      "false", // no contact to the public network
+		"ipfs.public":      "false", // stay off the public network
 		"cluster.listen":   "/ip4/127.0.0.1/tcp/0",
 		"ipfs.swarm":       "/ip4/127.0.0.1/tcp/0",
-		"restapi.listen":   "", // this program asks without a network
+		"restapi.listen":   "", // this program uses the in-process client
 		"ipfsproxy.listen": "",
 		"pinsvc.listen":    "",
 	}})

@@ -17,8 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// The gateway of a peer serves what another one holds, to anybody who asks, while
-// the APIs want credentials.
+// A gateway serves another peer's content without credentials, while the APIs require them.
 func TestGatewayOfTheCluster(t *testing.T) {
 	dir := t.TempDir()
 	first, _ := start(t, holdfast.Options{Dir: filepath.Join(dir, "first"), Settings: quiet("first")})

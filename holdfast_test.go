@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// quiet are the settings of a peer that contacts nobody off this machine.
+// quiet returns the settings of a loopback-only peer.
 func quiet(name string) map[string]string {
 	return map[string]string{"peername": name, "ipfs.public": "false", "disk.reserve": "0", "cluster.listen": "/ip4/127.0.0.1/tcp/0", "ipfs.swarm": "/ip4/127.0.0.1/tcp/0",
 		"restapi.listen": "", "ipfsproxy.listen": "", "pinsvc.listen": ""}
@@ -51,8 +51,7 @@ func start(t *testing.T, opts holdfast.Options) (p *holdfast.Peer, stop func() e
 	return p, stop
 }
 
-// One peer begins a cluster, another joins it by a token; both are one cluster,
-// also for the server of the program, and after a restart.
+// A bootstrapped and a joined peer form one cluster, also through Handler and after a restart.
 func TestTwoPeers(t *testing.T) {
 	dir := t.TempDir()
 	first, _ := start(t, holdfast.Options{Dir: filepath.Join(dir, "first"), Settings: quiet("first")})
@@ -73,7 +72,7 @@ func TestTwoPeers(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	second, _ = start(t, options) // the token is used up, and not asked for
+	second, _ = start(t, options) // the used token is ignored
 	again, err := second.Client().ID(t.Context())
 	if err != nil || again.ID != id.ID {
 		t.Errorf("after a restart it is %s, %v; it was %s", again.ID, err, id.ID)
@@ -98,7 +97,7 @@ func TestTwoPeers(t *testing.T) {
 	}
 }
 
-// What a program asks ends with its peer, and the peer does not wait for it.
+// In-process requests end with the peer and do not delay its shutdown.
 func TestCallsEndWithThePeer(t *testing.T) {
 	p, stop := start(t, holdfast.Options{Dir: t.TempDir(), Settings: quiet("peer")})
 	cid, err := api.DecodeCid("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy")
@@ -124,7 +123,7 @@ func TestCallsEndWithThePeer(t *testing.T) {
 	}
 }
 
-// A peer that cannot begin says so to all who wait for it.
+// A startup error reaches every waiter.
 func TestNeverReady(t *testing.T) {
 	for name, opts := range map[string]holdfast.Options{
 		"Dir":      {},

@@ -14,105 +14,106 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// answering answers every method with nothing.
-type answering struct{}
+// stubHandler implements every service with empty replies.
+type stubHandler struct{}
 
-func (answering) Pin(context.Context, api.PinRequest) (api.PinResult, error) {
+func (stubHandler) Pin(context.Context, api.PinRequest) (api.PinResult, error) {
 	return api.PinResult{}, nil
 }
-func (answering) Unpin(context.Context, api.UnpinRequest) (api.PinResult, error) {
+func (stubHandler) Unpin(context.Context, api.UnpinRequest) (api.PinResult, error) {
 	return api.PinResult{}, nil
 }
-func (answering) Bulk(context.Context, []api.BulkLine) ([]api.BulkResult, error) { return nil, nil }
-func (answering) Allocate(context.Context, peer.ID, api.PinOptions) (api.Placement, error) {
+func (stubHandler) Bulk(context.Context, []api.BulkLine) ([]api.BulkResult, error) { return nil, nil }
+func (stubHandler) Allocate(context.Context, peer.ID, api.PinOptions) (api.Placement, error) {
 	return api.Placement{}, nil
 }
-func (answering) ConfirmUnpins(context.Context, string) (api.UnpinsConfirmed, error) {
+func (stubHandler) ConfirmUnpins(context.Context, string) (api.UnpinsConfirmed, error) {
 	return api.UnpinsConfirmed{}, nil
 }
-func (answering) Decline(context.Context, api.DeclineRequest) error   { return nil }
-func (answering) ReadIndex(context.Context) (uint64, error)           { return 0, nil }
-func (answering) RemovePeer(context.Context, api.RemoveRequest) error { return nil }
-func (answering) SetRole(context.Context, api.RoleRequest) error      { return nil }
-func (answering) TransferLeadership(context.Context, peer.ID) error   { return nil }
-func (answering) Drain(context.Context, api.DrainRequest) (api.Drain, error) {
+func (stubHandler) Decline(context.Context, api.DeclineRequest) error   { return nil }
+func (stubHandler) ReadIndex(context.Context) (uint64, error)           { return 0, nil }
+func (stubHandler) RemovePeer(context.Context, api.RemoveRequest) error { return nil }
+func (stubHandler) SetRole(context.Context, api.RoleRequest) error      { return nil }
+func (stubHandler) TransferLeadership(context.Context, peer.ID) error   { return nil }
+func (stubHandler) Drain(context.Context, api.DrainRequest) (api.Drain, error) {
 	return api.Drain{}, nil
 }
-func (answering) Repair(context.Context) (api.Repair, error) { return api.Repair{}, nil }
-func (answering) Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error) {
+func (stubHandler) Repair(context.Context) (api.Repair, error) { return api.Repair{}, nil }
+func (stubHandler) Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error) {
 	return nil, nil
 }
-func (answering) Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error) {
+func (stubHandler) Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error) {
 	return api.PolicyChange{}, nil
 }
-func (answering) Rebalance(context.Context, api.RebalanceRequest) (api.Rebalance, error) {
+func (stubHandler) Rebalance(context.Context, api.RebalanceRequest) (api.Rebalance, error) {
 	return api.Rebalance{}, nil
 }
-func (answering) CreateToken(context.Context, api.TokenRequest) error { return nil }
-func (answering) PutMember(context.Context, api.Member) error         { return nil }
-func (answering) LocalID(context.Context) (api.ID, error)             { return api.ID{}, nil }
-func (answering) IsMember(context.Context, peer.ID) (bool, error)     { return false, nil }
-func (answering) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
+func (stubHandler) CreateToken(context.Context, api.TokenRequest) error { return nil }
+func (stubHandler) PutMember(context.Context, api.Member) error         { return nil }
+func (stubHandler) LocalID(context.Context) (api.ID, error)             { return api.ID{}, nil }
+func (stubHandler) IsMember(context.Context, peer.ID) (bool, error)     { return false, nil }
+func (stubHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
 	return api.Member{ID: id}, nil
 }
-func (answering) LocalRepoStat(context.Context) (api.RepoStat, error) { return api.RepoStat{}, nil }
-func (answering) Connected(context.Context) ([]peer.ID, error)        { return nil, nil }
-func (answering) Blocks(context.Context, []api.Cid) iter.Seq2[api.Block, error] {
+func (stubHandler) LocalRepoStat(context.Context) (api.RepoStat, error) { return api.RepoStat{}, nil }
+func (stubHandler) Connected(context.Context) ([]peer.ID, error)        { return nil, nil }
+func (stubHandler) Blocks(context.Context, []api.Cid) iter.Seq2[api.Block, error] {
 	return func(func(api.Block, error) bool) {}
 }
-func (answering) PutBlocks(context.Context, []api.Block) error            { return nil }
-func (answering) Sync(context.Context) error                              { return nil }
-func (answering) Lease(context.Context) (func(), error)                   { return func() {}, nil }
-func (answering) Standing(context.Context, peer.ID) (api.Standing, error) { return api.Standing{}, nil }
-func (answering) Join(context.Context, api.JoinRequest) (api.JoinReply, error) {
+func (stubHandler) PutBlocks(context.Context, []api.Block) error { return nil }
+func (stubHandler) Sync(context.Context) error                   { return nil }
+func (stubHandler) Lease(context.Context) (func(), error)        { return func() {}, nil }
+func (stubHandler) Standing(context.Context, peer.ID) (api.Standing, error) {
+	return api.Standing{}, nil
+}
+func (stubHandler) Join(context.Context, api.JoinRequest) (api.JoinReply, error) {
 	return api.JoinReply{}, nil
 }
-func (answering) CollectGarbage(context.Context, func(api.RepoGCKey)) error { return nil }
-func (answering) Receive(context.Context, peer.ID, api.PeerReport) (api.Digest, error) {
+func (stubHandler) CollectGarbage(context.Context, func(api.RepoGCKey)) error { return nil }
+func (stubHandler) Receive(context.Context, peer.ID, api.PeerReport) (api.Digest, error) {
 	return api.Digest{}, nil
 }
-func (answering) LocalStatus(context.Context, api.Cid) (api.PinInfo, error) {
+func (stubHandler) LocalStatus(context.Context, api.Cid) (api.PinInfo, error) {
 	return api.PinInfo{}, nil
 }
-func (answering) LocalRecover(context.Context, api.Cid) (api.PinInfo, error) {
+func (stubHandler) LocalRecover(context.Context, api.Cid) (api.PinInfo, error) {
 	return api.PinInfo{}, nil
 }
-func (answering) LocalStatusAll(context.Context, api.StatusQuery) iter.Seq2[api.PinInfo, error] {
+func (stubHandler) LocalStatusAll(context.Context, api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(func(api.PinInfo, error) bool) {}
 }
-func (answering) LocalRecoverAll(context.Context) iter.Seq2[api.PinInfo, error] {
+func (stubHandler) LocalRecoverAll(context.Context) iter.Seq2[api.PinInfo, error] {
 	return func(func(api.PinInfo, error) bool) {}
 }
 
-func (answering) LocalBelow(context.Context, api.BelowQuery) iter.Seq2[api.Below, error] {
+func (stubHandler) LocalBelow(context.Context, api.BelowQuery) iter.Seq2[api.Below, error] {
 	return func(func(api.Below, error) bool) {}
 }
 
-func (answering) LocalScrub(context.Context, api.ScrubRequest) (api.Scrub, error) {
+func (stubHandler) LocalScrub(context.Context, api.ScrubRequest) (api.Scrub, error) {
 	return api.Scrub{}, nil
 }
 
-func (answering) LocalProve(context.Context, api.Challenge) (api.ChallengeAnswer, error) {
+func (stubHandler) LocalProve(context.Context, api.Challenge) (api.ChallengeAnswer, error) {
 	return api.ChallengeAnswer{}, nil
 }
 
-func answerAll() Services {
-	return Services{Cluster: answering{}, Joiner: answering{}, Tracker: answering{}, Monitor: answering{}, Node: answering{}}
+func stubServices() Services {
+	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}}
 }
 
-// Each method of each service, called over a real connection in each role, is
-// answered or refused as the table says; and the table knows them all.
+// Every method, called over a real connection in every role, is allowed or refused as accessRules says.
 func TestAccess(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	var role atomic.Int32
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
 		t.Fatal(err)
 	}
 	transport := NewTransport(caller)
 	open := map[Role]int{}
 	seen := 0
-	for name, object := range answerAll().objects() {
+	for name, object := range stubServices().objects() {
 		typ := reflect.TypeOf(object)
 		for i := range typ.NumMethod() {
 			method := typ.Method(i)
@@ -141,7 +142,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// callAnything calls a method with the least request that is about the caller.
+// callAnything calls a method with a minimal request about the caller.
 func callAnything(t *testing.T, transport Transport, to peer.ID, service string, method reflect.Method) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -196,12 +197,12 @@ func callAnything(t *testing.T, transport Transport, to peer.ID, service string,
 	return nil
 }
 
-// A member speaks of itself, also one that leads.
-func TestMembersSpeakOfThemselves(t *testing.T) {
+// selfOnly methods reject requests about another peer, even from the leader.
+func TestSelfOnlyMethods(t *testing.T) {
 	for _, as := range []Role{Learner, Voter, Leader} {
 		caller, callee := newHost(t), newHost(t)
 		caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-		if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return as }); err != nil {
+		if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return as }); err != nil {
 			t.Fatal(err)
 		}
 		c, to := NewClient(NewTransport(caller)), callee.ID()
@@ -227,4 +228,4 @@ func TestMembersSpeakOfThemselves(t *testing.T) {
 	}
 }
 
-func (answering) LocalRepoGC(context.Context) (api.RepoGC, error) { return api.RepoGC{}, nil }
+func (stubHandler) LocalRepoGC(context.Context) (api.RepoGC, error) { return api.RepoGC{}, nil }

@@ -15,13 +15,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// tooLate is a transport whose answers come when the call has been given up.
-type tooLate struct {
+// lateTransport writes its reply after the call was abandoned.
+type lateTransport struct {
 	Transport
 	written chan struct{}
 }
 
-func (l tooLate) Call(_ context.Context, _ peer.ID, _, _ string, _, out any) error {
+func (l lateTransport) Call(_ context.Context, _ peer.ID, _, _ string, _, out any) error {
 	reply := out.(*Reply[uint64])
 	reply.Value = 1
 	go func() {
@@ -31,9 +31,9 @@ func (l tooLate) Call(_ context.Context, _ peer.ID, _, _ string, _, out any) err
 	return api.Errorf(api.CodeUnavailable, "it takes too long")
 }
 
-// Nobody reads an answer that may still be coming in: a part of one can be worse than none.
-func TestAnswerAfterTheEnd(t *testing.T) {
-	late := tooLate{written: make(chan struct{})}
+// A reply that may still be arriving is never read.
+func TestLateReplyIsIgnored(t *testing.T) {
+	late := lateTransport{written: make(chan struct{})}
 	index, err := NewClient(late).ReadIndex(t.Context(), "a peer")
 	if api.CodeOf(err) != api.CodeUnavailable || index != 0 {
 		t.Errorf("%d, %v", index, err)
@@ -41,11 +41,11 @@ func TestAnswerAfterTheEnd(t *testing.T) {
 	<-late.written
 }
 
-// Who cannot be reached is told in one line, whatever the swarm makes of it.
+// A multi-line dial error is reported on one line.
 func TestUnreachableInOneLine(t *testing.T) {
 	for said, want := range map[string]string{
 		"stream reset": "stream reset",
-		"failed to dial: failed to dial 12D3KooWx: all dials failed\n  * [/ip4/10.0.0.2/tcp/9096] dial backoff":                                                "/ip4/10.0.0.2/tcp/9096: no connection a moment ago",
+		"failed to dial: failed to dial 12D3KooWx: all dials failed\n  * [/ip4/10.0.0.2/tcp/9096] dial backoff":                                                "/ip4/10.0.0.2/tcp/9096: a recent dial failed",
 		"failed to dial 12D3KooWx: all dials failed\n  * [/ip4/10.0.0.2/tcp/9096] i/o timeout\n  * [/ip6/::1/tcp/9096] refused\n    ... skipping 2 errors ...": "/ip4/10.0.0.2/tcp/9096: i/o timeout; /ip6/::1/tcp/9096: refused; ... skipping 2 errors ...",
 	} {
 		cause := errors.New(said)
@@ -56,7 +56,7 @@ func TestUnreachableInOneLine(t *testing.T) {
 	}
 }
 
-// What is empty is not sent, and the rest has the names that peers of all versions know.
+// Empty fields are omitted, and the others keep the names that all versions use.
 func TestBulkLinesOnTheWire(t *testing.T) {
 	id, err := api.DecodeCid("bafkqaaa")
 	if err != nil {

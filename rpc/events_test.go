@@ -13,21 +13,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// counted notes what is told.
-type counted struct {
+// eventLog records events.
+type eventLog struct {
 	mu   sync.Mutex
 	told []string
 	more chan struct{}
 }
 
-func (c *counted) note(format string, args ...any) {
+func (c *eventLog) note(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.told = append(c.told, fmt.Sprintf(format, args...))
 	c.more <- struct{}{}
 }
 
-func (c *counted) events() Events {
+func (c *eventLog) events() Events {
 	return Events{Calls: func() { c.note("calls") }, Serves: func() { c.note("serves") }, Refused: func() { c.note("refused") },
 		Called: func(method string, code api.Code, took time.Duration) {
 			c.note("called %s %q %v", method, code, took >= 0)
@@ -37,8 +37,8 @@ func (c *counted) events() Events {
 		}}
 }
 
-// wait returns what is told by n events.
-func (c *counted) wait(n int) []string {
+// wait returns the first n events.
+func (c *eventLog) wait(n int) []string {
 	for range n {
 		<-c.more
 	}
@@ -52,7 +52,7 @@ func (c *counted) wait(n int) []string {
 func TestEvents(t *testing.T) {
 	a, b := newHost(t), newHost(t)
 	a.Peerstore().AddAddrs(b.ID(), b.Addrs(), time.Hour)
-	seen := &counted{more: make(chan struct{}, 100)}
+	seen := &eventLog{more: make(chan struct{}, 100)}
 	f := &fakePeer{id: b.ID()}
 	services := f.services()
 	services.Events = Events{Serves: seen.events().Serves, Served: seen.events().Served, Refused: seen.events().Refused}
@@ -69,12 +69,12 @@ func TestEvents(t *testing.T) {
 		t.Errorf("a question: %q", got)
 	}
 	for _, err := range c.StatusAll(t.Context(), b.ID(), api.StatusQuery{Limit: 1}) {
-		_ = err // it ends with one
+		_ = err // the stream ends with an error
 	}
 	if got, want := seen.wait(4), []string{`called Tracker.StatusEach "" true`, "calls", "served Tracker.StatusEach false true", "serves"}; !slices.Equal(got, want) {
 		t.Errorf("a stream: %q", got)
 	}
-	// A name that somebody made up is not told.
+	// An unknown method name is not reported.
 	if err := transport.Call(t.Context(), b.ID(), "Cluster", "Secret", Nothing{}, &Reply[Nothing]{}); err == nil {
 		t.Error("it was answered")
 	}
@@ -90,9 +90,9 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// An error that a peer answers has its code, also where the exchange went well.
-func TestAnsweredErrorsAreTold(t *testing.T) {
-	seen := &counted{more: make(chan struct{}, 100)}
+// An error reply is reported with its code, although the transport succeeded.
+func TestErrorRepliesAreReported(t *testing.T) {
+	seen := &eventLog{more: make(chan struct{}, 100)}
 	reply := &Reply[Nothing]{}
 	failing := transportFunc(func(out any) error {
 		out.(*Reply[Nothing]).Err = api.Errorf(api.CodeNoSpace, "full")

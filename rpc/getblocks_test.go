@@ -17,14 +17,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// lending has some blocks, and may fail after them.
-type lending struct {
-	answering
+// blockSource has some blocks and may fail after sending them.
+type blockSource struct {
+	stubHandler
 	has []api.Block
 	err error
 }
 
-func (l lending) Blocks(_ context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+func (l blockSource) Blocks(_ context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		for _, b := range l.has {
 			if slices.Contains(wanted, b.Cid) && !yield(api.Block{Cid: b.Cid, Data: slices.Clone(b.Data)}, nil) {
@@ -37,14 +37,13 @@ func (l lending) Blocks(_ context.Context, wanted []api.Cid) iter.Seq2[api.Block
 	}
 }
 
-// Blocks of all sizes come as they are, those that are not there are left out, and an error
-// comes with its code behind what came before it.
-func TestLending(t *testing.T) {
+// Blocks of all sizes arrive intact, missing ones are skipped, and an error follows with its code.
+func TestGetBlocks(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	name := testCid(t)
-	node := &lending{has: []api.Block{{Cid: empty, Data: []byte{}}, {Cid: name, Data: make([]byte, 5<<20)}}}
-	services := answerAll()
+	node := &blockSource{has: []api.Block{{Cid: empty, Data: []byte{}}, {Cid: name, Data: make([]byte, 5<<20)}}}
+	services := stubServices()
 	services.Node = node
 	if _, err := Serve(callee, services, func(peer.ID) Role { return Learner }); err != nil {
 		t.Fatal(err)
@@ -80,16 +79,16 @@ func TestLending(t *testing.T) {
 	}
 }
 
-// What is no request, and what is no answer, ends at that and does no harm.
-func TestHostileLending(t *testing.T) {
+// Malformed requests and replies only end their stream.
+func TestMalformedGetBlocks(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	callee.Peerstore().AddAddrs(caller.ID(), caller.Addrs(), time.Hour)
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Learner }); err != nil {
 		t.Fatal(err)
 	}
 	for name, message := range hostileBatches(t) {
-		if frame := say(t, caller, callee.ID(), api.LendProtocol, message); len(frame) > 0 {
+		if frame := send(t, caller, callee.ID(), api.LendProtocol, message); len(frame) > 0 {
 			t.Errorf("%s: answered with %q", name, frame)
 		}
 		caller.SetStreamHandler(api.LendProtocol, func(s network.Stream) {
@@ -107,7 +106,7 @@ func TestHostileLending(t *testing.T) {
 	}
 }
 
-// Over a slow link a block may take longer than a peer may be silent.
+// On a slow link, one block may take longer than the idle timeout.
 func TestSlowBlock(t *testing.T) {
 	var wire bytes.Buffer
 	if err := writeBlockFrame(bufio.NewWriter(&wire), Frame[api.Block]{Items: []api.Block{{Cid: empty, Data: make([]byte, 100)}}, End: true}); err != nil {

@@ -35,27 +35,27 @@ func encoded(t testing.TB, values ...any) []byte {
 	return out
 }
 
-// field is a map with one field, whose value is given in its encoding.
+// field returns a map with one field, whose value is already encoded.
 func field(name string, value []byte) []byte {
 	return slices.Concat([]byte{0x81, 0xa0 | byte(len(name))}, []byte(name), value)
 }
 
 func nested(levels int) []byte { return append(bytes.Repeat([]byte{0x91}, levels), 0xc0) }
 
-// promise is the header of a text of 2 GiB.
+// promise is the header of a 2 GiB string.
 var promise = []byte{0xdb, 0x7f, 0xff, 0xff, 0xff}
 
-// manyNothings is an array whose elements take a byte each.
-func manyNothings(n uint32) []byte {
+// manyNils returns an array of one-byte elements.
+func manyNils(n uint32) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0xdd}, n), bytes.Repeat([]byte{0xc0}, int(n))...)
 }
 
-// hostile are messages that no decoder survives without limits.
+// hostile returns messages that crash a decoder without limits.
 func hostile(t testing.TB) map[string][]byte {
 	pin := encoded(t, rpc.ServiceID{Name: "Cluster", Method: "Pin"})
 	bulk := encoded(t, rpc.ServiceID{Name: "Cluster", Method: "Bulk"})
 	put := encoded(t, rpc.ServiceID{Name: "Node", Method: "PutBlocks"})
-	deep, wide := nested(5_000_000), manyNothings(1_000_000)
+	deep, wide := nested(5_000_000), manyNils(1_000_000)
 	return map[string][]byte{
 		"deep name":                       deep,
 		"deep field beside the name":      field("x", deep),
@@ -80,8 +80,8 @@ func hostile(t testing.TB) map[string][]byte {
 	}
 }
 
-// say writes to a new stream, and returns what comes back before its end.
-func say(t testing.TB, from host.Host, to peer.ID, id protocol.ID, data []byte) []byte {
+// send writes to a new stream and returns the response.
+func send(t testing.TB, from host.Host, to peer.ID, id protocol.ID, data []byte) []byte {
 	t.Helper()
 	s, err := from.NewStream(t.Context(), to, id)
 	if err != nil {
@@ -92,27 +92,26 @@ func say(t testing.TB, from host.Host, to peer.ID, id protocol.ID, data []byte) 
 		t.Fatal(err)
 	}
 	go func() {
-		_, _ = s.Write(data) // it may be refused before its end
+		_, _ = s.Write(data) // may be refused early
 		_ = s.CloseWrite()
 	}()
 	frame, _ := io.ReadAll(io.LimitReader(s, 1<<20))
 	return frame
 }
 
-// Whatever a peer says, the other one lives and answers the next one; and what
-// a stranger says is not even read.
+// A peer survives any request, and never reads one from a non-member.
 func TestHostileRequests(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	var role atomic.Int32
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
 		t.Fatal(err)
 	}
 	honest := NewClient(NewTransport(caller))
 	for name, message := range hostile(t) {
 		for _, as := range []Role{Stranger, Learner} {
 			role.Store(int32(as))
-			frame := say(t, caller, callee.ID(), api.RPCProtocol, message)
+			frame := send(t, caller, callee.ID(), api.RPCProtocol, message)
 			if as == Stranger && len(frame) > 200 {
 				t.Errorf("%s: a stranger is told %d bytes", name, len(frame))
 			}
@@ -124,13 +123,13 @@ func TestHostileRequests(t *testing.T) {
 	}
 }
 
-// A member that is removed in the middle of a stream is heard no more.
+// A member that is removed mid-stream is cut off.
 func TestMembershipEndsInTheMiddle(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	var role atomic.Int32
 	role.Store(int32(Voter))
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Role(role.Load()) }); err != nil {
 		t.Fatal(err)
 	}
 	s := NewClient(NewTransport(caller)).OpenBlocks(t.Context(), callee.ID())
@@ -145,8 +144,8 @@ func TestMembershipEndsInTheMiddle(t *testing.T) {
 	}
 }
 
-// Whatever a peer answers, who asked lives and is told that the answer is none.
-func TestHostileAnswers(t *testing.T) {
+// A caller survives any reply and gets an error.
+func TestHostileReplies(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 	good := encoded(t, rpc.Response{})
@@ -163,7 +162,7 @@ func TestHostileAnswers(t *testing.T) {
 	c := NewClient(NewTransport(caller))
 	for name, message := range replies {
 		callee.SetStreamHandler(api.RPCProtocol, func(s network.Stream) {
-			_, _ = s.Write(message) // who asked may not want all of it
+			_, _ = s.Write(message) // the caller may stop reading
 			_ = s.Close()
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -182,16 +181,16 @@ func TestHostileAnswers(t *testing.T) {
 		if got == nil {
 			t.Errorf("%s: taken for a whole list", name)
 		}
-		_ = c.OpenBlocks(ctx, callee.ID()).Close() // a map of whatever acknowledges: who says so may lie as well
+		_ = c.OpenBlocks(ctx, callee.ID()).Close() // any map counts as an acknowledgement
 		cancel()
 	}
 }
 
-// Strangers ask a small question at a time, and not many.
-func TestDoor(t *testing.T) {
+// The join protocol limits the size and rate of requests.
+func TestJoinLimits(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Stranger }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Stranger }); err != nil {
 		t.Fatal(err)
 	}
 	frame := func(text string) []byte {
@@ -201,21 +200,21 @@ func TestDoor(t *testing.T) {
 		message []byte
 		want    string
 	}{
-		"nothing":                  {nil, "not understood"},
-		"a length of 2 GiB":        {[]byte{0x7f, 0xff, 0xff, 0xff}, "may have"},
-		"no length":                {frame(""), "may have"},
+		"nothing":                  {nil, "invalid join protocol request"},
+		"a length of 2 GiB":        {[]byte{0x7f, 0xff, 0xff, 0xff}, "invalid message size"},
+		"no length":                {frame(""), "invalid message size"},
 		"an unknown field":         {frame(`{"standing":{},"x":1}`), "unknown field"},
-		"deep":                     {frame(`{"x":` + strings.Repeat("[", 60_000)), "not understood"},
-		"deep in a known field":    {frame(`{"join":{"member":` + strings.Repeat("[", 60_000)), "not understood"},
-		"two messages":             {frame(`{"standing":{}}{"standing":{}}`), "follows"},
+		"deep":                     {frame(`{"x":` + strings.Repeat("[", 60_000)), "invalid join protocol request"},
+		"deep in a known field":    {frame(`{"join":{"member":` + strings.Repeat("[", 60_000)), "invalid join protocol request"},
+		"two messages":             {frame(`{"standing":{}}{"standing":{}}`), "unexpected data"},
 		"both questions":           {frame(`{"standing":{},"join":{}}`), ""},
-		"neither question":         {frame(`{}`), "asks nothing"},
-		"msgpack":                  {encoded(t, rpc.ServiceID{Name: "Cluster", Method: "Join"}), "not understood"},
-		"for another peer":         {frame(`{"join":{"member":{"id":"` + callee.ID().String() + `"}}}`), "speaks of itself"},
+		"neither question":         {frame(`{}`), "exactly one"},
+		"msgpack":                  {encoded(t, rpc.ServiceID{Name: "Cluster", Method: "Join"}), "invalid join protocol request"},
+		"for another peer":         {frame(`{"join":{"member":{"id":"` + callee.ID().String() + `"}}}`), "only for itself"},
 		"a name of 60,000 letters": {frame(`{"join":{"member":{"id":"` + caller.ID().String() + `","name":"` + strings.Repeat("x", 60_000) + `"}}}`), "at most"},
 		"an honest question":       {frame(`{"standing":{}}`), `"standing"`},
 	} {
-		frame := say(t, caller, callee.ID(), api.JoinProtocol, test.message)
+		frame := send(t, caller, callee.ID(), api.JoinProtocol, test.message)
 		if len(frame) < 4 || !strings.Contains(string(frame), test.want) {
 			t.Errorf("%s: answered with %q, want %q", name, frame, test.want)
 		}
@@ -231,7 +230,7 @@ func TestDoor(t *testing.T) {
 	}
 }
 
-// A peer of an older version is asked for all over rpc.
+// A peer of the first release is called over gorpc only.
 func TestOlderMember(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
@@ -250,7 +249,7 @@ func TestOlderMember(t *testing.T) {
 	if err := caller.Connect(t.Context(), peer.AddrInfo{ID: callee.ID()}); err != nil {
 		t.Fatal(err)
 	}
-	for told := []protocol.ID(nil); len(told) == 0; { // libp2p tells others of new protocols a moment later
+	for told := []protocol.ID(nil); len(told) == 0; { // libp2p announces new protocols asynchronously
 		backoff.Sleep(t.Context(), time.Millisecond)
 		told, _ = caller.Peerstore().SupportsProtocols(callee.ID(), api.RPCProtocol)
 	}
@@ -281,7 +280,7 @@ func TestOlderMember(t *testing.T) {
 	}
 }
 
-// What an older version has of two services.
+// The services of the first release.
 type olderTracker struct{ service trackerService }
 
 func (o *olderTracker) StatusAll(ctx context.Context, in <-chan api.StatusQuery, out chan<- Reply[[]api.PinInfo]) error {
@@ -298,21 +297,21 @@ func (o *olderNode) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out
 	return o.service.PutBlocks(ctx, in, out)
 }
 
-// Strangers that open questions and do not ask them keep nobody from asking.
-func TestDoorIsNotHeld(t *testing.T) {
+// Idle join streams do not block other requests.
+func TestIdleJoinStreams(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Stranger }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Stranger }); err != nil {
 		t.Fatal(err)
 	}
-	for range maxJoinCalls { // of one address, and so no more than its share is kept
+	for range maxJoinCalls { // all from one address, so only its share is kept
 		stranger := newHost(t)
 		stranger.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
 		s, err := stranger.NewStream(t.Context(), callee.ID(), api.JoinProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Write([]byte{0, 0}); err != nil { // it has begun, so that it is heard
+		if _, err := s.Write([]byte{0, 0}); err != nil { // start a request, so that the handler runs
 			t.Fatal(err)
 		}
 	}

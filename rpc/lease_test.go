@@ -17,19 +17,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// lessor counts the leases that are held and tells of each that ends.
-type lessor struct {
-	answering
+// leaseCounter counts held leases and signals each release.
+type leaseCounter struct {
+	stubHandler
 	held  atomic.Int32
 	ended chan struct{}
 }
 
-func (l *lessor) Lease(context.Context) (func(), error) {
+func (l *leaseCounter) Lease(context.Context) (func(), error) {
 	l.held.Add(1)
 	return func() { l.held.Add(-1); l.ended <- struct{}{} }, nil
 }
 
-func (l *lessor) open(t *testing.T) (*Client, peer.ID) {
+func (l *leaseCounter) open(t *testing.T) (*Client, peer.ID) {
 	var network Memory
 	member := func(peer.ID) Role { return Voter }
 	to := test.RandPeerIDFatal(t)
@@ -37,12 +37,10 @@ func (l *lessor) open(t *testing.T) (*Client, peer.ID) {
 	return NewClient(network.Serve(test.RandPeerIDFatal(t), Services{}, member)), to
 }
 
-// TestSilentSenderLosesItsLease has a sender of blocks stand still, with its
-// stream open, as a process does that is stopped or stuck. One that sends now
-// and then, if only that it is alive, keeps the lease for as long as it likes.
+// A stalled sender loses its lease. One that sends keep-alives keeps it indefinitely.
 func TestSilentSenderLosesItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &lessor{ended: make(chan struct{}, 1)}
+		l := &leaseCounter{ended: make(chan struct{}, 1)}
 		c, to := l.open(t)
 		s := c.OpenBlocks(t.Context(), to)
 		begin := time.Now()
@@ -73,10 +71,10 @@ func TestSilentSenderLosesItsLease(t *testing.T) {
 	})
 }
 
-// TestLeaseEndsWithTheAdd has the sender's context end.
+// The lease ends with the sender's context.
 func TestLeaseEndsWithTheAdd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &lessor{ended: make(chan struct{}, 1)}
+		l := &leaseCounter{ended: make(chan struct{}, 1)}
 		c, to := l.open(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		s := c.OpenBlocks(ctx, to)
@@ -94,11 +92,10 @@ func TestLeaseEndsWithTheAdd(t *testing.T) {
 	})
 }
 
-// TestLeaseOutlastsTheFlush: the blocks are on the disk long before their pin is made, where
-// another peer of the add hangs (INV-KEPT).
+// The lease outlasts Flush, because another peer of the add may delay the pin (INV-KEPT).
 func TestLeaseOutlastsTheFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &lessor{ended: make(chan struct{}, 1)}
+		l := &leaseCounter{ended: make(chan struct{}, 1)}
 		c, to := l.open(t)
 		s := c.OpenBlocks(t.Context(), to)
 		if err := errors.Join(s.Put([]api.Block{{}}), s.Flush()); err != nil {
@@ -119,8 +116,7 @@ func TestLeaseOutlastsTheFlush(t *testing.T) {
 	})
 }
 
-// TestSenderLearnsOfALostLease: a peer that was restarted, or has waited too long, does not keep the
-// blocks any more.
+// The sender notices that a restart or timeout has ended the lease.
 func TestSenderLearnsOfALostLease(t *testing.T) {
 	flushed := func(t *testing.T, c *Client, to peer.ID) *BlockStream {
 		s := c.OpenBlocks(t.Context(), to)
@@ -130,15 +126,15 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 		return s
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c, to := (&lessor{ended: make(chan struct{}, 1)}).open(t)
+		c, to := (&leaseCounter{ended: make(chan struct{}, 1)}).open(t)
 		s := flushed(t, c, to)
 		time.Sleep(blockIdleTimeout + time.Second)
 		if err := s.Close(); err != nil || !s.Broke() {
 			t.Errorf("it has waited too long: %v, %v", err, s.Broke())
 		}
 	})
-	// older ends the stream after the flush, as peers of an earlier version do. They are believed.
-	fallback := func(s network.Stream) {
+	// The first release ends the stream after the flush, which does not count as a lost lease.
+	firstRelease := func(s network.Stream) {
 		defer s.Close()
 		if _, err := readBatch(t.Context(), s, nil); err == nil {
 			_ = writeMessage(s, Reply[uint64]{}, maxReply)
@@ -151,11 +147,11 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 		if how == "speaks rpc only" {
 			served = rpcOnly{callee}
 		}
-		if _, err := Serve(served, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
+		if _, err := Serve(served, stubServices(), func(peer.ID) Role { return Learner }); err != nil {
 			t.Fatal(err)
 		}
 		if how == "is older" {
-			callee.SetStreamHandler(api.BlocksProtocol, fallback)
+			callee.SetStreamHandler(api.BlocksProtocol, firstRelease)
 		}
 		s := flushed(t, NewClient(NewTransport(caller)), callee.ID())
 		if how == "is gone" {
@@ -170,7 +166,7 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 	}
 }
 
-// rpcOnly is a host that never has the protocol for blocks.
+// rpcOnly is a host without the blocks protocol.
 type rpcOnly struct{ host.Host }
 
 func (h rpcOnly) SetStreamHandler(id protocol.ID, handler network.StreamHandler) {

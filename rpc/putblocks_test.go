@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// head is one as a sender makes it, of whatever follows its length.
-func head(rest ...[]byte) []byte {
+// header returns a length-prefixed header.
+func header(rest ...[]byte) []byte {
 	all := slices.Concat(rest...)
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(all))), all...)
 }
@@ -32,7 +32,7 @@ func written(t testing.TB, batch api.BlockBatch) []byte {
 	return out.Bytes()
 }
 
-// Batches arrive as they were sent, whatever the size of their blocks.
+// Batches arrive intact, whatever their block sizes.
 func TestBatches(t *testing.T) {
 	name := testCid(t)
 	for _, sent := range []api.BlockBatch{{}, {End: true}, {Blocks: []api.Block{{Cid: name, Data: []byte{}}}},
@@ -44,33 +44,32 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// hostileBatches are batches that nobody honest sends.
+// hostileBatches returns malformed batches.
 func hostileBatches(t testing.TB) map[string][]byte {
 	name := testCid(t).Bytes()
 	size := func(n uint64) []byte { return binary.AppendUvarint(nil, n) }
 	honest := written(t, api.BlockBatch{Blocks: []api.Block{{Cid: testCid(t), Data: []byte("x")}}})
 	return map[string][]byte{
 		"a head of 2 GiB":               {0x7f, 0xff, 0xff, 0xff},
-		"no head":                       head(),
+		"no head":                       header(),
 		"half a length":                 {0, 0},
-		"half a head":                   head(make([]byte, 100))[:50],
-		"a block of 2^63 bytes":         head([]byte{0}, size(1<<63), name),
-		"a size without an end":         head([]byte{0}, bytes.Repeat([]byte{0xff}, 20)),
-		"many blocks of 2 MiB":          head([]byte{0}, bytes.Repeat(slices.Concat(size(2<<20), name), 2)),
-		"a CID that is none":            head([]byte{0}, size(1), []byte("none")),
-		"no CID":                        head([]byte{0}, size(1)),
-		"a block that ends early":       append(head([]byte{0}, size(100), name), "x"...),
-		"nonsense after an honest one":  append(slices.Clone(honest), head([]byte{0}, []byte("none"))...),
+		"half a head":                   header(make([]byte, 100))[:50],
+		"a block of 2^63 bytes":         header([]byte{0}, size(1<<63), name),
+		"a size without an end":         header([]byte{0}, bytes.Repeat([]byte{0xff}, 20)),
+		"many blocks of 2 MiB":          header([]byte{0}, bytes.Repeat(slices.Concat(size(2<<20), name), 2)),
+		"a CID that is none":            header([]byte{0}, size(1), []byte("none")),
+		"no CID":                        header([]byte{0}, size(1)),
+		"a block that ends early":       append(header([]byte{0}, size(100), name), "x"...),
+		"nonsense after an honest one":  append(slices.Clone(honest), header([]byte{0}, []byte("none"))...),
 		"what is said over rpc instead": encoded(t, api.BlockBatch{End: true}),
 	}
 }
 
-// Whatever a member sends as blocks, the other peer lives, takes nothing of it for a batch,
-// and answers the next one.
+// A peer survives malformed batches, stores nothing from them, and serves the next stream.
 func TestHostileBatches(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-	if _, err := Serve(callee, answerAll(), func(peer.ID) Role { return Learner }); err != nil {
+	if _, err := Serve(callee, stubServices(), func(peer.ID) Role { return Learner }); err != nil {
 		t.Fatal(err)
 	}
 	for name, message := range hostileBatches(t) {
@@ -82,7 +81,7 @@ func TestHostileBatches(t *testing.T) {
 		if !refused {
 			t.Errorf("%s: taken for whole", name)
 		}
-		if frame := say(t, caller, callee.ID(), api.BlocksProtocol, message); strings.Contains(string(frame), "Err\":{") {
+		if frame := send(t, caller, callee.ID(), api.BlocksProtocol, message); strings.Contains(string(frame), "Err\":{") {
 			t.Errorf("%s: reached the node: %s", name, frame)
 		}
 		s := NewClient(NewTransport(caller)).OpenBlocks(t.Context(), callee.ID())
@@ -92,8 +91,7 @@ func TestHostileBatches(t *testing.T) {
 	}
 }
 
-// A peer may refuse before it has read everything. Then its answer counts, and not that
-// nothing more can be sent to it.
+// If a peer refuses a stream early, the sender reports that refusal, not the write error.
 func TestRefusedWhileSending(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
@@ -130,11 +128,11 @@ func FuzzBatch(f *testing.F) {
 	})
 }
 
-// slowDisk writes no batch until it is told to.
+// slowDisk blocks writes until free is closed.
 type slowDisk struct {
-	answering
-	begun chan struct{} // receives when a batch has come
-	free  chan struct{} // closed: it writes
+	stubHandler
+	begun chan struct{} // receives for each batch
+	free  chan struct{}
 }
 
 func (d slowDisk) PutBlocks(ctx context.Context, _ []api.Block) error {
@@ -150,8 +148,7 @@ func (d slowDisk) PutBlocks(ctx context.Context, _ []api.Block) error {
 	}
 }
 
-// Only so many batches of a member wait for a disk. Their places come back, also of adds that are
-// given up.
+// A member's unstored batches are limited, and aborted adds release their slots.
 func TestBacklog(t *testing.T) {
 	const adds = maxUnstored / window
 	caller, callee := newHost(t), newHost(t)
@@ -163,7 +160,7 @@ func TestBacklog(t *testing.T) {
 	client, places := NewClient(NewTransport(caller)), c.backlogOf(caller.ID()).all
 	taken := func(want int) {
 		t.Helper()
-		for limit := time.Now().Add(time.Minute); len(places) != want; time.Sleep(time.Millisecond) { // real streams tell nobody
+		for limit := time.Now().Add(time.Minute); len(places) != want; time.Sleep(time.Millisecond) { // there is no event to wait for
 			if time.Now().After(limit) {
 				t.Fatalf("%d batches wait, want %d", len(places), want)
 			}
@@ -191,7 +188,7 @@ func TestBacklog(t *testing.T) {
 	taken(maxUnstored)
 	late := begin(t.Context())
 	giveUp()
-	<-disk.begun // of the late one, in its places
+	<-disk.begun // the late stream got the freed slots
 	streams[0].Abort()
 	close(disk.free)
 	for _, s := range append(streams[1:], late) {

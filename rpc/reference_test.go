@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
-// TestPage holds the methods of docs/reference/protocols.md to the table of who may call
-// what, which TestAccess holds to the methods that there are.
+// TestPage checks docs/reference/protocols.md against accessRules.
 func TestPage(t *testing.T) {
 	var rows [][]string
 	for _, method := range slices.Sorted(maps.Keys(accessRules)) {
@@ -19,12 +18,12 @@ func TestPage(t *testing.T) {
 		case slices.Equal(rule.roles, members):
 			who = "members"
 		case slices.Equal(rule.roles, everyone):
-			who = "anybody in the cluster swarm"
+			who = "any peer in the cluster swarm"
 		default:
 			t.Fatalf("say how the page calls those who may call %s", method)
 		}
 		if rule.selfOnly {
-			who += ", of itself"
+			who += ", for itself only"
 		}
 		if rule.doc == "" {
 			t.Errorf("the table does not say what %s does", method)

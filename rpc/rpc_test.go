@@ -27,7 +27,7 @@ func testCid(t testing.TB) api.Cid {
 	return api.NewCid(c)
 }
 
-// fakePeer answers every service; what it was asked is in its fields.
+// fakePeer implements every service and records the calls.
 type fakePeer struct {
 	Cluster
 	Joiner
@@ -166,7 +166,7 @@ func TestCalls(t *testing.T) {
 	})
 }
 
-func TestStrangersMayOnlyJoinAndAskAboutThemselves(t *testing.T) {
+func TestNonMembersReachOnlyTheJoiner(t *testing.T) {
 	eachTransport(t, false, func(t *testing.T, c *Client, _ peer.ID, to *fakePeer) {
 		if _, err := c.Pin(t.Context(), to.id, api.PinRequest{Cid: testCid(t)}); api.CodeOf(err) != api.CodeForbidden {
 			t.Errorf("pin by a stranger: %v", err)

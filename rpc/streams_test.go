@@ -18,10 +18,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// streaming peers give as many items as they are told and then end, or wait
-// until they are called off.
+// streamer yields a set number of items, and then ends or waits for cancellation.
 type streamer struct {
-	answering
+	stubHandler
 	items   int
 	hangs   bool
 	running atomic.Int32
@@ -66,7 +65,7 @@ func (s *streamer) PutBlocks(ctx context.Context, blocks []api.Block) error {
 	return ctx.Err()
 }
 
-// reader counts the items of a stream until stop says so.
+// reader counts the items of a stream until stop returns true.
 func reader[T any](items iter.Seq2[T, error], stop func(items int) bool) func() (int, error) {
 	return func() (n int, err error) {
 		for _, err := range items {
@@ -81,13 +80,13 @@ func reader[T any](items iter.Seq2[T, error], stop func(items int) bool) func() 
 	}
 }
 
-// empty is the block of no bytes.
+// empty is the CID of the empty block.
 var empty = api.NewCid(cid.NewCidV1(cid.Raw, []byte{0, 0}))
 
-// streams are all that there are, read to their end or until stop says so.
+// streams returns a reader for every kind of stream.
 func streams(ctx context.Context, c *Client, to peer.ID, stop func(items int) bool) map[string]func() (int, error) {
 	read := func(items iter.Seq2[api.PinInfo, error]) func() (int, error) { return reader(items, stop) }
-	fallback := func(method string) iter.Seq2[api.PinInfo, error] {
+	legacy := func(method string) iter.Seq2[api.PinInfo, error] {
 		if method == "StatusAll" {
 			return legacyStream[api.StatusQuery, api.PinInfo](ctx, c, to, serviceTracker, method, api.StatusQuery{})
 		}
@@ -96,8 +95,8 @@ func streams(ctx context.Context, c *Client, to peer.ID, stop func(items int) bo
 	return map[string]func() (int, error){
 		"StatusEach":  read(c.StatusAll(ctx, to, api.StatusQuery{})),
 		"RecoverEach": read(c.RecoverAll(ctx, to)),
-		"StatusAll":   read(fallback("StatusAll")),
-		"RecoverAll":  read(fallback("RecoverAll")),
+		"StatusAll":   read(legacy("StatusAll")),
+		"RecoverAll":  read(legacy("RecoverAll")),
 		"GetBlocks":   reader(c.Blocks(ctx, to, []api.Cid{empty}), stop),
 		"CollectGarbage": func() (int, error) {
 			n := 0
@@ -122,8 +121,7 @@ func streams(ctx context.Context, c *Client, to peer.ID, stop func(items int) bo
 	}
 }
 
-// settled waits until no more goroutines run than before, and nothing is held
-// of the streams of either side.
+// settled waits until the extra goroutines and all streams are gone.
 func settled(t *testing.T, event string, goroutines int, hosts ...host.Host) {
 	t.Helper()
 	open := func() (n int) {
@@ -156,9 +154,7 @@ func settled(t *testing.T, event string, goroutines int, hosts ...host.Host) {
 	}
 }
 
-// Every stream ends for both sides, whichever way it ends, and leaves nothing
-// behind: read to its end, left in the middle, called off while the other side
-// is silent, and cut off.
+// No stream leaks on either side, whether it is completed, abandoned, cancelled or disconnected.
 func TestStreamsEnd(t *testing.T) {
 	caller, callee := newHost(t), newHost(t)
 	caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
@@ -190,7 +186,7 @@ func TestStreamsEnd(t *testing.T) {
 	f.hangs = true
 	for name := range streams(t.Context(), c, callee.ID(), never) {
 		if name == "StatusAll" || name == "RecoverAll" {
-			continue // what is only written to notices when it is written to
+			continue // a write-only stream notices only on the next write
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		var done sync.WaitGroup
@@ -208,8 +204,7 @@ func TestStreamsEnd(t *testing.T) {
 	}
 }
 
-// A peer that dies, and one that ends its answer cleanly before the end of the
-// list, has not answered.
+// A stream that ends without its final frame is an error.
 func TestStreamsBreak(t *testing.T) {
 	for _, how := range []string{"reset", "closed", "connection"} {
 		caller, callee := newHost(t), newHost(t)
@@ -229,7 +224,7 @@ func TestStreamsBreak(t *testing.T) {
 		c := NewClient(NewTransport(caller))
 		for name, read := range streams(t.Context(), c, callee.ID(), func(int) bool { return false }) {
 			if name == "StatusAll" || name == "RecoverAll" {
-				continue // the older ones cannot tell
+				continue // legacy streams have no end marker
 			}
 			if _, err := read(); api.CodeOf(err) != api.CodeUnavailable {
 				t.Errorf("%s, %s: %v", name, how, err)

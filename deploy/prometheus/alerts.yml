@@ -1,5 +1,5 @@
-# Example rules for Prometheus. What each metric says stands in docs/reference/metrics.md;
-# what to do about an alert of a peer in docs/deployment.md.
+# Example Prometheus alerting rules. docs/reference/metrics.md describes the metrics, and
+# docs/operations/monitoring.md explains how to respond to a peer's alerts.
 # Test changes with: promtool test rules alerts_test.yml
 groups:
   - name: holdfast
@@ -9,71 +9,71 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has the alert {{ $labels.name }}; 'cluster-ctl health alerts' says what to do"
+          summary: "{{ $labels.instance }} has the alert {{ $labels.name }}; 'cluster-ctl health alerts' shows the cause and the fix"
       - alert: HoldfastNoLeader
         expr: holdfast_raft_leader_known == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader: writes through it are refused"
+          summary: "{{ $labels.instance }} has no leader and rejects writes"
       - alert: HoldfastLeaderChangesOften
         expr: increase(holdfast_raft_leader_changes_total[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: "the leader of {{ $labels.instance }} changes often: a machine is too busy, or its disk or network too slow"
+          summary: "the leader of {{ $labels.instance }} changes often: check for an overloaded machine or a slow disk or network"
       - alert: HoldfastPeerFarBehind
         expr: holdfast_raft_commit_index - holdfast_raft_applied_index > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the pinset of {{ $labels.instance }} is {{ $value }} entries behind what is committed"
+          summary: "the pinset of {{ $labels.instance }} is {{ $value }} entries behind the commit index"
       - alert: HoldfastApplySlow
         expr: histogram_quantile(0.99, rate(holdfast_apply_duration_seconds_bucket[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes more than a second to apply an entry: its disk is slow"
+          summary: "{{ $labels.instance }} takes more than a second to apply a Raft entry: check its disk"
       - alert: HoldfastPinsFail
         expr: holdfast_tracker_pins{status="pin_error"} > 0
         for: 6h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} pins of {{ $labels.instance }} fail; 'cluster-ctl status --filter error' says why"
+          summary: "{{ $value }} pins are failing on {{ $labels.instance }}; 'cluster-ctl status --filter error' shows why"
       - alert: HoldfastQueueStands
         expr: holdfast_tracker_queue_length > 0 unless ignoring (result) rate(holdfast_tracker_attempts_total{result="pinned"}[1h]) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} pins wait on {{ $labels.instance }}, and none was pinned for an hour"
+          summary: "{{ $value }} pins are queued on {{ $labels.instance }}, and none has completed for an hour"
       - alert: HoldfastReplicasLost
         expr: holdfast_repair_lost_replicas > 0 and deriv(holdfast_repair_lost_replicas[15m]) >= 0
         for: 30m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} replicas are on lost peers and are not placed elsewhere: bring the peers back, or add others"
+          summary: "{{ $value }} replicas are on lost peers and are not being repaired: bring the peers back or add new ones"
       - alert: HoldfastAnnouncesLate
         expr: holdfast_node_announce_late_seconds > 12 * 3600
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is half a day late with announcing what it has: others soon find it no more by the public network"
+          summary: "{{ $labels.instance }} is over 12 hours behind with its announcements: its content will soon be undiscoverable on the public network"
       - alert: HoldfastDiskFills
         expr: predict_linear(holdfast_node_free_bytes[6h], 24 * 3600) < 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is full within a day if it goes on so"
+          summary: "the disk of {{ $labels.instance }} will be full within a day at the current rate"
       - alert: HoldfastBlocksDamaged
         expr: increase(holdfast_node_damage_found_total[1d]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "blocks on the disk of {{ $labels.instance }} are damaged: check it"
+          summary: "corrupt blocks were found on {{ $labels.instance }}: check its disk"
       - alert: HoldfastErrors
         expr: sum by (instance, listener) (rate(holdfast_http_requests_total{code=~"5.."}[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.listener }} of {{ $labels.instance }} answers more than a request a second with an error"
+          summary: "{{ $labels.listener }} of {{ $labels.instance }} returns more than one 5xx response per second"
       - alert: HoldfastWrongPasswords
         expr: increase(holdfast_http_refused_total{reason="throttle"}[10m]) > 0
         labels: {severity: warning}

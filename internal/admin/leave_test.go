@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Nobody waits for a peer that hangs, nor gives up on one that is slow now and then.
-func TestAwaitSilence(t *testing.T) {
+// A hung peer is detected, and an occasionally slow one is not.
+func TestAwaitHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun, sockErr := time.Now(), 0
 		err := awaitHang(t.Context(), func(ctx context.Context) error {

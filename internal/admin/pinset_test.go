@@ -31,7 +31,6 @@ func importedPins(t *testing.T, n int) []api.Pin {
 	return out
 }
 
-// linesOf are pins as Import and Remove take them.
 func linesOf(t *testing.T, pins ...api.Pin) *Lines {
 	t.Helper()
 	lines := &Lines{}
@@ -64,9 +63,8 @@ func dump(t *testing.T, p Pinset) (pins []api.Pin, index uint64) {
 	return pins, index
 }
 
-// A peer that has never run takes pins in through its own log, and has them
-// when its files are opened again.
-func TestStoppedPeerTakesPinsIn(t *testing.T) {
+// A peer that has never run imports pins through its own log, and keeps them.
+func TestImportIntoStoppedPeer(t *testing.T) {
 	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +74,7 @@ func TestStoppedPeerTakesPinsIn(t *testing.T) {
 		t.Error("two processes have the folder open")
 	}
 	want := importedPins(t, 50)
-	want[7].Protect, want[7].Priority = true, api.PriorityHigh // of a cluster that knew later commands
+	want[7].Protect, want[7].Priority = true, api.PriorityHigh // options of a later cluster version
 	if out, err := p.Import(t.Context(), linesOf(t, want...)); err != nil || out.Changed != 50 || len(out.Failed) > 0 {
 		t.Fatalf("%+v, %v", out, err)
 	}
@@ -114,8 +112,8 @@ func TestStoppedPeerTakesPinsIn(t *testing.T) {
 	}
 }
 
-// A peer with others must not have another pinset than they.
-func TestStoppedPeerWithOthersTakesNoPinsIn(t *testing.T) {
+// A stopped peer with other members must not diverge from them.
+func TestStoppedMemberRefusesImport(t *testing.T) {
 	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
@@ -177,8 +175,7 @@ func TestLongReportsAreCutShort(t *testing.T) {
 	}
 }
 
-// Whatever becomes of some pins, the others are dealt with, and what somebody
-// else has changed meanwhile is not removed.
+// A failed pin does not stop the others, and a concurrently changed pin is not removed.
 func TestEachPinCounts(t *testing.T) {
 	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// Pins are read as they were written, however long their lines are, until the end
-// or until they break off.
-func TestPinsOfABody(t *testing.T) {
+// Lines of any length round-trip, and truncation is an error.
+func TestReadPins(t *testing.T) {
 	c, err := api.DecodeCid("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy")
 	if err != nil {
 		t.Fatal(err)

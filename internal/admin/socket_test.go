@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// The admin socket lies in the peer's folder, however long its path is.
+// The admin socket is in the data directory, however long its path.
 func TestAdminSocketOfALongPath(t *testing.T) {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
@@ -59,8 +59,8 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 	}
 }
 
-// Only the caller's own user, the owner of the directory and root may answer at the socket.
-func TestWhoServesTheAdminSocket(t *testing.T) {
+// Only the caller's user, the directory's owner and root may serve the socket.
+func TestMayServe(t *testing.T) {
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)

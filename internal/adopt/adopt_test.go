@@ -25,7 +25,7 @@ func TestCarryNetwork(t *testing.T) {
 			DNSResolvers: map[string]string{"eth.": "https://dns.example"}}, note: "not carried over: ipfs.delegated_routers",
 			want: map[string]any{"ipfs.bootstrap": []string{"auto", own[0]}, "ipfs.http_retrieval": true, "ipfs.delegated_routers": []string{"https://router.example"},
 				"ipfs.dns_resolvers": map[string]string{"eth.": "https://dns.example"}}},
-		"private": {found: node.ExistingNetwork{NotPublic: []string{"why"}, Peering: own}, note: "list them in ipfs.admit",
+		"private": {found: node.ExistingNetwork{NotPublic: []string{"why"}, Peering: own}, note: "ipfs.admit lists them",
 			want: map[string]any{"ipfs.public": false, "ipfs.bootstrap": []string{}, "ipfs.peering": own}},
 		"swarm key": {found: node.ExistingNetwork{NotPublic: []string{"why"}, Bootstrap: own, Peering: own}, swarmKey: true, note: "private because why",
 			want: map[string]any{"ipfs.public": false, "ipfs.bootstrap": own, "ipfs.peering": own, "ipfs.admit": []string{id}}},

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// "Nobody has it" is said only when every member could be asked.
+// all is true only if every member can be queried.
 func TestCandidates(t *testing.T) {
 	view := func(id peer.ID, state api.PeerState) api.PeerView {
 		return api.PeerView{Report: api.PeerReport{Peer: id}, State: state}

@@ -16,16 +16,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// town are peers with what each has; a nil list is one that does not answer.
-type town struct {
+// fakePeers maps peers to their blocks. A peer with a nil list does not respond.
+type fakePeers struct {
 	has  map[peer.ID][]blocks.Block
-	down bool // another one is
+	down bool // some other peer is down
 
 	mu    sync.Mutex
 	asked map[peer.ID]int
 }
 
-func (w *town) lenders() Peers {
+func (w *fakePeers) client() Peers {
 	w.asked = map[peer.ID]int{}
 	return Peers{
 		Up: func() (up []peer.ID, all bool) {
@@ -69,22 +69,21 @@ func read(t *testing.T, from func(context.Context, []cid.Cid) iter.Seq2[blocks.B
 	return got, nil
 }
 
-// Blocks come from wherever they are, also when no peer has all, and when one
-// does not answer.
+// Blocks are collected from several peers, even if one does not respond.
 func TestBlocksOfSeveralPeers(t *testing.T) {
 	a, b, c := block("a"), block("b"), block("c")
-	w := &town{has: map[peer.ID][]blocks.Block{"one": {a}, "two": {b, c}, "three": {}, "dead": nil}}
-	reading := w.lenders().NewSession()
+	w := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {a}, "two": {b, c}, "three": {}, "dead": nil}}
+	reading := w.client().NewSession()
 	if got, err := read(t, reading, a, b, c); err != nil || !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
 
-// Who had the last blocks is asked alone for the next.
-func TestLenderIsKept(t *testing.T) {
+// The peer that had the last blocks is the only one queried for the next.
+func TestSessionPrefersLastPeer(t *testing.T) {
 	a, b, c := block("a"), block("b"), block("c")
-	w := &town{has: map[peer.ID][]blocks.Block{"one": {}, "two": {a, b, c}}}
-	reading := w.lenders().NewSession()
+	w := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {}, "two": {a, b, c}}}
+	reading := w.client().NewSession()
 	for _, want := range []blocks.Block{a, b, c} {
 		if got, err := read(t, reading, want); err != nil || len(got) != 1 {
 			t.Errorf("got %q, %v", got, err)
@@ -95,52 +94,52 @@ func TestLenderIsKept(t *testing.T) {
 	}
 }
 
-// What is missing is told apart from what is not known.
+// A missing block is distinguished from an unknown result.
 func TestMissing(t *testing.T) {
 	a := block("a")
-	all := &town{has: map[peer.ID][]blocks.Block{"one": {}, "two": {}}}
-	if _, err := read(t, all.lenders().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
+	all := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {}, "two": {}}}
+	if _, err := read(t, all.client().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("all have said so: %v", err)
 	}
-	some := &town{has: map[peer.ID][]blocks.Block{"one": {}, "dead": nil}}
-	if _, err := read(t, some.lenders().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
+	some := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {}, "dead": nil}}
+	if _, err := read(t, some.client().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("one has said nothing: %v", err)
 	}
-	down := &town{has: map[peer.ID][]blocks.Block{"one": {}}, down: true}
-	if _, err := read(t, down.lenders().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
+	down := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {}}, down: true}
+	if _, err := read(t, down.client().NewSession(), a); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("one cannot be asked: %v", err)
 	}
-	if _, err := read(t, (&town{}).lenders().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
+	if _, err := read(t, (&fakePeers{}).client().NewSession(), a); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("there are no others: %v", err)
 	}
 }
 
-// What a peer sends is compared with what was asked for, and another one helps.
+// A wrong block is rejected and fetched from another peer.
 func TestWrongBytes(t *testing.T) {
 	a := block("a")
 	forged, err := blocks.NewBlockWithCid([]byte("b"), a.Cid())
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &town{has: map[peer.ID][]blocks.Block{"liar": {forged}}}
-	if got, err := read(t, w.lenders().NewSession(), a); err == nil || len(got) > 0 {
+	w := &fakePeers{has: map[peer.ID][]blocks.Block{"liar": {forged}}}
+	if got, err := read(t, w.client().NewSession(), a); err == nil || len(got) > 0 {
 		t.Errorf("got %q, %v", got, err)
 	}
 	w.has["honest"] = []blocks.Block{a}
-	if got, err := read(t, w.lenders().NewSession(), a); err != nil || !slices.Equal(got, []string{"a"}) {
+	if got, err := read(t, w.client().NewSession(), a); err != nil || !slices.Equal(got, []string{"a"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
 
-// A peer whose disk has other bytes hears of it, and its other blocks are taken.
-func TestDamageIsTold(t *testing.T) {
+// A corrupt block is requested again on its own, and the peer's other blocks are accepted.
+func TestCorruptBlockIsRequestedAgain(t *testing.T) {
 	a, b := block("a"), block("b")
 	told := false
 	l := Peers{
 		ByNode: func(peer.ID) peer.ID { return "one" },
 		Fetch: func(_ context.Context, _ peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
 			return func(yield func(api.Block, error) bool) {
-				if len(wanted) == 1 { // it compares the bytes now
+				if len(wanted) == 1 { // the peer verifies a single block
 					told = wanted[0] == api.NewCid(a.Cid())
 					return
 				}

@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// aborted is an upload to a listener. When the answer tells of the first of two files, the
-// client resets the connection in the middle of the second.
+// aborted uploads two files and resets the connection during the second, once the first is
+// acknowledged.
 func aborted(listener, path string, seed uint64, size int) error {
 	at, err := multiaddr.NewMultiaddr(listener)
 	if err != nil {
@@ -63,9 +63,7 @@ func aborted(listener, path string, seed uint64, size int) error {
 	return conn.(interface{ SetLinger(int) error }).SetLinger(0)
 }
 
-// TestAbortedUploads: of a thousand clients that reset their connections in the middle of an
-// upload nothing is left: no goroutine, no share of the memory or of the spools, and nothing
-// that a collection does not remove.
+// Aborted uploads leave behind no goroutines, memory, spool space or uncollectable blocks.
 func TestAbortedUploads(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
 	if _, err := datadir.Found(dir); err != nil {
@@ -94,7 +92,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 		return aborted(d.proxy.Addrs()[0], "/api/v0/add?progress=true", seed, size)
 	}
 	before, seed := objects(), uint64(1000)
-	for objects() == before { // what is large is written before it is whole
+	for objects() == before { // large files are written before they are complete
 		if err := abort(seed, 2<<20); err != nil {
 			return err
 		}
@@ -109,7 +107,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 	if err := clients.Wait(); err != nil {
 		return err
 	}
-	const others = 50 // of the node, which come and go
+	const others = 50 // the node's transient goroutines
 	left := func() string {
 		memory, files := d.spools.Used()
 		if now := runtime.NumGoroutine(); now > goroutines+others || memory+files > 0 {
@@ -132,12 +130,12 @@ func abortUploads(t *testing.T, d *Daemon) error {
 	if after := objects(); after != before {
 		t.Errorf("there were %d blocks, and %d are left after a collection", before, after)
 	}
-	return addWhole(d)
+	return addComplete(d)
 }
 
-// addWhole adds a file. Each add has 2 MiB of the 1 GiB that all have together, so this one
-// would be refused if the aborted ones had kept theirs.
-func addWhole(d *Daemon) error {
+// addComplete adds a file. It would be refused if the aborted adds had kept their 2 MiB each of the
+// 1 GiB budget.
+func addComplete(d *Daemon) error {
 	body := &bytes.Buffer{}
 	form := multipart.NewWriter(body)
 	part, err := form.CreateFormFile("file", "whole")

@@ -29,24 +29,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// victim is a peer of a cluster as others reach it: all that its host offers
-// over a real connection, with an IPFS node that is none.
-type victim struct {
+// testPeer is a peer with a real libp2p host and a fake IPFS node.
+type testPeer struct {
 	daemon *Daemon
 	at     peer.AddrInfo
 	secret []byte
 	token  join.Token
-	// raftAt takes raft's messages and does nothing by them: who is a member can
-	// end a log with them, as raft believes its members.
+	// raftAt accepts Raft messages without acting on them, because Raft trusts members and fuzzed input
+	// could stop it.
 	raftAt peer.AddrInfo
-	member peer.ID // whom raftAt takes for one
-	stop   func()  // ends the peer, and waits for that
+	member peer.ID // the peer that raftAt accepts as a member
+	stop   func()  // stops the peer and waits for it
 }
 
-func startVictim(t testing.TB) *victim { return startPeer(t, nil) }
+func startTestPeer(t testing.TB) *testPeer { return startPeer(t, nil) }
 
-// startPeer starts one whose node fails as fault says.
-func startPeer(t testing.TB, fault func(fake.Op) error) *victim {
+// startPeer starts a peer whose node fails as fault decides.
+func startPeer(t testing.TB, fault func(fake.Op) error) *testPeer {
 	t.Helper()
 	of, err := datadir.Found(t.TempDir())
 	if err != nil {
@@ -90,12 +89,12 @@ func startPeer(t testing.TB, fault func(fake.Op) error) *victim {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &victim{daemon: d, at: peer.AddrInfo{ID: d.ID(), Addrs: d.host.Addrs()}, secret: of.Cluster.Secret, token: token, stop: stop}
+	v := &testPeer{daemon: d, at: peer.AddrInfo{ID: d.ID(), Addrs: d.host.Addrs()}, secret: of.Cluster.Secret, token: token, stop: stop}
 	v.startRaft(t)
 	return v
 }
 
-func (v *victim) startRaft(t testing.TB) {
+func (v *testPeer) startRaft(t testing.TB) {
 	h := v.host(t)
 	layer, err := libp2ptransport.Listen(h, func(id peer.ID) bool { return id == v.member })
 	if err != nil {
@@ -120,8 +119,8 @@ func (v *victim) startRaft(t testing.TB) {
 	v.raftAt = peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 }
 
-// host makes one that knows the swarm's secret.
-func (v *victim) host(t testing.TB) host.Host {
+// host returns a host that has the swarm secret.
+func (v *testPeer) host(t testing.TB) host.Host {
 	t.Helper()
 	identity, err := datadir.NewIdentity()
 	if err != nil {
@@ -137,8 +136,7 @@ func (v *victim) host(t testing.TB) host.Host {
 	return h
 }
 
-// join makes a host's peer a member.
-func (v *victim) join(t testing.TB, h host.Host) {
+func (v *testPeer) join(t testing.TB, h host.Host) {
 	t.Helper()
 	_, err := rpc.NewClient(rpc.NewTransport(h)).AskToJoin(t.Context(), v.at.ID, api.JoinRequest{Credential: v.token.Credential,
 		Version: "test", Protocol: api.RPCProtocol, Time: time.Now(), Member: api.Member{ID: h.ID(), Name: "member", CommandVersion: 1 << 20}})
@@ -148,15 +146,15 @@ func (v *victim) join(t testing.TB, h host.Host) {
 	v.member = h.ID()
 }
 
-// offered are the protocols of a peer's host.
-func (v *victim) offered() []protocol.ID {
+// offered returns the protocols that the peer serves.
+func (v *testPeer) offered() []protocol.ID {
 	all := v.daemon.host.Mux().Protocols()
 	slices.Sort(all)
 	return all
 }
 
-// say sends bytes in a protocol and waits for the end of what is answered.
-func (v *victim) say(t testing.TB, from host.Host, id protocol.ID, data []byte) {
+// send writes data on a protocol and reads the response to its end.
+func (v *testPeer) send(t testing.TB, from host.Host, id protocol.ID, data []byte) {
 	t.Helper()
 	to := v.at.ID
 	if id == libp2ptransport.Protocol {
@@ -174,14 +172,14 @@ func (v *victim) say(t testing.TB, from host.Host, id protocol.ID, data []byte) 
 	defer s.Reset()
 	_ = s.SetDeadline(time.Now().Add(2 * time.Second))
 	go func() {
-		_, _ = s.Write(data) // it may be refused before its end
+		_, _ = s.Write(data) // may be refused early
 		_ = s.CloseWrite()
 	}()
 	_, _ = io.Copy(io.Discard, io.LimitReader(s, 1<<20))
 }
 
-// alive asks the victim for something that anybody may.
-func (v *victim) alive(t testing.TB, from host.Host) error {
+// alive makes a call that any peer may make.
+func (v *testPeer) alive(t testing.TB, from host.Host) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	_, err := rpc.NewClient(rpc.NewTransport(from)).Standing(ctx, v.at.ID)
@@ -191,9 +189,9 @@ func (v *victim) alive(t testing.TB, from host.Host) error {
 	return err
 }
 
-// A peer's host offers these protocols and no others; the fuzzers know them all.
+// A peer serves exactly the protocols that the fuzzers cover.
 func TestOfferedProtocols(t *testing.T) {
-	v := startVictim(t)
+	v := startTestPeer(t)
 	want := []protocol.ID{api.BlocksProtocol, api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.RPCProtocol, "/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0"}
 	if got := v.offered(); !slices.Equal(got, want) {
 		t.Errorf("offered %v, want %v", got, want)
@@ -203,7 +201,7 @@ func TestOfferedProtocols(t *testing.T) {
 	for _, from := range []host.Host{stranger, member} {
 		for _, id := range want {
 			for _, data := range seeds(t) {
-				v.say(t, from, id, data)
+				v.send(t, from, id, data)
 			}
 		}
 		if err := v.alive(t, from); err != nil {
@@ -222,7 +220,7 @@ func msgpackOf(t testing.TB, values ...any) []byte {
 	return out.Bytes()
 }
 
-// seeds begin a corpus: honest messages, and hostile ones.
+// seeds returns a corpus of valid and malformed messages.
 func seeds(t testing.TB) [][]byte {
 	name := func(service, method string) map[string]string {
 		return map[string]string{"Name": service, "Method": method}
@@ -255,7 +253,7 @@ func fuzz(f *testing.F, member bool) {
 			f.Add(id, data)
 		}
 	}
-	v := startVictim(f)
+	v := startTestPeer(f)
 	from := v.host(f)
 	if member {
 		v.join(f, from)
@@ -263,7 +261,7 @@ func fuzz(f *testing.F, member bool) {
 	said := 0
 	f.Fuzz(func(t *testing.T, id byte, data []byte) {
 		offered := v.offered()
-		v.say(t, from, offered[int(id)%len(offered)], data)
+		v.send(t, from, offered[int(id)%len(offered)], data)
 		if said++; said%100 == 0 {
 			if err := v.alive(t, from); err != nil {
 				t.Fatal(err)
@@ -272,9 +270,8 @@ func fuzz(f *testing.F, member bool) {
 	})
 }
 
-// FuzzStranger says anything in every protocol, as one who knows only the
-// swarm's secret.
+// FuzzStranger fuzzes every protocol as a non-member that has the swarm secret.
 func FuzzStranger(f *testing.F) { fuzz(f, false) }
 
-// FuzzMember says anything in every protocol, as a member.
+// FuzzMember fuzzes every protocol as a member.
 func FuzzMember(f *testing.F) { fuzz(f, true) }

@@ -27,7 +27,7 @@ import (
 
 var listed = flag.Int("listed", 20_000, "pins of BenchmarkListing")
 
-// pinset is as much of a cluster as a listing needs.
+// pinset implements the part of a cluster that a listing needs.
 type pinset struct {
 	restapi.Service
 	state *state.Pinset
@@ -45,9 +45,8 @@ func (p pinset) ReadAt(context.Context, api.ReadPoint) (uint64, error) {
 	return p.state.Applied(), nil
 }
 
-// BenchmarkListing lists a pinset on disk through a real HTTP server, and tells
-// by how much the process grew at most: -listed 1000000 is the size that it is
-// meant for.
+// BenchmarkListing lists an on-disk pinset over HTTP and reports peak memory growth. Run it with
+// -listed 1000000.
 func BenchmarkListing(b *testing.B) {
 	p, err := state.Open(vfs.Default, b.TempDir())
 	if err != nil {
@@ -81,7 +80,7 @@ func listedHolder(n int) peer.ID {
 	return peer.ID(hash)
 }
 
-// fillForListing stores pins as a backup tool makes them, a thousand a second.
+// fillForListing stores pins like those of a backup tool, a thousand per second.
 func fillForListing(b *testing.B, p *state.Pinset) {
 	at := time.Date(2026, 11, 21, 10, 0, 0, 0, time.UTC)
 	for n := 0; n < *listed; {
@@ -102,7 +101,7 @@ func fillForListing(b *testing.B, p *state.Pinset) {
 	}
 }
 
-// readLines reads an answer to its end, in little memory.
+// readLines reads a response to its end in constant memory.
 func readLines(b *testing.B, url string) (lines, size int) {
 	resp, err := http.Get(url)
 	if err != nil {
@@ -123,8 +122,7 @@ func readLines(b *testing.B, url string) (lines, size int) {
 	}
 }
 
-// cpuTime is what the process used so far, server and client together: on a
-// machine that others use too it says more than the wall clock.
+// cpuTime returns the CPU time of the process, which on a shared machine is steadier than wall time.
 func cpuTime(b *testing.B) time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -133,10 +131,9 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// resident is the most memory of the process, in MiB, since the last time that
-// it was asked to begin anew; then it is what it has now.
-func resident(b *testing.B, anew bool) float64 {
-	if anew {
+// resident returns the peak memory of the process in MiB, optionally resetting the peak first.
+func resident(b *testing.B, reset bool) float64 {
+	if reset {
 		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
 			b.Skipf("the most memory of a process is not known here: %v", err)
 		}

@@ -23,8 +23,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// url is where a peer's REST API listens.
-func (v *victim) url(t testing.TB) string { return urlOf(t, v.daemon.rest) }
+// url returns the URL of the REST API.
+func (v *testPeer) url(t testing.TB) string { return urlOf(t, v.daemon.rest) }
 
 func urlOf(t testing.TB, f *httpserver.Front) string {
 	t.Helper()
@@ -35,9 +35,8 @@ func urlOf(t testing.TB, f *httpserver.Front) string {
 	return "http://" + addr.String()
 }
 
-// scrape returns the values of a peer's metrics, by name and labels, and the
-// types of their families.
-func (v *victim) scrape(t testing.TB) (values map[string]float64, types map[string]string) {
+// scrape returns the metric values by name and labels, and the type of each family.
+func (v *testPeer) scrape(t testing.TB) (values map[string]float64, types map[string]string) {
 	t.Helper()
 	resp, err := http.Get(v.url(t) + "/metrics")
 	if err != nil {
@@ -66,8 +65,8 @@ func (v *victim) scrape(t testing.TB) (values map[string]float64, types map[stri
 	return values, types
 }
 
-// until scrapes until a metric has at least a value.
-func (v *victim) until(t testing.TB, metric string, least float64) map[string]float64 {
+// until scrapes until a metric reaches a value.
+func (v *testPeer) until(t testing.TB, metric string, least float64) map[string]float64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -86,7 +85,7 @@ func (v *victim) until(t testing.TB, metric string, least float64) map[string]fl
 	}
 }
 
-func (v *victim) post(t testing.TB, path string) {
+func (v *testPeer) post(t testing.TB, path string) {
 	t.Helper()
 	resp, err := http.Post(v.url(t)+path, "", nil)
 	if err != nil {
@@ -98,11 +97,10 @@ func (v *victim) post(t testing.TB, path string) {
 	}
 }
 
-// absent are what a peer that is well and new does not show.
+// absent lists the metrics that a new, healthy peer does not export.
 var absent = map[string]bool{"holdfast_alert": true, "holdfast_raft_snapshot_timestamp_seconds": true}
 
-// TestMetricsMove looks at the metrics of a whole peer: each that is documented
-// is there, and they follow what happens.
+// The metrics of a running peer follow its activity.
 func TestMetricsMove(t *testing.T) {
 	broken := rawBlock(t, "cannot be fetched").Cid()
 	v := startPeer(t, func(op fake.Op) error {
@@ -147,7 +145,7 @@ func TestMetricsMove(t *testing.T) {
 	if err := v.alive(t, stranger); err != nil {
 		t.Fatal(err)
 	}
-	v.say(t, stranger, protocol.ID(api.RPCProtocol), []byte("hello"))
+	v.send(t, stranger, protocol.ID(api.RPCProtocol), []byte("hello"))
 	v.until(t, "holdfast_rpc_strangers_refused_total", 1)
 	if resp, err := http.DefaultClient.Do(foreign(t, v.url(t))); err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusForbidden {
 		t.Fatal(resp, err)
@@ -168,7 +166,7 @@ func rawBlock(t testing.TB, text string) blocks.Block {
 	return b
 }
 
-// foreign is a request that a web page might have made.
+// foreign returns a request from a foreign web page.
 func foreign(t testing.TB, url string) *http.Request {
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/id", nil)
 	if err != nil {
@@ -178,9 +176,9 @@ func foreign(t testing.TB, url string) *http.Request {
 	return r
 }
 
-// TestMetricsAreThere compares what a peer shows with what the page says.
-func TestMetricsAreThere(t *testing.T) {
-	v := startVictim(t)
+// A peer exports every documented metric.
+func TestDocumentedMetricsExist(t *testing.T) {
+	v := startTestPeer(t)
 	member := v.host(t)
 	v.join(t, member)
 	if _, err := rpc.NewClient(rpc.NewTransport(member)).ID(t.Context(), v.at.ID); err != nil {
@@ -191,7 +189,7 @@ func TestMetricsAreThere(t *testing.T) {
 	values, types := v.scrape(t)
 	for _, f := range v.daemon.metrics.Families() {
 		if strings.HasPrefix(f.Name, "holdfast_node_announce") && types[f.Name] == "" {
-			continue // this peer is private, and announces nothing
+			continue // a private peer announces nothing
 		}
 		if types[f.Name] != f.Type && !absent[f.Name] && !strings.HasPrefix(f.Name, "holdfast_rpc_client_request") {
 			t.Errorf("%s is a %q, and should be a %s", f.Name, types[f.Name], f.Type)
@@ -213,9 +211,8 @@ func TestMetricsAreThere(t *testing.T) {
 	}
 }
 
-// TestScrapesWhileItStops scrapes a peer until it is gone.
 func TestScrapesWhileItStops(t *testing.T) {
-	v := startVictim(t)
+	v := startTestPeer(t)
 	url := v.url(t)
 	var scrapers sync.WaitGroup
 	for range 3 {
@@ -223,7 +220,7 @@ func TestScrapesWhileItStops(t *testing.T) {
 			for {
 				resp, err := http.Get(url + "/metrics")
 				if err != nil {
-					return // it is gone
+					return // the peer has stopped
 				}
 				_, _ = io.Copy(io.Discard, resp.Body)
 				_ = resp.Body.Close()
@@ -237,10 +234,9 @@ func TestScrapesWhileItStops(t *testing.T) {
 	}
 }
 
-// TestRoutesAreNamed asks every API: what is counted has the template of the
-// route, and nothing that the client chose.
+// Route labels are templates, never client input.
 func TestRoutesAreNamed(t *testing.T) {
-	v := startVictim(t)
+	v := startTestPeer(t)
 	for _, request := range []struct {
 		api                        *httpserver.Front
 		method, path, series, code string

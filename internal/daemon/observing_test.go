@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// What operators are told of a whole peer is what happens there.
+// The observation routes reflect a running peer.
 func TestObserver(t *testing.T) {
-	v := startVictim(t)
+	v := startTestPeer(t)
 	member := v.host(t)
 	v.join(t, member)
 	other := rpc.NewClient(rpc.NewTransport(member))
@@ -38,7 +38,7 @@ func TestObserver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for moved := (api.Bandwidth{}); moved.TotalIn == 0 || moved.TotalOut == 0; <-tick.C { // until libp2p has summed up
+	for moved := (api.Bandwidth{}); moved.TotalIn == 0 || moved.TotalOut == 0; <-tick.C { // until libp2p has updated its counters
 		bandwidth, err := c.Observe().Bandwidth(ctx)
 		if err != nil {
 			t.Fatal(err)

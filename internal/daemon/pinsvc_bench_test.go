@@ -55,7 +55,7 @@ func (p allPinned) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 			return yield(info, nil)
 		}
 		if !api.StatusPinned.Match(q.Filter) {
-			return // they have indexes by status
+			return // these use status indexes
 		}
 		for _, c := range q.Cids {
 			if pin, err := p.Allocation(ctx, c); err == nil && !show(pin) {
@@ -73,8 +73,8 @@ func (p allPinned) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 	}
 }
 
-// BenchmarkPinningServiceList lists a pinset on disk as clients of the Pinning
-// Service API do; with -listed, as of that many pins.
+// BenchmarkPinningServiceList lists an on-disk pinset through the Pinning Service API; -listed sets its
+// size.
 func BenchmarkPinningServiceList(b *testing.B) {
 	p, err := state.Open(vfs.Default, b.TempDir())
 	if err != nil {

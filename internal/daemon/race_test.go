@@ -2,5 +2,5 @@
 
 package daemon
 
-// raced says that the race detector runs, which makes everything ten times as slow.
+// raceEnabled reports whether the race detector is on, which slows tests tenfold.
 const raced = true

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/heaptuner"
 )
 
-// benchBytes is how much each add carries: 64 MiB, or BENCH_BYTES.
+// benchBytes returns the size of each add: 64 MiB, or BENCH_BYTES.
 func benchBytes(b *testing.B) int64 {
 	text, ok := os.LookupEnv("BENCH_BYTES")
 	if !ok {
@@ -37,15 +37,15 @@ func benchBytes(b *testing.B) int64 {
 	return n
 }
 
-// content is different for every key, in each of its blocks, and costs next to nothing: the
-// clients of these benchmarks share the processor with the peers.
+// content returns data whose blocks are unique per key. It is cheap, because the clients share the
+// CPU with the peers.
 func content(key uint64, size int64) io.Reader {
 	piece := make([]byte, 64<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(piece) // never fails
 	return io.LimitReader(&stamped{key: key, piece: piece}, size)
 }
 
-// stamped repeats a piece for ever, with the key and a number at its beginning.
+// stamped repeats a piece forever, prefixed with the key and a counter.
 type stamped struct {
 	key, number uint64
 	piece, left []byte
@@ -80,9 +80,8 @@ func upload(key uint64, size int64) (io.Reader, string) {
 	return reader, form.FormDataContentType()
 }
 
-// BenchmarkAdd compares an add with two replicas on three peers to that of one
-// peer alone, in one run, and the rate of the last add to that of the first. It uses the ports
-// of 'dev'.
+// BenchmarkAdd compares an add with two replicas on three peers with an add on a single peer, and
+// the last add's rate with the first's. It uses the ports of 'dev'.
 func BenchmarkAdd(b *testing.B) {
 	size := benchBytes(b)
 	for _, run := range []struct {
@@ -92,7 +91,7 @@ func BenchmarkAdd(b *testing.B) {
 		b.Run(run.name, func(b *testing.B) {
 			c := startCluster(b, run.peers)
 			b.SetBytes(size)
-			used := processor(b)
+			used := cpuTimer(b)
 			var took []float64 // seconds
 			for i := 0; b.Loop(); i++ {
 				begun := time.Now()
@@ -122,7 +121,7 @@ func BenchmarkCat(b *testing.B) {
 	size := benchBytes(b)
 	root := add(b, startCluster(b, 3), 1, size, 3)
 	b.SetBytes(size)
-	used := processor(b)
+	used := cpuTimer(b)
 	for b.Loop() {
 		response, err := http.Post("http://127.0.0.1:9095/api/v0/cat?arg="+root.String(), "", nil)
 		if err != nil {
@@ -161,10 +160,10 @@ func startPeers(t testing.TB, peers, shift int) (running []Peer) {
 	return running
 }
 
-// freeShift is one by which nobody uses the ports of so many peers.
+// freeShift returns a shift at which the ports of the given number of peers are free.
 func freeShift(t testing.TB, peers int) int {
 	t.Helper()
-	for shift := nextShift * (1 + os.Getpid()%100); shift < maxShift; shift += nextShift { // others look at the same time
+	for shift := nextShift * (1 + os.Getpid()%100); shift < maxShift; shift += nextShift { // other processes search concurrently
 		c, err := New(Options{Peers: peers, Dir: t.TempDir(), Shift: shift, Environment: func(string) (string, bool) { return "", false }})
 		if err != nil {
 			t.Fatal(err)
@@ -178,7 +177,7 @@ func freeShift(t testing.TB, peers int) int {
 }
 
 func startCluster(b *testing.B, peers int) *client.Client {
-	b.Cleanup(heaptuner.Room(heaptuner.Peer * uint64(peers))) // as of 'cluster-service dev'
+	b.Cleanup(heaptuner.Room(heaptuner.Peer * uint64(peers))) // as in 'cluster-service dev'
 	startPeers(b, peers, 0)
 	c, err := client.New(client.Config{Addrs: []string{"/ip4/127.0.0.1/tcp/9094"}})
 	if err != nil {
@@ -187,9 +186,8 @@ func startCluster(b *testing.B, peers int) *client.Client {
 	return c
 }
 
-// processor returns the processor time that the process took since a call.
-// It says more than the time that passed where others use the machine too.
-func processor(b *testing.B) func() time.Duration {
+// cpuTimer returns a function that reports the CPU time used since the call.
+func cpuTimer(b *testing.B) func() time.Duration {
 	used := func() time.Duration {
 		var usage syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -201,14 +199,14 @@ func processor(b *testing.B) func() time.Duration {
 	return func() time.Duration { return used() - before }
 }
 
-// perSecond reports the rate of a benchmark and what an operation costs.
+// perSecond reports a benchmark's rate and CPU time per operation.
 func perSecond(b *testing.B, used time.Duration) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "pins/s")
 	b.ReportMetric(float64(used.Nanoseconds())/float64(b.N), "cpu-ns/op")
 }
 
-// madeUp is a CID that stands for no content.
-func madeUp(b *testing.B, key uint64) api.Cid {
+// missingCid returns a CID without content.
+func missingCid(b *testing.B, key uint64) api.Cid {
 	digest, err := multihash.Sum(binary.BigEndian.AppendUint64(nil, key), multihash.SHA2_256, -1)
 	if err != nil {
 		b.Error(err)
@@ -216,8 +214,7 @@ func madeUp(b *testing.B, key uint64) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// pinFrom has some clients at once pin CIDs one by one, from key 1 on, as long as more
-// says so of the next key.
+// pinFrom runs concurrent clients that pin keys from 1 upwards while more returns true.
 func pinFrom(b *testing.B, clients int, pin func(key uint64) error, more func(key uint64) bool) {
 	var next atomic.Uint64
 	var workers sync.WaitGroup
@@ -225,7 +222,7 @@ func pinFrom(b *testing.B, clients int, pin func(key uint64) error, more func(ke
 		workers.Go(func() {
 			for key := next.Add(1); more(key); key = next.Add(1) {
 				err := pin(key)
-				for errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome) { // on a busy machine it may change
+				for errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome) { // the leader may change on a busy machine
 					err = pin(key)
 				}
 				if err != nil {
@@ -238,7 +235,7 @@ func pinFrom(b *testing.B, clients int, pin func(key uint64) error, more func(ke
 	workers.Wait()
 }
 
-// pinning pins what a key stands for, for pinFrom.
+// pinning returns a pin function for pinFrom.
 func pinning(b *testing.B, c *client.Client, of func(*testing.B, uint64) api.Cid, options api.PinOptions) func(key uint64) error {
 	return func(key uint64) error {
 		_, err := c.Pin(b.Context(), of(b, key), options)
@@ -246,21 +243,21 @@ func pinning(b *testing.B, c *client.Client, of func(*testing.B, uint64) api.Cid
 	}
 }
 
-// BenchmarkPin counts single pins that three peers accept over REST, from one
-// client and from 64. Nobody has the content, so the trackers look for it.
+// BenchmarkPin measures single pins over REST on three peers, with 1 and 64 clients. The content
+// does not exist, so the trackers keep searching.
 func BenchmarkPin(b *testing.B) {
 	for _, clients := range []int{1, 64} {
 		b.Run(strconv.Itoa(clients), func(b *testing.B) {
 			c := startCluster(b, 3)
 			b.ResetTimer()
-			used := processor(b)
-			pinFrom(b, clients, pinning(b, c, madeUp, api.PinOptions{}), func(key uint64) bool { return key <= uint64(b.N) })
+			used := cpuTimer(b)
+			pinFrom(b, clients, pinning(b, c, missingCid, api.PinOptions{}), func(key uint64) bool { return key <= uint64(b.N) })
 			perSecond(b, used())
 		})
 	}
 }
 
-// bulkOf writes a line for each of b.N keys at once.
+// bulkOf sends one bulk write with b.N lines.
 func bulkOf(b *testing.B, c *client.Client, line func(key uint64) api.BulkLine) {
 	lines := func(yield func(api.BulkLine) bool) {
 		for i := range uint64(b.N) {
@@ -281,7 +278,7 @@ func bulkOf(b *testing.B, c *client.Client, line func(key uint64) api.BulkLine) 
 func BenchmarkBulk(b *testing.B) {
 	c := startCluster(b, 3)
 	b.ResetTimer()
-	used := processor(b)
-	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: madeUp(b, key)} })
+	used := cpuTimer(b)
+	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: missingCid(b, key)} })
 	perSecond(b, used())
 }

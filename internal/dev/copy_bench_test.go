@@ -16,10 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// BenchmarkCopy has a second of three peers hold what one has, until it is pinned there, and
-// compares that with sending as many bytes over one stream of the same transport: into a file that
-// is synced, as a copy is worth nothing before, and to nowhere. Neither checks what it sends.
-// It uses the ports of 'dev'.
+// BenchmarkCopy measures replicating a pin to a second peer. It compares that with sending the same
+// bytes unverified over one stream, both into a synced file and discarded. It uses the ports of 'dev'.
 func BenchmarkCopy(b *testing.B) {
 	size := benchBytes(b)
 	c := startCluster(b, 3)
@@ -31,7 +29,7 @@ func BenchmarkCopy(b *testing.B) {
 		root := add(b, c, i, size, 1)
 		streamed += stream(b, from, to, size, io.Discard)
 		copied += copyFile(b, from, to, size)
-		since := processor(b)
+		since := cpuTimer(b)
 		b.StartTimer()
 		if _, err := c.Pin(b.Context(), root, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}); err != nil {
 			b.Fatal(err)
@@ -46,7 +44,7 @@ func BenchmarkCopy(b *testing.B) {
 	b.ReportMetric(streamed.Seconds()/b.Elapsed().Seconds(), "of-stream")
 }
 
-// copyFile is stream into a file, and tells how long it took until that was on the disk.
+// copyFile times stream into a file, including the sync.
 func copyFile(b *testing.B, from, to host.Host, size int64) time.Duration {
 	file, err := os.Create(filepath.Join(b.TempDir(), "copy"))
 	if err != nil {
@@ -61,7 +59,7 @@ func copyFile(b *testing.B, from, to host.Host, size int64) time.Duration {
 	return took + time.Since(begun)
 }
 
-// swarmHost is one of a cluster swarm of its own.
+// swarmHost returns a host of a separate cluster swarm.
 func swarmHost(b *testing.B) host.Host {
 	identity, err := datadir.NewIdentity()
 	if err != nil {
@@ -75,8 +73,7 @@ func swarmHost(b *testing.B) host.Host {
 	return h
 }
 
-// stream sends bytes from one host to another, which writes them to out, and tells how
-// long that took.
+// stream times sending bytes from one host to another, which writes them to out.
 func stream(b *testing.B, from, to host.Host, size int64, out io.Writer) time.Duration {
 	const copying = "/copying"
 	from.SetStreamHandler(copying, func(s network.Stream) {

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestPortsInUse: who tries this out often has an IPFS node running. The error says how
-// to go on beside it.
+// A port conflict, as with a local IPFS node, names the --shift that avoids it.
 func TestPortsInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

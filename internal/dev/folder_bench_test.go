@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// BenchmarkFolder adds folders of small files with two copies, as 'cluster-ctl add -r'
-// does: 10,000 files of 4 KiB each time, or fewer with BENCH_BYTES. The processor time is
-// that of the client and of three peers.
+// BenchmarkFolder adds directories of 10,000 4-KiB files (fewer with BENCH_BYTES) with two
+// replicas, as 'cluster-ctl add -r' does. CPU time covers the client and three peers.
 func BenchmarkFolder(b *testing.B) {
 	const size = 4 << 10
 	count := min(benchBytes(b)/size, 10_000)
@@ -27,7 +26,7 @@ func BenchmarkFolder(b *testing.B) {
 		dir := filepath.Join(b.TempDir(), "folder")
 		writeFiles(b, dir, content(uint64(i), count*size), size)
 		b.StartTimer()
-		began, cpu := time.Now(), processor(b)
+		began, cpu := time.Now(), cpuTimer(b)
 		err := c.AddPaths(b.Context(), client.Files{Paths: []string{dir}, Recursive: true}, params, func(api.AddedOutput) error { return nil })
 		if err != nil {
 			b.Fatal(err)
@@ -39,7 +38,7 @@ func BenchmarkFolder(b *testing.B) {
 	b.ReportMetric(float64(used.Nanoseconds())/files, "cpu-ns/file")
 }
 
-// writeFiles makes a folder of what is read, so many bytes in each file.
+// writeFiles splits the input into files of the given size.
 func writeFiles(b *testing.B, dir string, from io.Reader, size int64) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		b.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// serviceAt is the URL at which a peer has the pins of the Pinning Service API.
+// serviceAt returns the pins URL of a peer's Pinning Service API.
 func serviceAt(t *testing.T, p Peer) string {
 	t.Helper()
 	_, address, err := manet.DialArgs(multiaddr.StringCast(p.Pinsvc))
@@ -27,13 +27,13 @@ func serviceAt(t *testing.T, p Peer) string {
 	return "http://" + address + "/pins"
 }
 
-// remotePin is what a client reads of a PinStatus.
+// remotePin is the part of a PinStatus that clients read.
 type remotePin struct {
 	RequestID, Created string
 	Pin                struct{ Cid, Name string }
 }
 
-// pinRemotely makes one request and returns the answer of one that was accepted.
+// pinRemotely makes one pin request.
 func pinRemotely(service string, key uint64) (pin remotePin, accepted bool, err error) {
 	digest, err := multihash.Sum(binary.BigEndian.AppendUint64(nil, key), multihash.IDENTITY, -1) // every peer has it
 	if err != nil {
@@ -49,7 +49,7 @@ func pinRemotely(service string, key uint64) (pin remotePin, accepted bool, err 
 	return pin, answer.StatusCode == http.StatusAccepted, err
 }
 
-// listRemotely reads all pages of the list, and returns how often each request is in it.
+// listRemotely reads all pages of the list and counts each request ID.
 func listRemotely(t *testing.T, service string) (times map[string]int, names map[string]string) {
 	t.Helper()
 	times, names = map[string]int{}, map[string]string{}
@@ -78,13 +78,12 @@ func listRemotely(t *testing.T, service string) (times map[string]int, names map
 	}
 }
 
-// TestRemotePinsAtOnce: of what 64 clients pin at once through three peers, each request that
-// was accepted is in the list, once, and under the ID that its client was told.
+// When 64 clients pin concurrently through three peers, each accepted request is listed once, under its ID.
 func TestRemotePinsAtOnce(t *testing.T) {
 	peers := startPeers(t, 3, freeShift(t, 3))
 	const clients, each = 64, 50
 	var mu sync.Mutex
-	accepted := map[string]string{} // by request ID: the name
+	accepted := map[string]string{} // names by request ID
 	var all errgroup.Group
 	for client := range uint64(clients) {
 		service := serviceAt(t, peers[client%3])

@@ -12,10 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// BenchmarkPinDuringRepair has 64 clients pin one by one what every peer can fetch: alone,
-// while the b.N pins of one of four peers go to others, and alone again. That peer is
-// removed without a warning, or drained. It tells the rate of each time, and what share
-// the second has of the others.
+// BenchmarkPinDuringRepair measures the pin rate of 64 clients before, during and after moving the
+// b.N pins of one of four peers, which is removed or drained.
 func BenchmarkPinDuringRepair(b *testing.B) {
 	for _, test := range []struct {
 		name  string
@@ -25,10 +23,10 @@ func BenchmarkPinDuringRepair(b *testing.B) {
 			c := startCluster(b, 4)
 			gone, stay := spared(b, c)
 			bulkOf(b, c, func(key uint64) api.BulkLine {
-				return api.BulkLine{Cid: inside(b, key), Options: api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{gone, stay[key%uint64(len(stay))]}}}
+				return api.BulkLine{Cid: inlineCid(b, key), Options: api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{gone, stay[key%uint64(len(stay))]}}}
 			})
-			none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
-			others := pinAlways(b, c, func(b *testing.B, key uint64) api.Cid { return inside(b, key+uint64(b.N)) })
+			waitNone(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
+			others := startPinLoad(b, c, func(b *testing.B, key uint64) api.Cid { return inlineCid(b, key+uint64(b.N)) })
 			alone := func() float64 {
 				rate, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor/2) })
 				return rate
@@ -48,7 +46,7 @@ func BenchmarkPinDuringRepair(b *testing.B) {
 	}
 }
 
-// spared returns a peer that neither leads nor is asked, and the others.
+// spared returns a peer that is neither the leader nor the client's peer, and the others.
 func spared(b *testing.B, c *client.Client) (gone peer.ID, stay []peer.ID) {
 	self, err := c.ID(b.Context())
 	if err != nil {
@@ -71,12 +69,12 @@ func spared(b *testing.B, c *client.Client) (gone peer.ID, stay []peer.ID) {
 	return gone, stay
 }
 
-// lose removes a peer with all that it holds, and waits until others have been given that.
-// What was pinned a moment before may have to wait for a second look.
+// lose removes a peer and waits until its pins are reallocated, which for recent pins may take a
+// second pass.
 func lose(b *testing.B, c *client.Client, id peer.ID) {
 	remove := func() error { return c.RemovePeer(b.Context(), api.RemoveRequest{Peer: id, Force: true}) }
 	err := remove()
-	for errors.Is(err, api.ErrUnknownOutcome) { // as the pins of the clients beside it
+	for errors.Is(err, api.ErrUnknownOutcome) { // like the concurrent pins
 		if err = remove(); errors.Is(err, api.ErrNotFound) {
 			err = nil
 		}
@@ -97,8 +95,7 @@ func lose(b *testing.B, c *client.Client, id peer.ID) {
 	}
 }
 
-// drain has a peer drained, and waits until others have as many of its pins as the
-// benchmark made, or all but the last hundredth: these wait for one another.
+// drain drains a peer and waits until 99% of its pins have moved; the last ones wait for one another.
 func drain(b *testing.B, c *client.Client, id peer.ID) {
 	first := uint64(0)
 	for begin := true; ; begin = false {

@@ -20,7 +20,7 @@ func smallBlock(key uint64) []byte {
 	return binary.BigEndian.AppendUint64(make([]byte, 56, 64), key)
 }
 
-// small is the CID of one.
+// small returns the CID of a smallBlock.
 func small(b *testing.B, key uint64) api.Cid {
 	digest, err := multihash.Sum(smallBlock(key), multihash.SHA2_256, -1)
 	if err != nil {
@@ -29,10 +29,9 @@ func small(b *testing.B, key uint64) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// putSmall writes the blocks of b.N keys into the first peer's IPFS node, which keeps them
-// for nobody yet.
+// putSmall stores the blocks of b.N keys, unpinned, on the first peer.
 func putSmall(b *testing.B) {
-	const most = 1000 // in a request
+	const most = 1000 // per request
 	for first := uint64(1); first <= uint64(b.N); first += most {
 		body := &bytes.Buffer{}
 		form := multipart.NewWriter(body)
@@ -60,17 +59,16 @@ func putSmall(b *testing.B) {
 	}
 }
 
-// BenchmarkPinSmall has 64 clients pin blocks of 64 bytes one by one, which one of three
-// peers has, and counts those that two peers have pinned, from the first request until the
-// last of them is.
+// BenchmarkPinSmall has 64 clients pin 64-byte blocks that one of three peers has, and measures the
+// time until two peers have pinned all of them.
 func BenchmarkPinSmall(b *testing.B) {
 	c := startCluster(b, 3)
 	putSmall(b)
 	b.ResetTimer()
-	used := processor(b)
+	used := cpuTimer(b)
 	pinFrom(b, 64, pinning(b, c, small, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}), func(key uint64) bool { return key <= uint64(b.N) })
 	accepted := b.Elapsed()
-	none(b, c, api.StatusQuery{Filter: ^(api.StatusPinned | api.StatusRemote)})
+	waitNone(b, c, api.StatusQuery{Filter: ^(api.StatusPinned | api.StatusRemote)})
 	perSecond(b, used())
 	b.ReportMetric(float64(b.N)/accepted.Seconds(), "accepted-pins/s")
 }

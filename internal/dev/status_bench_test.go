@@ -8,14 +8,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// BenchmarkStatusList lists the statuses of all pins of three peers, each pin on
-// all of them, as 'curl /pins' does: the operations are pins.
+// BenchmarkStatusList lists the statuses of all pins on three peers, as GET /pins does. An
+// operation is one pin.
 func BenchmarkStatusList(b *testing.B) {
 	c := startCluster(b, 3)
-	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inside(b, key)} })
-	none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
+	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inlineCid(b, key)} })
+	waitNone(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
 	b.ResetTimer()
-	used := processor(b)
+	used := cpuTimer(b)
 	response, err := http.Get("http://127.0.0.1:9094/pins")
 	if err != nil {
 		b.Fatal(err)

@@ -15,11 +15,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// aloneFor is how long single pins are counted while nothing else goes on.
+// aloneFor is the duration of the baseline measurement.
 const aloneFor = 10 * time.Second
 
-// inside is a CID that holds its own content, so every peer can pin it.
-func inside(b *testing.B, key uint64) api.Cid {
+// inlineCid returns an identity CID, which every peer can pin.
+func inlineCid(b *testing.B, key uint64) api.Cid {
 	digest, err := multihash.Sum(binary.BigEndian.AppendUint64(nil, key), multihash.IDENTITY, -1)
 	if err != nil {
 		b.Error(err)
@@ -27,52 +27,51 @@ func inside(b *testing.B, key uint64) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// always are 64 clients that pin one by one, as BenchmarkPin does, until they are told to
-// end.
-type always struct {
+// pinLoad is 64 clients that pin continuously, as in BenchmarkPin.
+type pinLoad struct {
 	last    atomic.Uint64 // key
 	enough  atomic.Bool
 	pinning sync.WaitGroup
 }
 
-func pinAlways(b *testing.B, c *client.Client, of func(*testing.B, uint64) api.Cid) *always {
-	a := &always{}
+func startPinLoad(b *testing.B, c *client.Client, of func(*testing.B, uint64) api.Cid) *pinLoad {
+	a := &pinLoad{}
 	a.pinning.Go(func() {
 		pinFrom(b, 64, pinning(b, c, of, api.PinOptions{}), func(key uint64) bool { a.last.Store(key); return !a.enough.Load() })
 	})
 	return a
 }
 
-// during tells how many pins are made in a second while something is done.
-func (a *always) during(what func()) (rate, seconds float64) {
+// during returns the pin rate while a function runs.
+func (a *pinLoad) during(what func()) (rate, seconds float64) {
 	began, first := time.Now(), a.last.Load()
 	what()
 	seconds = time.Since(began).Seconds()
 	return float64(a.last.Load()-first) / seconds, seconds
 }
 
-func (a *always) end() {
+func (a *pinLoad) end() {
 	a.enough.Store(true)
 	a.pinning.Wait()
 }
 
-// BenchmarkPinDuringUnpin has 64 clients pin one by one, as BenchmarkPin does:
-// alone, while b.N pins that three peers have are unpinned in one bulk write, and
-// until the first peer's node has let go of all of these. It tells the rate of
-// each time, and what share the others have of the first.
+// BenchmarkPinDuringUnpin measures the pin rate of 64 clients alone, during a bulk unpin of b.N
+// pins, and until the first peer's node has released them all.
 func BenchmarkPinDuringUnpin(b *testing.B) {
 	c := startCluster(b, 3)
-	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inside(b, key)} })
-	none(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning, Local: true})
+	bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inlineCid(b, key)} })
+	waitNone(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning, Local: true})
 
-	others := pinAlways(b, c, madeUp)
+	others := startPinLoad(b, c, missingCid)
 	alone, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor) })
 	b.ResetTimer()
 	unpin, unpinFor := others.during(func() {
-		bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inside(b, key), Unpin: true} })
+		bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inlineCid(b, key), Unpin: true} })
 	})
 	b.StopTimer()
-	release, releaseFor := others.during(func() { none(b, c, api.StatusQuery{Filter: api.StatusUnpinQueued | api.StatusUnpinning, Local: true}) })
+	release, releaseFor := others.during(func() {
+		waitNone(b, c, api.StatusQuery{Filter: api.StatusUnpinQueued | api.StatusUnpinning, Local: true})
+	})
 	others.end()
 	b.ReportMetric(alone, "alone-pins/s")
 	b.ReportMetric(unpin, "unpin-pins/s")
@@ -83,8 +82,8 @@ func BenchmarkPinDuringUnpin(b *testing.B) {
 	b.ReportMetric(releaseFor, "release-s")
 }
 
-// none waits until nothing has a status that is asked for.
-func none(b *testing.B, c *client.Client, query api.StatusQuery) {
+// waitNone waits until no pin matches a status query.
+func waitNone(b *testing.B, c *client.Client, query api.StatusQuery) {
 	query.Limit = 1
 	for some := true; some; {
 		some = false

@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
-// A full disk, a limit that is reached and a folder that cannot be written are
-// told, each with its cause; so is that there is little left.
+// Each disk problem raises an alert that names its cause.
 func TestDisks(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
@@ -68,8 +67,8 @@ func TestDisks(t *testing.T) {
 	}
 }
 
-// Who wants nothing set aside gets back what was.
-func TestNothingSetAside(t *testing.T) {
+// Without a reserve, an old reserve file is removed.
+func TestNoReserve(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, datadir.ReserveFile)
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
@@ -83,8 +82,8 @@ func TestNothingSetAside(t *testing.T) {
 	}
 }
 
-// Memory is set aside only for who asks for it.
-func TestSetAsideInMemory(t *testing.T) {
+// On a tmpfs, space is reserved only if a size is set explicitly.
+func TestReserveOnTmpfs(t *testing.T) {
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	if err != nil || !strings.Contains(string(mounts), " /dev/shm tmpfs ") {
 		t.Skip("no tmpfs is known here")
@@ -99,7 +98,7 @@ func TestSetAsideInMemory(t *testing.T) {
 	}
 }
 
-// The test of a folder leaves nothing behind, and notices what it is for.
+// tryWrite leaves no file behind and detects an unwritable directory.
 func TestTryWrite(t *testing.T) {
 	dir := t.TempDir()
 	if err := tryWrite(dir); err != nil {
@@ -116,8 +115,8 @@ func TestTryWrite(t *testing.T) {
 	}
 }
 
-// Who makes a peer hears at once that it would take nothing there.
-func TestCramped(t *testing.T) {
+// Preflight warns about disks that are too full for a new peer.
+func TestPreflight(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
 		name, repo, node string
@@ -144,7 +143,7 @@ func TestCramped(t *testing.T) {
 	}
 }
 
-// The alert names the limit of a node that runs elsewhere, also when the node is above it.
+// The alert names an external node's limit, even if the node exceeds it.
 func TestExternalStorageMax(t *testing.T) {
 	k := &Monitor{nodeMax: func() uint64 { return 10e9 },
 		free: func(context.Context) (uint64, error) { return 0, nil },

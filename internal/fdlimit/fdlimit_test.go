@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Shares of any limit fit into it.
-func TestShareDescriptors(t *testing.T) {
+// The budget fits into any limit.
+func TestDivide(t *testing.T) {
 	for _, total := range []int{minDescriptors, 300, 1024, 4096, 65536, 1 << 20} {
 		d, err := divide(total)
 		if err != nil {

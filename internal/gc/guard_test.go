@@ -121,7 +121,7 @@ func (g *guarded) collect(want string, kept ...string) error {
 	return err
 }
 
-// list asks about sources through the Guard's cluster.
+// list returns Roots that use the Guard's cluster.
 func (g *guarded) list() *Roots {
 	list := g.world.list()
 	list.deps.Cluster = g

@@ -20,13 +20,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// told are statuses as a list has them, and as they are by now where that differs.
-type told struct {
+// fakeTracker holds listed statuses, and newer ones where they differ.
+type fakeTracker struct {
 	all []api.PinInfo
 	now map[cid.Cid]api.PinInfoShort
 }
 
-func (l told) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
+func (l fakeTracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		for _, info := range l.all {
 			if info.Status.Match(query.Filter) && !yield(info, nil) {
@@ -36,7 +36,7 @@ func (l told) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	}
 }
 
-func (l told) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
+func (l fakeTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 	if now, changed := l.now[c]; changed {
 		return now, true, nil
 	}
@@ -69,14 +69,14 @@ type world struct {
 	*testing.T
 	pinset  *state.Pinset
 	names   map[api.Cid]string
-	here    told
-	whole   map[string]bool // of the pins whose roots are here
+	here    fakeTracker
+	whole   map[string]bool // of the pins with local roots
 	holders map[string][]api.PinInfoShort
 	unpins  Unpins
 	barrier error
 	check   error
 	damaged []cid.Cid
-	free    uint64 // beside 100 GiB that are used
+	free    uint64 // with 100 GiB used
 
 	asked, later int
 }
@@ -87,7 +87,7 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = pinset.Close() })
-	w := &world{T: t, pinset: pinset, names: map[api.Cid]string{}, here: told{now: map[cid.Cid]api.PinInfoShort{}},
+	w := &world{T: t, pinset: pinset, names: map[api.Cid]string{}, here: fakeTracker{now: map[cid.Cid]api.PinInfoShort{}},
 		whole: map[string]bool{}, holders: map[string][]api.PinInfoShort{}, unpins: noUnpins{}}
 	w.apply(state.RaiseVersionCommand{Version: state.CommandVersion}.Encode())
 	return w
@@ -142,7 +142,7 @@ func (w *world) apply(command []byte) {
 	}
 }
 
-// pin makes a pin that needs all its holders; without any it is for every peer.
+// pin creates a pin that needs all its holders, or is allocated everywhere if there are none.
 func (w *world) pin(name string, on ...peer.ID) { w.pinWith(api.PinOptions{Name: name}, on...) }
 
 func (w *world) pinWith(options api.PinOptions, on ...peer.ID) {
@@ -164,7 +164,7 @@ func (w *world) status(name string, status api.PinInfoShort) {
 	w.here.all = append(w.here.all, api.PinInfo{Cid: cidOf(name), PinInfoShort: status})
 }
 
-// expect compares what a list keeps, in any order, with some names.
+// expect compares the kept pins with names, in any order.
 func (w *world) expect(list *Roots, want ...string) {
 	w.Helper()
 	var names []string
@@ -180,9 +180,8 @@ func (w *world) expect(list *Roots, want ...string) {
 	}
 }
 
-// The part of a pin that a peer has given up, as too large for it or for its disk, is garbage
-// there, unless somebody has just asked for the pin again. What failed for other reasons, or
-// waits for room, is kept for the next attempt, and so is a copy that is whole.
+// A partial pin that was given up as too large is garbage, unless it was just requested again.
+// Other failed pins, pins waiting for space and complete copies are kept.
 func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 	w, soon := newWorld(t), time.Now()
 	large, full := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge}, api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace}
@@ -199,8 +198,7 @@ func TestWhatIsGivenUpIsNotKept(t *testing.T) {
 	w.expect(w.list(), "pinned", "queued", "failed", "asked again", "waits", "lost", "root of full", "no room for the pin")
 }
 
-// A collection hears of all of this peer's pins, and then of those that have changed or were taken
-// up again; of all again where the pinset does not know which these are.
+// Later calls list only changed or revived pins, or all if the change feed is too short.
 func TestLaterCalls(t *testing.T) {
 	w := newWorld(t)
 	w.pin("before", self())
@@ -226,7 +224,7 @@ func TestLaterCalls(t *testing.T) {
 	w.expect(list, "before")
 }
 
-// What lies here of the pins of other peers stays until enough of them have it (INV-SOURCE).
+// Local blocks of other peers' pins stay until enough holders have them (INV-SOURCE).
 func TestSources(t *testing.T) {
 	w := newWorld(t)
 	pinned, queued, silent := api.PinInfoShort{Status: api.StatusPinned}, api.PinInfoShort{Status: api.StatusPinQueued}, api.PinInfoShort{Status: api.StatusClusterError}
@@ -249,7 +247,7 @@ func TestSources(t *testing.T) {
 	list := w.list()
 	w.expect(list, "half", "silent", "full", "too large for them", "in part", "root of in part, refused", "in part, by one")
 
-	// Writers wait for later calls: nobody is asked.
+	// Later calls block writers, so they query no holder.
 	w.pin("moved away", self())
 	w.pin("moved away", other())
 	w.pin("new", other())
@@ -277,7 +275,7 @@ func TestManySources(t *testing.T) {
 	}
 }
 
-// The old pin of an update may be unpinned before the blocks have come that lead to its parts.
+// An update's base may be unpinned before the new blocks that link to it arrive.
 func TestUpdate(t *testing.T) {
 	w := newWorld(t)
 	w.names[cidOf("old")] = "old"
@@ -288,18 +286,18 @@ func TestUpdate(t *testing.T) {
 	w.status("new", api.PinInfoShort{Status: api.StatusPinned})
 	w.expect(w.list(), "new")
 
-	// The holder may not have had all of the old one, either.
+	// The holder may not have had the complete base either.
 	w.pinWith(api.PinOptions{Name: "new", PinUpdate: cidOf("old")}, other())
 	w.whole["old"] = true
-	w.expect(w.list()) // there is no room
+	w.expect(w.list()) // the disk is full
 	w.free = 100 << 30
 	w.expect(w.list(), "old")
 	w.holders["new"] = []api.PinInfoShort{{Status: api.StatusPinned}}
 	w.expect(w.list())
 }
 
-// Who unpins the old pin to make room for its update gets that room.
-func TestUpdateWithoutRoom(t *testing.T) {
+// Unpinning the base to make space for its update frees that space.
+func TestUpdateOnFullDisk(t *testing.T) {
 	soon := time.Now()
 	for next, want := range map[*time.Time][]string{&soon: {"new"}, nil: nil} {
 		w := newWorld(t)
@@ -310,7 +308,7 @@ func TestUpdateWithoutRoom(t *testing.T) {
 	}
 }
 
-// What is not known keeps a collection from removing anything; a block that nobody can decode does not.
+// Any error prevents removal, except for an undecodable block.
 func TestErrors(t *testing.T) {
 	w := newWorld(t)
 	w.pin("odd", other())
@@ -326,8 +324,8 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// A node elsewhere keeps what adds wrote while the tracker is behind, but not for pins that nobody has.
-func TestReached(t *testing.T) {
+// An external node's GC waits for a lagging tracker, but not for unobtainable pins.
+func TestCheckCaughtUp(t *testing.T) {
 	w, now := newWorld(t), time.Now()
 	reached := func(want bool) {
 		t.Helper()

@@ -19,17 +19,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// entering is the settings of a peer of a deployment on this machine.
-func entering(name, listen string) config.Config {
+// deploymentConfig returns the settings of a local peer.
+func deploymentConfig(name, listen string) config.Config {
 	c := config.New()
 	c.PeerName, c.ClusterListen = name, []string{listen}
 	return c
 }
 
-func TestEnterFoundsOnce(t *testing.T) {
+func TestEnterBootstrapsOnce(t *testing.T) {
 	dir := t.TempDir()
 	d := Deployment{Secret: NewSecret(), Founder: "a", Join: []string{"/ip4/127.0.0.1/tcp/1"}}
-	c := entering("a", "/ip4/127.0.0.1/tcp/0")
+	c := deploymentConfig("a", "/ip4/127.0.0.1/tcp/0")
 	founded, err := Enter(t.Context(), dir, d, c, api.Version{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -64,14 +64,14 @@ func filesOf(t *testing.T, dir string) string {
 	return out.String()
 }
 
-// TestEnterSaysThatTheSecretIsWrong joins where only another deployment is.
-func TestEnterSaysThatTheSecretIsWrong(t *testing.T) {
+// Joining a different deployment reports the wrong secret.
+func TestEnterReportsWrongSecret(t *testing.T) {
 	stranger := swarmHost(t, NewSecret())
 	d := Deployment{Secret: NewSecret(), Founder: "a", Join: []string{stranger.addr.String()}}
 	for _, name := range []string{"a", "b"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Enter(t.Context(), t.TempDir(), d, entering(name, "/ip4/127.0.0.1/tcp/0"), api.Version{}, slog.New(slog.DiscardHandler))
+			_, err := Enter(t.Context(), t.TempDir(), d, deploymentConfig(name, "/ip4/127.0.0.1/tcp/0"), api.Version{}, slog.New(slog.DiscardHandler))
 			if api.CodeOf(err) != api.CodeForbidden || !strings.Contains(err.Error(), "secret") {
 				t.Errorf("%v", err)
 			}
@@ -79,8 +79,7 @@ func TestEnterSaysThatTheSecretIsWrong(t *testing.T) {
 	}
 }
 
-// TestEnterWaits shows that the founder founds while others wait for it, and
-// that those keep waiting until they are stopped.
+// The bootstrap peer bootstraps while others wait, and they wait until they are stopped.
 func TestEnterWaits(t *testing.T) {
 	secret := NewSecret()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -94,14 +93,14 @@ func TestEnterWaits(t *testing.T) {
 	logged, tell := io.Pipe()
 	waited := make(chan error, 1)
 	go func() {
-		_, err := Enter(ctx, t.TempDir(), d, entering("b", at), api.Version{}, slog.New(slog.NewTextHandler(tell, nil)))
+		_, err := Enter(ctx, t.TempDir(), d, deploymentConfig("b", at), api.Version{}, slog.New(slog.NewTextHandler(tell, nil)))
 		tell.CloseWithError(err)
 		waited <- err
 	}()
-	if _, err := logged.Read(make([]byte, 4096)); err != nil { // it listens and has begun to wait
+	if _, err := logged.Read(make([]byte, 4096)); err != nil { // it is listening and waiting
 		t.Fatal(err)
 	}
-	folder, err := Enter(t.Context(), t.TempDir(), d, entering("a", "/ip4/127.0.0.1/tcp/0"), api.Version{}, slog.New(slog.DiscardHandler))
+	folder, err := Enter(t.Context(), t.TempDir(), d, deploymentConfig("a", "/ip4/127.0.0.1/tcp/0"), api.Version{}, slog.New(slog.DiscardHandler))
 	if err != nil || !folder.Cluster.Founder {
 		t.Errorf("the founder: %+v, %v", folder.Cluster, err)
 	}

@@ -10,14 +10,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Members that do not answer hold nobody up, however many there are before one
-// that does; no two are asked at the same time, and a refusal is the end.
-func TestFirstAnswer(t *testing.T) {
+// Unresponsive members cause no delay, calls are sequential, and a refusal is final.
+func TestFirstReply(t *testing.T) {
 	dead := slices.Repeat([]api.Member{{Name: "dead"}}, maxDials-2)
 	for name, test := range map[string]struct {
 		members []api.Member
 		answers map[string]error
-		want    api.Code // "": admitted
+		want    api.Code // empty if admitted
 		asked   int
 	}{
 		"one lives":          {append(slices.Clone(dead), api.Member{Name: "a"}), map[string]error{"a": nil}, "", 1},
@@ -38,7 +37,7 @@ func TestFirstAnswer(t *testing.T) {
 						}
 						return api.Errorf(api.CodeUnavailable, "not reached")
 					case "b":
-						time.Sleep(time.Second) // so that a is asked first
+						time.Sleep(time.Second) // so that a is called first
 					}
 					return nil
 				}

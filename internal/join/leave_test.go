@@ -13,18 +13,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// heirs have taken all after some questions, and refuse for a while.
-type heirs struct {
+// fakeDrainer refuses some requests, and then completes the drain after some polls.
+type fakeDrainer struct {
 	refusals  int // before the drain begins
 	left      uint64
 	draining  bool
-	cancelled bool // by somebody
-	away      bool // nobody answers
+	cancelled bool // by an operator
+	away      bool // the cluster does not respond
 	removed   bool
-	told      chan struct{} // closed when the peer hears of it
+	told      chan struct{} // closed on removal
 }
 
-func (h *heirs) Drain(_ context.Context, req api.DrainRequest) (api.Drain, error) {
+func (h *fakeDrainer) Drain(_ context.Context, req api.DrainRequest) (api.Drain, error) {
 	switch {
 	case h.removed, h.away:
 		return api.Drain{}, api.Errorf(api.CodeNoLeader, "nobody talks to a stranger")
@@ -42,7 +42,7 @@ func (h *heirs) Drain(_ context.Context, req api.DrainRequest) (api.Drain, error
 	return api.Drain{Peer: req.Peer, Draining: h.draining, Done: h.draining && h.left == 0, PinsLeft: h.left}, nil
 }
 
-func (h *heirs) RemovePeer(_ context.Context, req api.RemoveRequest) error {
+func (h *fakeDrainer) RemovePeer(_ context.Context, req api.RemoveRequest) error {
 	h.removed = true
 	time.AfterFunc(3*leavePoll, func() { close(h.told) })
 	if req.Force {
@@ -57,21 +57,21 @@ func TestDepart(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name       string
-		heirs      heirs
+		heirs      fakeDrainer
 		scaledDown func(context.Context) (bool, error)
 		stays, err string
 		removed    bool
-		note       bool // that a start is a return
+		note       bool // ScaledDown stays recorded
 	}{
-		{name: "a machine", heirs: heirs{left: 5}, removed: true},
-		{name: "a machine that is needed", heirs: heirs{refusals: 1}, err: "no other place"},
-		{name: "a machine whose drain is cancelled", heirs: heirs{left: 5, cancelled: true}, err: "cancelled"},
-		{name: "a pod", heirs: heirs{left: 5}, scaledDown: always(true), removed: true, note: true},
-		{name: "a pod that is needed for a while", heirs: heirs{refusals: 9, left: 5}, scaledDown: always(true), removed: true, note: true},
-		{name: "a pod that is wanted again", heirs: heirs{left: 1000}, scaledDown: always(false), stays: "wanted again"},
-		{name: "a pod of a cluster that is being deleted", heirs: heirs{left: 5, away: true}, stays: "neither its cluster nor Kubernetes answers", note: true,
+		{name: "a machine", heirs: fakeDrainer{left: 5}, removed: true},
+		{name: "a machine that is needed", heirs: fakeDrainer{refusals: 1}, err: "no other place"},
+		{name: "a machine whose drain is cancelled", heirs: fakeDrainer{left: 5, cancelled: true}, err: "cancelled"},
+		{name: "a pod", heirs: fakeDrainer{left: 5}, scaledDown: always(true), removed: true, note: true},
+		{name: "a pod that is needed for a while", heirs: fakeDrainer{refusals: 9, left: 5}, scaledDown: always(true), removed: true, note: true},
+		{name: "a pod that is wanted again", heirs: fakeDrainer{left: 1000}, scaledDown: always(false), stays: "scaled up again"},
+		{name: "a pod of a cluster that is being deleted", heirs: fakeDrainer{left: 5, away: true}, stays: "neither the cluster nor Kubernetes responds", note: true,
 			scaledDown: func(context.Context) (bool, error) { return false, errors.New("403") }},
-		{name: "a pod whose drain is cancelled", heirs: heirs{left: 5, cancelled: true}, scaledDown: always(true), err: "cancelled", note: true},
+		{name: "a pod whose drain is cancelled", heirs: fakeDrainer{left: 5, cancelled: true}, scaledDown: always(true), err: "cancelled", note: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			own, err := datadir.Found(t.TempDir())
@@ -111,9 +111,8 @@ func TestDepart(t *testing.T) {
 	}
 }
 
-// A pod that was stopped before its peer had left comes back: the peer stays, and is
-// drained no more.
-func TestReturn(t *testing.T) {
+// A peer that restarts before it has left cancels its drain.
+func TestCancelDeparture(t *testing.T) {
 	own, err := datadir.Found(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -125,12 +124,12 @@ func TestReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMembership(own, true, slog.New(slog.DiscardHandler))
 		m.dismissed.Store(true)
-		if err := m.CancelDeparture(t.Context(), &heirs{away: true}); api.CodeOf(err) != api.CodeConflict {
+		if err := m.CancelDeparture(t.Context(), &fakeDrainer{away: true}); api.CodeOf(err) != api.CodeConflict {
 			t.Errorf("it was removed meanwhile: %v", err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		m, h := NewMembership(own, true, slog.New(slog.DiscardHandler)), &heirs{left: 100, draining: true}
+		m, h := NewMembership(own, true, slog.New(slog.DiscardHandler)), &fakeDrainer{left: 100, draining: true}
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- m.CancelDeparture(ctx, h) }()

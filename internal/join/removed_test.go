@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// oneMember is a pinset of which the peer is a member until it is removed.
+// oneMember is a pinset that lists the peer until it is removed.
 type oneMember struct {
 	Pinset
 	changed chan struct{} // closed by the removal
@@ -33,10 +33,9 @@ func (p oneMember) Member(id peer.ID) (api.Member, bool, error) {
 	}
 }
 
-// A peer that is removed while it runs does not end, for then it would be started
-// again and again. It says what it is, now and after a restart, also as long as raft
+// A removed peer keeps running and reports its removal, also after a restart and while Raft still
 // remembers a leader.
-func TestRemovedPeerRunsOn(t *testing.T) {
+func TestRemovedPeerKeepsRunning(t *testing.T) {
 	own, err := datadir.Found(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -77,9 +76,8 @@ func TestRemovedPeerRunsOn(t *testing.T) {
 	}
 }
 
-// A removed peer that nobody stops asks seldom what it is: the cluster writes to its log
-// for each answer. When it has had a leader again, it asks as soon as before.
-func TestRemovedPeerAsksSeldom(t *testing.T) {
+// A removed peer backs off its status queries, and resets the backoff once it has a leader.
+func TestRemovedPeerBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
 		var asked atomic.Int32

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// FuzzJoinToken reads any text as a token. It is refused with code invalid, or
-// is written and read again as the same.
+// Any text is either rejected as invalid or round-trips.
 func FuzzJoinToken(f *testing.F) {
 	digest, err := multihash.Sum([]byte("peer"), multihash.SHA2_256, -1)
 	if err != nil {
@@ -51,7 +50,7 @@ func FuzzJoinToken(f *testing.F) {
 	})
 }
 
-// Who makes a token that no other machine can use is told so.
+// A token with only loopback addresses is recognized.
 func TestLocalToken(t *testing.T) {
 	for _, test := range []struct {
 		local     bool

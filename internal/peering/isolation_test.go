@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A node that reaches no other for half a minute is told; one that has nobody
-// to reach, reaches one, or does not work yet, is not.
+// Only a running node that reaches none of the other live nodes for isolationDelay raises the alert.
 func TestIsolation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		views := []api.PeerView{{Report: api.PeerReport{Peer: "self", IPFS: "node-self"}, State: api.PeerUp}}

@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// TestMemberNodes follows whose IPFS nodes those of the cluster are.
 func TestMemberNodes(t *testing.T) {
 	view := func(member, ipfs peer.ID) api.PeerView {
 		return api.PeerView{Report: api.PeerReport{Peer: member, IPFS: ipfs}}
@@ -47,9 +46,8 @@ func TestMemberNodes(t *testing.T) {
 	}
 }
 
-// TestMemberNodesAreRemembered restarts a peer in a cluster without a leader: it
-// knows the members' nodes as before, less those of members that were removed. A
-// file that is missing or damaged says nothing, and is replaced by the next list.
+// Saved nodes survive a restart without a leader, except those of removed members. A missing or
+// corrupt file is ignored and replaced.
 func TestMemberNodesAreRemembered(t *testing.T) {
 	key := func(seed byte) peer.ID {
 		private, _, err := crypto.GenerateEd25519Key(bytes.NewReader(bytes.Repeat([]byte{seed}, 64)))
@@ -80,18 +78,18 @@ func TestMemberNodesAreRemembered(t *testing.T) {
 	if err := nodes.save(dir); err != nil {
 		t.Fatal(err)
 	}
-	ticker := load()
-	ticker.update(nil, []peer.ID{a, b})
-	if fmt.Sprint(ticker.list()) != fmt.Sprint(nodes.list()) {
-		t.Errorf("known again are %v; want %v", ticker.list(), nodes.list())
+	reloaded := load()
+	reloaded.update(nil, []peer.ID{a, b})
+	if fmt.Sprint(reloaded.list()) != fmt.Sprint(nodes.list()) {
+		t.Errorf("known again are %v; want %v", reloaded.list(), nodes.list())
 	}
-	ticker.update(nil, nil) // not even the members are known
-	if len(ticker) != 2 {
-		t.Errorf("known without members are %v", ticker.list())
+	reloaded.update(nil, nil) // not even the members are known
+	if len(reloaded) != 2 {
+		t.Errorf("known without members are %v", reloaded.list())
 	}
-	ticker.update(nil, []peer.ID{b})
-	if len(ticker) != 1 || ticker[b].ID != key(4) {
-		t.Errorf("after a removal %v are known", ticker.list())
+	reloaded.update(nil, []peer.ID{b})
+	if len(reloaded) != 1 || reloaded[b].ID != key(4) {
+		t.Errorf("after a removal %v are known", reloaded.list())
 	}
 	for _, damaged := range []string{"", "null", "[", "{}", `[{"member":"x"}]`, `[{"member":"` + a.String() + `"}]`, `[{"member":"` + a.String() + `","node":{"ID":"nobody","Addrs":[]}}]`} {
 		if err := os.WriteFile(filepath.Join(dir, datadir.NodesFile), []byte(damaged), 0o600); err != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/logging"
 )
 
-// A reload takes over what it can; settings that are wrong, or would open a
-// listener, change nothing and are an alert until they are right.
+// A reload applies what it can. Invalid settings change nothing and raise an alert until they are fixed.
 func TestReload(t *testing.T) {
 	var log strings.Builder
 	level := &slog.LevelVar{}

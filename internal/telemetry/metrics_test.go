@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
-// full is a picture of which nothing is left out.
+// full returns a Snapshot with every part set.
 func full() Snapshot {
 	size := uint64(1)
 	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{},
@@ -28,7 +28,7 @@ func full() Snapshot {
 		Node:    &Node{RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}}
 }
 
-// used are metrics in which everything has happened.
+// used returns Metrics in which every event has occurred.
 func used() *Metrics {
 	m := New()
 	m.SetSource(full)
@@ -103,7 +103,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// What a client or another peer chooses must not make series.
+// Input from clients and peers must not create series.
 func TestLabelsAreBounded(t *testing.T) {
 	m := New()
 	m.HTTPListens("restapi")
@@ -161,7 +161,7 @@ func TestScrapesWhileEverythingCounts(t *testing.T) {
 	}
 }
 
-// TestScrapesLeaveNothing scrapes so often that anything kept would show.
+// Repeated scrapes do not leak.
 func TestScrapesLeaveNothing(t *testing.T) {
 	m := used()
 	h := m.Handler()
@@ -176,7 +176,7 @@ func TestScrapesLeaveNothing(t *testing.T) {
 	objects, goroutines := held()
 	const times = 10_000
 	for i := range times {
-		// The rest of a scrape is the libraries', and slow to repeat so often.
+		// The rest of a scrape is library code, and too slow to repeat.
 		if _, err := m.registry.Gather(); err != nil {
 			t.Fatal(err)
 		}
@@ -195,7 +195,7 @@ func (d *discard) Header() http.Header         { return d.header }
 func (d *discard) WriteHeader(int)             {}
 func (d *discard) Write(p []byte) (int, error) { return len(p), nil }
 
-// TestPage holds the table of the page to what there is.
+// TestPage checks docs/reference/metrics.md against the metrics.
 func TestPage(t *testing.T) {
 	var rows [][]string
 	for _, f := range New().Families() {
@@ -208,7 +208,7 @@ func TestPage(t *testing.T) {
 	refdoc.Table(t, "../../docs/reference/metrics.md", []string{"metric", "type", "labels", "says"}, rows)
 }
 
-// TestAlertRules sees to it that the example asks for nothing that is not there.
+// The example rules use only metrics that exist.
 func TestAlertRules(t *testing.T) {
 	src, err := os.ReadFile("../../deploy/prometheus/alerts.yml")
 	if err != nil {
@@ -261,7 +261,7 @@ func TestAlertRules(t *testing.T) {
 	}
 }
 
-// What counting costs where it is done often.
+// BenchmarkCounting measures the hot-path events.
 func BenchmarkCounting(b *testing.B) {
 	m := used()
 	b.Run("apply", func(b *testing.B) {

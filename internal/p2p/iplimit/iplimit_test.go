@@ -8,7 +8,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-func TestWhoLeaves(t *testing.T) {
+func TestEviction(t *testing.T) {
 	a, b, c := netip.MustParsePrefix("10.0.0.1/32"), netip.MustParsePrefix("10.0.0.2/32"), netip.MustParsePrefix("10.0.0.3/32")
 	busy := map[string]bool{}
 	crowd := New(5, 3, func(who string) bool { return busy[who] })
@@ -22,16 +22,16 @@ func TestWhoLeaves(t *testing.T) {
 	step("a1", a, "")
 	step("a2", a, "")
 	step("a3", a, "")
-	step("a4", a, "a1") // an address has its share
+	step("a4", a, "a1") // per-address limit
 	busy["a2"] = true
 	step("a5", a, "a3") // the oldest idle one
 	step("b1", b, "")
 	step("b2", b, "")
-	step("c1", c, "a4") // of whom holds most
+	step("c1", c, "a4") // from the address that holds the most
 	busy["a5"] = true
 	crowd.Remove("b1")
 	step("c2", c, "")
-	step("c3", c, "a2") // all of them are busy, or it is the first of equals
+	step("c3", c, "a2") // all are busy, or it is the oldest of a tie
 	crowd.RemoveFunc(func(string) bool { return true })
 	for i := range 5 {
 		step(fmt.Sprint("d", i), netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 1, 1, byte(i)}), 32), "")

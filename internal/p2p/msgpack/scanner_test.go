@@ -9,8 +9,7 @@ import (
 	"github.com/ugorji/go/codec"
 )
 
-// The scanner finds the ends of messages where the decoder does, however they
-// are cut into pieces.
+// The scanner and the decoder agree on message boundaries, however the input is split.
 func FuzzScanner(f *testing.F) {
 	f.Add([]byte{0x81, 0xa1, 'a', 0x93, 1, 0xc0, 0xcb, 0, 0, 0, 0, 0, 0, 0, 0}, uint64(1))
 	f.Add([]byte{0xc4, 2, 1, 2, 0xd9, 1, 'x', 0xdc, 0, 1, 0xde, 0, 0}, uint64(2))

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The other end may stand still for a while: what is written meanwhile arrives.
+// Data arrives even if the other end stalls for a while.
 func TestOtherEndIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()

@@ -15,9 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Ten members that are gone do not hold up the way to one that lives, whether
-// it is there from the start or comes back, and no member is dialled twice at a time.
-func TestDeadMembersHoldNobodyUp(t *testing.T) {
+// Dead members do not delay connecting to a live one, and no member is dialed twice at once.
+func TestDeadMembersCauseNoDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		known := []api.Member{{ID: "self"}}
 		for i := range 10 {
@@ -74,13 +73,13 @@ func TestDeadMembersHoldNobodyUp(t *testing.T) {
 	})
 }
 
-// Members that were cut off from one another for long are connected as soon as they can be.
+// Members reconnect immediately after a long partition.
 func TestLongPartitionIsForgotten(t *testing.T) {
 	secret := newSecret()
 	a, b := openHost(t, secret), openHost(t, secret)
 	book := NewAddressBook(&Trust{}, a, nil)
 	book.add(api.Member{ID: b.ID(), Addresses: b.Addrs()})
-	for range 20 { // dials in vain
+	for range 20 { // failed dials
 		a.Network().(*swarm.Swarm).Backoff().AddBackoff(b.ID(), b.Addrs()[0])
 	}
 	if book.find(t.Context(), api.Member{ID: b.ID()}, nil, 0); !book.connected(b.ID()) {

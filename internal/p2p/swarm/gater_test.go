@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestManyAddsWait: all adds that a peer takes at a time get their streams to one holder.
+// All concurrent adds of a peer get a stream to one holder.
 func TestManyAddsWait(t *testing.T) {
 	secret := newSecret()
 	adding, holder := openHost(t, secret), openHost(t, secret)

@@ -7,7 +7,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// TestIdentify meets everything that can be at an address.
+// TestIdentify covers everything that can be at an address.
 func TestIdentify(t *testing.T) {
 	secret := newSecret()
 	h := openHost(t, secret)

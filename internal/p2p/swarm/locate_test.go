@@ -12,22 +12,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// bookOf answers from one host's address book.
+// bookOf answers from a host's peerstore.
 type bookOf struct{ host.Host }
 
 func (b bookOf) Whereabouts(_ context.Context, _, id peer.ID) (api.Member, error) {
 	return api.Member{ID: id, Addresses: b.Peerstore().Addrs(id)}, nil
 }
 
-// wrongBook tells the address of another peer.
+// wrongBook returns another peer's address.
 type wrongBook struct{ host.Host }
 
 func (b wrongBook) Whereabouts(_ context.Context, _, id peer.ID) (api.Member, error) {
 	return api.Member{ID: id, Addresses: b.Addrs()}, nil
 }
 
-// Two members that have both moved find one another through a third that
-// reaches both; a wrong answer connects nobody.
+// Two members that have both moved find each other through a third; a wrong answer connects nothing.
 func TestFoundThroughAMember(t *testing.T) {
 	secret := newSecret()
 	a, b, c := openHost(t, secret), openHost(t, secret), openHost(t, secret)

@@ -13,21 +13,21 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// street is where some members live, as one peer sees them.
-type street struct {
+// fakeNetwork is the members as one peer sees them.
+type fakeNetwork struct {
 	mu        sync.Mutex
 	connected map[peer.ID]bool
-	listens   map[peer.ID]string // where it can be met; "": nowhere
-	refuses   map[string]bool    // addresses where a machine says that nobody is there
+	listens   map[peer.ID]string // empty if it cannot be located
+	refuses   map[string]bool    // addresses that refuse connections
 }
 
-func (s *street) set(change func()) {
+func (s *fakeNetwork) set(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
 }
 
-func (s *street) vacancies(watched func() []peer.ID) *Prober {
+func (s *fakeNetwork) prober(watched func() []peer.ID) *Prober {
 	return &Prober{watched: watched, targets: map[peer.ID]*target{}, locating: make(chan struct{}, 1),
 		connected: func(id peer.ID) bool {
 			s.mu.Lock()
@@ -49,14 +49,13 @@ func (s *street) vacancies(watched func() []peer.ID) *Prober {
 		}}
 }
 
-// Only a member that was met somewhere, is not connected and is refused there has no
-// process for certain.
-func TestVacancies(t *testing.T) {
+// A member counts as exited only if it was located, is disconnected, and its address refuses.
+func TestProber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const first, second = "/ip4/10.0.0.1/tcp/9096", "/ip4/10.0.0.2/tcp/9096"
-		s := &street{connected: map[peer.ID]bool{"met": true, "hidden": true}, listens: map[peer.ID]string{"met": first}, refuses: map[string]bool{}}
+		s := &fakeNetwork{connected: map[peer.ID]bool{"met": true, "hidden": true}, listens: map[peer.ID]string{"met": first}, refuses: map[string]bool{}}
 		watched := []peer.ID{"met", "hidden", "never seen"}
-		v := s.vacancies(func() []peer.ID {
+		v := s.prober(func() []peer.ID {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return watched
@@ -99,11 +98,11 @@ func TestVacancies(t *testing.T) {
 	})
 }
 
-// Time in which the peer that looks stood still itself is no time of refusal.
-func TestVacanciesOfASleeper(t *testing.T) {
+// Time in which the prober was suspended does not count.
+func TestSuspendedProber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &street{connected: map[peer.ID]bool{"a": true}, listens: map[peer.ID]string{"a": "/ip4/10.0.0.1/tcp/9096"}, refuses: map[string]bool{"/ip4/10.0.0.1/tcp/9096": true}}
-		v := s.vacancies(nil)
+		s := &fakeNetwork{connected: map[peer.ID]bool{"a": true}, listens: map[peer.ID]string{"a": "/ip4/10.0.0.1/tcp/9096"}, refuses: map[string]bool{"/ip4/10.0.0.1/tcp/9096": true}}
+		v := s.prober(nil)
 		v.retain([]peer.ID{"a"})
 		look := func(connected bool) {
 			if taken := v.claim("a", connected); taken != nil {
@@ -121,9 +120,8 @@ func TestVacanciesOfASleeper(t *testing.T) {
 	})
 }
 
-// With real sockets: a peer is met whoever of both dialled, and refuses when its host is
-// closed, also by a crash, which does the same to its sockets.
-func TestMeetAndRefuse(t *testing.T) {
+// With real sockets, a peer is located whichever side dialed, and refuses once its host is closed.
+func TestLocateAndRefuse(t *testing.T) {
 	secret := newSecret()
 	h := openHost(t, secret)
 	dialled, dialler := openHost(t, secret), openHost(t, secret)

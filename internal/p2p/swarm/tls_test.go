@@ -15,7 +15,7 @@ import (
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 )
 
-// newSecret is a swarm's key.
+// newSecret returns a swarm key.
 func newSecret() []byte {
 	secret := make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails (crypto/rand)
@@ -41,8 +41,7 @@ func openHost(t *testing.T, secret []byte) host.Host {
 	return h
 }
 
-// Peers whose clocks are far apart accept one another's certificates, and
-// still only those of the peer that they mean to reach.
+// Peers with very different clocks accept each other's certificates, but still verify the peer ID.
 func TestSwarmWithWrongClocks(t *testing.T) {
 	transport, err := newTimelessTLS(libp2ptls.ID, newKey(t), nil)
 	if err != nil {

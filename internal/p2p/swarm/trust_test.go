@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// record is what a peer knows of its cluster's members.
+// record is a fixed member list.
 type record []api.Member
 
 func (r record) Members() ([]api.Member, error) { return r, nil }
@@ -29,7 +29,7 @@ func (r record) Member(id peer.ID) (api.Member, bool, error) {
 	return api.Member{}, false, nil
 }
 
-// vouchers are members that are asked about others; one of them is dead.
+// vouchers are members that answer lookups; one of them is dead.
 type vouchers struct {
 	mu    sync.Mutex
 	known map[peer.ID]bool
@@ -68,8 +68,7 @@ func vouching(t *testing.T, v *vouchers, where func(peer.ID) netip.Prefix) *Trus
 	return trust
 }
 
-// Strangers that come without end do not keep this peer from asking about a
-// member that it does not know yet, and the first yes is enough.
+// A flood of non-members does not starve the lookup of a new member, and one confirmation suffices.
 func TestVouchingIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := &vouchers{known: map[peer.ID]bool{"leader": true}, asked: map[peer.ID]int{}}
@@ -104,8 +103,7 @@ func TestVouchingIsNotStarved(t *testing.T) {
 	})
 }
 
-// Who is refused is not asked about again at once; who is admitted then is
-// found a moment later; and an unanswered question says nothing.
+// A denial is cached briefly, and an unanswered lookup is not cached.
 func TestRefusedIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := &vouchers{known: map[peer.ID]bool{}, asked: map[peer.ID]int{}}
@@ -144,7 +142,7 @@ func TestRefusedIsRemembered(t *testing.T) {
 	})
 }
 
-// A flood of names does not take memory without end.
+// The denial cache is bounded.
 func TestRefusedIsBounded(t *testing.T) {
 	trust := NewTrust("self", record{}, nil, func(peer.ID) netip.Prefix { return netip.Prefix{} })
 	for i := range 3 * maxRefused {
@@ -155,13 +153,12 @@ func TestRefusedIsBounded(t *testing.T) {
 	}
 }
 
-// Who was a member and was removed is not let in on the word of a member that
-// has not heard of it yet (INV-MEMBERS).
+// One member that is behind cannot vouch for a removed member (INV-MEMBERS).
 func TestRemovedIsNotVouchedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := &vouchers{known: map[peer.ID]bool{"removed": true}, asked: map[peer.ID]int{}}
 		trust := vouching(t, v, func(peer.ID) netip.Prefix { return netip.Prefix{} })
-		trust.IsMember("removed") // before this peer has heard of its admission
+		trust.IsMember("removed") // before this peer has learned of its admission
 		synctest.Wait()
 		if !trust.IsMember("removed") {
 			t.Error("not known when a member has vouched for it")

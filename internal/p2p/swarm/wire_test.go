@@ -17,7 +17,7 @@ import (
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 )
 
-// tap keeps what is written to a connection.
+// tap records what is written to a connection.
 type tap struct {
 	net.Conn
 	mu    sync.Mutex
@@ -31,11 +31,10 @@ func (c *tap) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// older hides from a peer that its connection is behind the key, so that it says and
-// does what one of an older version would.
+// older hides the pre-shared key layer, so that a peer behaves like an older version.
 type older struct{ net.Conn }
 
-// secured makes one end of a connection of the swarm.
+// secured secures one end of a swarm connection.
 func secured(t testing.TB, secret []byte, raw net.Conn, old, dials bool) (sec.SecureConn, error) {
 	protected, err := pnet.NewProtectedConn(secret, raw)
 	if err != nil {
@@ -54,8 +53,8 @@ func secured(t testing.TB, secret []byte, raw net.Conn, old, dials bool) (sec.Se
 	return transport.SecureInbound(t.Context(), protected, "")
 }
 
-// connected is the end that dialled of a connection; the other end is given to serve,
-// whose error comes from there.
+// connected returns the dialing end of a connection, and a channel with the error of serve on the other
+// end.
 func connected(t testing.TB, oldHere, oldThere bool, serve func(sec.SecureConn) error) (conn sec.SecureConn, spied *tap, there <-chan error) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -73,7 +72,7 @@ func connected(t testing.TB, oldHere, oldThere bool, serve func(sec.SecureConn) 
 		conn, err := secured(t, secret, raw, oldThere, false)
 		if err == nil {
 			err = serve(conn)
-			_ = conn.Close() // the other end is gone by now, or not
+			_ = conn.Close() // the other end may be gone
 		}
 		ended <- err
 	}()
@@ -91,16 +90,15 @@ func connected(t testing.TB, oldHere, oldThere bool, serve func(sec.SecureConn) 
 	return conn, spied, ended
 }
 
-// What members send one another arrives, whichever of them can leave the key aside,
-// and is encrypted once where both can.
-func TestKeyIsLeftAside(t *testing.T) {
+// Data arrives whichever sides can drop the pre-shared key, and is encrypted only once if both can.
+func TestPreSharedKeyIsDropped(t *testing.T) {
 	for _, test := range []struct {
 		name              string
 		oldHere, oldThere bool
 	}{{"both can", false, false}, {"the one that dials is older", true, false}, {"the one that is dialled is older", false, true}} {
 		t.Run(test.name, func(t *testing.T) {
 			conn, spied, there := connected(t, test.oldHere, test.oldThere, func(conn sec.SecureConn) error {
-				_, err := io.Copy(conn, conn) // sends all back
+				_, err := io.Copy(conn, conn) // echo
 				return err
 			})
 			if state := conn.ConnState(); state.StreamMultiplexer != yamux.ID {
@@ -133,8 +131,8 @@ func TestKeyIsLeftAside(t *testing.T) {
 			if bytes.Contains(spied.wrote, []byte(barePrefix)) {
 				t.Error("the handshake can be seen")
 			}
-			// A record of data begins so, and is encrypted itself.
-			plain := bytes.Count(spied.wrote, []byte{23, 3, 3, 0x40, 0x11}) // the largest
+			// Count visible TLS record headers.
+			plain := bytes.Count(spied.wrote, []byte{23, 3, 3, 0x40, 0x11}) // of a full-size record
 			if both := !test.oldHere && !test.oldThere; both != (plain > 10) {
 				t.Errorf("%d records can be told from one another", plain)
 			}
@@ -142,7 +140,7 @@ func TestKeyIsLeftAside(t *testing.T) {
 	}
 }
 
-// BenchmarkWire sends 64 KiB at a time, as blocks are, with and without the key.
+// BenchmarkWire sends 64 KiB writes with and without the pre-shared key.
 func BenchmarkWire(b *testing.B) {
 	for _, old := range []bool{true, false} {
 		b.Run(map[bool]string{true: "key", false: "bare"}[old], func(b *testing.B) {
@@ -166,7 +164,7 @@ func BenchmarkWire(b *testing.B) {
 	}
 }
 
-// processorTime of this process, in nanoseconds.
+// processorTime returns the CPU time of the process in nanoseconds.
 func processorTime() int64 {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)

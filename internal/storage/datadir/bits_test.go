@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// No single bit of what a peer is may become another one unnoticed.
+// Every single-bit change to the identity or cluster file is detected.
 func TestEveryBitOfIdentityAndCluster(t *testing.T) {
 	of, err := Found(t.TempDir())
 	if err != nil {

@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// A key that came by an editor, as of a peer that is taken over, is read with the
-// mark that some put before a text.
-func TestMarkBeforeIdentity(t *testing.T) {
+// An identity file with a byte order mark is accepted.
+func TestIdentityWithByteOrderMark(t *testing.T) {
 	dir := t.TempDir()
 	identity, err := NewIdentity()
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A command on a stopped peer has its folder for a moment; a peer that starts
-// then waits for it, and gives up on one that another peer has.
+// Await waits for a short-lived lock and gives up on a permanent one.
 func TestAwait(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

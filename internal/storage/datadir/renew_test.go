@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// A new peer has nothing of the first but its blocks, and stays the same one however
-// often it is begun.
+// Renew keeps only the blocks, and is idempotent.
 func TestRenew(t *testing.T) {
 	dir := t.TempDir()
 	first, err := Found(dir)

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
-// stranger knows the secret, speaks from an address and is connected.
-func (v *victim) stranger(t *testing.T, from string) host.Host {
+// stranger returns a non-member that is connected from the given address.
+func (v *testPeer) stranger(t *testing.T, from string) host.Host {
 	t.Helper()
 	h, err := libp2p.New(libp2p.PrivateNetwork(v.secret), libp2p.Transport(tcp.NewTCPTransport), libp2p.Security(noise.ID, noise.New),
 		libp2p.DisableRelay(), libp2p.ListenAddrStrings("/ip4/"+from+"/tcp/0"), libp2p.ResourceManager(nil))
@@ -32,17 +32,15 @@ func (v *victim) stranger(t *testing.T, from string) host.Host {
 	return h
 }
 
-// Two hundred strangers of one address who know the swarm's secret, and hold
-// connections and half a question each, keep nobody from joining: neither one
-// of another address nor one of theirs.
-func TestStrangersLockNobodyOut(t *testing.T) {
-	v := startVictim(t)
+// Many non-members at one address, each with an unfinished request, block no join from any address.
+func TestNonMembersCannotBlockJoins(t *testing.T) {
+	v := startTestPeer(t)
 	for range 200 {
 		s, err := v.stranger(t, "127.0.0.2").NewStream(t.Context(), v.at.ID, api.JoinProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = s.Write([]byte{0, 0}) // it may be on its way out already
+		_, _ = s.Write([]byte{0, 0}) // it may already be evicted
 	}
 	guests := map[string]int{}
 	for _, c := range v.daemon.host.Network().Conns() {
@@ -72,10 +70,9 @@ func TestStrangersLockNobodyOut(t *testing.T) {
 	}
 }
 
-// Streams that a guest opens and never says what for leave room for those of
-// members, of which none is turned away.
+// A non-member's idle streams leave capacity for members.
 func TestSilentStreamsOfGuests(t *testing.T) {
-	v := startVictim(t)
+	v := startTestPeer(t)
 	member := v.host(t)
 	v.join(t, member)
 	for range 8 {

@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// remains are what a peer that has stopped may leave in its process.
-type remains struct {
+// usage is what a stopped peer may leave behind in its process.
+type usage struct {
 	goroutines, files int
-	heap              int64 // bytes that are reachable
+	heap              int64 // reachable bytes
 }
 
-func remaining(t *testing.T) remains {
+func currentUsage(t *testing.T) usage {
 	t.Helper()
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -31,13 +31,12 @@ func remaining(t *testing.T) remains {
 	}
 	var mem runtime.MemStats
 	runtime.GC()
-	runtime.GC() // what the first one finalized
+	runtime.GC() // frees what the first run finalized
 	runtime.ReadMemStats(&mem)
-	return remains{runtime.NumGoroutine(), len(open), int64(mem.HeapAlloc)}
+	return usage{runtime.NumGoroutine(), len(open), int64(mem.HeapAlloc)}
 }
 
-// A peer that was started and stopped many times in one process leaves no more there
-// than one that was so a few times.
+// Repeated starts and stops leak nothing.
 func TestStartsAndStops(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
 	if _, err := datadir.Found(dir); err != nil {
@@ -47,7 +46,7 @@ func TestStartsAndStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	round := 0
-	run := func(times int) remains {
+	run := func(times int) usage {
 		for range times {
 			round++
 			if err := runWith(t, dir, nil, func(d *Daemon) error {
@@ -60,28 +59,28 @@ func TestStartsAndStops(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		return remaining(t)
+		return currentUsage(t)
 	}
 	rounds := 45
-	if raced || testing.Short() {
+	if raceEnabled || testing.Short() {
 		rounds = 10
 	}
-	first := run(5) // what is started once for the process
+	first := run(5) // warm up once-per-process state
 	// Kubo v0.43.1 never closes the provider query manager of a node, which holds the node.
 	const kubos = 3
 	kubosHeap := int64(1 << 20)
-	if raced {
+	if raceEnabled {
 		kubosHeap = 3 << 20 // Pebble's last memtables are in the heap then
 	}
-	limit := remains{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
+	limit := usage{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)
 	for tries := 0; now.goroutines > limit.goroutines || now.files > limit.files || now.heap > limit.heap; tries++ {
 		if tries == 200 || !backoff.Sleep(t.Context(), 20*time.Millisecond) {
 			var running strings.Builder
-			_ = pprof.Lookup("goroutine").WriteTo(&running, 1) // into memory
+			_ = pprof.Lookup("goroutine").WriteTo(&running, 1) // cannot fail
 			t.Fatalf("after 5 rounds %+v, after %d more %+v\n%s", first, rounds, now, running.String())
 		}
-		now = remaining(t)
+		now = currentUsage(t)
 	}
 	t.Logf("after 5 rounds %+v, after %d more %+v", first, rounds, now)
 }

@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// levelled is a file of a root, two blocks below it and their leaves, which one peer has and
-// another one is to pin.
-type levelled struct {
+// depthFixture is a three-level file that one peer has and another is to pin.
+type depthFixture struct {
 	*testing.T
 	client *client.Client // of the holder
 	holder Peer
@@ -31,21 +30,21 @@ const (
 	allLevels = twoLevels + leaves
 )
 
-func (l *levelled) ok(err error) {
+func (l *depthFixture) ok(err error) {
 	l.Helper()
 	if err != nil {
 		l.Fatal(err)
 	}
 }
 
-func (l *levelled) connect(p Peer) *client.Client {
+func (l *depthFixture) connect(p Peer) *client.Client {
 	c, err := client.New(client.Config{Addrs: []string{p.REST}})
 	l.ok(err)
 	return c
 }
 
-// pin pins the file to a depth, and waits until the holder says that it has so many blocks of it.
-func (l *levelled) pin(ctx context.Context, depth int, force bool, blocks uint64) error {
+// pin pins the file to a depth and waits until the holder reports the given number of blocks.
+func (l *depthFixture) pin(ctx context.Context, depth int, force bool, blocks uint64) error {
 	l.Helper()
 	mode, err := api.ModeOfDepth(depth)
 	l.ok(err)
@@ -59,7 +58,7 @@ func (l *levelled) pin(ctx context.Context, depth int, force bool, blocks uint64
 	return nil
 }
 
-func (l *levelled) await(ctx context.Context, blocks uint64) {
+func (l *depthFixture) await(ctx context.Context, blocks uint64) {
 	l.Helper()
 	for {
 		info, err := l.client.Status(ctx, l.root, false)
@@ -73,8 +72,8 @@ func (l *levelled) await(ctx context.Context, blocks uint64) {
 	}
 }
 
-// stored is how many blocks the holder's repository has.
-func (l *levelled) stored() (count int) {
+// stored counts the blocks in the holder's repository.
+func (l *depthFixture) stored() (count int) {
 	l.Helper()
 	_, address, err := manet.DialArgs(multiaddr.StringCast(l.holder.Proxy))
 	l.ok(err)
@@ -90,12 +89,12 @@ func (l *levelled) stored() (count int) {
 	return count
 }
 
-// A pin of some levels is fetched, listed, recovered and kept as just these levels.
+// A depth-limited pin fetches, lists, recovers and keeps exactly those levels.
 func TestPinOfSomeLevels(t *testing.T) {
 	peers := startPeers(t, 2, freeShift(t, 2))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	l := &levelled{T: t, holder: peers[1]}
+	l := &depthFixture{T: t, holder: peers[1]}
 	l.client = l.connect(l.holder)
 	params := api.NewAddParams()
 	params.Chunker, params.NoPin, params.Local = "size-256", true, true

@@ -21,22 +21,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// keepers all have a root with some leaves. A node asks them in any order, so the liar is who is
-// asked first for the block that is forged. It sends other bytes for that one, every time.
-type keepers struct {
+// fakeHolders all have a root with some leaves. The first one queried for the forged block always
+// returns wrong data for it.
+type fakeHolders struct {
 	all    []blocks.Block // the root first
 	forged api.Cid
-	left   chan struct{} // closed when the answer with the lie was not read further
+	left   chan struct{} // closed when the client stops reading the forged reply
 	leave  func()
 
 	mu   sync.Mutex
 	liar peer.ID
 }
 
-func newKeepers(t *testing.T, forged int) *keepers {
+func newFakeHolders(t *testing.T, forged int) *fakeHolders {
 	t.Helper()
 	root := new(merkledag.ProtoNode)
-	h := &keepers{all: []blocks.Block{root}, left: make(chan struct{})}
+	h := &fakeHolders{all: []blocks.Block{root}, left: make(chan struct{})}
 	for i := range 8 {
 		leaf := merkledag.NewRawNode(fmt.Append(nil, "leaf ", i))
 		if err := root.AddNodeLink(fmt.Sprint(i), leaf); err != nil {
@@ -48,19 +48,19 @@ func newKeepers(t *testing.T, forged int) *keepers {
 	return h
 }
 
-func (h *keepers) lies(rules peer.ID, c api.Cid) bool {
+func (h *fakeHolders) lies(id peer.ID, c api.Cid) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c == h.forged && h.liar == "" {
-		h.liar = rules
+		h.liar = id
 	}
-	return c == h.forged && h.liar == rules
+	return c == h.forged && h.liar == id
 }
 
-func (h *keepers) ask(_ context.Context, rules peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+func (h *fakeHolders) ask(_ context.Context, id peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
 		for _, c := range wanted {
-			sent, lie := api.Block{Cid: c}, h.lies(rules, c)
+			sent, lie := api.Block{Cid: c}, h.lies(id, c)
 			for _, b := range h.all {
 				if b.Cid() == c.Cid {
 					sent.Data = bytes.Clone(b.RawData())
@@ -79,8 +79,8 @@ func (h *keepers) ask(_ context.Context, rules peer.ID, wanted []api.Cid) iter.S
 	}
 }
 
-// borrower runs the node of a peer, which reaches so many holders through their peers alone.
-func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
+// startFetcher runs a node that reaches count holders only through their peers.
+func startFetcher(t *testing.T, h *fakeHolders, count int) (Node, []peer.AddrInfo) {
 	t.Helper()
 	effective, err := config.Load("", func(string) (string, bool) { return "", false },
 		map[string]string{"ipfs.public": "false", "ipfs.swarm": "/ip4/127.0.0.1/tcp/0"})
@@ -115,15 +115,15 @@ func borrower(t *testing.T, h *keepers, count int) (Node, []peer.AddrInfo) {
 	return n, infos
 }
 
-// forgeries are which block of a pin is forged: roots and the rest are fetched in different ways.
+// forgeries select the forged block, because roots and leaves are fetched differently.
 var forgeries = map[string]int{"root": 0, "leaf": 4}
 
-// What one holder forges comes from another, and the pin is whole (INV-BYTES).
+// A block that one holder forges is fetched from another (INV-BYTES).
 func TestFetchBesideLiar(t *testing.T) {
 	for name, forged := range forgeries {
 		t.Run(name, func(t *testing.T) {
-			h := newKeepers(t, forged)
-			n, from := borrower(t, h, 2)
+			h := newFakeHolders(t, forged)
+			n, from := startFetcher(t, h, 2)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			if err := n.Fetch(ctx, api.Pin{Cid: api.NewCid(h.all[0].Cid())}, from, nil, nil); err != nil {
@@ -148,8 +148,8 @@ func TestFetchBesideLiar(t *testing.T) {
 func TestFetchFromLiarAlone(t *testing.T) {
 	for name, forged := range forgeries {
 		t.Run(name, func(t *testing.T) {
-			h := newKeepers(t, forged)
-			n, from := borrower(t, h, 1)
+			h := newFakeHolders(t, forged)
+			n, from := startFetcher(t, h, 1)
 			pin := api.Pin{Cid: api.NewCid(h.all[0].Cid())}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
@@ -160,7 +160,7 @@ func TestFetchFromLiarAlone(t *testing.T) {
 				t.Fatalf("the fetch has ended and the lie was not refused: %v", err)
 			case <-h.left:
 			}
-			cancel() // it would look for the block elsewhere, for minutes
+			cancel() // otherwise it would search for minutes
 			if err := <-ended; err == nil {
 				t.Error("the pin is called fetched")
 			}

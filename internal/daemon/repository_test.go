@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// contents are blocks of each size that is kept in another way.
+// contents returns one block of each size class.
 func contents(t *testing.T) (out []blocks.Block) {
 	t.Helper()
 	for i, size := range []int{10, 3000, 70_000, 300_000, 1 << 20} {
@@ -41,7 +41,7 @@ func contents(t *testing.T) (out []blocks.Block) {
 	return out
 }
 
-// usedRepository is the folder of a peer with an IPFS node, which has pinned the contents.
+// usedRepository returns a data directory whose embedded node has pinned contents.
 func usedRepository(t *testing.T) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "peer")
@@ -75,10 +75,10 @@ func usedRepository(t *testing.T) (dir string) {
 	return dir
 }
 
-// A file of the IPFS repository that is missing, empty, cut or has another bit is an error
-// that names it or its folder and says what to do; or the peer has its pins, serves no wrong
-// byte, and neither its node nor its tracker calls whole what is not (INV-BYTES). HOLDFAST_EVERY_FILE=1
-// tries all files in all ways, else it is a few of them; another HOLDFAST_SEED takes others.
+// If a file in the IPFS repository is missing, empty, truncated or has a flipped bit, startup
+// either fails with an error that names the file and a fix, or the peer keeps its pins, serves no
+// wrong data and reports no incomplete pin as pinned (INV-BYTES). By default a sample is tested;
+// HOLDFAST_SEED changes it, and HOLDFAST_EVERY_FILE=1 tests everything.
 func TestFilesOfTheRepository(t *testing.T) {
 	used := usedRepository(t)
 	var files []string
@@ -99,7 +99,7 @@ func TestFilesOfTheRepository(t *testing.T) {
 		}
 	}
 	if os.Getenv("HOLDFAST_EVERY_FILE") == "" {
-		seed := uint64(1) // the same ones each time, so that only a change makes it fail
+		seed := uint64(1) // fixed, for reproducibility
 		if text := os.Getenv("HOLDFAST_SEED"); text != "" {
 			if _, err := fmt.Sscan(text, &seed); err != nil {
 				t.Fatal(err)
@@ -126,15 +126,15 @@ func TestFilesOfTheRepository(t *testing.T) {
 			if err := lose(filepath.Join(dir, l.file), l.what); err != nil {
 				t.Fatal(err)
 			}
-			if err := runWith(t, dir, nil, func(d *Daemon) error { return honest(t, d) }); err != nil {
+			if err := runWith(t, dir, nil, func(d *Daemon) error { return checkStatuses(t, d) }); err != nil {
 				t.Logf("it says: %v", err)
-				tells(t, err, dir, l.file)
+				requireActionable(t, err, dir, l.file)
 			}
 		})
 	}
 }
 
-// kindOf is what a file's name says of its content.
+// kindOf classifies a file by its name.
 func kindOf(name string) string {
 	if ext := filepath.Ext(name); len(ext) == len(".car") {
 		return ext
@@ -161,8 +161,8 @@ func lose(path, what string) error {
 	return os.WriteFile(path, data, 0o600)
 }
 
-// honest checks what a peer says of its pins.
-func honest(t *testing.T, d *Daemon) error {
+// checkStatuses verifies the peer's pin statuses against its blocks.
+func checkStatuses(t *testing.T, d *Daemon) error {
 	for _, b := range contents(t) {
 		pin, err := d.cluster.Allocation(t.Context(), api.Cid{Cid: b.Cid()})
 		if err != nil {
@@ -187,7 +187,7 @@ func honest(t *testing.T, d *Daemon) error {
 	return nil
 }
 
-// notPinned waits until a pin is called something else than pinned.
+// notPinned waits until a pin's status is no longer pinned.
 func notPinned(t *testing.T, d *Daemon, c cid.Cid) bool {
 	for range 3000 {
 		if info, _, err := d.tracker.Status(c); err == nil && info.Status != api.StatusPinned {

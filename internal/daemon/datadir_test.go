@@ -26,9 +26,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// usedFolder is the folder of a peer that began a cluster, was stopped, and has
-// something in every file.
-func usedFolder(t *testing.T) datadir.Folder {
+// usedDataDir returns the data directory of a stopped bootstrap peer, with content in every file.
+func usedDataDir(t *testing.T) datadir.Folder {
 	t.Helper()
 	used, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
@@ -37,7 +36,7 @@ func usedFolder(t *testing.T) datadir.Folder {
 	if err := datadir.WriteSettings(used.Dir, map[string]any{"peername": "used"}); err != nil {
 		t.Fatal(err)
 	}
-	if problem := runFolder(t, used.Dir, func(d *Daemon) error {
+	if problem := runDataDir(t, used.Dir, func(d *Daemon) error {
 		for i := range 30 {
 			pin := api.PinRequest{Cid: numbered(t, i), RequestID: fmt.Sprint(i)}
 			if _, err := d.cluster.Pin(t.Context(), pin); err != nil {
@@ -71,16 +70,16 @@ func numbered(t *testing.T, i int) api.Cid {
 	return api.Cid{Cid: cid.NewCidV1(cid.Raw, sum)}
 }
 
-// runFolder starts the peer of a folder as cluster-service does, does something
-// and stops it. The error is why it did not start.
-func runFolder(t *testing.T, dir string, do func(*Daemon) error) error {
+// runDataDir starts the peer in dir as cluster-service does, calls do, and stops it. It returns the
+// startup error.
+func runDataDir(t *testing.T, dir string, do func(*Daemon) error) error {
 	t.Helper()
 	return runWith(t, dir, func(of datadir.Folder, wanted contract.Wanted) (Node, error) {
 		return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted})
 	}, do)
 }
 
-// runWith is runFolder with another IPFS node; nil: the embedded one, by the settings.
+// runWith is runDataDir with a custom IPFS node; nil selects the embedded one.
 func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
 	t.Helper()
 	effective, err := config.Load(filepath.Join(dir, datadir.ConfigFile), func(string) (string, bool) { return "", false }, map[string]string{
@@ -95,7 +94,7 @@ func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contr
 	}
 	seams := Seams{Pace: func(c *consensus.Config) {
 		c.SnapshotThreshold, c.SnapshotInterval = 8, 50*time.Millisecond
-		c.HeartbeatTimeout = 50 * time.Millisecond // there is nobody else
+		c.HeartbeatTimeout = 50 * time.Millisecond // single peer
 	}}
 	if node != nil {
 		seams.Node = func(wanted contract.Wanted) (Node, error) { return node(loaded, wanted) }
@@ -118,12 +117,11 @@ func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contr
 	return errors.Join(problem, <-done)
 }
 
-// A file of the folder that is missing, empty, cut or has another bit is an
-// error that names the file or its folder and says what to do, or the peer is
-// the one that it was: never another peer, another cluster, a pinset with less,
-// or one that has forgotten its vote.
-func TestEveryFileOfTheFolder(t *testing.T) {
-	used := usedFolder(t)
+// If a file in the data directory is missing, empty, truncated or has a flipped bit, startup either
+// fails with an error that names the file and a fix, or the peer is unchanged. It never gets
+// another identity or cluster, loses pins or forgets its vote.
+func TestCorruptDataDirFiles(t *testing.T) {
+	used := usedDataDir(t)
 	var files []string
 	err := filepath.WalkDir(used.Dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
@@ -140,7 +138,7 @@ func TestEveryFileOfTheFolder(t *testing.T) {
 			t.Fatalf("%s is not among %v", name, files)
 		}
 	}
-	// Nothing else can tell what was in them.
+	// These cannot be reconstructed.
 	must := map[string]bool{"identity.json": true, "cluster.json": true, datadir.ConfigFile: true, "raft/vote.json": true}
 	for _, name := range files {
 		data, err := os.ReadFile(filepath.Join(used.Dir, name))
@@ -170,20 +168,20 @@ func TestEveryFileOfTheFolder(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				err = runFolder(t, dir, func(d *Daemon) error { return sameAs(t, d, used) })
+				err = runDataDir(t, dir, func(d *Daemon) error { return sameAs(t, d, used) })
 				if must[name] && err == nil {
 					t.Error("nothing is said of it")
 				}
 				if err != nil {
 					t.Logf("it says: %v", err)
-					tells(t, err, dir, name)
+					requireActionable(t, err, dir, name)
 				}
 			})
 		}
 	}
 }
 
-// sameAs says how a peer that has started differs from the one that was stopped.
+// sameAs reports how a restarted peer differs from the original.
 func sameAs(t *testing.T, d *Daemon, used datadir.Folder) error {
 	if d.ID() != used.Identity.ID {
 		t.Errorf("it is another peer: %s", d.ID())
@@ -203,15 +201,15 @@ func sameAs(t *testing.T, d *Daemon, used datadir.Folder) error {
 	return nil
 }
 
-// tells checks that an error names the file, or the folder of it, and a remedy.
-func tells(t *testing.T, err error, dir, name string) {
+// requireActionable checks that an error names the file or its directory, and a fix.
+func requireActionable(t *testing.T, err error, dir, name string) {
 	t.Helper()
 	text := err.Error()
 	part := strings.Split(filepath.ToSlash(name), "/")[0]
 	if !strings.Contains(text, filepath.Join(dir, name)) && !strings.Contains(text, filepath.Join(dir, part)) {
 		t.Errorf("does not name %s", name)
 	}
-	for _, remedy := range []string{"restore", "remove", "join again", "config show", "move the whole"} {
+	for _, remedy := range []string{"restore", "remove", "join again", "config show", "move the"} {
 		if strings.Contains(text, remedy) {
 			return
 		}
@@ -219,10 +217,9 @@ func tells(t *testing.T, err error, dir, name string) {
 	t.Error("does not say what to do")
 }
 
-// With another identity or in another cluster, a peer would go on with what is
-// not its own; so no way in makes one where one was.
-func TestNoNewPeerOnAnOldFolder(t *testing.T) {
-	used := usedFolder(t)
+// No command creates a new identity or cluster in a used data directory.
+func TestNoNewPeerInUsedDataDir(t *testing.T) {
+	used := usedDataDir(t)
 	for _, name := range []string{"identity.json", "cluster.json"} {
 		lost := filepath.Join(t.TempDir(), "peer")
 		if err := os.CopyFS(lost, os.DirFS(used.Dir)); err != nil {
@@ -246,7 +243,7 @@ func TestNoNewPeerOnAnOldFolder(t *testing.T) {
 			if err := enter(); err == nil {
 				t.Errorf("%s without %s: nothing is said of it", way, name)
 			} else {
-				tells(t, err, lost, name)
+				requireActionable(t, err, lost, name)
 			}
 		}
 		if _, err := os.Stat(filepath.Join(lost, name)); !errors.Is(err, os.ErrNotExist) {
@@ -255,10 +252,9 @@ func TestNoNewPeerOnAnOldFolder(t *testing.T) {
 	}
 }
 
-// A peer that ends by itself leaves the reason to those who ask for it, until it
-// runs again.
-func TestEndIsTold(t *testing.T) {
-	used := usedFolder(t)
+// The reason for a failed exit is available until the next start.
+func TestExitReasonIsRecorded(t *testing.T) {
+	used := usedDataDir(t)
 	path := filepath.Join(used.Dir, "raft", "vote.json")
 	vote, err := os.ReadFile(path)
 	if err != nil {
@@ -267,7 +263,7 @@ func TestEndIsTold(t *testing.T) {
 	if err := os.WriteFile(path, vote[:len(vote)/2], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := runFolder(t, used.Dir, func(*Daemon) error { return nil }); err == nil {
+	if err := runDataDir(t, used.Dir, func(*Daemon) error { return nil }); err == nil {
 		t.Fatal("it runs with half a vote")
 	}
 	if err := admin.AskReady(t.Context(), used.Dir); api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), path) {
@@ -276,7 +272,7 @@ func TestEndIsTold(t *testing.T) {
 	if err := os.WriteFile(path, vote, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := runFolder(t, used.Dir, func(*Daemon) error { return nil }); err != nil {
+	if err := runDataDir(t, used.Dir, func(*Daemon) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if end, ok := datadir.LastExit(used.Dir); ok {

@@ -16,16 +16,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// From its first moment on a peer says what it waits for; one that was removed
-// says that, and why, also among its alerts.
+// Readiness names the startup stage, and the reason why a removed peer is not ready.
 func TestReadinessBeforeAndOutside(t *testing.T) {
 	membership := join.NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
 	d := &Daemon{ready: make(chan struct{}), membership: membership}
 	if got := d.Readiness(t.Context()); got.Ready || got.Stage == "" || got.Reasons[0].Name != api.AlertStarting {
 		t.Errorf("a peer that does not even run is %+v", got)
 	}
-	d.setStage("the pinset opens")
-	if got := d.Readiness(t.Context()); got.Ready || got.Stage != "the pinset opens" || !strings.Contains(got.Reasons[0].Message, "the pinset opens") {
+	d.setStage("opening the pinset")
+	if got := d.Readiness(t.Context()); got.Ready || got.Stage != "opening the pinset" || !strings.Contains(got.Reasons[0].Message, "opening the pinset") {
 		t.Errorf("a peer that starts is %+v", got)
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -47,7 +46,7 @@ func TestReadinessBeforeAndOutside(t *testing.T) {
 	}
 }
 
-// pinsetOfMember is that of a peer that was a member when it last heard of it.
+// pinsetOfMember is a stale pinset that still lists this peer.
 type pinsetOfMember struct{ join.Pinset }
 
 func (pinsetOfMember) Member(id peer.ID) (api.Member, bool, error) {
