@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
@@ -175,4 +176,26 @@ func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.
 		return nil, fmt.Errorf("the peer responded with %s", response.Status)
 	}
 	return nil, &api.Error{Code: refused.Reason, Message: refused.Message}
+}
+
+// Settings are the settings that a running peer uses. Secrets are masked.
+type Settings struct {
+	Lines    []config.Line `json:"lines"`
+	Warnings []string      `json:"warnings,omitempty"`
+}
+
+// GetSettings returns the settings of the peer running in dir. Numbers are json.Number.
+func AskSettings(ctx context.Context, dir string) (Settings, error) {
+	response, err := send(ctx, dir, http.MethodGet, "/settings", nil)
+	if err != nil {
+		return Settings{}, err
+	}
+	defer response.Body.Close()
+	var settings Settings
+	decoder := json.NewDecoder(response.Body)
+	decoder.UseNumber()
+	if err := decoder.Decode(&settings); err != nil {
+		return Settings{}, fmt.Errorf("read the peer's response: %w", err)
+	}
+	return settings, nil
 }

@@ -3,13 +3,16 @@ package daemon
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/adder"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
@@ -93,4 +96,36 @@ func addrStrings(addrs []multiaddr.Multiaddr) []string {
 		out = append(out, addr.String())
 	}
 	return out
+}
+
+// WaitMembers waits until the given peers are members and up, and enough of them are voters.
+func (d *Daemon) WaitWhole(ctx context.Context, ids []peer.ID) error {
+	for {
+		changed := d.monitor.Changed()
+		if membersReady(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters) {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(100 * time.Millisecond): // membership changes have no notification
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func membersReady(view []api.PeerView, members []api.RaftMember, ids []peer.ID, wanted int) bool {
+	voters := 0
+	for _, m := range members {
+		if m.Voter {
+			voters++
+		}
+	}
+	for _, id := range ids {
+		up := slices.ContainsFunc(view, func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
+		if !up || !slices.ContainsFunc(members, func(m api.RaftMember) bool { return m.ID == id }) {
+			return false
+		}
+	}
+	return voters >= membership.VotersAmong(len(ids), wanted)
 }

@@ -26,8 +26,8 @@ type memberHandler interface {
 	IsMember(context.Context, peer.ID) (bool, error)
 }
 
-func (a clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
-	return a.whereabouts(id), nil
+func (h clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, error) {
+	return h.whereabouts(id), nil
 }
 
 // joinHandler implements rpc.Joiner.

@@ -3,4 +3,4 @@
 package daemon
 
 // raceEnabled reports whether the race detector is on, which slows tests tenfold.
-const raced = true
+const raceEnabled = true

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -73,9 +74,7 @@ func (d *Daemon) resolveSeams() Seams {
 	if s.Node == nil {
 		s.Node = d.openNode
 	}
-	if s.CommandVersion == 0 {
-		s.CommandVersion = state.CommandVersion
-	}
+	s.CommandVersion = cmp.Or(s.CommandVersion, state.CommandVersion)
 	if s.Wall == nil {
 		s.Wall = time.Now
 	}

@@ -23,30 +23,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// PortStep is the distance between the ports of consecutive peers.
-const PortStep = 10
-
-// MaxPeers is the largest cluster whose ports do not overlap.
-const MaxPeers = 9
-
-// maxShift keeps all ports below 65536.
-const maxShift = 56_000
-
-// nextShift moves past the ports of all peers.
-const nextShift = 10 * PortStep
-
-const tokenTTL = 10 * time.Minute
+const (
+	PortStep  = 10            // distance between the ports of consecutive peers
+	MaxPeers  = 9             // the largest cluster whose ports do not overlap
+	maxShift  = 56_000        // keeps all ports below 65536
+	nextShift = 10 * PortStep // moves past the ports of all peers
+	tokenTTL  = 10 * time.Minute
+)
 
 // Options configure a development cluster.
 type Options struct {
-	Peers   int    // 1 to MaxPeers
-	Dir     string // holds one data directory per peer
-	Public  bool   // connect the IPFS nodes to the public network
-	Shift   int    // added to every port
-	Version api.Version
-	Logger  *slog.Logger
-	// Environment looks up settings that all peers share.
-	Environment func(string) (string, bool)
+	Peers       int    // 1 to MaxPeers
+	Dir         string // holds one data directory per peer
+	Public      bool   // connect the IPFS nodes to the public network
+	Shift       int    // added to every port
+	Version     api.Version
+	Logger      *slog.Logger
+	Environment func(string) (string, bool) // looks up settings that all peers share
 }
 
 // Peer describes a running peer. Addresses are multiaddrs.

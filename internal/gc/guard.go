@@ -38,9 +38,8 @@ type GuardDeps struct {
 	Pinset  Pinset
 	Tracker Tracker
 	Cluster Cluster
-	Node    Node // nil if the node's GC keeps only its own pins
-	// View returns the leader's view of the members.
-	View func() []api.PeerView
+	Node    Node                  // nil if the node's GC keeps only its own pins
+	View    func() []api.PeerView // the leader's view of the members
 	// Collecting reports whether a GC that began with Await is running on this peer.
 	Collecting func() bool
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.

@@ -31,8 +31,7 @@ type Departure struct {
 	// ScaledDown reports whether the peer's pod is being removed permanently. While it is, refused
 	// requests are retried, since the pod will be stopped anyway. If nil, the peer leaves regardless.
 	ScaledDown func(context.Context) (bool, error)
-	// Progress is called periodically.
-	Progress func(api.Drain)
+	Progress   func(api.Drain) // called periodically
 }
 
 // reasonToStay returns why a stopping pod's peer remains a member, or "" if the pod was scaled
@@ -66,13 +65,13 @@ func (m *Membership) Depart(ctx context.Context, d Departure) (stays string, err
 
 func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err error) {
 	var drain api.Drain
-	logged, lastProgress, asked, answered := api.DrainProblem{}, time.Now(), time.Now(), time.Now()
+	logged, lastProgress, lastPodCheck, lastReply := api.DrainProblem{}, time.Now(), time.Now(), time.Now()
 	for wait := leavePoll; ; wait = leavePoll {
 		now, err := m.step(ctx, d.Drainer, drain.Draining)
 		outside, code := m.Outside(), api.CodeOf(err)
 		silent := code == api.CodeNoLeader || code == api.CodeUnavailable || code == api.CodeUnknownOutcome
 		if !silent {
-			answered = time.Now()
+			lastReply = time.Now()
 		}
 		switch {
 		case m.removed.Load(), m.leaving.Load() && outside != nil:
@@ -97,15 +96,15 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 			return "", err
 		}
 		d.Progress(drain)
-		if d.ScaledDown != nil && time.Since(asked) >= leaveRetry {
+		if d.ScaledDown != nil && time.Since(lastPodCheck) >= leaveRetry {
 			gone, err := d.ScaledDown(ctx)
 			switch {
 			case err == nil && !gone:
 				return "its pod was scaled up again", m.stay(ctx, d.Drainer)
-			case err != nil && time.Since(answered) >= leaveGiveUp: // the entire deployment is being removed
+			case err != nil && time.Since(lastReply) >= leaveGiveUp: // the entire deployment is being removed
 				return fmt.Sprintf("neither the cluster nor Kubernetes responds: %v", err), nil
 			}
-			asked = time.Now()
+			lastPodCheck = time.Now()
 		}
 		if !backoff.Sleep(ctx, wait) {
 			return "", context.Cause(ctx)
@@ -167,7 +166,7 @@ func (m *Membership) CancelDeparture(ctx context.Context, drainer Drainer) error
 // startTimeout is how long a scaled-down pod waits for its peer to start.
 const startTimeout = 10 * time.Minute
 
-// DepartWhenReady is Depart for a peer that may still be starting; heirs is valid once ready is
+// DepartWhenReady is Depart for a peer that may still be starting; drainer is valid once ready is
 // closed. A peer in a pod departs only if the pod was scaled down, and then waits for the start.
 func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-chan struct{}, drainer func() Drainer) (string, error) {
 	var timeout time.Duration

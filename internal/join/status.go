@@ -21,11 +21,11 @@ type Others struct {
 
 // A leaderless peer checks its membership at statusInterval. After denials it backs off to
 // maxStatusInterval, because each answer costs a Raft entry and a removed peer may run forever.
-const statusInterval = 2 * time.Second
-
-const maxStatusInterval = time.Minute
-
-const statusTimeout = 3 * time.Second
+const (
+	statusInterval    = 2 * time.Second
+	maxStatusInterval = time.Minute
+	statusTimeout     = 3 * time.Second
+)
 
 // WatchStatus queries the members while this peer has no leader, until ctx is done: a peer that was
 // removed while offline never receives that log entry. The result is reported but not saved, so

@@ -7,7 +7,9 @@ import (
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
@@ -95,6 +97,29 @@ func Transports(m api.Member) []multiaddr.Multiaddr {
 		if transport, _ := peer.SplitAddr(addr); transport != nil {
 			out = append(out, transport)
 		}
+	}
+	return out
+}
+
+// Traffic counts the swarm's bandwidth by protocol; the zero value is ready to use. It does not
+// count per peer, because non-members can create any number of IDs.
+type Traffic struct{ metrics.BandwidthCounter }
+
+// LogSentMessageStream implements metrics.Reporter.
+func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
+	t.BandwidthCounter.LogSentMessageStream(size, of, "")
+}
+
+// LogRecvMessageStream implements metrics.Reporter.
+func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
+	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
+}
+
+// ByProtocol returns the totals and rates so far.
+func (t *Traffic) ByProtocol() map[string]api.Bandwidth {
+	out := map[string]api.Bandwidth{}
+	for of, stats := range t.GetBandwidthByProtocol() {
+		out[string(of)] = api.Bandwidth(stats)
 	}
 	return out
 }

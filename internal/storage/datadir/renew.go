@@ -91,10 +91,9 @@ func prepareArchive(dir string, names []string) (string, error) {
 		return "", err
 	}
 	for _, name := range []string{formatFile, identityFile, clusterFile, ConfigFile} {
-		if is, err := exists(filepath.Join(former, name)); is || err != nil {
-			if err != nil {
-				return "", err
-			}
+		if is, err := exists(filepath.Join(former, name)); err != nil {
+			return "", err
+		} else if is {
 			continue
 		}
 		data, err := os.ReadFile(filepath.Join(dir, name))
