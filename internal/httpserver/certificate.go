@@ -12,71 +12,71 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
 const (
-	lookAgain   = time.Minute         // how often the files are looked at
-	expiresSoon = 14 * 24 * time.Hour // when a certificate's end is an alert
+	certCheckInterval = time.Minute         // how often the files are checked for changes
+	certExpiryWarning = 14 * 24 * time.Hour // how long before expiry an alert is raised
 )
 
-// Certificate is what the APIs show with TLS. Its files may be replaced at any
-// time; new ones that cannot be used leave the old certificate in use.
+// Certificate is the server's TLS certificate. It is reloaded when its files change. If the new
+// files are unusable, the previous certificate stays in use.
 type Certificate struct {
 	logger *slog.Logger
 
-	mu       sync.Mutex
-	certFile string
-	keyFile  string
-	current  *tls.Certificate
-	seen     [2]fileState // the files when they were last read
-	looked   time.Time
-	problem  error // why the files cannot be used; nil: they are in use
+	mu        sync.Mutex
+	certFile  string
+	keyFile   string
+	current   *tls.Certificate
+	files     [2]fileState // state of the files at the last read
+	lastCheck time.Time
+	loadErr   error // why the last reload failed; nil if it succeeded
 }
 
-// fileState tells whether a file is another one than before.
+// fileState is used to detect that a file has changed.
 type fileState struct {
 	modified time.Time
 	size     int64
-	inode    os.FileInfo
+	info     os.FileInfo
 }
 
-// LoadCertificate reads the PEM files of certificate chain and key.
+// LoadCertificate reads a certificate chain and its key from PEM files.
 func LoadCertificate(certFile, keyFile string, logger *slog.Logger) (*Certificate, error) {
 	c := &Certificate{certFile: certFile, keyFile: keyFile, logger: logger}
 	if err := c.read(); err != nil {
 		return nil, err
 	}
-	c.looked = time.Now()
-	c.tellEnd(time.Now())
+	c.lastCheck = time.Now()
+	c.logValidity(time.Now())
 	return c, nil
 }
 
-// get returns the certificate for a handshake. It looks at the files now and
-// then, so that nobody needs to tell that they were renewed.
+// get implements tls.Config.GetCertificate. It checks the files periodically, so a renewal needs no signal.
 func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Now(); now.Sub(c.looked) >= lookAgain {
-		c.look(now)
+	if now := time.Now(); now.Sub(c.lastCheck) >= certCheckInterval {
+		c.refresh(now)
 	}
 	return c.current, nil
 }
 
-// look reads the files if they have changed, or failed before.
-func (c *Certificate) look(now time.Time) {
-	c.looked = now
-	if c.problem == nil && c.unchanged() {
+// refresh reloads the files if they have changed or the last reload failed.
+func (c *Certificate) refresh(now time.Time) {
+	c.lastCheck = now
+	if c.loadErr == nil && c.unchanged() {
 		return
 	}
 	c.reload()
 }
 
-// Reload reads the files again, which may be others now.
+// Reload loads the certificate from the given files, which replace the previous paths.
 func (c *Certificate) Reload(certFile, keyFile string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.certFile, c.keyFile = certFile, keyFile
-	c.looked = time.Now()
+	c.lastCheck = time.Now()
 	return c.reload()
 }
 
@@ -84,20 +84,20 @@ func (c *Certificate) reload() error {
 	before, changed := c.current, !c.unchanged()
 	err := c.read()
 	switch {
-	case err != nil && (c.problem == nil || changed):
-		c.logger.Error("the TLS certificate's files cannot be used, the one before stays in use", "err", err)
+	case err != nil && (c.loadErr == nil || changed):
+		c.logger.Error("cannot load the TLS certificate; keeping the previous one", "err", err)
 	case err == nil && !sameCertificate(before, c.current):
 		c.logger.Info("TLS certificate reloaded", "file", c.certFile, "expires", c.current.Leaf.NotAfter)
-		c.tellEnd(time.Now())
+		c.logValidity(time.Now())
 	}
-	c.problem = err
+	c.loadErr = err
 	return err
 }
 
 func sameCertificate(a, b *tls.Certificate) bool { return a.Leaf.Equal(b.Leaf) }
 
 func (c *Certificate) read() error {
-	c.seen = c.stat()
+	c.files = c.stat()
 	chain, err := readPEM(c.certFile)
 	key, keyErr := readPEM(c.keyFile)
 	if err := errors.Join(err, keyErr); err != nil {
@@ -116,8 +116,7 @@ func (c *Certificate) read() error {
 	return nil
 }
 
-// readPEM leaves out the mark that some editors put before a text: the first block
-// would be passed over for it.
+// readPEM reads a file and strips a byte order mark, which would hide the first PEM block.
 func readPEM(file string) ([]byte, error) {
 	data, err := os.ReadFile(file)
 	return bytes.TrimPrefix(data, []byte("\ufeff")), err
@@ -134,50 +133,70 @@ func (c *Certificate) stat() (now [2]fileState) {
 
 func (c *Certificate) unchanged() bool {
 	for i, now := range c.stat() {
-		then := c.seen[i]
-		if now.inode == nil || then.inode == nil || !os.SameFile(now.inode, then.inode) || now.size != then.size || !now.modified.Equal(then.modified) {
+		then := c.files[i]
+		if now.info == nil || then.info == nil || !os.SameFile(now.info, then.info) || now.size != then.size ||
+			!now.modified.Equal(then.modified) {
 			return false
 		}
 	}
 	return true
 }
 
-func (c *Certificate) tellEnd(now time.Time) {
-	if text := c.end(now); text != "" {
+func (c *Certificate) logValidity(now time.Time) {
+	if text := c.validityWarning(now); text != "" {
 		c.logger.Warn(text)
 	}
 }
 
-// end says in words that the certificate ends soon, or has ended.
-func (c *Certificate) end(now time.Time) string {
+// validityWarning returns a warning if the certificate is not valid now or expires soon, and "" otherwise.
+func (c *Certificate) validityWarning(now time.Time) string {
 	end := c.current.Leaf.NotAfter
-	const todo = "renew it and put the new files in their place: they are read within a minute, or at once with SIGHUP"
+	const todo = "renew it and replace the files: they are reloaded within a minute, or immediately on SIGHUP"
 	switch {
 	case now.After(end):
-		return fmt.Sprintf("the TLS certificate in %s expired on %s, clients refuse it; %s", c.certFile, end.UTC().Format(time.RFC3339), todo)
+		return fmt.Sprintf("the TLS certificate in %s expired on %s and clients reject it; %s", c.certFile, end.UTC().Format(time.RFC3339), todo)
 	case now.Before(c.current.Leaf.NotBefore):
-		return fmt.Sprintf("the TLS certificate in %s is not valid before %s, clients refuse it; look at this machine's clock", c.certFile, c.current.Leaf.NotBefore.UTC().Format(time.RFC3339))
-	case now.Add(expiresSoon).After(end):
+		return fmt.Sprintf("the TLS certificate in %s is not valid before %s and clients reject it; check this machine's clock", c.certFile,
+			c.current.Leaf.NotBefore.UTC().Format(time.RFC3339))
+	case now.Add(certExpiryWarning).After(end):
 		return fmt.Sprintf("the TLS certificate in %s expires on %s; %s", c.certFile, end.UTC().Format(time.RFC3339), todo)
 	}
 	return ""
 }
 
-// Conditions tells of a certificate that ends, and of files that cannot be used.
+// Conditions reports an expiring certificate and unusable certificate files.
 func (c *Certificate) Conditions() []api.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	if now.Sub(c.looked) >= lookAgain {
-		c.look(now) // nobody may be connecting
+	if now.Sub(c.lastCheck) >= certCheckInterval {
+		c.refresh(now) // there may be no handshakes to trigger this
 	}
 	var found []api.Condition
-	if c.problem != nil {
+	if c.loadErr != nil {
 		found = append(found, api.Condition{Name: api.AlertCertificate, Subject: c.certFile,
-			Message: fmt.Sprintf("the renewed TLS certificate cannot be used, and the one before stays in use until %s: %v", c.current.Leaf.NotAfter.UTC().Format(time.RFC3339), c.problem)})
+			Message: fmt.Sprintf("cannot load the renewed TLS certificate; keeping the previous one, which is valid until %s: %v",
+				c.current.Leaf.NotAfter.UTC().Format(time.RFC3339), c.loadErr)})
 	}
-	if text := c.end(now); text != "" {
+	if text := c.validityWarning(now); text != "" {
 		found = append(found, api.Condition{Name: api.AlertCertificate, Message: text})
 	}
 	return found
+}
+
+// tlsConfig returns the listeners' TLS configuration. A client certificate is optional,
+// because a client may use a password or an open route instead.
+func (c *Certificate) tlsConfig(authenticator *auth.Authenticator) *tls.Config {
+	base := &tls.Config{GetCertificate: c.get, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
+	config := base.Clone()
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		cas := authenticator.Policy().Clients
+		if cas == nil {
+			return nil, nil
+		}
+		mutual := base.Clone()
+		mutual.ClientAuth, mutual.ClientCAs = tls.VerifyClientCertIfGiven, cas.Pool()
+		return mutual, nil
+	}
+	return config
 }

@@ -12,11 +12,11 @@ import (
 
 const day = 24 * time.Hour
 
-// shown is the serial number of the certificate for a handshake a minute later.
-func (c *Certificate) shown(t *testing.T) string {
+// servedSerial returns the serial number of the certificate in a handshake a minute later.
+func (c *Certificate) servedSerial(t *testing.T) string {
 	t.Helper()
 	c.mu.Lock()
-	c.looked = c.looked.Add(-lookAgain)
+	c.lastCheck = c.lastCheck.Add(-certCheckInterval)
 	c.mu.Unlock()
 	got, err := c.get(nil)
 	if err != nil {
@@ -25,14 +25,13 @@ func (c *Certificate) shown(t *testing.T) string {
 	return got.Leaf.SerialNumber.String()
 }
 
-// Renewed files are noticed; those that cannot be used change nothing, are told
-// of, and are tried again.
+// Renewed files are loaded. Unusable ones are reported and retried, and the old certificate stays in use.
 func TestRenewedCertificate(t *testing.T) {
 	files := newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day)
 	c := files.load(t)
-	first := c.shown(t)
+	first := c.servedSerial(t)
 	files.write(t, 90*day)
-	second := c.shown(t)
+	second := c.servedSerial(t)
 	if second == first {
 		t.Error("the renewed certificate is not shown")
 	}
@@ -42,7 +41,7 @@ func TestRenewedCertificate(t *testing.T) {
 	if err := os.WriteFile(files.cert, []byte("half a cert"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if c.shown(t) != second {
+	if c.servedSerial(t) != second {
 		t.Error("the old one is not kept")
 	}
 	if problems := c.Conditions(); len(problems) != 1 || problems[0].Name != api.AlertCertificate || !strings.Contains(problems[0].Message, files.cert) {
@@ -55,12 +54,12 @@ func TestRenewedCertificate(t *testing.T) {
 	if err := c.Reload(files.cert, files.key); err != nil {
 		t.Error(err)
 	}
-	if c.shown(t) == second || len(c.Conditions()) > 0 {
+	if c.servedSerial(t) == second || len(c.Conditions()) > 0 {
 		t.Errorf("the good files are not used: %v", c.Conditions())
 	}
 }
 
-func TestCertificateThatEnds(t *testing.T) {
+func TestExpiringCertificate(t *testing.T) {
 	for name, test := range map[string]struct {
 		valid time.Duration
 		want  string

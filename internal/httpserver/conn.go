@@ -12,46 +12,42 @@ import (
 )
 
 const (
-	// writePiece must have left within the idle time, or have made way.
-	writePiece = 64 << 10
-	// leastProgress is what a reader must take in that time when the piece has
-	// not left: the system may hold megabytes for it, and asks for more only when
-	// a good part of them is gone.
-	leastProgress = 4 << 10
-	// A connection that has brought uploadFrom bytes is read readAhead at a time. The server,
-	// TLS and multipart ask for 4 to 16 KiB, and a call of the system for each was a tenth of
-	// all that an add costs.
-	uploadFrom = 1 << 20
-	readAhead  = 128 << 10
+	// writeChunk is the size of the writes to which the idle timeout applies.
+	writeChunk = 64 << 10
+	// minProgress is how many bytes the client must receive for a blocked write to get more time. The
+	// kernel may buffer megabytes and unblocks the write only after much of that has drained.
+	minProgress = 4 << 10
+	// After bufferAfter bytes, a connection is read through a buffer of readBufferSize. net/http, TLS
+	// and multipart read 4 to 16 KiB at a time, and those system calls would be a tenth of the cost of an add.
+	bufferAfter    = 1 << 20
+	readBufferSize = 128 << 10
 )
 
-// conn is a connection that counts at its gate, and whose writes end when the
-// other side takes nothing any more. Reads have the deadlines that the server
-// and the handlers set, since only they know what they wait for.
+// conn is a connection accepted by a limitListener. Its writes time out when the client stops
+// reading. Read deadlines are left to the server and the handlers, which know what they are waiting for.
 type conn struct {
 	net.Conn
-	gate *gate
-	from netip.Prefix
+	listener *limitListener
+	from     netip.Prefix
 
-	// One goroutine reads.
-	came  int           // bytes, until there is ahead
-	ahead *bufio.Reader // nil: little has come
+	// Used only by the reading goroutine.
+	bytesRead int           // counted until buffered is set
+	buffered  *bufio.Reader // nil until bufferAfter bytes have been read
 
-	// Guarded by the gate.
-	held          bool
-	inAll, inNear *list.Element // while it is quiet
+	// Guarded by listener.mu.
+	admitted                 bool
+	idleEntry, addrIdleEntry *list.Element // entries in the idle lists; nil while a request runs
 
-	mu      sync.Mutex
-	writeBy time.Time // the server's own deadline for writes; zero: none
-	set     time.Time // when a deadline for writes was last set
-	drainBy time.Time // while a request's rest is read: what no deadline means
-	broken  bool      // that rest did not come, so nothing behind it is a request
-	limited bool      // there is a deadline for reads
-	begun   bool      // the first request is awaited, or has come
+	mu              sync.Mutex
+	writeDeadline   time.Time // set by the server; zero if none
+	extendedAt      time.Time // when the idle deadline for writes was last extended
+	drainDeadline   time.Time // replaces "no read deadline" while an unread body is drained
+	drainFailed     bool      // draining timed out, so the connection cannot be reused
+	hasReadDeadline bool      // a read deadline is set
+	started         bool      // the first request is being awaited or has arrived
 }
 
-// SetLinger says what becomes of the connection when it is closed, as that of
-// net.TCPConn; others have no such choice.
+// SetLinger calls SetLinger on the underlying connection, if it has that method.
 func (c *conn) SetLinger(sec int) error {
 	if lingering, ok := c.Conn.(interface{ SetLinger(sec int) error }); ok {
 		return lingering.SetLinger(sec)
@@ -59,12 +55,12 @@ func (c *conn) SetLinger(sec int) error {
 	return nil
 }
 
-// Write gives up when nothing leaves for the idle time.
+// Write fails if the client receives nothing for the idle timeout.
 func (c *conn) Write(p []byte) (int, error) {
 	written := 0
 	for {
-		piece := p[written:min(len(p), written+writePiece)]
-		n, err := c.writeOnce(piece)
+		chunk := p[written:min(len(p), written+writeChunk)]
+		n, err := c.writeWithTimeout(chunk)
 		written += n
 		if err != nil || written == len(p) {
 			return written, err
@@ -72,21 +68,21 @@ func (c *conn) Write(p []byte) (int, error) {
 	}
 }
 
-// writeOnce waits for half the idle time, and for as much again as long as the
-// other side takes anything of what the system holds for it.
-func (c *conn) writeOnce(piece []byte) (int, error) {
+// writeWithTimeout writes chunk with a deadline of half the idle timeout, and extends it for as
+// long as the kernel's send queue keeps draining.
+func (c *conn) writeWithTimeout(chunk []byte) (int, error) {
 	written, waiting := 0, -1
 	for {
-		if err := c.renew(waiting >= 0); err != nil {
+		if err := c.extendWriteDeadline(waiting >= 0); err != nil {
 			return written, err
 		}
-		n, err := c.Conn.Write(piece[written:])
+		n, err := c.Conn.Write(chunk[written:])
 		written += n
-		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || c.closing() {
+		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || c.hasWriteDeadline() {
 			return written, err
 		}
-		left, known := queued(c.Conn)
-		progress := left <= waiting+n-leastProgress
+		left, known := sendQueueLen(c.Conn)
+		progress := left <= waiting+n-minProgress
 		if !known {
 			progress = n > 0
 		}
@@ -97,127 +93,126 @@ func (c *conn) writeOnce(piece []byte) (int, error) {
 	}
 }
 
-// renew puts the deadline for writes off, if it was not done a moment ago.
-func (c *conn) renew(now bool) error {
+// extendWriteDeadline moves the idle deadline forward. Unless force is set, it skips that if it did
+// so very recently.
+func (c *conn) extendWriteDeadline(force bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.writeBy.IsZero() {
+	if !c.writeDeadline.IsZero() {
 		return nil
 	}
 	at := time.Now()
-	if !now && at.Sub(c.set) < c.gate.idle/16 {
+	if !force && at.Sub(c.extendedAt) < c.listener.idleTimeout/16 {
 		return nil
 	}
-	c.set = at
-	return c.Conn.SetWriteDeadline(at.Add(c.gate.idle / 2))
+	c.extendedAt = at
+	return c.Conn.SetWriteDeadline(at.Add(c.listener.idleTimeout / 2))
 }
 
-// closing says that the server has set a deadline of its own.
-func (c *conn) closing() bool {
+// hasWriteDeadline reports whether the server has set its own write deadline.
+func (c *conn) hasWriteDeadline() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.writeBy.IsZero()
+	return !c.writeDeadline.IsZero()
 }
 
-// SetWriteDeadline sets the server's own deadline, which goes before ours.
+// SetWriteDeadline sets the server's deadline, which overrides the idle timeout.
 func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.writeBy = t
+	c.writeDeadline = t
 	if t.IsZero() {
-		c.set = time.Time{} // the next write sets ours
+		c.extendedAt = time.Time{} // the next write sets the idle deadline
 		return nil
 	}
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// SetReadDeadline sets the server's deadline. While the rest of a request is
-// read, none means soon.
+// SetReadDeadline sets the read deadline. While a body is being drained, the zero time means the
+// drain deadline.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if t.IsZero() {
-		t = c.drainBy
+		t = c.drainDeadline
 	}
-	c.limited = !t.IsZero()
+	c.hasReadDeadline = !t.IsZero()
 	return c.Conn.SetReadDeadline(t)
 }
 
-// SetDeadline sets both.
+// SetDeadline sets the read and write deadlines.
 func (c *conn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
-// drain bounds the time for what the server reads of a request that its handler
-// has left, until the next one.
-func (c *conn) drain(by time.Time) error {
+// beginDrain limits the time that the server spends discarding a body that the handler did not read.
+func (c *conn) beginDrain(by time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.drainBy = by
+	c.drainDeadline = by
 	return c.Conn.SetReadDeadline(by)
 }
 
-// drained ends that, and the connection if the rest did not come.
-func (c *conn) drained() {
+// endDrain clears the drain deadline, and closes the connection if the drain timed out.
+func (c *conn) endDrain() {
 	c.mu.Lock()
-	c.drainBy = time.Time{}
-	broken := c.broken
+	c.drainDeadline = time.Time{}
+	broken := c.drainFailed
 	c.mu.Unlock()
 	if broken {
 		_ = c.Close()
 	}
 }
 
-// awaitFirst says whether a read waits for a connection's first request, and gives
-// that as long to begin as any later one. The server would close the connection
-// after the time for a header. Go's client opens more of them than it needs, and a
-// request that it sends just then fails.
-func (c *conn) awaitFirst() bool {
+// awaitFirstRequest reports whether this read waits for the connection's first request, and if so
+// applies the keep-alive timeout instead of the header timeout. Go's client opens spare
+// connections, and a request fails if it is sent on one just as the header timeout closes it.
+func (c *conn) awaitFirstRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// The handshake of TLS has a deadline for writes, too. HTTP/2 has none.
-	if c.begun || !c.limited || !c.writeBy.IsZero() {
+	// A TLS handshake also has a write deadline. HTTP/2 has no read deadline.
+	if c.started || !c.hasReadDeadline || !c.writeDeadline.IsZero() {
 		return false
 	}
-	c.begun = true
+	c.started = true
 	return c.Conn.SetReadDeadline(time.Now().Add(idleTimeout)) == nil
 }
 
-// begin notes that a request has come. The first may have done so with the end of
-// the handshake, so that no read has waited for it.
-func (c *conn) begin() {
+// markStarted records that a request has arrived. The first one may arrive with the end of the TLS
+// handshake, so that no read waited for it.
+func (c *conn) markStarted() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.begun = true
+	c.started = true
 }
 
-// Read notes when the rest of a request did not come in time.
+// Read manages the deadlines of the first request and records a drain timeout.
 func (c *conn) Read(p []byte) (int, error) {
-	first := c.awaitFirst()
+	first := c.awaitFirstRequest()
 	n, err := c.read(p)
 	if first && err == nil {
-		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of its header
+		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of the header
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.mu.Lock()
-		c.broken = c.broken || !c.drainBy.IsZero() && !time.Now().Before(c.drainBy)
+		c.drainFailed = c.drainFailed || !c.drainDeadline.IsZero() && !time.Now().Before(c.drainDeadline)
 		c.mu.Unlock()
 	}
 	return n, err
 }
 
 func (c *conn) read(p []byte) (int, error) {
-	if c.ahead != nil {
-		return c.ahead.Read(p)
+	if c.buffered != nil {
+		return c.buffered.Read(p)
 	}
 	n, err := c.Conn.Read(p)
-	if c.came += n; c.came >= uploadFrom {
-		c.ahead = bufio.NewReaderSize(c.Conn, readAhead)
+	if c.bytesRead += n; c.bytesRead >= bufferAfter {
+		c.buffered = bufio.NewReaderSize(c.Conn, readBufferSize)
 	}
 	return n, err
 }
 
-// CloseWrite ends our direction, so that the server can say something last.
+// CloseWrite half-closes the connection, so that the server's final response is not lost to a reset.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -225,10 +220,10 @@ func (c *conn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// Close also frees its place.
+// Close closes the connection and releases its slot in the listener.
 func (c *conn) Close() error {
-	c.gate.mu.Lock()
-	c.gate.leave(c)
-	c.gate.mu.Unlock()
+	c.listener.mu.Lock()
+	c.listener.release(c)
+	c.listener.mu.Unlock()
 	return c.Conn.Close()
 }

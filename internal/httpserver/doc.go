@@ -1,2 +1,4 @@
-// Package httpserver is the door of a peer's HTTP APIs: listeners, TLS, limits, deadlines and the check of who asks.
+// Package httpserver runs a peer's HTTP APIs. It provides the listeners (TCP, Unix socket, libp2p),
+// TLS, connection and request limits, timeouts and CORS, and applies package auth before a request
+// reaches an API's handler.
 package httpserver

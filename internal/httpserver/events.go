@@ -8,70 +8,69 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
-// Events are told of the requests of each API, by its name; each may be nil.
-// They must be quick.
+// Events holds optional callbacks for request metrics. Each receives the API's name and must not block.
 type Events struct {
 	Begun func(api string)
-	// Answered says what was answered at last; route is the template of the route
-	// that served it, "" if none did.
+	// Answered is called when a request ends. route is the template of the matched route, or "" if
+	// there is none.
 	Answered func(api, route, method string, status int, took time.Duration)
-	// Refused is told before Answered, and for connections instead of it.
+	// Refused is called for a rejected request, before Answered, and for a rejected connection.
 	Refused func(api, reason string)
 }
 
-// Reasons why something is refused.
+// Reasons passed to Events.Refused.
 const (
-	RefusedCredentials = "credentials" // none, or wrong ones
-	RefusedThrottle    = "throttle"    // too many wrong ones came from the address
-	RefusedHost        = "host"        // a foreign Host or Origin
-	RefusedConnections = "connections" // no room for a further one
-	RefusedShare       = "share"       // the client has as many requests running as it may
+	RefusedCredentials = "credentials" // missing or wrong credentials
+	RefusedThrottle    = "throttle"    // too many failed logins from the address
+	RefusedHost        = "host"        // Host or Origin not allowed
+	RefusedConnections = "connections" // connection limit reached
+	RefusedClientLimit = "share"       // the client's limit of concurrent requests reached
 )
 
-func (e Events) refused(api, reason string) {
+func (e Events) reportRefused(api, reason string) {
 	if e.Refused != nil {
 		e.Refused(api, reason)
 	}
 }
 
-func (a *API) refuse(reason string) {
-	if a.refused != nil {
-		a.refused(reason)
+func (a *API) reportRefused(reason string) {
+	if a.onRefused != nil {
+		a.onRefused(reason)
 	}
 }
 
-// observed is an answer with the route that gave it; "" if none is named.
-type observed struct {
+// routeRecorder records a response and the route that produced it.
+type routeRecorder struct {
 	recorder.Answer
 	route string
 }
 
-var _ route.Watcher = (*observed)(nil)
+var _ route.Watcher = (*routeRecorder)(nil)
 
-// Routed hears the route.
-func (o *observed) Routed(template string) { o.route = template }
+// Routed implements route.Watcher.
+func (o *routeRecorder) Routed(template string) { o.route = template }
 
-// observe tells of each request.
-func (f *Front) observe(next http.Handler) http.Handler {
-	events := f.shared.Events
+// observe is middleware that reports each request to Events.
+func (s *Server) observe(next http.Handler) http.Handler {
+	events := s.shared.Events
 	if events.Answered == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begun := time.Now()
 		if events.Begun != nil {
-			events.Begun(f.api.Name)
+			events.Begun(s.api.Name)
 		}
-		answer := &observed{Answer: recorder.Answer{ResponseWriter: w}}
+		answer := &routeRecorder{Answer: recorder.Answer{ResponseWriter: w}}
 		returned := false
-		defer func() { // also when the answer is cut off
+		defer func() { // also runs if the handler panics
 			if answer.Status == 0 {
 				answer.Status = http.StatusInternalServerError
 				if returned {
 					answer.Status = http.StatusOK
 				}
 			}
-			events.Answered(f.api.Name, answer.route, r.Method, answer.Status, time.Since(begun))
+			events.Answered(s.api.Name, answer.route, r.Method, answer.Status, time.Since(begun))
 		}()
 		next.ServeHTTP(answer, r)
 		returned = true

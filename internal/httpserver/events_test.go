@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
-// TestEvents looks at what is told of requests: the status that the client sees,
-// the route, and why something was refused.
+// Events report the status that the client sees, the route and the reason for a rejection.
 func TestEvents(t *testing.T) {
 	told := make(chan string, 10)
 	users := map[string]string{"admin": "secret"}
@@ -29,7 +29,7 @@ func TestEvents(t *testing.T) {
 			t.Error("nothing was sent", err)
 		}
 	}, func(a *API, s *Shared) {
-		s.Guard = NewGuard(Access{Users: users}, s.Logger)
+		s.Guard = auth.New(auth.Config{Users: users}, s.Logger)
 		s.Limits = Limits{Connections: 1, PerAddress: 1}
 		s.Events = Events{Begun: func(string) { told <- "begun" }, Refused: func(api, reason string) { told <- "refused " + reason },
 			Answered: func(api, route, method string, status int, took time.Duration) {
@@ -67,8 +67,8 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// A client for which there is no room is told of, whether or not it is answered.
-func TestRefusedConnectionsAreTold(t *testing.T) {
+// A rejected connection is reported whether or not it gets a response.
+func TestRejectedConnectionEvents(t *testing.T) {
 	told := make(chan string, 10)
 	held := make(chan struct{})
 	f := open(t, func(http.ResponseWriter, *http.Request) { held <- struct{}{}; <-held }, func(a *API, s *Shared) {

@@ -9,14 +9,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// From its first moment on a peer tells how it is, and one that is outside its
-// cluster tells why; everything else waits, or is refused.
-func TestHealthWhileNothingElseAnswers(t *testing.T) {
+// Health routes work during startup and outside the cluster, while other routes return errors.
+func TestHealthWhileUnavailable(t *testing.T) {
 	says := func(text string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write([]byte(text)) })
 	}
 	var outside *api.Error
-	f := &Front{shared: Shared{Outside: func() *api.Error { return outside }}, api: API{Deny: DenyREST, Health: says("health"),
+	f := &Server{shared: Shared{Outside: func() *api.Error { return outside }}, api: API{Deny: DenyREST, Health: says("health"),
 		Open: func(r *http.Request) bool {
 			return strings.HasPrefix(r.URL.Path, "/health") && r.URL.Path != "/health/alerts"
 		},

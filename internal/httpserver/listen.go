@@ -14,12 +14,11 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// socketMode is what the files of unix sockets are made with, less the umask:
-// 0600 with 0077, 0660 with 0007. To connect, a process must be able to write.
+// socketMode is the mode of Unix sockets before the umask, giving 0600 with umask 0077 and 0660
+// with 0007. Connecting requires write permission.
 const socketMode = 0o660
 
-// listen opens a listener on a multiaddr. A unix socket that a killed process
-// has left is replaced; one that somebody listens on is busy.
+// listen opens a TCP or Unix socket listener on a multiaddr.
 func listen(text string) (net.Listener, error) {
 	addr, err := multiaddr.NewMultiaddr(text)
 	if err != nil {
@@ -35,16 +34,16 @@ func listen(text string) (net.Listener, error) {
 	case "tcp", "tcp4", "tcp6":
 		return net.Listen(network, at)
 	}
-	return nil, errors.New("it is neither a TCP nor a unix address")
+	return nil, errors.New("not a TCP or Unix socket address")
 }
 
-// ListenUnix makes a unix socket with a mode, less the umask.
+// ListenUnix creates a Unix socket with the given mode, minus the umask. It replaces a stale
+// socket, but not one that is in use.
 func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	if err := removeStale(path); err != nil {
 		return nil, err
 	}
-	// The mode of the socket is that of its file from the first moment on, where
-	// the system has it so (Linux); elsewhere it is set behind.
+	// On Linux, fchmod before bind sets the mode of the file atomically. Other systems need the chmod below.
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), uint32(mode.Perm())) })
 	}}
@@ -62,7 +61,7 @@ func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	return l, nil
 }
 
-// removeStale removes a socket that nobody listens on any more, and nothing else.
+// removeStale removes path if it is a socket with no listener.
 func removeStale(path string) error {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -72,7 +71,7 @@ func removeStale(path string) error {
 		return err
 	}
 	if info.Mode().Type() != fs.ModeSocket {
-		return fmt.Errorf("%s exists and is no socket", path)
+		return fmt.Errorf("%s exists and is not a socket", path)
 	}
 	dialer := net.Dialer{Timeout: time.Second}
 	c, err := dialer.Dial("unix", path)
@@ -80,7 +79,7 @@ func removeStale(path string) error {
 		return errors.Join(syscall.EADDRINUSE, c.Close())
 	}
 	if !errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("the socket that is there may be in use: %w", err)
+		return fmt.Errorf("the existing socket may be in use: %w", err)
 	}
 	return os.Remove(path)
 }

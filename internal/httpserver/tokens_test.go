@@ -11,19 +11,20 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// A token stands for its user's password on every peer of the cluster, until it ends
-// or the password is changed, and gets no other.
+// A token works on every peer until it expires or the password changes, and cannot be used to get another.
 func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key := []byte("the cluster's secret, which all peers know")
-		access := func(password string) Access {
-			return Access{Users: map[string]string{"ann.b": password, "bob": "other"}, TokenKey: key}
+		access := func(password string) auth.Config {
+			return auth.Config{Users: map[string]string{"ann.b": password, "bob": "other"}, TokenKey: key}
 		}
 		a := API{Name: "test", Deny: DenyREST, Tokens: true}
-		peer := func(access Access) func(method, path, authorization string) (int, string) {
-			h := NewGuard(access, slog.New(slog.DiscardHandler)).wrap(a, http.HandlerFunc(hello))
+		peer := func(access auth.Config) func(method, path, authorization string) (int, string) {
+			h := protect(auth.New(access, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 			return func(method, path, authorization string) (int, string) {
 				r := httptest.NewRequest(method, path, nil)
 				if user, password, ok := strings.Cut(authorization, ":"); ok {
@@ -59,43 +60,28 @@ func TestTokens(t *testing.T) {
 			{"for another user", first, http.MethodGet, "/", "Ym9i" + given.Token[strings.Index(given.Token, "."):], 401},
 			{"after a change of the password", peer(access("new")), http.MethodGet, "/", given.Token, 401},
 			{"another cluster", peer(foreign), http.MethodGet, "/", given.Token, 401},
-			{"no key", peer(Access{Users: access("right").Users}), http.MethodGet, "/", given.Token, 401},
+			{"no key", peer(auth.Config{Users: access("right").Users}), http.MethodGet, "/", given.Token, 401},
 			{"nobody", first, http.MethodPost, "/token", "", 401},
-			{"no users", peer(Access{TokenKey: key, Hosts: []string{"example.com"}}), http.MethodPost, "/token", "", 401},
+			{"no users", peer(auth.Config{TokenKey: key, Hosts: []string{"example.com"}}), http.MethodPost, "/token", "", 401},
 		} {
 			if code, body := test.ask(test.method, test.path, test.token); code != test.want {
 				t.Errorf("%s: %d %s", test.what, code, body)
 			}
 		}
-		time.Sleep(tokenLife + time.Second)
+		time.Sleep(tokenTTL + time.Second)
 		if code, _ := second(http.MethodGet, "/", given.Token); code != http.StatusUnauthorized {
 			t.Errorf("a day later: %d", code)
 		}
 	})
 }
 
-// Trying a password on a token takes 600,000 rounds of PBKDF2 also with the cluster's
-// secret, which used join tokens have. All versions make the same token; this one was
-// computed with another implementation.
-func TestTokenIsSlowToGuess(t *testing.T) {
-	g := NewGuard(Access{Users: map[string]string{"ann": "right"}, TokenKey: []byte("the cluster's secret")}, slog.New(slog.DiscardHandler))
-	const want = "YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ"
-	r := httptest.NewRequest(http.MethodGet, "/", nil)
-	r.Header.Set("Authorization", "Bearer "+want)
-	if !g.access.Load().holdsToken(r, time.Unix(1999999999, 0)) {
-		t.Error("the token does not count")
-	}
-}
-
-// Who has a certificate, or a token, may still guess passwords by asking for tokens: that
-// is slow as everywhere.
-func TestAskingForTokensIsSlow(t *testing.T) {
+// Guessing passwords through POST /token is throttled even for a client with a certificate.
+func TestTokenRequestsAreThrottled(t *testing.T) {
 	ours := newAuthority(t, "ours")
 	known := &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{ours.cert, ours.cert}}}
 	clients := ours.load(t)
 	synctest.Test(t, func(t *testing.T) {
-		h := NewGuard(Access{Clients: clients, Users: map[string]string{"ann": "right"}, TokenKey: []byte("key")}, slog.New(slog.DiscardHandler)).
-			wrap(API{Name: "test", Deny: DenyREST, Tokens: true}, http.HandlerFunc(hello))
+		h := protect(auth.New(auth.Config{Clients: clients, Users: map[string]string{"ann": "right"}, TokenKey: []byte("key")}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyREST, Tokens: true}, http.HandlerFunc(hello))
 		ask := func(method string) int {
 			r := httptest.NewRequest(method, "/token", nil)
 			if r.TLS = known; method == http.MethodPost {
@@ -114,7 +100,7 @@ func TestAskingForTokensIsSlow(t *testing.T) {
 				t.Errorf("with a wrong password: %d", code)
 			}
 		}
-		if time.Since(begun) < 3*firstPause {
+		if time.Since(begun) < 3*initialDelay {
 			t.Errorf("%d guesses took %s", freeAttempts+3, time.Since(begun))
 		}
 	})

@@ -7,19 +7,17 @@ import (
 	"time"
 )
 
-// What is read, and thrown away, of a body whose request was answered before it
-// came to its end. Clients that look for an answer stop long before; the bounds
-// are for those that send everything first.
+// Limits on discarding the rest of a body after an early response. They matter only for clients
+// that send everything before they read.
 const (
 	maxBytes = 1 << 30
 	maxTime  = 30 * time.Second
-	maxIdle  = 5 * time.Second // between two reads
+	maxIdle  = 5 * time.Second // per read
 )
 
-// Handler answers requests with a body as next does, and lets next answer
-// before it has read the body. Closing a connection on which something
-// still comes resets it, and a reset takes away what the client has not read:
-// so the rest of the body is read, within bounds, before the connection ends.
+// Handler is middleware that lets next respond before it has read the request body. Closing a
+// connection with incoming data resets it, which can discard the response, so Handler first reads
+// the rest of the body, within limits.
 func Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, nested := r.Body.(*body); nested || r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0 {
@@ -27,23 +25,23 @@ func Handler(next http.Handler) http.Handler {
 			return
 		}
 		control := http.NewResponseController(w)
-		_ = control.EnableFullDuplex() // HTTP/2 has no need of it
-		b := &body{ReadCloser: r.Body, waits: r.Header.Get("Expect") != ""}
+		_ = control.EnableFullDuplex() // HTTP/2 is always full duplex
+		b := &body{ReadCloser: r.Body, expectsContinue: r.Header.Get("Expect") != ""}
 		own := *r
 		own.Body = b
 		returned := false
 		defer func() { b.drain(control, returned) }()
-		next.ServeHTTP(&closing{ResponseWriter: w, body: b}, &own)
+		next.ServeHTTP(&closingWriter{ResponseWriter: w, body: b}, &own)
 		returned = true
 	})
 }
 
-// body knows whether it was read to its end.
+// body records how far a request body was read.
 type body struct {
 	io.ReadCloser
-	ended atomic.Bool
-	waits bool        // the client sends nothing before it is told to
-	begun atomic.Bool // something was read, which tells it to
+	ended           atomic.Bool
+	expectsContinue bool        // the client waits for 100 Continue
+	begun           atomic.Bool // Read was called, which sends 100 Continue
 }
 
 func (b *body) Read(p []byte) (int, error) {
@@ -55,11 +53,10 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing: the server closes the body, and until then the rest may
-// have to be read.
+// Close does nothing, so that the rest can be drained. The server closes the body.
 func (b *body) Close() error { return nil }
 
-// drain reads the rest. flush: what was answered may still wait to be sent.
+// drain discards the rest of the body, first flushing the response if flush is set.
 func (b *body) drain(control *http.ResponseController, flush bool) {
 	if b.ended.Load() {
 		return
@@ -67,8 +64,8 @@ func (b *body) drain(control *http.ResponseController, flush bool) {
 	if flush && control.Flush() != nil {
 		return
 	}
-	if b.waits && !b.begun.Load() {
-		return // it will see the answer and send nothing
+	if b.expectsContinue && !b.begun.Load() {
+		return // the client will see the response and not send the body
 	}
 	last := time.Now().Add(maxTime)
 	buf := make([]byte, 32<<10)
@@ -77,7 +74,7 @@ func (b *body) drain(control *http.ResponseController, flush bool) {
 		if deadline.After(last) {
 			deadline = last
 		}
-		if time.Now().After(last) { // a stream has no deadline as long as something is there to read
+		if time.Now().After(last) { // an HTTP/2 stream ignores its deadline while data is buffered
 			return
 		}
 		_ = control.SetReadDeadline(deadline)
@@ -89,16 +86,15 @@ func (b *body) drain(control *http.ResponseController, flush bool) {
 	}
 }
 
-// closing ends the connection after an answer that came before the end of the
-// body: net/http must not use such a connection again, it panics with "invalid
-// concurrent Body.Read call".
-type closing struct {
+// closingWriter adds "Connection: close" to a response that starts before the end of the body.
+// Reusing such a connection makes net/http panic with "invalid concurrent Body.Read call".
+type closingWriter struct {
 	http.ResponseWriter
 	body  *body
 	begun bool
 }
 
-func (c *closing) WriteHeader(status int) {
+func (c *closingWriter) WriteHeader(status int) {
 	if !c.begun && status >= http.StatusOK {
 		c.begun = true
 		if !c.body.ended.Load() {
@@ -108,12 +104,12 @@ func (c *closing) WriteHeader(status int) {
 	c.ResponseWriter.WriteHeader(status)
 }
 
-func (c *closing) Write(data []byte) (int, error) {
+func (c *closingWriter) Write(data []byte) (int, error) {
 	if !c.begun {
 		c.WriteHeader(http.StatusOK)
 	}
 	return c.ResponseWriter.Write(data)
 }
 
-// Unwrap lets http.ResponseController reach what is beneath.
-func (c *closing) Unwrap() http.ResponseWriter { return c.ResponseWriter }
+// Unwrap supports http.ResponseController.
+func (c *closingWriter) Unwrap() http.ResponseWriter { return c.ResponseWriter }

@@ -1,2 +1,2 @@
-// Package bodydrain lets a client that still sends hear what it is told.
+// Package bodydrain makes sure that a client that is still uploading receives an early response.
 package bodydrain

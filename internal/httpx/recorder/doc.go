@@ -1,2 +1,2 @@
-// Package recorder remembers what an HTTP handler answered, for those who stand around it.
+// Package recorder records the status and size of HTTP responses, for logging and metrics middleware.
 package recorder

@@ -1,2 +1,3 @@
-// Package route has the words in which the HTTP APIs tell of their routes, to documents and to who measures requests.
+// Package route describes HTTP routes for the generated API references, and reports the matched
+// route to metrics middleware.
 package route

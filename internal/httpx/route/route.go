@@ -1,15 +1,20 @@
 package route
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
 
-// Watcher is an answer whose sender wants to know which route gave it.
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Watcher is implemented by a ResponseWriter that records the matched route.
 type Watcher interface {
-	// Routed hears the template of the route.
+	// Routed is called with the route's path template.
 	Routed(template string)
 }
 
-// Serves names the route that serves a request to who watches its answer: a
-// constant of the code, never something that a client chose.
+// Report passes template to the first Watcher among w and the writers it wraps. The template
+// becomes a metric label, so it must not come from the client.
 func Serves(w http.ResponseWriter, template string) {
 	for {
 		if watcher, ok := w.(Watcher); ok {
@@ -22,4 +27,67 @@ func Serves(w http.ResponseWriter, template string) {
 		}
 		w = inner.Unwrap()
 	}
+}
+
+// Route describes an API operation.
+type Route struct {
+	Method    string
+	Path      string     // gorilla/mux template
+	Summary   string     // description for the reference
+	Params    []Param    // query parameters of this route only
+	Sets      []Set      // query parameters shared with other routes
+	Body      *Body      // nil if the request has no body
+	Responses []any      // a value of each response type; empty means 204
+	Stream    bool       // the response is one JSON object per line, or 204 if there are none
+	Media     string     // response media type; empty means application/json
+	Errors    []api.Code // error codes besides those common to all routes
+	Example   string     // query string of the example request
+}
+
+// Set is a group of query parameters that several routes share.
+type Set struct {
+	Name   string // heading in the reference, in lower case
+	Params []Param
+}
+
+// All returns the route's own and shared parameters.
+func (r Route) All() []Param {
+	out := slices.Clone(r.Params)
+	for _, set := range r.Sets {
+		out = append(out, set.Params...)
+	}
+	return out
+}
+
+// Param describes a query parameter. Handlers can read only declared parameters.
+type Param struct {
+	Name        string // a name ending in "-KEY" matches every name with that prefix
+	Kind        Kind
+	Description string
+}
+
+// Kind is the type of a parameter's value.
+type Kind string
+
+// Parameter types, as named in the references.
+const (
+	Text     Kind = "text"
+	Bool     Kind = "true or false"
+	Integer  Kind = "integer"
+	Count    Kind = "integer, 0 or more"
+	Cid      Kind = "CID"
+	Cids     Kind = "CIDs"
+	Peer     Kind = "peer ID"
+	Names    Kind = "names"
+	Time     Kind = "time"
+	Duration Kind = "duration"
+	Object   Kind = "JSON object"
+)
+
+// Body describes a request body.
+type Body struct {
+	Media       string
+	Description string
+	Schema      any    // a value of the type of the body or of each line; nil for raw bytes
+	Example     string // example body, or curl arguments
 }

@@ -19,8 +19,8 @@ func (a around) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 func TestRouteReachesTheWatcher(t *testing.T) {
 	plain := httptest.NewRecorder()
-	Serves(plain, "/pins/{cid}")         // nobody watches: nothing happens
-	Serves(around{plain}, "/pins/{cid}") // nor here
+	Serves(plain, "/pins/{cid}") // no watcher: does nothing
+	Serves(around{plain}, "/pins/{cid}")
 	watcher := &watching{ResponseWriter: plain}
 	Serves(around{around{watcher}}, "/pins/{cid}")
 	if watcher.template != "/pins/{cid}" {

@@ -1,3 +1,3 @@
-// Package spool keeps what is written for readers that do not read yet, within
-// one budget of bytes.
+// Package spool buffers responses for clients that are not reading yet, in memory and in temporary
+// files, within a shared size budget.
 package spool

@@ -5,20 +5,20 @@ import (
 	"sync"
 )
 
-// Spool keeps what is written until it is read, in order: in memory, then in a
-// file. Writing never waits. One goroutine may write while another reads. It
-// has its share of the store's budget until it is closed.
+// Spool is a FIFO byte buffer that overflows from memory to a file. Writes never wait for the
+// reader. One goroutine may write while another reads. A Spool must be closed to release its part
+// of the store's budget.
 type Spool struct {
 	store *Store
 
 	mu       sync.Mutex
 	changed  sync.Cond
-	memory   []byte // not yet read; a part of what was taken
-	taken    int64  // of the store's memory
+	memory   []byte // unread data in memory
+	reserved int64  // bytes reserved from the store's memory budget
 	file     File
-	from, to int64 // what the file holds; it is newer than memory
+	from, to int64 // unread range of the file, which follows the data in memory
 	ended    bool
-	failed   error // why nothing can be written or read any more
+	err      error // sticky error
 }
 
 // New returns an empty spool.
@@ -28,16 +28,16 @@ func (s *Store) New() *Spool {
 	return q
 }
 
-// Write adds a copy of p to the end, all of it or nothing.
+// Write appends all of p, or nothing if it fails.
 func (q *Spool) Write(p []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	defer q.changed.Broadcast()
-	if q.failed != nil {
-		return 0, q.failed
+	if q.err != nil {
+		return 0, q.err
 	}
-	if n := int64(len(p)); q.to == 0 && q.taken+n <= q.store.limits.Small && q.store.takeMemory(n) {
-		q.taken += n
+	if n := int64(len(p)); q.to == 0 && q.reserved+n <= q.store.limits.Small && q.store.reserveMemory(n) {
+		q.reserved += n
 		q.memory = append(q.memory, p...)
 		return len(p), nil
 	}
@@ -47,20 +47,20 @@ func (q *Spool) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// writeFile adds p to the file. Caller holds mu.
+// writeFile appends p to the file. The caller holds mu.
 func (q *Spool) writeFile(p []byte) error {
 	n := int64(len(p))
-	if err := q.store.takeFile(q.to, n); err != nil {
+	if err := q.store.reserveFile(q.to, n); err != nil {
 		return err
 	}
 	err := q.open()
 	if err == nil {
 		_, err = q.file.WriteAt(p, q.to)
 	}
-	if err != nil { // part of p may lie there, beyond what counts
-		q.store.give(0, n)
-		q.failed = diskError(err)
-		return q.failed
+	if err != nil { // a partial write is beyond q.to and is ignored
+		q.store.release(0, n)
+		q.err = diskError(err)
+		return q.err
 	}
 	q.to += n
 	return nil
@@ -73,7 +73,7 @@ func (q *Spool) open() (err error) {
 	return err
 }
 
-// Read takes from the front. It waits for a writer, and ends after End.
+// Read blocks until there is data. It returns io.EOF once the spool is empty and End was called.
 func (q *Spool) Read(p []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -83,7 +83,7 @@ func (q *Spool) Read(p []byte) (int, error) {
 	if len(q.memory) > 0 {
 		n := copy(p, q.memory)
 		if q.memory = q.memory[n:]; len(q.memory) == 0 {
-			q.giveMemory()
+			q.releaseMemory()
 		}
 		return n, nil
 	}
@@ -97,28 +97,28 @@ func (q *Spool) Read(p []byte) (int, error) {
 	}
 	if err == nil && q.from == q.to {
 		err = q.file.Truncate(0)
-		q.giveFile()
+		q.releaseFile()
 	}
 	if err != nil {
-		q.failed = diskError(err)
-		return 0, q.failed
+		q.err = diskError(err)
+		return 0, q.err
 	}
 	return n, nil
 }
 
-// giveMemory gives back what memory took. Caller holds mu, and has emptied it.
-func (q *Spool) giveMemory() {
-	q.store.give(q.taken, 0)
-	q.memory, q.taken = nil, 0
+// releaseMemory drops the data in memory and releases its reservation. The caller holds mu.
+func (q *Spool) releaseMemory() {
+	q.store.release(q.reserved, 0)
+	q.memory, q.reserved = nil, 0
 }
 
-// giveFile gives back what the file took. Caller holds mu, and has emptied it.
-func (q *Spool) giveFile() {
-	q.store.give(0, q.to)
+// releaseFile releases the reservation of an emptied file. The caller holds mu.
+func (q *Spool) releaseFile() {
+	q.store.release(0, q.to)
 	q.from, q.to = 0, 0
 }
 
-// Len is how many bytes were written and not read; of nil none.
+// Len returns the number of unread bytes. It is 0 for a nil Spool.
 func (q *Spool) Len() int64 {
 	if q == nil {
 		return 0
@@ -130,7 +130,7 @@ func (q *Spool) Len() int64 {
 
 func (q *Spool) len() int64 { return int64(len(q.memory)) + q.to - q.from }
 
-// End lets readers come to the end.
+// End marks the end of the data.
 func (q *Spool) End() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -138,20 +138,20 @@ func (q *Spool) End() {
 	q.changed.Broadcast()
 }
 
-// Close forgets what was not read and gives the spool's share back. It may be
-// called twice, and on nil; nothing can be written afterwards.
+// Close discards unread data and releases the spool's budget. Later writes fail. It is idempotent
+// and safe on a nil Spool.
 func (q *Spool) Close() {
 	if q == nil {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.giveMemory()
+	q.releaseMemory()
 	if q.file != nil {
-		_ = q.file.Close() // nothing of it is needed
+		_ = q.file.Close() // the content is discarded
 		q.file = nil
 	}
-	q.giveFile()
-	q.ended, q.failed = true, io.ErrClosedPipe
+	q.releaseFile()
+	q.ended, q.err = true, io.ErrClosedPipe
 	q.changed.Broadcast()
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// small limits, so that little reaches them.
+// Small limits that are easy to reach.
 var small = Limits{Files: 1000, Each: 400, Memory: 100, Small: 60}
 
 func open(t *testing.T, limits Limits) *Store {
@@ -40,7 +40,7 @@ func write(t *testing.T, q *Spool, n int) {
 	}
 }
 
-// What is written comes out in order, whoever is faster, through memory and file.
+// Data is read in order, through memory and file, whichever side is faster.
 func TestOrder(t *testing.T) {
 	for _, s := range []*Store{open(t, Limits{Small: 1000}), InMemory()} {
 		q := s.New()
@@ -68,13 +68,13 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// All spools have one budget; what is read whole or closed is free for others.
+// Spools share one budget, which is released by reading everything or by closing.
 func TestBudget(t *testing.T) {
 	s := open(t, small)
 	var spools []*Spool
 	for range 3 {
 		q := s.New()
-		write(t, q, 60)  // in memory, but of the second one
+		write(t, q, 60)  // in memory, except for the second spool
 		write(t, q, 200) // in a file
 		spools = append(spools, q)
 	}
@@ -106,7 +106,7 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// A folder holds nothing of a process that is gone, and no names of what is kept.
+// Open removes leftover files, and open files are unlinked.
 func TestLeftovers(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "spool")
 	if err := os.MkdirAll(filepath.Join(dir, "folder"), 0o700); err != nil {
@@ -129,11 +129,11 @@ func TestLeftovers(t *testing.T) {
 	}
 	q.Close()
 
-	file, err := os.CreateTemp(dir, "answer-*") // as where an open file keeps its name
+	file, err := os.CreateTemp(dir, "answer-*") // as on systems that cannot unlink open files
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := (named{file}).Close(); err != nil {
+	if err := (removeOnClose{file}).Close(); err != nil {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {

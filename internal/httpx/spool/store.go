@@ -1,6 +1,7 @@
 package spool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -13,28 +14,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Limits bound what spools keep, in bytes. A zero field has a default.
+// Limits bounds the size of spools, in bytes. Zero fields take their default.
 type Limits struct {
-	Files  int64 // of all spools, in files; zero: 1 GiB
-	Each   int64 // of one spool, in its file; zero: a quarter of Files
-	Memory int64 // of all spools, in memory; zero: 64 MiB
-	Small  int64 // of one spool, in memory, before its file begins; zero: 1 MiB
+	Files  int64 // all files together; default 1 GiB
+	Each   int64 // the file of one spool; default a quarter of Files
+	Memory int64 // memory of all spools; default 64 MiB
+	Small  int64 // memory of one spool before it overflows to a file; default 1 MiB
 }
 
 func (l Limits) withDefaults() Limits {
-	set := func(limit *int64, value int64) {
-		if *limit == 0 {
-			*limit = value
-		}
-	}
-	set(&l.Files, 1<<30)
-	set(&l.Each, max(l.Files/4, 1))
-	set(&l.Memory, 64<<20)
-	set(&l.Small, 1<<20)
+	l.Files = cmp.Or(l.Files, 1<<30)
+	l.Each = cmp.Or(l.Each, max(l.Files/4, 1))
+	l.Memory = cmp.Or(l.Memory, 64<<20)
+	l.Small = cmp.Or(l.Small, 1<<20)
 	return l
 }
 
-// File is what a spool needs of a file.
+// File is the temporary file of a spool.
 type File interface {
 	ReadAt(p []byte, off int64) (int, error)
 	WriteAt(p []byte, off int64) (int, error)
@@ -42,46 +38,45 @@ type File interface {
 	Close() error
 }
 
-// Store is the budget and the folder of the spools of a process. One in whose
-// folder nothing can be written still keeps what is small.
+// Store creates spools and enforces their shared limits. If its directory is not writable, spools
+// that fit in memory still work.
 type Store struct {
 	limits Limits
-	create func() (File, error) // a file that is gone once it is closed; nil: all is in memory
+	create func() (File, error) // creates a file that is deleted on Close; nil for memory only
 
 	mu     sync.Mutex
-	memory int64 // that is taken
-	files  int64 // bytes in files that are taken
+	memory int64 // bytes reserved in memory
+	files  int64 // bytes reserved in files
 }
 
-// Open returns a store whose files lie in dir, which it makes and empties: what
-// lies there was left behind by a crash. Nobody else may use dir.
+// Open returns a store that keeps its files in dir. It creates dir and deletes anything in it, such
+// as files left by a crash.
 func Open(dir string, limits Limits) (*Store, error) {
 	if info, err := os.Lstat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s must be a folder, in which answers wait for their clients; remove it", dir)
+		return nil, fmt.Errorf("%s must be a directory, used to buffer responses; remove it", dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder of answers that wait: %w", err)
+		return nil, fmt.Errorf("create the response buffer directory: %w", err)
 	}
 	left, err := os.ReadDir(dir)
 	for _, entry := range left {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry.Name())))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("empty the folder of answers that wait: %w", err)
+		return nil, fmt.Errorf("empty the response buffer directory: %w", err)
 	}
 	return New(func() (File, error) { return createIn(dir) }, limits), nil
 }
 
-// New returns a store whose files create makes; each must be gone for good once
-// it is closed.
+// New returns a store that gets its files from create. Closing such a file must delete it.
 func New(create func() (File, error), limits Limits) *Store {
 	return &Store{limits: limits.withDefaults(), create: create}
 }
 
-// InMemory returns a store without files: what it keeps is in memory.
+// InMemory returns a store that uses no files.
 func InMemory() *Store { return New(nil, Limits{Small: 64 << 20}) }
 
-// createIn makes a file that has no name any more where that is possible.
+// createIn creates a temporary file and unlinks it immediately, if the system allows that.
 func createIn(dir string) (File, error) {
 	file, err := os.CreateTemp(dir, "answer-*") // 0600
 	if err != nil {
@@ -90,22 +85,22 @@ func createIn(dir string) (File, error) {
 	if os.Remove(file.Name()) == nil {
 		return file, nil
 	}
-	return named{file}, nil
+	return removeOnClose{file}, nil
 }
 
-// named is a file that some systems let nobody remove while it is open.
-type named struct{ *os.File }
+// removeOnClose is a file on a system that cannot unlink open files.
+type removeOnClose struct{ *os.File }
 
-func (n named) Close() error { return errors.Join(n.File.Close(), os.Remove(n.Name())) }
+func (n removeOnClose) Close() error { return errors.Join(n.File.Close(), os.Remove(n.Name())) }
 
-// Used is how many bytes all spools hold, in memory and in files.
+// Used returns the bytes that all spools hold in memory and in files.
 func (s *Store) Used() (memory, files int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.memory, s.files
 }
 
-func (s *Store) takeMemory(n int64) bool {
+func (s *Store) reserveMemory(n int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.memory+n > s.limits.Memory {
@@ -115,35 +110,38 @@ func (s *Store) takeMemory(n int64) bool {
 	return true
 }
 
-// takeFile takes n more bytes for a file that has so many. The error is
-// too_large when it is the only reason, else unavailable.
-func (s *Store) takeFile(has, n int64) error {
+// reserveFile reserves n more bytes for a file of the given size. The error has code too_large if
+// this file exceeds its own limit, and unavailable otherwise.
+func (s *Store) reserveFile(size, n int64) error {
 	if s.create == nil {
-		return api.Errorf(api.CodeUnavailable, "too many answers wait in memory for clients that do not read yet; try again later, or read while you send")
+		return api.Errorf(api.CodeUnavailable, "too many responses are buffered in memory for clients that are not reading; "+
+			"try again later, or read the response while sending")
 	}
-	if has+n > s.limits.Each {
-		return api.Errorf(api.CodeTooLarge, "the answer has more than %s, which are not kept for a client that does not read yet; read while you send, or ask for less at a time", humanize.IBytes(uint64(s.limits.Each)))
+	if size+n > s.limits.Each {
+		return api.Errorf(api.CodeTooLarge, "the response exceeds the %s that is buffered for a client that is not reading; "+
+			"read the response while sending, or make a smaller request", humanize.IBytes(uint64(s.limits.Each)))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.files+n > s.limits.Files {
-		return api.Errorf(api.CodeUnavailable, "the answers that wait for clients that do not read yet take all of the %s that this peer keeps for them; try again later, or read while you send", humanize.IBytes(uint64(s.limits.Files)))
+		return api.Errorf(api.CodeUnavailable, "this peer's response buffer of %s is full of responses that clients have not read; "+
+			"try again later, or read the response while sending", humanize.IBytes(uint64(s.limits.Files)))
 	}
 	s.files += n
 	return nil
 }
 
-func (s *Store) give(memory, files int64) {
+func (s *Store) release(memory, files int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.memory -= memory
 	s.files -= files
 }
 
-// diskError is an error of a file with its code.
+// diskError wraps a file error with an API error code.
 func diskError(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return api.Errorf(api.CodeNoSpace, "the disk of this peer is full, so the answer cannot be kept until it is read: %w", err)
+		return api.Errorf(api.CodeNoSpace, "cannot buffer the response: this peer's disk is full: %w", err)
 	}
-	return api.Errorf(api.CodeInternal, "keep the answer in a file until it is read: %w", err)
+	return api.Errorf(api.CodeInternal, "buffer the response in a file: %w", err)
 }

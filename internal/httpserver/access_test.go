@@ -14,19 +14,21 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// libp2pAddr is that of a stream.
+// libp2pAddr is the local address of a libp2p stream.
 type libp2pAddr struct{}
 
 func (libp2pAddr) Network() string { return "libp2p" }
-func (libp2pAddr) String() string  { return "a peer" }
+
+func (libp2pAddr) String() string { return "a peer" }
 
 func TestHosts(t *testing.T) {
 	a := API{Name: "test", Deny: DenyREST, Open: func(r *http.Request) bool { return r.URL.Path == "/health" }}
-	h := NewGuard(Access{Hosts: []string{"Peer0:9094", "front.example."}}, slog.New(slog.DiscardHandler)).wrap(a, http.HandlerFunc(hello))
+	h := protect(auth.New(auth.Config{Hosts: []string{"Peer0:9094", "front.example."}}, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 	unix := context.WithValue(t.Context(), http.LocalAddrContextKey, net.Addr(&net.UnixAddr{Name: "/x", Net: "unix"}))
-	stream := context.WithValue(t.Context(), http.LocalAddrContextKey, (&stream{local: libp2pAddr{}}).LocalAddr())
+	stream := context.WithValue(t.Context(), http.LocalAddrContextKey, (&streamConn{local: libp2pAddr{}}).LocalAddr())
 	for _, test := range []struct {
 		name, host, path, origin string
 		unix, stream             bool
@@ -67,10 +69,9 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// An API that checks web pages by itself hears of all of them, but under no
-// name that is not this peer's.
-func TestPagesAreCheckedByTheAPI(t *testing.T) {
-	h := NewGuard(Access{}, slog.New(slog.DiscardHandler)).wrap(API{Name: "test", Deny: DenyKubo, ChecksPages: true}, http.HandlerFunc(hello))
+// An API that checks origins itself sees every origin, but the Host check still applies.
+func TestSkipOriginCheck(t *testing.T) {
+	h := protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyKubo, ChecksPages: true}, http.HandlerFunc(hello))
 	for host, want := range map[string]int{"localhost:9095": http.StatusOK, "evil.example:9095": http.StatusForbidden} {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
 		r.Host = host
@@ -82,13 +83,12 @@ func TestPagesAreCheckedByTheAPI(t *testing.T) {
 	}
 }
 
-// Who guesses is slowed down; those who know are not, nor is anybody elsewhere.
-// The log names the address and no password.
-func TestWrongPasswordsAreSlowedDown(t *testing.T) {
+// Password guessing is throttled, without affecting valid logins or other addresses. The log has
+// the address and no password.
+func TestFailedLoginsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		h := NewGuard(Access{Users: map[string]string{"ann": "right"}}, slog.New(slog.NewTextHandler(&log, nil))).
-			wrap(API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
+		h := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.NewTextHandler(&log, nil))), API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
 		ask := func(from, user, password string) *httptest.ResponseRecorder {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
 			r.RemoteAddr = from
@@ -120,7 +120,7 @@ func TestWrongPasswordsAreSlowedDown(t *testing.T) {
 		if waited := time.Since(begun); waited > 0 {
 			t.Errorf("the right ones waited %s", waited)
 		}
-		// At once, from many connections.
+		// Concurrent guesses.
 		codes := make(chan int, 100)
 		for range 100 {
 			go func() { codes <- ask(neighbour, "ann", "guessed-secret").Code }()
@@ -147,21 +147,9 @@ func TestWrongPasswordsAreSlowedDown(t *testing.T) {
 	})
 }
 
-// What is remembered of addresses and credentials is bounded.
-func TestThrottleIsBounded(t *testing.T) {
-	throttle, now := newThrottle(), time.Now()
-	for i := range 3 * maxAddresses {
-		throttle.wrong(addressOf(&net.TCPAddr{IP: net.IPv4(10, byte(i>>16), byte(i>>8), byte(i))}), now)
-		throttle.right(strings.Repeat("x", i%200)+string(rune(i)), "ann", "right")
-	}
-	if len(throttle.offenders) > maxAddresses || len(throttle.known) > maxCredentials {
-		t.Errorf("%d addresses, %d credentials", len(throttle.offenders), len(throttle.known))
-	}
-}
-
-// Users can be changed while the API is served; the old ones are out at once.
+// Changing the users takes effect immediately.
 func TestUsersChange(t *testing.T) {
-	g := NewGuard(Access{Users: map[string]string{"ann": "old"}}, slog.New(slog.DiscardHandler))
+	g := auth.New(auth.Config{Users: map[string]string{"ann": "old"}}, slog.New(slog.DiscardHandler))
 	f := open(t, hello, func(_ *API, s *Shared) { s.Guard = g })
 	_, addr := address(f, 0)
 	ask := func(password string) int {
@@ -181,7 +169,7 @@ func TestUsersChange(t *testing.T) {
 	if got := ask("old"); got != http.StatusOK {
 		t.Error(got)
 	}
-	g.Set(Access{Users: map[string]string{"ann": "new"}})
+	g.Set(auth.Config{Users: map[string]string{"ann": "new"}})
 	if got := ask("old"); got != http.StatusUnauthorized {
 		t.Error(got)
 	}
@@ -190,16 +178,15 @@ func TestUsersChange(t *testing.T) {
 	}
 }
 
-// A reload of the settings forgets nobody whose credentials stay right, so that
-// who shares an address with somebody who guesses is not locked out; those that
-// are right no longer are refused.
-func TestReloadKeepsWhoIsKnown(t *testing.T) {
+// A reload keeps cached logins that are still valid, so that users who share an address with a
+// guesser are not locked out. Revoked credentials are rejected.
+func TestReloadKeepsCachedLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := NewGuard(Access{Users: map[string]string{"ann": "right", "bob": "old", "eve": "out"}}, slog.New(slog.DiscardHandler))
-		h := g.wrap(API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
+		g := auth.New(auth.Config{Users: map[string]string{"ann": "right", "bob": "old", "eve": "out"}}, slog.New(slog.DiscardHandler))
+		h := protect(g, API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
 		ask := func(authorization string) int {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
-			r.RemoteAddr = "10.0.0.1:1" // of the proxy that all come through
+			r.RemoteAddr = "10.0.0.1:1" // a reverse proxy that all clients share
 			if user, password, ok := strings.Cut(authorization, ":"); ok {
 				r.SetBasicAuth(user, password)
 			} else {
@@ -214,13 +201,13 @@ func TestReloadKeepsWhoIsKnown(t *testing.T) {
 				t.Fatalf("%s: %d", given, got)
 			}
 		}
-		g.Set(Access{Users: map[string]string{"ann": "right", "bob": "new"}})
+		g.Set(auth.Config{Users: map[string]string{"ann": "right", "bob": "new"}})
 		for range 2 * freeAttempts {
 			ask("ann:guessed")
 		}
 		guess := make(chan int)
 		go func() { guess <- ask("ann:guessed") }()
-		synctest.Wait() // the address has to wait now
+		synctest.Wait() // the address is now throttled
 		for given, want := range map[string]int{"ann:right": 200, "right": 200, "bob:new": 429, "bob:old": 429, "old": 429, "eve:out": 429, "out": 429} {
 			if got := ask(given); got != want {
 				t.Errorf("%s after the reload: %d, want %d", given, got, want)
@@ -236,8 +223,8 @@ func TestReloadKeepsWhoIsKnown(t *testing.T) {
 	})
 }
 
-// What is open tells more to who may use the API, and nobody can guess by it.
-func TestOpenTellsStrangersLess(t *testing.T) {
+// Open routes give details only to authenticated callers, and do not allow unthrottled guessing.
+func TestOpenRoutesHideDetails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		says := func(text string) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) })
@@ -256,8 +243,8 @@ func TestOpenTellsStrangersLess(t *testing.T) {
 			}
 			return w.Body.String()
 		}
-		users := NewGuard(Access{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)).wrap(a, says("all"))
-		nobody := NewGuard(Access{}, slog.New(slog.DiscardHandler)).wrap(a, says("all"))
+		users := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)), a, says("all"))
+		nobody := protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), a, says("all"))
 		for _, test := range []struct {
 			h                          http.Handler
 			host, path, password, want string
@@ -269,7 +256,7 @@ func TestOpenTellsStrangersLess(t *testing.T) {
 			{users, "x", "/id", "right", "all"},
 			{nobody, "localhost", "/health", "", "all"},
 			{nobody, "localhost", "/id", "", "all"},
-			{nobody, "page.example", "/health", "", "less"}, // of a web page, by DNS rebinding
+			{nobody, "page.example", "/health", "", "less"}, // DNS rebinding
 			{nobody, "page.example", "/id", "", "Forbidden"},
 		} {
 			if got := ask(test.h, test.host, test.path, test.password); got != test.want {
@@ -277,7 +264,7 @@ func TestOpenTellsStrangersLess(t *testing.T) {
 			}
 		}
 		var log bytes.Buffer
-		fresh := NewGuard(Access{Users: map[string]string{"ann": "right"}}, slog.New(slog.NewTextHandler(&log, nil))).wrap(a, says("all"))
+		fresh := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.NewTextHandler(&log, nil))), a, says("all"))
 		for range 2 * freeAttempts {
 			ask(fresh, "x", "/health", "guessed")
 		}
@@ -294,13 +281,15 @@ func TestOpenTellsStrangersLess(t *testing.T) {
 	})
 }
 
-// What is done for a request knows who made it.
-func TestAsker(t *testing.T) {
-	var got api.Asker
-	seen := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = api.AskerOf(r.Context()) })
+// The request context identifies the caller.
+func TestCaller(t *testing.T) {
+	var got api.Caller
+	seen := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = api.CallerOf(r.Context()) })
 	key := []byte("secret")
-	guard := NewGuard(Access{Users: map[string]string{"ops": "a", "svc": "b.c"}, TokenKey: key}, slog.New(slog.DiscardHandler))
-	token, err := guard.access.Load().token("svc", time.Now().Add(time.Hour))
+	guard := auth.New(auth.Config{Users: map[string]string{"ops": "a", "svc": "b.c"}, TokenKey: key}, slog.New(slog.DiscardHandler))
+	login := httptest.NewRequest(http.MethodPost, "/token", nil)
+	login.SetBasicAuth("svc", "b.c")
+	token, err := guard.Policy().IssueToken(login)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -310,12 +299,12 @@ func TestAsker(t *testing.T) {
 	}{
 		"password":           {func(r *http.Request) { r.SetBasicAuth("ops", "a") }, "ops"},
 		"password as bearer": {func(r *http.Request) { r.Header.Set("Authorization", "Bearer b.c") }, "svc"},
-		"token":              {func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) }, "svc"},
+		"token":              {func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token.Token) }, "svc"},
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		test.auth(r)
-		got = api.Asker{}
-		guard.wrap(API{Name: "test", Deny: DenyREST}, seen).ServeHTTP(httptest.NewRecorder(), r)
+		got = api.Caller{}
+		protect(guard, API{Name: "test", Deny: DenyREST}, seen).ServeHTTP(httptest.NewRecorder(), r)
 		if got.User != test.want || got.From != "192.0.2.1" {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -323,8 +312,19 @@ func TestAsker(t *testing.T) {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Host, r.RemoteAddr = "localhost", "@"
 	r.SetBasicAuth("made up", "")
-	NewGuard(Access{}, slog.New(slog.DiscardHandler)).wrap(API{Name: "test", Deny: DenyREST}, seen).ServeHTTP(httptest.NewRecorder(), r)
-	if got != (api.Asker{}) {
+	protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyREST}, seen).ServeHTTP(httptest.NewRecorder(), r)
+	if got != (api.Caller{}) {
 		t.Errorf("without credentials: %+v", got)
 	}
+}
+
+// The limits of package auth that these tests observe.
+const (
+	freeAttempts = 10
+	initialDelay = time.Second / 4
+	tokenTTL     = 24 * time.Hour
+)
+
+func protect(authenticator *auth.Authenticator, a API, next http.Handler) http.Handler {
+	return a.checkAccess(authenticator, next)
 }

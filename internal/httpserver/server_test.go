@@ -27,20 +27,21 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// patience is how long a test waits for what must come.
-const patience = 20 * time.Second
+// waitTimeout is how long a test waits for an expected event.
+const waitTimeout = 20 * time.Second
 
-// quick are deadlines short enough for tests.
-var quick = Timeouts{Idle: 300 * time.Millisecond, Pause: 300 * time.Millisecond, Trickle: 600 * time.Millisecond, Drain: 300 * time.Millisecond}
+// shortTimeouts are short enough for tests.
+var shortTimeouts = Timeouts{Idle: 300 * time.Millisecond, Pause: 300 * time.Millisecond, Trickle: 600 * time.Millisecond, Drain: 300 * time.Millisecond}
 
-// open runs a front until the test ends.
-func open(t *testing.T, handler http.HandlerFunc, change func(*API, *Shared)) *Front {
+// open runs a server until the test ends.
+func open(t *testing.T, handler http.HandlerFunc, change func(*API, *Shared)) *Server {
 	t.Helper()
 	a := API{Name: "test", Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Deny: DenyREST, Open: func(r *http.Request) bool { return r.URL.Path == "/health" }}
 	logger := slog.New(slog.DiscardHandler)
-	s := Shared{Guard: NewGuard(Access{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
+	s := Shared{Guard: auth.New(auth.Config{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
 	if change != nil {
 		change(&a, &s)
 	}
@@ -54,7 +55,7 @@ func open(t *testing.T, handler http.HandlerFunc, change func(*API, *Shared)) *F
 }
 
 // run serves until the test ends.
-func run(t *testing.T, f *Front) {
+func run(t *testing.T, f *Server) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -67,13 +68,13 @@ func run(t *testing.T, f *Front) {
 	})
 }
 
-func address(f *Front, i int) (network, addr string) {
-	a := f.gates[i].Addr()
+func address(f *Server, i int) (network, addr string) {
+	a := f.listeners[i].Addr()
 	return a.Network(), a.String()
 }
 
 // dial opens a raw connection and closes it with the test.
-func dial(t *testing.T, f *Front, from string) net.Conn {
+func dial(t *testing.T, f *Server, from string) net.Conn {
 	t.Helper()
 	var dialer net.Dialer
 	if from != "" {
@@ -85,7 +86,7 @@ func dial(t *testing.T, f *Front, from string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	_ = c.SetDeadline(time.Now().Add(patience))
+	_ = c.SetDeadline(time.Now().Add(waitTimeout))
 	return c
 }
 
@@ -105,14 +106,14 @@ func receive(t *testing.T, c net.Conn) *http.Response {
 	return response
 }
 
-// await returns what comes from a channel.
+// await receives from a channel or fails the test.
 func await[T any](t *testing.T, what string, from <-chan T) T {
 	t.Helper()
 	select {
 	case got := <-from:
 		return got
-	case <-time.After(patience):
-		t.Fatalf("%s: nothing came within %s", what, patience)
+	case <-time.After(waitTimeout):
+		t.Fatalf("%s: nothing came within %s", what, waitTimeout)
 		panic("unreachable")
 	}
 }
@@ -121,8 +122,8 @@ const plainGet = "GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
 
 func hello(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }
 
-// Connections that ask nothing make way, whether they never did or not any more.
-func TestQuietConnectionsMakeWay(t *testing.T) {
+// Idle connections are evicted, whether or not they have served a request.
+func TestIdleConnectionsAreEvicted(t *testing.T) {
 	f := open(t, hello, func(_ *API, s *Shared) { s.Limits = Limits{Connections: 8, PerAddress: 8} })
 	var kept []net.Conn
 	for i := range 40 {
@@ -133,12 +134,12 @@ func TestQuietConnectionsMakeWay(t *testing.T) {
 				t.Fatalf("connection %d: %s", i, got.Status)
 			}
 		}
-		for i == 0 && f.gates[0].resting() == 0 { // the server notes that after its answer
+		for i == 0 && f.listeners[0].idleCount() == 0 { // the server marks it idle after the response
 			runtime.Gosched()
 		}
 		kept = append(kept, c)
 	}
-	if n := f.gates[0].held(); n > 8 {
+	if n := f.listeners[0].openCount(); n > 8 {
 		t.Errorf("%d connections are held", n)
 	}
 	if _, err := kept[0].Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -149,20 +150,19 @@ func TestQuietConnectionsMakeWay(t *testing.T) {
 	}
 }
 
-func (g *gate) held() int {
+func (g *limitListener) openCount() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.count
 }
 
-func (g *gate) resting() int {
+func (g *limitListener) idleCount() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.quiet.Len()
+	return g.idle.Len()
 }
 
-// A listener that is full of running requests says so to the next client, and
-// one address cannot fill it.
+// A listener full of active requests rejects the next client, and one address cannot fill it.
 func TestFullListener(t *testing.T) {
 	release, running := make(chan struct{}), make(chan struct{}, 8)
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
@@ -193,7 +193,7 @@ func TestFullListener(t *testing.T) {
 	}
 }
 
-// endless writes until it cannot.
+// endless writes until a write fails.
 func endless(ended chan<- error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		chunk := bytes.Repeat([]byte("x"), 256<<10)
@@ -206,20 +206,20 @@ func endless(ended chan<- error) http.HandlerFunc {
 	}
 }
 
-// clients are the ways to reach a front.
-func eachWay(t *testing.T, test func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Front) string)) {
+// eachProtocol runs test once for each way of reaching a server.
+func eachProtocol(t *testing.T, test func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string)) {
 	for _, secure := range []bool{false, true} {
 		name := map[bool]string{false: "HTTP/1", true: "HTTP/2"}[secure]
 		t.Run(name, func(t *testing.T) {
 			transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: secure}
 			t.Cleanup(transport.CloseIdleConnections)
 			change := func(_ *API, s *Shared) {
-				s.Timeouts = quick
+				s.Timeouts = shortTimeouts
 				if secure {
 					s.Certificate = newCertificate(t, filepath.Join(t.TempDir(), "tls"), time.Hour*24*90).load(t)
 				}
 			}
-			base := func(f *Front) string {
+			base := func(f *Server) string {
 				_, addr := address(f, 0)
 				return map[bool]string{false: "http://", true: "https://"}[secure] + addr
 			}
@@ -228,10 +228,9 @@ func eachWay(t *testing.T, test func(t *testing.T, change func(*API, *Shared), c
 	}
 }
 
-// A client that stops reading ends its request, and not that of another one on
-// the same connection.
+// A client that stops reading loses its request, but not others on the same connection.
 func TestClientThatStopsReading(t *testing.T) {
-	eachWay(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Front) string) {
+	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
 		ended := make(chan error, 1)
 		f := open(t, endless(ended), change)
 		response, err := client.Get(base(f))
@@ -245,7 +244,7 @@ func TestClientThatStopsReading(t *testing.T) {
 	})
 }
 
-// A client that reads slowly, but reads, is served to the end.
+// A slow but steady reader gets the complete response.
 func TestSlowReader(t *testing.T) {
 	const size = 16 << 20
 	f := open(t, func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(make([]byte, size)) },
@@ -253,7 +252,7 @@ func TestSlowReader(t *testing.T) {
 	c := dial(t, f, "")
 	send(t, c, plainGet)
 	response := receive(t, c)
-	pause := time.NewTicker(quick.Idle / 4)
+	pause := time.NewTicker(shortTimeouts.Idle / 4)
 	defer pause.Stop()
 	total := int64(0)
 	for {
@@ -268,10 +267,9 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// A client that stops sending ends its request: its reader gets an error, and
-// with it what was held for it is free.
+// When a client stops sending, the handler's read fails, which releases its resources.
 func TestClientThatStopsSending(t *testing.T) {
-	eachWay(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Front) string) {
+	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
 		ended := make(chan error, 1)
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
 			_, err := io.Copy(io.Discard, r.Body)
@@ -294,16 +292,16 @@ func TestClientThatStopsSending(t *testing.T) {
 	})
 }
 
-// A client that sends a byte now and then is no better.
+// A client that trickles single bytes times out too.
 func TestTrickle(t *testing.T) {
 	ended := make(chan error, 1)
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
 		_, err := io.Copy(io.Discard, r.Body)
 		ended <- err
-	}, func(_ *API, s *Shared) { s.Timeouts = quick })
+	}, func(_ *API, s *Shared) { s.Timeouts = shortTimeouts })
 	c := dial(t, f, "")
 	send(t, c, "POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1000000\r\n\r\n")
-	pause := time.NewTicker(quick.Idle / 6)
+	pause := time.NewTicker(shortTimeouts.Idle / 6)
 	defer pause.Stop()
 	for {
 		select {
@@ -314,17 +312,16 @@ func TestTrickle(t *testing.T) {
 			return
 		case <-pause.C:
 			_, _ = c.Write([]byte("x"))
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			t.Fatal("the trickle is read for ever")
 		}
 	}
 }
 
-// What computes for long is left alone, also behind a request body that was
-// read or was not; and the connection can be used again.
-func TestLongWorkIsLeftAlone(t *testing.T) {
-	const idle = time.Second // which each write has, too, also on a busy machine
-	eachWay(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Front) string) {
+// A slow handler does not time out, whether or not it read the body, and the connection stays reusable.
+func TestSlowHandlerDoesNotTimeOut(t *testing.T) {
+	const idle = time.Second // long enough for each write on a busy machine
+	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/unread" {
 				_, _ = io.Copy(io.Discard, r.Body)
@@ -361,8 +358,8 @@ func TestLongWorkIsLeftAlone(t *testing.T) {
 	})
 }
 
-// A request whose body pauses while nothing is held for it goes on.
-func TestPatientRequest(t *testing.T) {
+// A request without a body timeout survives a pause.
+func TestNoBodyTimeout(t *testing.T) {
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		w.WriteHeader(http.StatusOK)
@@ -370,28 +367,28 @@ func TestPatientRequest(t *testing.T) {
 		got, err := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %v", got, err)
 	}, func(a *API, s *Shared) {
-		s.Timeouts = quick
+		s.Timeouts = shortTimeouts
 		a.Patient = func(r *http.Request) bool { return r.URL.Path == "/bulk" }
 	})
 	c := dial(t, f, "")
 	send(t, c, "POST /bulk HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 2\r\n\r\na")
 	response := receive(t, c)
-	<-time.After(3 * quick.Idle)
+	<-time.After(3 * shortTimeouts.Idle)
 	send(t, c, "b")
 	if got, err := io.ReadAll(io.LimitReader(response.Body, 8)); err != nil || string(got) != "ab <nil>" {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
 
-// The rest of a request that its handler did not read is not waited for long.
-func TestRestOfARequest(t *testing.T) {
+// Draining an unread body times out quickly.
+func TestDrainTimeout(t *testing.T) {
 	for _, duplex := range []bool{false, true} {
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
 			if duplex {
 				_ = http.NewResponseController(w).EnableFullDuplex()
 			}
 			hello(w, r)
-		}, func(_ *API, s *Shared) { s.Timeouts = quick })
+		}, func(_ *API, s *Shared) { s.Timeouts = shortTimeouts })
 		c := dial(t, f, "")
 		send(t, c, "POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello")
 		if got, err := io.ReadAll(c); err != nil || !strings.Contains(string(got), "hello") {
@@ -400,7 +397,7 @@ func TestRestOfARequest(t *testing.T) {
 	}
 }
 
-// TestSeveralListeners: TCP and unix, with TLS and without.
+// TCP and Unix socket listeners, with and without TLS.
 func TestSeveralListeners(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		dir := t.TempDir()
@@ -415,7 +412,7 @@ func TestSeveralListeners(t *testing.T) {
 		if len(f.Addrs()) != 3 {
 			t.Fatalf("listens on %v", f.Addrs())
 		}
-		for i := range f.gates {
+		for i := range f.listeners {
 			network, addr := address(f, i)
 			transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true,
 				DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -439,7 +436,7 @@ func TestSeveralListeners(t *testing.T) {
 	}
 }
 
-// leaveStale makes a socket as a killed process leaves it.
+// leaveStale creates a socket file without a listener, as a killed process would.
 func leaveStale(t *testing.T, path string) {
 	t.Helper()
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path})
@@ -452,7 +449,7 @@ func leaveStale(t *testing.T, path string) {
 	}
 }
 
-// A socket that is in use, and a file that is none, are left alone.
+// A socket in use and a file that is not a socket are not replaced.
 func TestSocketInUse(t *testing.T) {
 	dir := t.TempDir()
 	used := filepath.Join(dir, "used")
@@ -476,7 +473,7 @@ func TestSocketInUse(t *testing.T) {
 	}
 }
 
-// pair is a certificate's files.
+// pair holds the paths of a certificate and its key.
 type pair struct{ cert, key string }
 
 func newCertificate(t *testing.T, base string, valid time.Duration) pair {
@@ -507,7 +504,7 @@ func (p pair) write(t *testing.T, valid time.Duration) {
 		t.Fatal(err)
 	}
 	for path, block := range map[string]*pem.Block{p.cert: {Type: "CERTIFICATE", Bytes: der}, p.key: {Type: "PRIVATE KEY", Bytes: raw}} {
-		// Some kernels give files the time of their last tick, and two writes the same.
+		// Coarse kernel timestamps could give two writes the same mtime.
 		if err := errors.Join(os.WriteFile(path, pem.EncodeToMemory(block), 0o600), os.Chtimes(path, time.Time{}, time.Now())); err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"io"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"testing"
 
@@ -15,11 +16,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
 )
 
-// Through libp2p an API is what it is elsewhere: it asks for credentials, counts
-// clients by their address, and needs no certificate where others get one. Who does
-// not know the secret is not heard.
+// Over libp2p an API requires credentials and limits clients by IP address as usual, but needs no
+// TLS certificate. Clients without the secret cannot connect.
 func TestThroughLibp2p(t *testing.T) {
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
@@ -28,12 +30,12 @@ func TestThroughLibp2p(t *testing.T) {
 	secret := bytes.Repeat([]byte{7}, 32)
 	from := make(chan string, 1)
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
-		from <- clientOf(r).String()
+		from <- iplimit.Near(netip.MustParseAddrPort(r.RemoteAddr).Addr()).String()
 		_, _ = io.Copy(w, r.Body)
 	}, func(a *API, s *Shared) {
 		a.Libp2p = Libp2p{Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Key: key, Secret: secret}
 		s.Certificate = newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
-		s.Guard.Set(Access{Users: map[string]string{"ann": "right"}})
+		s.Guard.Set(auth.Config{Users: map[string]string{"ann": "right"}})
 	})
 	addrs := f.Addrs()
 	at, err := peer.AddrInfoFromString(addrs[len(addrs)-1])
@@ -91,8 +93,8 @@ func TestThroughLibp2p(t *testing.T) {
 	}
 }
 
-// An address that another process has is an error, also where libp2p has a second one.
-func TestTakenAddressOfStreams(t *testing.T) {
+// An address in use is an error, even if another libp2p address works.
+func TestLibp2pAddressInUse(t *testing.T) {
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// readsAll is an adder that reads the whole upload.
+// readsAll is an adder that reads the entire upload.
 type readsAll struct{}
 
 func (readsAll) Add(_ context.Context, upload *multipart.Reader, _ api.AddParams, _ func(api.AddedOutput) error) error {
@@ -35,14 +35,13 @@ func (readsAll) Add(_ context.Context, upload *multipart.Reader, _ api.AddParams
 	}
 }
 
-// An upload whose source pauses for too long ends with an error that says so
-// and names the setting, whichever API it came to.
-func TestPausedUploadSaysSo(t *testing.T) {
+// On every API, an upload that pauses too long fails with an error that names the setting.
+func TestPausedUploadError(t *testing.T) {
 	for path, handler := range map[string]http.Handler{
 		"/add":        restapi.New(nil, readsAll{}, restapi.Config{}),
 		"/api/v0/add": ipfsproxy.New(ipfsproxy.Deps{Adder: readsAll{}, Node: http.HandlerFunc(hello)}, ipfsproxy.Config{}),
 	} {
-		f := open(t, handler.ServeHTTP, func(_ *API, s *Shared) { s.Timeouts = quick })
+		f := open(t, handler.ServeHTTP, func(_ *API, s *Shared) { s.Timeouts = shortTimeouts })
 		c := dial(t, f, "")
 		send(t, c, fmt.Sprintf("POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: multipart/form-data; boundary=b\r\nContent-Length: 100000\r\n\r\n"+
 			"--b\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nthe beginning", path))
@@ -54,8 +53,7 @@ func TestPausedUploadSaysSo(t *testing.T) {
 	}
 }
 
-// pausing is a connection's control and a body in one: each read waits, or ends
-// with the deadline.
+// pausing is both a body and its response controller. Each read waits, or fails at the deadline.
 type pausing struct {
 	http.ResponseWriter
 	pauses []time.Duration
@@ -79,7 +77,7 @@ func (p *pausing) Read(b []byte) (int, error) {
 	return copy(b, "x"), nil
 }
 
-// How long a source may pause is the setting's; answers have a time of their own.
+// The upload pause is configurable independently of the response timeout.
 func TestPauseIsASetting(t *testing.T) {
 	for _, test := range []struct {
 		timeouts Timeouts
@@ -90,12 +88,12 @@ func TestPauseIsASetting(t *testing.T) {
 		{Timeouts{}, []time.Duration{70 * time.Second}, false},
 		{Timeouts{Pause: 5 * time.Minute}, []time.Duration{4 * time.Minute, 4 * time.Minute}, true},
 		{Timeouts{Pause: 5 * time.Minute}, []time.Duration{6 * time.Minute}, false},
-		{Timeouts{Pause: 5 * time.Minute}, []time.Duration{4 * time.Minute, 4 * time.Minute, 4 * time.Minute}, false}, // next to nothing
+		{Timeouts{Pause: 5 * time.Minute}, []time.Duration{4 * time.Minute, 4 * time.Minute, 4 * time.Minute}, false}, // too little data overall
 		{Timeouts{Pause: 2 * time.Hour}, []time.Duration{time.Hour, time.Hour}, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := &pausing{pauses: test.pauses}
-			b := &body{ReadCloser: p, control: http.NewResponseController(p), timeouts: test.timeouts.orDefaults()}
+			b := &timeoutBody{ReadCloser: p, control: http.NewResponseController(p), timeouts: test.timeouts.orDefaults()}
 			_, err := io.Copy(io.Discard, b)
 			if (err == nil) != test.whole {
 				t.Errorf("%+v, pauses %v: %v", test.timeouts, test.pauses, err)

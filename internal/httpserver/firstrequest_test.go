@@ -17,9 +17,10 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// pipes is a listener of connections in memory, which keep a test's time.
+// pipes is an in-memory listener, which works with synctest's clock.
 type pipes struct {
 	waiting chan net.Conn
 	ended   chan struct{}
@@ -43,11 +44,11 @@ func (p pipes) dial() net.Conn {
 	return here
 }
 
-// inMemory runs a front whose clients come through pipes.
+// inMemory runs a server on a pipes listener.
 func inMemory(t *testing.T, secure bool, handler http.HandlerFunc) pipes {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	s := Shared{Guard: NewGuard(Access{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
+	s := Shared{Guard: auth.New(auth.Config{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
 	if secure {
 		s.Certificate = newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
 	}
@@ -56,19 +57,18 @@ func inMemory(t *testing.T, secure bool, handler http.HandlerFunc) pipes {
 		t.Fatal(err)
 	}
 	p := pipes{make(chan net.Conn), make(chan struct{})}
-	f.gates = []*gate{newGate(p, Limits{}.orDefaults(), time.Minute, func(net.Conn) {})}
+	f.listeners = []*limitListener{newLimitListener(p, Limits{}.orDefaults(), time.Minute, func(net.Conn) {})}
 	f.Ready(handler)
 	run(t, f)
 	return p
 }
 
-// A client may open a connection before it needs it, as Go's does: it is kept for
-// as long as one that had a request. A request that has begun, the first or a later
-// one, must go on.
+// An unused connection, as Go's client opens them, gets the keep-alive timeout. Once any request
+// has begun, the header timeout applies.
 func TestFirstRequest(t *testing.T) {
 	const half = len(plainGet) / 2
 	for name, test := range map[string]struct {
-		begins, goesOn time.Duration // 0: it does not; the second after the first
+		begins, goesOn time.Duration // delays before the request starts and continues; 0 means never
 		answered       bool
 		ends           time.Duration
 	}{
@@ -115,14 +115,14 @@ func TestFirstRequest(t *testing.T) {
 	}
 }
 
-// oneGo sends the end of a handshake together with what follows, as a network may.
-type oneGo struct {
+// coalescingConn sends the end of a handshake together with the data that follows.
+type coalescingConn struct {
 	net.Conn
 	writes int
 	held   []byte
 }
 
-func (c *oneGo) Write(p []byte) (int, error) {
+func (c *coalescingConn) Write(p []byte) (int, error) {
 	if c.writes++; c.writes == 2 {
 		c.held = bytes.Clone(p)
 		return len(p), nil
@@ -132,15 +132,14 @@ func (c *oneGo) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// A request that came with the end of the handshake is not awaited once more: its
-// body may pause for as long as any other.
+// A request that arrives with the end of the handshake gets the normal body timeouts.
 func TestRequestWithHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := inMemory(t, true, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			hello(w, r)
 		})
-		c := tls.Client(&oneGo{Conn: p.dial()}, &tls.Config{InsecureSkipVerify: true})
+		c := tls.Client(&coalescingConn{Conn: p.dial()}, &tls.Config{InsecureSkipVerify: true})
 		defer c.Close()
 		begun := time.Now()
 		send(t, c, "POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 10\r\n\r\nhello")
@@ -151,7 +150,7 @@ func TestRequestWithHandshake(t *testing.T) {
 	})
 }
 
-// The handshake of TLS has its own time, and HTTP/2 goes on behind it.
+// The TLS handshake has its own timeout, which does not affect HTTP/2 afterwards.
 func TestHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := inMemory(t, true, hello)
@@ -181,9 +180,9 @@ func TestHandshake(t *testing.T) {
 	})
 }
 
-// Who is answered before it has sent everything, as with a refusal, is soon cut off
-// when it stands still or sends next to nothing, however long uploads may pause.
-func TestAnsweredBeforeTheEnd(t *testing.T) {
+// After an early response, a stalled or trickling upload is aborted quickly, whatever the upload
+// pause setting.
+func TestEarlyResponseTimeout(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		for _, pause := range []time.Duration{time.Hour, time.Second} {
 			synctest.Test(t, func(t *testing.T) {

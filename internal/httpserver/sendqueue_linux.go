@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// queued is how many bytes wait in the system for the other side to take them.
-func queued(c net.Conn) (bytes int, ok bool) {
+// sendQueueLen returns the number of bytes in the kernel's send queue.
+func sendQueueLen(c net.Conn) (bytes int, ok bool) {
 	holder, ok := c.(syscall.Conn)
 	if !ok {
 		return 0, false

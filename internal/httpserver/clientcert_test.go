@@ -16,9 +16,11 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// authority signs certificates of clients.
+// authority is a CA for client certificates.
 type authority struct {
 	file string
 	cert *x509.Certificate
@@ -56,16 +58,16 @@ func newAuthority(t *testing.T, name string) authority {
 	return a
 }
 
-func (a authority) load(t *testing.T) *Authorities {
+func (a authority) load(t *testing.T) *auth.ClientCAs {
 	t.Helper()
-	loaded, err := LoadAuthorities(a.file)
+	loaded, err := auth.LoadClientCAs(a.file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return loaded
 }
 
-// client is one whose certificate the authority has signed.
+// client returns a client certificate signed by a.
 func (a authority) client(t *testing.T) *tls.Certificate {
 	t.Helper()
 	cert, key := sign(t, &x509.Certificate{SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "a client"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
@@ -73,8 +75,8 @@ func (a authority) client(t *testing.T) *tls.Certificate {
 	return &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key}
 }
 
-// A file that begins with the mark of some editors has lost no certificate by it.
-func TestMarkBeforeCertificates(t *testing.T) {
+// A byte order mark does not hide the first certificate.
+func TestByteOrderMarkInPEM(t *testing.T) {
 	files := newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day)
 	first, second := newAuthority(t, "first"), newAuthority(t, "second")
 	mark := func(path string, more ...string) {
@@ -94,23 +96,25 @@ func TestMarkBeforeCertificates(t *testing.T) {
 	mark(files.key)
 	files.load(t)
 	mark(first.file, second.file)
-	if loaded := first.load(t); len(loaded.all) != 2 {
-		t.Errorf("%d of 2 authorities were read", len(loaded.all))
+	want := x509.NewCertPool()
+	want.AddCert(first.cert)
+	want.AddCert(second.cert)
+	if !first.load(t).Pool().Equal(want) {
+		t.Error("not both CAs were read")
 	}
 }
 
-// A certificate does as well as a password, and nobody needs to have one where
-// there are passwords; what is open needs neither. An authority that is replaced
-// counts no more, not even on connections that it opened.
+// A client certificate replaces a password and is optional if passwords exist. Open routes need
+// neither. A replaced CA is rejected even on existing connections.
 func TestClientCertificates(t *testing.T) {
 	ours, theirs := newAuthority(t, "ours"), newAuthority(t, "theirs")
 	own := newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
-	guard := NewGuard(Access{Clients: ours.load(t)}, slog.New(slog.DiscardHandler))
+	guard := auth.New(auth.Config{Clients: ours.load(t)}, slog.New(slog.DiscardHandler))
 	f := open(t, hello, func(_ *API, s *Shared) { s.Guard, s.Certificate = guard, own })
 	_, addr := address(f, 0)
 	newClient := func(shows *tls.Certificate) func(path, password string) int {
 		config := &tls.Config{InsecureSkipVerify: true}
-		if shows != nil { // also where the server names other authorities
+		if shows != nil { // even if the server lists other CAs
 			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return shows, nil }
 		}
 		transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}
@@ -143,24 +147,24 @@ func TestClientCertificates(t *testing.T) {
 	check("with another authority's", foreigner("/", ""), 0)
 	check("with none", nobody("/", ""), 401)
 	check("with none, what is open", nobody("/health", ""), 200)
-	guard.Set(Access{Clients: ours.load(t), Users: map[string]string{"ann": "right"}})
+	guard.Set(auth.Config{Clients: ours.load(t), Users: map[string]string{"ann": "right"}})
 	check("with a password instead", nobody("/", "right"), 200)
 	check("with a wrong one", nobody("/", "wrong"), 401)
 	check("with a certificate, where there are passwords", member("/", ""), 200)
-	guard.Set(Access{Clients: theirs.load(t)})
+	guard.Set(auth.Config{Clients: theirs.load(t)})
 	check("with that of an authority that was replaced", member("/", ""), 401)
 	check("with that of the new one", foreigner("/", ""), 200)
 }
 
 // What holds no certificates is no authority.
-func TestAuthoritiesAreRead(t *testing.T) {
+func TestInvalidClientCAFile(t *testing.T) {
 	key := newCertificate(t, filepath.Join(t.TempDir(), "tls"), day).key
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := os.WriteFile(empty, []byte("none"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range []string{key, empty, "nowhere"} {
-		if got, err := LoadAuthorities(file); err == nil {
+		if got, err := auth.LoadClientCAs(file); err == nil {
 			t.Errorf("%s: %v", file, got)
 		}
 	}

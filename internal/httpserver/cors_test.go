@@ -6,14 +6,16 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 )
 
-// A page that is named may use the API from its browser: it is told so before it
-// sends anything, without credentials, and may read every answer, refusals too.
-func TestNamedPages(t *testing.T) {
+// An allowed origin gets a preflight response without credentials, and CORS headers on every
+// response, including errors.
+func TestAllowedOrigins(t *testing.T) {
 	const page = "https://console.example"
 	a := API{Name: "test", Deny: DenyREST, Pages: []string{page}}
-	h := NewGuard(Access{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)).wrap(a, http.HandlerFunc(hello))
+	h := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 	ask := func(method, origin, password string, headers ...string) (int, http.Header) {
 		r := httptest.NewRequest(method, "https://peer0.example:9094/pins/x", nil)
 		r.Header.Set("Origin", origin)
@@ -53,10 +55,10 @@ func TestNamedPages(t *testing.T) {
 	}
 }
 
-// What is public is asked by anybody, from any page and under any name.
-func TestEverybody(t *testing.T) {
+// An anonymous API accepts any caller, Origin and Host.
+func TestAnonymousAPI(t *testing.T) {
 	a := API{Name: "test", Deny: DenyREST, Everybody: true}
-	h := NewGuard(Access{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)).wrap(a, http.HandlerFunc(hello))
+	h := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 	r := httptest.NewRequest(http.MethodGet, "http://docs.example/", nil)
 	r.Header.Set("Origin", "https://elsewhere.example")
 	w := httptest.NewRecorder()
@@ -65,10 +67,10 @@ func TestEverybody(t *testing.T) {
 	}
 }
 
-// The API's own pages are those of its address that came with TLS when it did. Behind
-// a proxy that took the TLS off it does not see that.
-func TestOwnPagesCameAsSafely(t *testing.T) {
-	h := NewGuard(Access{}, slog.New(slog.DiscardHandler)).wrap(API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
+// On a TLS connection, the same origin must be https. Behind a TLS-terminating proxy either scheme
+// is accepted.
+func TestSameOriginScheme(t *testing.T) {
+	h := protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyREST}, http.HandlerFunc(hello))
 	for _, test := range []struct {
 		at, origin string
 		want       int

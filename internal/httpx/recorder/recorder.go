@@ -5,15 +5,14 @@ import (
 	"net/http"
 )
 
-// Answer passes an answer on. A handler that neither wrote anything nor gave a
-// status has answered 200 once it returns.
+// Writer is a ResponseWriter that records the status and size of the response.
 type Answer struct {
 	http.ResponseWriter
-	Status int // 0: none yet
+	Status int // 0 until the header is written; net/http sends 200 if the handler never writes
 	Bytes  int64
 }
 
-// WriteHeader sends the status. Those below 200 only announce another.
+// WriteHeader records the first final (non-1xx) status.
 func (a *Answer) WriteHeader(status int) {
 	if a.Status == 0 && status >= http.StatusOK {
 		a.Status = status
@@ -28,7 +27,7 @@ func (a *Answer) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// ReadFrom keeps the way of files into the network short.
+// ReadFrom preserves the sendfile optimization of the wrapped writer.
 func (a *Answer) ReadFrom(r io.Reader) (int64, error) {
 	a.begin()
 	n, err := io.Copy(a.ResponseWriter, r)
@@ -42,11 +41,11 @@ func (a *Answer) begin() {
 	}
 }
 
-// FlushError sends what was written.
+// FlushError sends buffered data to the client.
 func (a *Answer) FlushError() error { return http.NewResponseController(a.ResponseWriter).Flush() }
 
-// Flush is FlushError for those who do not ask.
+// Flush implements http.Flusher.
 func (a *Answer) Flush() { _ = a.FlushError() }
 
-// Unwrap is for http.ResponseController.
+// Unwrap supports http.ResponseController.
 func (a *Answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }

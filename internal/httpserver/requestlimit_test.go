@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// A client that has its share running gets no more until one ends, and others do.
-func TestShares(t *testing.T) {
+// A client at its request limit is rejected until one finishes. Other clients are not.
+func TestPerClientLimit(t *testing.T) {
 	started, finish := make(chan struct{}), make(chan struct{})
 	a := API{PerClient: 2, Deny: DenyREST}
-	handler := a.share(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	handler := a.limitRequests(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/long" {
 			started <- struct{}{}
 			<-finish
@@ -59,18 +59,18 @@ func TestShares(t *testing.T) {
 	}
 }
 
-// Who comes when all places are taken gets one, and the client that has most loses its
-// oldest request, even if that waits for its reader.
-func TestOldestMakesRoom(t *testing.T) {
+// At the total limit, a new request evicts the oldest request of the busiest client, even if that
+// is blocked in a write.
+func TestOldestRequestIsEvicted(t *testing.T) {
 	a := API{AtOnce: 3, Deny: DenyREST}
 	started := make(chan string)
-	server := httptest.NewServer(a.share(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewServer(a.limitRequests(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/short" {
 			return
 		}
 		started <- r.URL.Path
 		for {
-			if _, err := w.Write(make([]byte, 1<<20)); err != nil { // until it is broken off
+			if _, err := w.Write(make([]byte, 1<<20)); err != nil { // until it is aborted
 				return
 			}
 		}

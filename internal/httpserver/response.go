@@ -11,49 +11,49 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// DenyREST answers with the REST API's error body.
+// DenyREST writes err in the error format of the REST API.
 func DenyREST(w http.ResponseWriter, err *api.Error) {
 	status := err.Code.HTTPStatus()
 	WriteBody(w, status, map[string]any{"code": status, "message": err.Message, "reason": err.Code})
 }
 
-// DenyKubo answers with the Kubo RPC's error body.
+// DenyKubo writes err in the error format of the Kubo RPC API.
 func DenyKubo(w http.ResponseWriter, err *api.Error) {
 	WriteBody(w, err.Code.HTTPStatus(), map[string]any{"Message": err.Message, "Code": 0, "Type": "error"})
 }
 
-// DenyPinning answers with the Pinning Service API's error body.
+// DenyPinning writes err in the error format of the Pinning Service API.
 func DenyPinning(w http.ResponseWriter, err *api.Error) {
 	reason := strings.ToUpper(string(err.Code))
 	WriteBody(w, err.Code.HTTPStatus(), map[string]any{"error": map[string]string{"reason": reason, "details": err.Message}})
 }
 
-// WriteBody answers with JSON.
+// WriteJSON writes a JSON response with the given status.
 func WriteBody(w http.ResponseWriter, status int, body any) {
 	data, err := json.Marshal(body)
 	if err != nil {
-		data = []byte("{}") // cannot happen: these are texts and numbers
+		data = []byte("{}") // unreachable for the types that callers pass
 	}
 	data = append(data, '\n')
 	w.Header().Set("Content-Type", "application/json")
-	// With its length a client knows the end before the rest of its own upload was read.
+	// Content-Length lets a client finish reading the response while it is still uploading.
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	w.WriteHeader(status)
-	_, _ = w.Write(data) // the client may be gone, and nobody else cares
+	_, _ = w.Write(data) // fails only if the client has disconnected
 }
 
-// page is an answer to a request that was not read.
-type page struct {
+// rawResponse buffers a response for a connection that never reaches the HTTP server.
+type rawResponse struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
 }
 
-func (p *page) Header() http.Header         { return p.header }
-func (p *page) WriteHeader(status int)      { p.status = status }
-func (p *page) Write(b []byte) (int, error) { return p.body.Write(b) }
+func (p *rawResponse) Header() http.Header         { return p.header }
+func (p *rawResponse) WriteHeader(status int)      { p.status = status }
+func (p *rawResponse) Write(b []byte) (int, error) { return p.body.Write(b) }
 
-func (p *page) send(to io.Writer) error {
+func (p *rawResponse) send(to io.Writer) error {
 	answer := http.Response{StatusCode: p.status, ProtoMajor: 1, ProtoMinor: 1, Header: p.header,
 		ContentLength: int64(p.body.Len()), Body: io.NopCloser(&p.body), Close: true}
 	return answer.Write(to)

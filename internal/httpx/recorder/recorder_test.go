@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestAnswer(t *testing.T) {
+func TestWriter(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answer func(w http.ResponseWriter)
 		status int

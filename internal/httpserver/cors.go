@@ -1,0 +1,62 @@
+package httpserver
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
+)
+
+// CORS response headers. They list names instead of "*", which browsers do not accept for requests
+// with credentials.
+const (
+	corsMethods        = "GET, HEAD, POST, PUT, DELETE"
+	corsExposedHeaders = "Retry-After, X-Chunked-Output, X-Cluster-Index, X-Content-Length, X-Request-Id, X-Stream-End, X-Stream-Error, " +
+		"X-Stream-Error-Code, X-Stream-Output, X-Total-Count"
+	corsMaxAge = "600" // seconds for which a browser caches a preflight response
+)
+
+// handleCORS sets the CORS headers for allowed origins and responds to preflight requests. It must
+// run before authentication, because preflights carry no credentials.
+func (a *API) handleCORS(w http.ResponseWriter, r *http.Request) (answered bool) {
+	if len(a.Pages) == 0 {
+		return false
+	}
+	h := w.Header()
+	h.Add("Vary", "Origin")
+	origin := r.Header.Get("Origin")
+	if !slices.Contains(a.Pages, origin) {
+		return false
+	}
+	h.Set("Access-Control-Allow-Origin", origin)
+	h.Set("Access-Control-Allow-Credentials", "true")
+	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
+		h.Set("Access-Control-Expose-Headers", corsExposedHeaders)
+		return false
+	}
+	h.Add("Vary", "Access-Control-Request-Headers")
+	h.Set("Access-Control-Allow-Methods", corsMethods)
+	if wanted := r.Header.Values("Access-Control-Request-Headers"); len(wanted) > 0 {
+		h.Set("Access-Control-Allow-Headers", strings.Join(wanted, ", "))
+	}
+	h.Set("Access-Control-Max-Age", corsMaxAge)
+	w.WriteHeader(http.StatusNoContent)
+	return true
+}
+
+// checkOrigin rejects cross-origin requests from origins that are not allowed. Omitting the CORS
+// headers would only hide the response; the request would still be executed.
+func (a *API) checkOrigin(r *http.Request) *api.Error {
+	origin := r.Header.Get("Origin")
+	if origin == "" || slices.Contains(a.Pages, origin) {
+		return nil
+	}
+	// An http origin on a TLS connection could be forged. The reverse case is a proxy that terminates TLS.
+	scheme, host, _ := strings.Cut(origin, "://")
+	if auth.CanonicalHost(host) != auth.CanonicalHost(r.Host) || r.TLS != nil && scheme != "https" {
+		return api.Errorf(api.CodeForbidden, "cross-origin requests from %q are not allowed", origin)
+	}
+	return nil
+}

@@ -1,0 +1,282 @@
+package httpserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+)
+
+// Limits of every HTTP listener. The header limit is large because a URL may contain a list of CIDs.
+const (
+	maxHeaderBytes    = 1 << 20
+	readHeaderTimeout = 10 * time.Second
+	idleTimeout       = 2 * time.Minute
+	shutdownTimeout   = 5 * time.Second
+	maxStreams        = 100 // concurrent requests per HTTP/2 connection
+)
+
+// API configures the server of one HTTP API.
+type API struct {
+	Name   string   // prefix of its settings, as in NAME.listen
+	Listen []string // TCP and Unix socket multiaddrs
+	Libp2p Libp2p   // optional libp2p listener
+	Hint   string   // advice appended to listen errors
+	Deny   func(http.ResponseWriter, *api.Error)
+	// Open selects the requests that need no credentials and may use any Host. It may be nil.
+	Open func(*http.Request) bool
+	// Public, if set, serves the requests that Open selects when the caller is not authenticated.
+	Public http.Handler
+	// Health, if set, serves the requests that Open selects while the peer is starting or
+	// Shared.Unavailable returns an error.
+	Health http.Handler
+	// AlwaysServe selects the requests that are served even while Shared.Unavailable returns an error.
+	// It may be nil.
+	Tells func(*http.Request) bool
+	// NoBodyTimeout selects the requests whose body may pause indefinitely, because they hold no
+	// resources. It may be nil.
+	Patient func(*http.Request) bool
+	// AllowedOrigins lists the cross-origin web pages that may use the API (CORS). SkipOriginCheck
+	// leaves the rejection of other origins to the handler.
+	Pages       []string
+	ChecksPages bool
+	// Tokens enables POST /token.
+	Tokens bool
+	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
+	Everybody bool
+	// PerClient limits the concurrent requests of one client; 0 means no limit. Clients behind a local
+	// or private reverse proxy are identified by X-Forwarded-For.
+	PerClient int
+	// MaxConcurrent limits the concurrent requests of all clients; 0 means no limit. Each request holds
+	// memory for as long as its client takes to read the response.
+	AtOnce int
+
+	onRefused func(reason string) // reports a rejection to Events; may be nil
+}
+
+// Shared is the configuration common to all APIs of a peer.
+type Shared struct {
+	Guard       *auth.Authenticator
+	Certificate *Certificate      // nil disables TLS
+	Outside     func() *api.Error // why the peer cannot serve requests, or nil if it can
+	Limits      Limits
+	Timeouts    Timeouts
+	Events      Events
+	Logger      *slog.Logger
+}
+
+// Server serves one HTTP API. It listens from the start, and responds with 503 until SetHandler is
+// called. The zero value has no listeners.
+type Server struct {
+	api       API
+	shared    Shared
+	listeners []*limitListener
+	libp2p    *libp2pListener // nil without libp2p
+	handler   atomic.Pointer[http.Handler]
+	server    *http.Server
+	stopping  chan struct{} // closed at shutdown
+}
+
+// Open opens the listeners of an API. Call Run to serve them.
+func Open(a API, shared Shared) (*Server, error) {
+	shared.Timeouts = shared.Timeouts.orDefaults()
+	a.onRefused = func(reason string) { shared.Events.reportRefused(a.Name, reason) }
+	s := &Server{api: a, shared: shared, stopping: make(chan struct{})}
+	if err := s.listen(); err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Guard, s)))
+	s.server = &http.Server{
+		Handler:           s.observe(shared.Timeouts.wrap(a.Patient, inner)),
+		MaxHeaderBytes:    maxHeaderBytes,
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       idleTimeout,
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
+		ConnContext:       withConn,
+		ConnState:         trackState,
+		ErrorLog:          slog.NewLogLogger(shared.Logger.With("api", a.Name).Handler(), slog.LevelDebug),
+	}
+	s.server.RegisterOnShutdown(sync.OnceFunc(func() { close(s.stopping) }))
+	if shared.Certificate != nil {
+		s.server.TLSConfig = shared.Certificate.tlsConfig(shared.Guard)
+	}
+	return s, nil
+}
+
+// listen opens the listeners and divides the connection limits among them.
+func (s *Server) listen() error {
+	a, timeouts := s.api, s.shared.Timeouts
+	count := len(a.Listen)
+	if len(a.Libp2p.Listen) > 0 {
+		count++
+	}
+	limits := s.shared.Limits.orDefaults().split(count)
+	add := func(l net.Listener, encrypted bool) {
+		ll := newLimitListener(l, limits, timeouts.Idle, func(c net.Conn) { s.rejectConn(c, encrypted) })
+		ll.encrypted, ll.onReject = encrypted, func() { a.reportRefused(RefusedConnections) }
+		s.listeners = append(s.listeners, ll)
+	}
+	for _, text := range a.Listen {
+		l, err := listen(text)
+		if err != nil {
+			return fmt.Errorf("%s cannot listen on %s: %w%s", a.Name, text, err, a.Hint)
+		}
+		add(l, false)
+	}
+	if count > len(a.Listen) {
+		l, err := a.Libp2p.open(limits)
+		if err != nil {
+			return fmt.Errorf("%s cannot listen for libp2p on %s: %w%s", a.Name, strings.Join(a.Libp2p.Listen, ", "), err, a.Hint)
+		}
+		s.libp2p = l
+		add(l, true)
+	}
+	return nil
+}
+
+// ServeHTTP serves a request that has passed the middleware or comes from this process.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	unavailable, handler := s.shared.Outside(), s.handler.Load()
+	switch {
+	case handler != nil && (unavailable == nil || s.api.Tells != nil && s.api.Tells(r)):
+		(*handler).ServeHTTP(w, r)
+	case s.api.Health != nil && s.api.Open(r):
+		s.api.Health.ServeHTTP(w, r)
+	case unavailable != nil:
+		s.api.Deny(w, unavailable)
+	default:
+		w.Header().Set("Retry-After", "1")
+		s.api.Deny(w, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting"))
+	}
+}
+
+// SetHandler sets the API's handler, which ends the 503 responses of startup.
+func (s *Server) Ready(handler http.Handler) { s.handler.Store(&handler) }
+
+// Stopping returns a channel that is closed at shutdown, so that endless responses can finish.
+func (s *Server) Stopping() <-chan struct{} { return s.stopping }
+
+// Run serves until ctx is cancelled or a listener fails, then gives running requests
+// shutdownTimeout to finish.
+func (s *Server) Run(ctx context.Context) error {
+	failed := make(chan error, len(s.listeners))
+	for _, ll := range s.listeners {
+		go func() {
+			if s.shared.Certificate != nil && !ll.encrypted {
+				failed <- s.server.ServeTLS(ll, "", "")
+			} else {
+				failed <- s.server.Serve(ll)
+			}
+		}()
+	}
+	var err error
+	served := 0
+	select {
+	case err = <-failed:
+		served++
+	case <-ctx.Done():
+	}
+	drain, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	if s.server.Shutdown(drain) != nil {
+		_ = s.server.Close() // abort the remaining requests
+	}
+	for ; served < len(s.listeners); served++ {
+		<-failed
+	}
+	for _, ll := range s.listeners {
+		ll.rejections.Wait()
+	}
+	if s.libp2p != nil {
+		_ = s.libp2p.host.Close() // all its streams have ended
+	}
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
+	}
+	return err
+}
+
+func (s *Server) close() error {
+	var errs []error
+	for _, ll := range s.listeners {
+		errs = append(errs, ll.Listener.Close())
+	}
+	if s.libp2p != nil {
+		errs = append(errs, s.libp2p.host.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// Addrs returns the bound addresses as multiaddrs.
+func (s *Server) Addrs() []string {
+	var out []string
+	for _, ll := range s.listeners {
+		if addr, err := manet.FromNetAddr(ll.Addr()); err == nil {
+			out = append(out, addr.String())
+		}
+	}
+	if s.libp2p != nil {
+		out = append(out, s.libp2p.addrs()...)
+	}
+	return out
+}
+
+// rejectConn sends a 503 on a connection that exceeds the limits. A TLS client gets no response,
+// since there has been no handshake.
+func (s *Server) rejectConn(c net.Conn, encrypted bool) {
+	if s.shared.Certificate != nil && !encrypted {
+		return
+	}
+	p := &rawResponse{header: http.Header{}}
+	p.header.Set("Retry-After", "1")
+	p.header.Set("Connection", "close")
+	s.api.Deny(p, api.Errorf(api.CodeUnavailable, "this peer has reached its connection limit; try again"))
+	_ = p.send(c) // best effort
+}
+
+// Conditions reports connections that were recently rejected for exceeding the limits.
+func (s *Server) Conditions() []api.Condition {
+	var refused, capacity int
+	for _, ll := range s.listeners {
+		refused += ll.recentRejections(time.Now())
+		capacity += ll.limits.Connections
+	}
+	if refused == 0 {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertConnections, Subject: s.api.Name, Message: fmt.Sprintf(
+		"%s rejected %d connections in the last minute: the limit is %d in total and %d per address. "+
+			"Find out which clients open them; if the load is legitimate, raise the open file limit (systemd LimitNOFILE, ulimit -n)",
+		s.api.Name, refused, capacity, s.listeners[0].limits.PerAddress)}}
+}
+
+// adminConnections is the connection limit of the admin socket.
+const adminConnections = 32
+
+// ServeAdmin serves a listener that only the peer's owner can reach, until ctx is cancelled. It
+// applies a connection limit and the default timeouts, but no authentication.
+func ServeOwner(ctx context.Context, l net.Listener, handler http.Handler) error {
+	timeouts := Timeouts{}.orDefaults()
+	ll := newLimitListener(l, Limits{Connections: adminConnections, PerAddress: adminConnections}, timeouts.Idle, func(net.Conn) {})
+	server := &http.Server{Handler: timeouts.wrap(nil, handler), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout,
+		ConnContext: withConn, ConnState: trackState, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
+	defer ll.rejections.Wait()
+	if err := server.Serve(ll); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
