@@ -8,11 +8,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Add uploads a multipart/form-data body, whose boundary is in contentType, in
-// the format of Kubo: one part per file, directory or symbolic link. It calls
-// emit for every output; an error of emit ends the add and is returned. A body
-// that was begun is never sent again.
-func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, params api.AddParams, emit func(api.AddedOutput) error) error {
+// Add uploads a multipart/form-data body in Kubo's format: one part per file, directory or symbolic
+// link. contentType must include the boundary. Add calls emit for every output; an error from emit
+// aborts the add and is returned. Once any of body has been read, the request is not retried.
+func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, params api.AddParams,
+	emit func(api.AddedOutput) error) error {
 	k := call{method: http.MethodPost, path: "/add", query: addQuery(params),
 		upload: &upload{r: body}, contentType: contentType}
 	if !params.StreamChannels {
@@ -36,7 +36,7 @@ func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, pa
 
 func (s *sender) addBuffered(ctx context.Context, k call, emit func(api.AddedOutput) error) error {
 	var outputs []api.AddedOutput
-	if _, err := s.document(ctx, k, &outputs); err != nil {
+	if _, err := s.doJSON(ctx, k, &outputs); err != nil {
 		return err
 	}
 	for _, item := range outputs {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"net"
 	"net/url"
 	"strconv"
@@ -13,14 +14,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// address is where a peer's API is, and how it is reached.
+// address is a parsed API address.
 type address struct {
-	base   string  // URL without a final slash
-	socket string  // path of a Unix socket; "": none
-	peer   peer.ID // to ask through libp2p; "": it is HTTP itself
+	base   string  // URL without a trailing slash
+	socket string  // Unix socket path, if any
+	peer   peer.ID // set for HTTP over libp2p
 }
 
-// parseAddr reads a multiaddr, a URL or host:port.
+// parseAddr parses a multiaddr, a URL or host:port.
 func parseAddr(text string, https bool) (address, error) {
 	if !strings.HasPrefix(text, "/") {
 		return fromURL(text, https)
@@ -32,7 +33,7 @@ func parseAddr(text string, https bool) (address, error) {
 	return fromMultiaddr(addr, https)
 }
 
-// fromURL never quotes text that can contain a password.
+// fromURL parses a URL or host:port. Its errors never include a password.
 func fromURL(text string, https bool) (address, error) {
 	full := text
 	if host, port, err := net.SplitHostPort(text); err == nil && host != "" && isPort(port) && !strings.ContainsAny(host, "/@") {
@@ -41,10 +42,11 @@ func fromURL(text string, https bool) (address, error) {
 		}
 	}
 	u, err := url.Parse(full)
-	// In http://user:123/word@host a slash in the password ends what is taken for the host.
+	// In http://user:123/word@host, the slash in the password makes "user:123" look like the host.
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" ||
 		strings.Contains(u.Host, ":") && strings.Contains(strings.ReplaceAll(u.Path, "/@", "")+u.Fragment, "@") {
-		return address{}, api.Errorf(api.CodeInvalid, "address %q is neither a multiaddr such as %s, nor a URL such as http://host:9094, nor host:port", syntax.Redact(text), DefaultAddr)
+		return address{}, api.Errorf(api.CodeInvalid,
+			"invalid address %q; use a multiaddr such as %s, a URL such as http://host:9094, or host:port", syntax.Redact(text), DefaultAddr)
 	}
 	return address{base: strings.TrimRight(u.Scheme+"://"+u.Host+u.EscapedPath(), "/")}, nil
 }
@@ -68,28 +70,24 @@ func fromMultiaddr(addr multiaddr.Multiaddr, https bool) (address, error) {
 		case multiaddr.P_HTTPS, multiaddr.P_TLS:
 			scheme = "https"
 		case multiaddr.P_HTTP:
-			if scheme == "" { // else it is /tls/http
-				scheme = "http"
-			}
+			scheme = cmp.Or(scheme, "http") // keep https in /tls/http
 		case multiaddr.P_P2P:
-			at.peer = peer.ID(part.RawValue()) // the multiaddr was checked
-			scheme = "http"                    // libp2p encrypts
+			at.peer = peer.ID(part.RawValue()) // already validated
+			scheme = "http"                    // libp2p provides the encryption
 		default:
-			return address{}, api.Errorf(api.CodeInvalid, "address %s: /%s is not something the HTTP API is reached by", addr, part.Protocol().Name)
+			return address{}, api.Errorf(api.CodeInvalid, "address %s: protocol /%s is not supported for the HTTP API", addr, part.Protocol().Name)
 		}
 	}
-	switch {
-	case scheme == "" && https:
+	if scheme == "" && https {
 		scheme = "https"
-	case scheme == "":
-		scheme = "http"
 	}
+	scheme = cmp.Or(scheme, "http")
 	switch {
 	case at.socket != "":
 		at.base = scheme + "://unix"
 		return at, nil
 	case host == "" || port == "":
-		return address{}, api.Errorf(api.CodeInvalid, "address %s lacks a host and a TCP port, such as in %s", addr, DefaultAddr)
+		return address{}, api.Errorf(api.CodeInvalid, "address %s needs a host and a TCP port, as in %s", addr, DefaultAddr)
 	}
 	at.base = scheme + "://" + net.JoinHostPort(host, port)
 	return at, nil

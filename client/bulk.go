@@ -18,45 +18,45 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// BulkResult is what a peer answered to one line of a bulk write.
+// BulkResult is the result of one line of a bulk write.
 type BulkResult struct {
 	Line int
-	Err  *api.Error // nil: it was carried out
-	// JSON is the stored pin (of an unpin: the pin as it was), or the error
-	// with its line. It is valid until the next result.
+	Err  *api.Error // nil if the line succeeded
+	// JSON is the stored pin (for an unpin, the removed pin), or the error with its line number. It is
+	// valid only until the next result.
 	JSON []byte
 }
 
-// Pin decodes the pin of a line that was carried out.
+// Pin decodes the pin of a successful line.
 func (r BulkResult) Pin() (api.Pin, error) {
 	var pin api.Pin
 	err := json.Unmarshal(r.JSON, &pin)
 	return pin, err
 }
 
-// Preview decodes what a line would do that was only asked about.
+// Preview decodes a successful result of PreviewUnpins.
 func (r BulkResult) Preview() (api.UnpinPreview, error) {
 	var preview api.UnpinPreview
 	err := json.Unmarshal(r.JSON, &preview)
 	return preview, err
 }
 
-// Bulk sends lines as they come and yields a result for each, in their order;
-// a line that fails does not stop the others. Lines without a number are given
-// the one after that of the line before; numbers that are left out stand for
-// blank lines. The numbers and the key ("": a random one) make a repeat safe.
+// Bulk streams lines to the cluster and yields one result for each, in order. A failed line does
+// not stop the others. A line without a number follows the previous one, and gaps in the numbers
+// are sent as blank lines. The numbers and key make the write idempotent; an empty key is replaced
+// by a random one.
 //
-// When a connection breaks, what was not answered is sent again to the next
-// peer under the same request ids. An error comes last: no peer could be reached
-// for a while, or refused the whole; all lines with a result are done. Lines is
-// read in a goroutine that ends with ctx or the iteration, except that it waits
-// for the line that it has asked for.
+// If a connection fails, the lines without a result are resent to the next peer with the same
+// request IDs. A final error means that no peer was reachable for some time, or that a peer
+// rejected the entire request; lines that have a result are done.
+//
+// lines is read in a separate goroutine, which exits when ctx is cancelled or the iteration ends,
+// once lines has produced its next value or returned.
 func (c *Client) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine], key string) iter.Seq2[BulkResult, error] {
 	return c.bulk(ctx, lines, key, false)
 }
 
-// PreviewUnpins asks what lines would unpin, and changes nothing. Results are those of
-// Bulk, with a Preview in place of a Pin.
+// PreviewUnpins is a dry run of Bulk for unpin lines. Decode its results with BulkResult.Preview.
 func (c *Client) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq2[BulkResult, error] {
 	return c.bulk(ctx, lines, "", true)
 }
@@ -68,7 +68,7 @@ func (c *Client) bulk(ctx context.Context, lines iter.Seq[api.BulkLine], key str
 		if key == "" {
 			key = rand.Text()
 		}
-		b := &bulkSending{client: c, key: key, dry: dry, window: newBulkWindow(), yield: yield}
+		b := &bulkWrite{client: c, key: key, dry: dry, window: newBulkWindow(), yield: yield}
 		defer context.AfterFunc(ctx, b.window.stop)()
 		defer b.window.stop()
 		go b.window.fill(lines)
@@ -78,22 +78,22 @@ func (c *Client) bulk(ctx context.Context, lines iter.Seq[api.BulkLine], key str
 	}
 }
 
-// bulkSending is one bulk write on its way.
-type bulkSending struct {
+// bulkWrite is the state of one Bulk call.
+type bulkWrite struct {
 	client *Client
 	key    string
-	dry    bool // changes nothing
+	dry    bool // dry run
 	window *bulkWindow
 	yield  func(BulkResult, error) bool
 	done   uint64 // results yielded
 }
 
-// run opens one connection after the other until every line has its result.
-func (b *bulkSending) run(ctx context.Context) error {
+// run sends lines, reconnecting as needed, until each has a result.
+func (b *bulkWrite) run(ctx context.Context) error {
 	policy := b.client.retry
 	at := int(b.client.last.Load())
-	again := backoff.New(policy.first, policy.most)
-	for attempt, since := 1, time.Now(); b.window.waits(); attempt++ {
+	delay := backoff.New(policy.initialBackoff, policy.maxBackoff)
+	for attempt, since := 1, time.Now(); b.window.waitPending(); attempt++ {
 		before := b.done
 		target := b.client.targets[at%len(b.client.targets)]
 		err := b.session(ctx, target)
@@ -106,26 +106,26 @@ func (b *bulkSending) run(ctx context.Context) error {
 			continue
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case !elsewhere(api.CodeOf(err)):
+		case !isRetryable(api.CodeOf(err)):
 			return err
 		}
 		if b.done > before {
 			attempt, since = 1, time.Now()
-			again.Reset()
+			delay.Reset()
 		}
 		at++
-		if attempt >= policy.attempts*len(b.client.targets) || time.Since(since) >= policy.patience {
+		if attempt >= policy.attempts*len(b.client.targets) || time.Since(since) >= policy.maxElapsed {
 			return err
 		}
-		if !again.Wait(ctx) {
+		if !delay.Wait(ctx) {
 			return context.Cause(ctx)
 		}
 	}
 	return context.Cause(ctx)
 }
 
-// session sends what has no result yet to one peer, and takes the results.
-func (b *bulkSending) session(ctx context.Context, t target) error {
+// session sends the pending lines to one peer and yields its results.
+func (b *bulkWrite) session(ctx context.Context, t target) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	body, first := b.window.open()
@@ -135,33 +135,33 @@ func (b *bulkSending) session(ctx context.Context, t target) error {
 	k := call{method: http.MethodPost, path: "/pins", query: query,
 		upload: &upload{r: body}, contentType: "application/x-ndjson"}
 	resp, _, err := b.client.try(ctx, t, k, b.key)
-	var answered *api.Error
+	var apiErr *api.Error
 	switch {
-	case errors.As(err, &answered):
-		return answered
+	case errors.As(err, &apiErr):
+		return apiErr
 	case err != nil:
-		return api.Errorf(api.CodeUnavailable, "POST %s/pins: %w", t.base, reason(err))
+		return api.Errorf(api.CodeUnavailable, "POST %s/pins: %w", t.base, explainTransportError(err))
 	}
 	defer resp.Body.Close()
 	in := bufio.NewReaderSize(resp.Body, 64<<10)
 	for {
 		line, err := readLine(in)
 		if errors.Is(err, io.EOF) && len(line) == 0 {
-			return b.ended(endOfAnswer(k, resp))
+			return b.checkEnd(checkTrailers(k, resp))
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
-			return broken(ctx, k, err)
+			return responseError(ctx, k, err)
 		}
-		if ended, end := endMark(line); ended {
-			return b.ended(end)
+		if ended, end := parseEndMark(line); ended {
+			return b.checkEnd(end)
 		}
-		if err := b.take(line); err != nil {
+		if err := b.handleResult(line); err != nil {
 			return err
 		}
 	}
 }
 
-// readLine returns the next line, valid until the next call.
+// readLine returns the next line, which is valid until the next call.
 func readLine(in *bufio.Reader) ([]byte, error) {
 	line, err := in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -172,41 +172,37 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 	return bytes.TrimSpace(line), err
 }
 
-// ended says whether a peer whose answer has ended with err has answered all.
-func (b *bulkSending) ended(err error) error {
+// checkEnd is called when a response ends with err. It returns nil only if every line has a result.
+func (b *bulkWrite) checkEnd(err error) error {
 	if err != nil {
 		if api.CodeOf(err) == api.CodeUnknownOutcome {
-			err = api.Errorf(api.CodeUnavailable, "%w", err) // what has no result is sent again
+			err = api.Errorf(api.CodeUnavailable, "%w", err) // the pending lines will be resent
 		}
 		return err
 	}
-	if b.window.waits() {
-		return api.Errorf(api.CodeUnavailable, "the peer ended the answer early")
+	if b.window.waitPending() {
+		return api.Errorf(api.CodeUnavailable, "the peer ended the response before all lines had a result")
 	}
 	return nil
 }
 
-// take hands a result over. The result of a line that could not be carried out
-// for want of a leader is no result: the line is sent again.
-func (b *bulkSending) take(data []byte) error {
+// handleResult yields the result of the oldest pending line. For a retryable failure it returns the
+// error instead, and the line stays pending.
+func (b *bulkWrite) handleResult(data []byte) error {
 	sent, ok := b.window.oldest()
 	if !ok {
-		return api.Errorf(api.CodeInternal, "the peer answered more than it was asked")
+		return api.Errorf(api.CodeInternal, "the peer returned more results than lines were sent")
 	}
 	result := BulkResult{Line: sent.number, JSON: data}
 	if bytes.HasPrefix(data, []byte(`{"error":`)) {
 		var body struct {
-			Error struct {
-				Message string   `json:"message"`
-				Reason  api.Code `json:"reason"`
-				Confirm string   `json:"confirm"`
-			} `json:"error"`
+			Error errorBody `json:"error"`
 		}
 		if err := json.Unmarshal(data, &body); err != nil {
-			return api.Errorf(api.CodeInternal, "read the answer to line %d: %w", sent.number, err)
+			return api.Errorf(api.CodeInternal, "decode the result of line %d: %w", sent.number, err)
 		}
-		result.Err = &api.Error{Code: body.Error.Reason, Message: body.Error.Message, Confirm: body.Error.Confirm}
-		if elsewhere(result.Err.Code) {
+		result.Err = body.Error.apiError()
+		if isRetryable(result.Err.Code) {
 			return result.Err
 		}
 	}

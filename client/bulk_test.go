@@ -20,11 +20,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// bulkPeers are peers that remember request ids together, as a cluster does.
+// bulkPeers are fake peers that share their request IDs, as a cluster does.
 type bulkPeers struct {
 	mu    sync.Mutex
-	ids   map[string]int // by request id: the line
-	codes []api.Code     // of the next lines; "": carried out
+	ids   map[string]int // line number by request ID
+	codes []api.Code     // results of the next lines; "" means success
 }
 
 func (b *bulkPeers) bulk(lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
@@ -64,7 +64,7 @@ func numbered(n int) iter.Seq[api.BulkLine] {
 	}
 }
 
-// cutter breaks the connection after some bytes of an answer, as often as it is told.
+// cutter aborts a given number of responses after some bytes.
 type cutter struct {
 	http.Handler
 	mu    sync.Mutex
@@ -107,8 +107,7 @@ func (w *cutWriter) Write(p []byte) (int, error) {
 
 func (w *cutWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// Connections that break cost nothing but time: every line has one result, in
-// order, and every repeat the request id that it had before.
+// Despite broken connections, every line gets one result, in order, and keeps its request ID when resent.
 func TestBulkOverBrokenConnections(t *testing.T) {
 	peers := &bulkPeers{ids: map[string]int{}}
 	cut := &cutter{after: []int{0, 1, 1000, 100_000, 0, 33_333}}
@@ -140,8 +139,7 @@ func TestBulkOverBrokenConnections(t *testing.T) {
 	}
 }
 
-// Lines that this side refuses, lines that the peer refuses, and lines that
-// find no leader at first, all in their places.
+// Client-side errors, peer errors and retried no_leader errors keep their order.
 func TestBulkLineErrors(t *testing.T) {
 	peers := &bulkPeers{ids: map[string]int{}, codes: []api.Code{"", api.CodeNotEnoughPeers, api.CodeNoLeader, "", api.CodeUnknownOutcome, api.CodeUnavailable}}
 	c := serve(t, &fake.Service{OnBulk: peers.bulk})
@@ -168,8 +166,7 @@ func TestBulkLineErrors(t *testing.T) {
 	}
 }
 
-// A peer that refuses the whole, none that is there, and a caller that has
-// enough.
+// Bulk ends when a peer rejects the request, no peer is reachable, or the caller stops.
 func TestBulkEnds(t *testing.T) {
 	c := must(client.New(client.Config{Addrs: []string{"http://127.0.0.1:1"}}))
 	c.RetryAtOnce()

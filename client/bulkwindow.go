@@ -9,32 +9,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// How much may be sent ahead of its results: enough to keep a peer busy, little
-// enough to be sent again.
+// Limits on the lines awaiting a result: enough to keep a peer busy, and few enough to keep for resending.
 const (
 	bulkWindowLines = 8192
 	bulkWindowBytes = 8 << 20
 )
 
-// bulkWindow holds the lines that have no result yet. One goroutine fills it,
-// one connection at a time reads it, one goroutine takes the results.
+// bulkWindow holds the lines that have no result yet. One goroutine fills it, one connection at a
+// time reads it, and one goroutine acknowledges results.
 type bulkWindow struct {
-	mu      sync.Mutex
-	changed sync.Cond
-	lines   []bulkSent // oldest first
-	size    int        // bytes of the lines
-	full    bool       // no more lines will come
-	stopped bool
-	reader  *bulkBody // of the present connection
-	next    int       // the place in lines that it reads next
+	mu        sync.Mutex
+	changed   sync.Cond
+	lines     []pendingLine // oldest first
+	size      int           // total bytes of lines
+	inputDone bool          // the input is exhausted
+	stopped   bool
+	reader    *bulkBody // body of the current connection
+	next      int       // index in lines of the next one to send
 }
 
-// bulkSent is a line as it is sent.
-type bulkSent struct {
+// pendingLine is an encoded line that awaits its result.
+type pendingLine struct {
 	number int
-	data   []byte     // with the blank lines before it, and its newline
-	blanks int        // those lines
-	err    *api.Error // what this side found wrong with it
+	data   []byte     // including preceding blank lines and the newline
+	blanks int        // number of preceding blank lines
+	err    *api.Error // client-side error, which overrides the result
 }
 
 func newBulkWindow() *bulkWindow {
@@ -43,10 +42,10 @@ func newBulkWindow() *bulkWindow {
 	return w
 }
 
-// fill puts the lines in as there is room.
+// fill adds lines to the window, blocking while it is full.
 func (w *bulkWindow) fill(lines iter.Seq[api.BulkLine]) {
 	number := 0
-	var line api.BulkLine // one for all: what encodes it wants it on the heap
+	var line api.BulkLine // reused, because it escapes to the heap
 	for line = range lines {
 		blanks := 0
 		if line.Line > number {
@@ -57,7 +56,7 @@ func (w *bulkWindow) fill(lines iter.Seq[api.BulkLine]) {
 		} else {
 			number++
 		}
-		sent := bulkSent{number: number, blanks: blanks, err: line.Err}
+		sent := pendingLine{number: number, blanks: blanks, err: line.Err}
 		data := bytes.Repeat([]byte("\n"), blanks)
 		encoded := data
 		if line.Err == nil {
@@ -66,7 +65,7 @@ func (w *bulkWindow) fill(lines iter.Seq[api.BulkLine]) {
 			sent.err = api.AsError(err)
 		}
 		if sent.err != nil {
-			encoded = append(data, "{}"...) // the peer answers it in its place
+			encoded = append(data, "{}"...) // placeholder that keeps the results in order
 		}
 		sent.data = append(encoded, '\n')
 		if !w.put(sent) {
@@ -75,11 +74,11 @@ func (w *bulkWindow) fill(lines iter.Seq[api.BulkLine]) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.full = true
+	w.inputDone = true
 	w.changed.Broadcast()
 }
 
-func (w *bulkWindow) put(sent bulkSent) bool {
+func (w *bulkWindow) put(sent pendingLine) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for !w.stopped && (len(w.lines) >= bulkWindowLines || w.size > bulkWindowBytes) {
@@ -91,34 +90,33 @@ func (w *bulkWindow) put(sent bulkSent) bool {
 	return !w.stopped
 }
 
-// waits returns true once there is a line without a result, and false when
-// there will be none any more.
-func (w *bulkWindow) waits() bool {
+// waitPending blocks until a line is pending and returns true, or returns false if there will be no more.
+func (w *bulkWindow) waitPending() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.lines) == 0 && !w.full && !w.stopped {
+	for len(w.lines) == 0 && !w.inputDone && !w.stopped {
 		w.changed.Wait()
 	}
 	return len(w.lines) > 0 && !w.stopped
 }
 
-// oldest is the line whose result comes next.
-func (w *bulkWindow) oldest() (bulkSent, bool) {
+// oldest returns the line whose result is due next.
+func (w *bulkWindow) oldest() (pendingLine, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next == 0 {
-		return bulkSent{}, false // nothing was sent
+		return pendingLine{}, false // nothing was sent
 	}
 	return w.lines[0], true
 }
 
-// acknowledge forgets the oldest line.
+// acknowledge removes the oldest line.
 func (w *bulkWindow) acknowledge() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	wasFull := len(w.lines) >= bulkWindowLines || w.size > bulkWindowBytes
 	w.size -= len(w.lines[0].data)
-	w.lines[0] = bulkSent{}
+	w.lines[0] = pendingLine{}
 	w.lines = w.lines[1:]
 	w.next--
 	if wasFull || len(w.lines) == 0 {
@@ -126,7 +124,7 @@ func (w *bulkWindow) acknowledge() {
 	}
 }
 
-// stop ends everything that waits.
+// stop unblocks all waiters.
 func (w *bulkWindow) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -134,8 +132,8 @@ func (w *bulkWindow) stop() {
 	w.changed.Broadcast()
 }
 
-// open returns the lines without a result as the body of a new connection, and
-// the number of the first. There must be one.
+// open returns a request body that starts at the oldest pending line, and that line's number. The
+// window must not be empty.
 func (w *bulkWindow) open() (*bulkBody, int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,19 +141,20 @@ func (w *bulkWindow) open() (*bulkBody, int) {
 	return w.reader, w.lines[0].number
 }
 
-// bulkBody is the body of one connection.
+// bulkBody is the request body of one connection.
 type bulkBody struct {
 	window *bulkWindow
-	rest   []byte // of the line that was begun
+	rest   []byte // unread part of the current line
 	begun  bool
 }
 
-// Read waits for lines; it ends after the last, or when another body was opened.
+// Read blocks until lines are available. It returns io.EOF after the last line, and fails once
+// another body has been opened.
 func (b *bulkBody) Read(p []byte) (int, error) {
 	w := b.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.reader == b && len(b.rest) == 0 && w.next >= len(w.lines) && !w.full && !w.stopped {
+	for w.reader == b && len(b.rest) == 0 && w.next >= len(w.lines) && !w.inputDone && !w.stopped {
 		w.changed.Wait()
 	}
 	if w.reader != b || w.stopped {
@@ -169,7 +168,7 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 			}
 			sent := w.lines[w.next]
 			b.rest = sent.data
-			if !b.begun { // the first line has its number in the request
+			if !b.begun { // the first line's number is in the query
 				b.rest, b.begun = b.rest[sent.blanks:], true
 			}
 			w.next++
@@ -178,12 +177,12 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 		n, b.rest = n+k, b.rest[k:]
 	}
 	if n == 0 && len(p) > 0 {
-		return 0, io.EOF // full, and all read
+		return 0, io.EOF // the input is exhausted
 	}
 	return n, nil
 }
 
-// Close ends a read that waits.
+// Close unblocks a pending Read.
 func (b *bulkBody) Close() error {
 	b.window.mu.Lock()
 	defer b.window.mu.Unlock()

@@ -19,7 +19,7 @@ const (
 	// capabilitiesTTL is how long a peer's capabilities are cached. It bounds the
 	// time in which a client misses that the peer was rolled back.
 	capabilitiesTTL = 5 * time.Second
-	// maxCapabilitiesBytes bounds what is read of the answer.
+	// maxCapabilitiesBytes limits the size of the response.
 	maxCapabilitiesBytes = 1 << 20
 )
 
@@ -31,14 +31,11 @@ type advertised struct {
 	at time.Time
 }
 
-// Capabilities lists the routes and query parameters that the asked peer
-// supports. A peer that does not advertise them answers not_found. The other
-// methods check by themselves, and return unsupported rather than send an option
-// that the peer would ignore.
+// Capabilities lists the routes and query parameters that the peer supports. A peer that does not
+// advertise them returns not_found. Other methods check capabilities automatically, and return
+// unsupported rather than send an option that the peer would ignore.
 func (c *Client) Capabilities(ctx context.Context) (api.Capabilities, error) {
-	var out api.Capabilities
-	_, err := c.document(ctx, call{method: http.MethodGet, path: "/capabilities"}, &out)
-	return out, err
+	return fetch[api.Capabilities](ctx, c.sender, call{method: http.MethodGet, path: "/capabilities"})
 }
 
 // checkSupported returns unsupported if the peer would ignore a parameter of the
@@ -63,11 +60,11 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 	ignored := func(c api.Capabilities) []string {
 		route, ok := c.Route(k.method, k.path)
 		if !ok {
-			return nil // the peer refuses the request by itself
+			return nil // the peer will reject the unknown route
 		}
 		return route.Ignored(query)
 	}
-	// A refusal never rests on the cache: the peer may have been upgraded.
+	// Never reject based on the cache, since the peer may have been upgraded.
 	if cached := t.capabilities.Load(); cached != nil && time.Since(cached.at) < capabilitiesTTL && len(ignored(cached.Capabilities)) == 0 {
 		return nil
 	}
@@ -77,13 +74,14 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 	}
 	t.capabilities.Store(&advertised{current, time.Now()})
 	if names := ignored(current); len(names) > 0 {
-		return api.Errorf(api.CodeUnsupported, "the peer at %s runs an older version that would ignore %s, so the request was not sent; upgrade that peer or ask another one",
+		return api.Errorf(api.CodeUnsupported, "the peer at %s runs an older version that would ignore %s, so the request was not sent; "+
+			"upgrade that peer or use another one",
 			t.base, strings.Join(names, ", "))
 	}
 	return nil
 }
 
-// fetchCapabilities asks one peer what it supports.
+// fetchCapabilities queries one peer, bypassing the cache.
 func (s *sender) fetchCapabilities(ctx context.Context, t target) (api.Capabilities, error) {
 	resp, _, err := s.send(ctx, t, call{method: http.MethodGet, path: "/capabilities"}, "")
 	if errors.Is(err, api.ErrNotFound) {
@@ -103,8 +101,8 @@ func (s *sender) fetchCapabilities(ctx context.Context, t target) (api.Capabilit
 	return out, nil
 }
 
-// detectRelease tells the two releases without GET /capabilities apart. They
-// report the same version, but only the second rejects a bad value for "size".
+// detectRelease distinguishes the two releases that lack GET /capabilities. They report the same
+// version, but only the second rejects a bad value for "size".
 func (s *sender) detectRelease(ctx context.Context, t target) (api.Capabilities, error) {
 	probe := call{method: http.MethodGet, path: "/allocations", query: url.Values{"limit": {"1"}, "size": {"probe"}}}
 	resp, _, err := s.send(ctx, t, probe, "")

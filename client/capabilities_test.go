@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// versionedPeer answers probes as one release does, and records all requests.
+// versionedPeer responds to probes like one release, and records all requests.
 type versionedPeer struct {
 	mu           sync.Mutex
-	capabilities string // the body of GET /capabilities; "": no such route
+	capabilities string // body of GET /capabilities; empty if the route does not exist
 	readsSize    bool
 	requests     []string
 }
@@ -63,7 +63,7 @@ func TestOptionsThatAPeerWouldIgnoreAreRefused(t *testing.T) {
 		name    string
 		peer    *versionedPeer
 		options api.PinOptions
-		refused string // the parameter that the error names; "": the pin is sent
+		refused string // parameter named in the error; empty if the pin is sent
 	}{
 		{"first release", &versionedPeer{}, protect, "protect"},
 		{"second release", &versionedPeer{readsSize: true}, protect, ""},

@@ -22,8 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// serve starts the real API over a fake service; first are addresses to be
-// tried before it.
+// serve runs the real API on a fake service. The client tries the addresses in first before it.
 func serve(t *testing.T, service *fake.Service, first ...string) *client.Client {
 	t.Helper()
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{}))
@@ -76,7 +75,7 @@ func TestEveryCodeSurvives(t *testing.T) {
 			_, err = c.Allocation(t.Context(), cidA)
 			said := want.Message
 			if code == api.CodeNotFound {
-				said = "pin is not part of the pinset" // as the incumbent
+				said = "pin is not part of the pinset" // the text of IPFS Cluster
 			}
 			if api.CodeOf(err) != code || err.Error() != said {
 				t.Errorf("document: %v (%s)", err, api.CodeOf(err))
@@ -244,9 +243,9 @@ func TestBrokenConnection(t *testing.T) {
 	}
 }
 
-// The answer to the first of these requests is lost, when it was carried out or before. A repeat
-// that finds the peer gone has removed it.
-func TestRepeatsOfWhatHasNoRequestID(t *testing.T) {
+// The first response is lost, before or after the request took effect. A retry that gets not_found
+// counts as a successful removal.
+func TestRetryWithoutRequestID(t *testing.T) {
 	for _, carriedOut := range []bool{true, false} {
 		var gone atomic.Bool
 		var tries atomic.Int32
@@ -260,7 +259,7 @@ func TestRepeatsOfWhatHasNoRequestID(t *testing.T) {
 			return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{peerA.String(): {Peer: peerA}}}.Steps()
 		}}, nil, restapi.Config{})
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if tries.Add(1) == 2 { // the connection was used before: net/http might repeat it by itself
+			if tries.Add(1) == 2 { // on a reused connection, which net/http might retry silently
 				if carriedOut {
 					handler.ServeHTTP(httptest.NewRecorder(), r)
 				}
@@ -293,8 +292,7 @@ func TestRepeatsOfWhatHasNoRequestID(t *testing.T) {
 	}
 }
 
-// A connection may end at the instant at which it is used for the first time. What is safe
-// to repeat is asked again, be it a read or a write.
+// Reads and idempotent writes are retried if a new connection closes immediately.
 func TestConnectionThatEndsAtOnce(t *testing.T) {
 	var tries atomic.Int32
 	handler := restapi.New(&fake.Service{OnPin: func(api.PinRequest) (api.PinResult, error) { return api.PinResult{Index: 1}, nil }}, nil, restapi.Config{})
@@ -339,8 +337,8 @@ func TestTimeoutAndContext(t *testing.T) {
 	}
 }
 
-// A peer of an earlier version answers when all have collected their garbage.
-func TestGarbageOfAnOlderPeer(t *testing.T) {
+// An older peer sends only the final GC result.
+func TestGCOnOlderPeer(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"peer_map":{%q:{"peer":%[1]q,"peername":"a","keys":[{"key":%q}]},%q:{"peer":%[3]q,"peername":"b","keys":[],"error":"down"}}}`+"\n", peerA, cidA, peerB)
 	}))

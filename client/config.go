@@ -3,49 +3,45 @@ package client
 import (
 	"context"
 	"crypto/tls"
-	"maps"
 	"net"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// DefaultAddr is where a peer listens when nobody said otherwise.
+// DefaultAddr is the default address of a peer's REST API.
 const DefaultAddr = "/ip4/127.0.0.1/tcp/9094"
 
-// Config says which cluster to talk to, and as whom. Its zero value talks to
-// the peer on this machine.
+// Config holds a client's addresses and credentials. The zero value connects to the peer on this host.
 type Config struct {
-	// Addrs are multiaddrs (/ip4/…/tcp/9094, /dns4/…/tcp/443/https, /unix/…) or
-	// URLs (http://…, https://…) of peers of one cluster. They are tried in
-	// order, beginning with the last that answered. None: DefaultAddr.
-	// /ip4/…/tcp/9098/p2p/ID is a peer's restapi.libp2p_listen, and needs no TLS.
+	// Addrs lists peers of one cluster as multiaddrs (/ip4/…/tcp/9094, /dns4/…/tcp/443/https,
+	// /unix/…) or URLs. They are tried in order, starting with the last one that responded. The
+	// default is DefaultAddr. An address such as /ip4/…/tcp/9098/p2p/ID connects to a peer's
+	// restapi.libp2p_listen and needs no TLS.
 	Addrs []string
-	// Secret is that of restapi.libp2p_secret, 32 bytes; nil: the peers have none.
+	// Secret is the peers' 32-byte restapi.libp2p_secret, if they have one.
 	Secret []byte
-	// User and Password go out as HTTP basic authentication, or Token as a
-	// bearer token, which wins.
+	// User and Password are sent with HTTP basic authentication. Token is sent as a bearer token and
+	// takes precedence.
 	User, Password string
 	Token          string
-	// HTTPS makes addresses that do not say http or https use TLS.
+	// HTTPS enables TLS for addresses that specify neither http nor https.
 	HTTPS bool
-	// TLS is for https; nil: the system's roots.
+	// TLS configures https connections. If it is nil, the system's root CAs are used.
 	TLS *tls.Config
-	// Timeout bounds the wait for an answer, and for all of it unless it is a
-	// stream; 0: no limit. An upload has none.
+	// Timeout limits each attempt: until the response is complete, or for a stream until it begins. It
+	// does not apply to uploads. 0 means no limit.
 	Timeout time.Duration
-	// Read says what reads must show; the peers that cannot are passed over.
+	// Read is the consistency level of reads. Peers that cannot provide it are skipped.
 	Read api.ReadPoint
-	// HTTPClient replaces the transport (TLS is then its business); addresses
-	// with /unix or /p2p need the client's own. nil: one of our own.
+	// HTTPClient, if set, replaces the default HTTP client, including its TLS configuration. It is not
+	// used for /unix and /p2p addresses.
 	HTTPClient *http.Client
 }
 
-// Client talks to a cluster. It is safe for concurrent use.
+// Client is a client of a cluster's REST API. It is safe for concurrent use.
 type Client struct {
 	*sender
 	Members
@@ -54,7 +50,7 @@ type Client struct {
 
 func newClient(s *sender) *Client { return &Client{s, Members{s}, Copies{s}} }
 
-// New checks the addresses and makes a client. It contacts nobody.
+// New validates config and returns a client. It does not connect.
 func New(config Config) (*Client, error) {
 	if len(config.Addrs) == 0 {
 		config.Addrs = []string{DefaultAddr}
@@ -62,10 +58,10 @@ func New(config Config) (*Client, error) {
 	s := &sender{config: config, retry: defaultRetry}
 	shared := config.HTTPClient
 	if shared == nil {
-		shared = &http.Client{Transport: newTransport(config.TLS, dialTCP), CheckRedirect: keepMethod}
+		shared = &http.Client{Transport: newTransport(config.TLS, dialTCP), CheckRedirect: noRedirects}
 	}
 	if len(config.Secret) != 0 && len(config.Secret) != 32 {
-		return nil, api.Errorf(api.CodeInvalid, "a secret for libp2p has 32 bytes, and not %d", len(config.Secret))
+		return nil, api.Errorf(api.CodeInvalid, "the libp2p secret must be 32 bytes, not %d", len(config.Secret))
 	}
 	for _, addr := range config.Addrs {
 		at, err := parseAddr(strings.TrimSpace(addr), config.HTTPS)
@@ -75,48 +71,31 @@ func New(config Config) (*Client, error) {
 		t := target{base: at.base, http: shared, capabilities: new(capabilityCache)}
 		switch {
 		case at.socket != "":
-			t.http = ownWay(config, func(ctx context.Context, _, _ string) (net.Conn, error) {
+			t.http = directClient(config, func(ctx context.Context, _, _ string) (net.Conn, error) {
 				var d net.Dialer
 				return d.DialContext(ctx, "unix", at.socket)
 			})
 		case at.peer != "":
-			t.http = ownWay(config, throughLibp2p(dialTCP, at.peer, config.Secret))
+			t.http = directClient(config, libp2pDialer(dialTCP, at.peer, config.Secret))
 		}
 		s.targets = append(s.targets, t)
 	}
 	return newClient(s), nil
 }
 
-// ownWay makes the HTTP client of an address that no other way leads to, such as a
-// proxy.
-func ownWay(config Config, dial dialer) *http.Client {
+// directClient returns an HTTP client that always uses dial and never a proxy.
+func directClient(config Config, dial dialer) *http.Client {
 	transport := newTransport(config.TLS, dial)
 	transport.Proxy = nil
-	return &http.Client{CheckRedirect: keepMethod, Transport: transport}
+	return &http.Client{CheckRedirect: noRedirects, Transport: transport}
 }
 
-// Reading returns a client of the same peers whose reads show what at says.
+// Reading returns a client for the same peers whose reads use the consistency level at.
 func (c *Client) Reading(at api.ReadPoint) *Client {
 	s := &sender{config: c.config, targets: c.targets, retry: c.retry}
 	s.config.Read = at
 	s.last.Store(c.last.Load())
 	return newClient(s)
-}
-
-// readQuery writes a read point as the parameters that the API reads.
-func readQuery(q url.Values, at api.ReadPoint) url.Values {
-	if at == (api.ReadPoint{}) {
-		return q
-	}
-	q = maps.Clone(q)
-	if q == nil {
-		q = url.Values{}
-	}
-	setBool(q, "consistent", at.Consistent)
-	if at.Index > 0 {
-		q.Set("wait-index", strconv.FormatUint(at.Index, 10))
-	}
-	return q
 }
 
 func dialTCP(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -127,18 +106,18 @@ func dialTCP(ctx context.Context, network, addr string) (net.Conn, error) {
 func newTransport(config *tls.Config, dial dialer) *http.Transport {
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         hearing(dial),
+		DialContext:         deferWriteErrors(dial),
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: 10 * time.Second,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     90 * time.Second,
-		// Room for what io.Copy takes at once of an upload: less is three system calls.
+		// Large enough for one io.Copy chunk of an upload, which would otherwise take three system calls.
 		WriteBufferSize: 64 << 10,
-		// An upload waits this long for a peer to refuse it before it begins.
+		// How long an upload waits for an early rejection before it starts.
 		ExpectContinueTimeout: time.Second,
 	}
 }
 
-// keepMethod never follows a redirect: the API redirects only paths that this
-// client does not use, and credentials must not travel.
-func keepMethod(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// noRedirects disables redirects, which could leak credentials. The API redirects only paths that
+// this client never uses.
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// A program pins a CID, reads the pin again, and asks for one that nobody pinned.
+// This example pins a CID, reads the pin back, and looks up a CID that is not pinned.
 func Example() {
-	server := examplePeer() // http://127.0.0.1:9094 of a real one
+	server := examplePeer() // a real peer is at http://127.0.0.1:9094
 	defer server.Close()
 
 	cluster, err := client.New(client.Config{Addrs: []string{server.URL}, Timeout: time.Minute})
@@ -31,7 +31,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// What was written is seen through any peer by who says at which index it was.
+	// Waiting for the write's log index makes it visible through any peer.
 	pin, err := cluster.Reading(api.ReadPoint{Index: pinned.Index}).Allocation(ctx, cid)
 	if err != nil {
 		log.Fatal(err)
@@ -50,7 +50,7 @@ func Example() {
 	// not pinned
 }
 
-// examplePeer answers as a peer does, from a pinset in memory.
+// examplePeer is a fake peer with an in-memory pinset.
 func examplePeer() *httptest.Server {
 	pins := map[api.Cid]api.Pin{}
 	service := &fake.Service{

@@ -1,4 +1,6 @@
 package client
 
-// RetryAtOnce makes repeats not wait, for tests.
-func (c *Client) RetryAtOnce() { c.retry.first, c.retry.most, c.retry.attempts = 0, 0, 3 }
+// RetryAtOnce removes the backoff between retries.
+func (c *Client) RetryAtOnce() {
+	c.retry.initialBackoff, c.retry.maxBackoff, c.retry.attempts = 0, 0, 3
+}

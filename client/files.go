@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"mime/multipart"
+	"net/http"
 	"net/textproto"
 	"net/url"
 	"os"
@@ -21,21 +22,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Files are local files to add. As with ipfs add, a symbolic link is added as
-// a link, wherever it stands.
+// Files describes local files to add. As in 'ipfs add', symbolic links are added as links unless
+// Follow applies.
 type Files struct {
-	Paths     []string  // "-" is Stdin, "." has the name of the folder that it is; URLs are read from the web
-	Recursive bool      // without it a directory is refused
-	Hidden    bool      // take what begins with a dot inside directories, too
-	Follow    bool      // replace those of Paths that are symbolic links by what they lead to
-	Stdin     io.Reader // nil: os.Stdin
-	// Progress, when set, is called with the bytes of file content that were
-	// read so far, from one goroutine.
+	Paths     []string  // files, directories or URLs; "-" is Stdin, and "." is named after the current directory
+	Recursive bool      // required to add directories
+	Hidden    bool      // include dot files inside directories
+	Follow    bool      // follow symbolic links that are listed in Paths
+	Stdin     io.Reader // defaults to os.Stdin
+	// Progress, if set, is called from one goroutine with the total bytes of file content read so far.
 	Progress func(bytes int64)
 }
 
-// AddPaths uploads local files and calls emit for every output, as Add does.
-// What cannot be read ends the add before the cluster pins anything.
+// AddPaths uploads local files and calls emit for every output, like Add. If a file cannot be read,
+// nothing is pinned.
 func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams, emit func(api.AddedOutput) error) error {
 	roots, err := files.roots()
 	if err != nil {
@@ -46,15 +46,15 @@ func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams
 	parts := newFormWriter(files, w)
 	done := make(chan error, 1)
 	go func() {
-		err := parts.all(reading, roots)
-		w.CloseWithError(err) // nil is io.EOF
+		err := parts.writeRoots(reading, roots)
+		w.CloseWithError(err) // nil becomes io.EOF
 		done <- err
 	}()
 	err = c.Add(ctx, r, parts.form.FormDataContentType(), params, emit)
-	r.CloseWithError(errUploadOver)
-	stop(errUploadOver)
+	r.CloseWithError(errRequestEnded)
+	stop(errRequestEnded)
 	if err != nil && slices.Contains(files.Paths, "-") {
-		// Nothing can end a read of a terminal: the upload ends with its next line.
+		// A read from a terminal cannot be interrupted, so do not wait for the writer.
 		select {
 		case read := <-done:
 			return cmp.Or(readFailure(read), err)
@@ -65,25 +65,24 @@ func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams
 	return cmp.Or(readFailure(<-done), err)
 }
 
-// readFailure is why the files could not be read; the request then failed as a
-// consequence. nil: they could.
+// readFailure returns the writer's error if it caused the request to fail, and nil if the writer
+// merely stopped because the request ended.
 func readFailure(read error) error {
-	if errors.Is(read, errUploadOver) || errors.Is(read, io.ErrClosedPipe) {
+	if errors.Is(read, errRequestEnded) || errors.Is(read, io.ErrClosedPipe) {
 		return nil
 	}
 	return read
 }
 
-// errUploadOver ends the upload when the request is over.
-var errUploadOver = errors.New("the request is over")
+// errRequestEnded stops the form writer when the request has ended.
+var errRequestEnded = errors.New("the request has ended")
 
-// Check says what AddPaths would refuse, as far as that shows without reading files.
-func (f Files) Check() error { return f.each(func(fs.DirEntry) {}) }
+// Check returns the errors of AddPaths that can be detected without reading file contents.
+func (f Files) Check() error { return f.walk(func(fs.DirEntry) {}) }
 
-// Size returns the bytes of file content that AddPaths would read; Stdin and the
-// web count nothing.
+// Size returns the total bytes of file content that AddPaths would read, not counting Stdin and URLs.
 func (f Files) Size() (total int64, err error) {
-	err = f.each(func(entry fs.DirEntry) {
+	err = f.walk(func(entry fs.DirEntry) {
 		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
 			total += info.Size()
 		}
@@ -91,8 +90,8 @@ func (f Files) Size() (total int64, err error) {
 	return total, err
 }
 
-// each calls see for all that would be added.
-func (f Files) each(see func(fs.DirEntry)) error {
+// walk calls visit for every local entry that would be added.
+func (f Files) walk(visit func(fs.DirEntry)) error {
 	roots, err := f.roots()
 	if err != nil {
 		return err
@@ -114,21 +113,20 @@ func (f Files) each(see func(fs.DirEntry)) error {
 			if entry.IsDir() && depth(root.path, at) > api.MaxAddDepth {
 				return api.ErrTooDeep
 			}
-			see(entry)
+			visit(entry)
 			return nil
 		})
 		if errors.Is(err, api.ErrTooDeep) {
 			return err
 		}
 		if err != nil {
-			return unreadable(err)
+			return addError(err)
 		}
 	}
 	return nil
 }
 
-// depth is how many folders lead from a root to what is at a path beneath it,
-// the root and the last among them.
+// depth returns the nesting level of a path under root, which has level 1.
 func depth(root, at string) int {
 	if at == root {
 		return 1
@@ -136,14 +134,14 @@ func depth(root, at string) int {
 	return 2 + strings.Count(strings.TrimPrefix(at, root+string(filepath.Separator)), string(filepath.Separator))
 }
 
-// root is one of the paths to add, under the name that it gets.
+// root is one of Files.Paths and its name in the upload.
 type root struct {
 	path, name string
-	stdin      bool     // then it has no path
-	web        *url.URL // likewise
+	stdin      bool     // if set, path is empty
+	web        *url.URL // if set, path is empty
 }
 
-// roots checks the paths before anything is sent.
+// roots validates the paths before anything is sent.
 func (f Files) roots() ([]root, error) {
 	var out []root
 	seen := map[string]string{}
@@ -157,13 +155,13 @@ func (f Files) roots() ([]root, error) {
 			return nil, err
 		}
 		if first, twice := seen[r.name]; twice {
-			return nil, api.Errorf(api.CodeInvalid, "%s and %s have the same name; add them one after the other, or rename one", first, given)
+			return nil, api.Errorf(api.CodeInvalid, "%s and %s have the same name; add them separately, or rename one", first, given)
 		}
 		seen[r.name] = given
 		out = append(out, r)
 	}
 	if len(out) == 0 {
-		return nil, api.Errorf(api.CodeInvalid, "there is nothing to add; name at least one file")
+		return nil, api.Errorf(api.CodeInvalid, "nothing to add; name at least one file")
 	}
 	return out, nil
 }
@@ -177,52 +175,51 @@ func (f Files) root(given string) (root, error) {
 		at, err = filepath.EvalSymlinks(at)
 	}
 	if err != nil {
-		return root{}, unreadable(err)
+		return root{}, addError(err)
 	}
 	info, err := os.Lstat(at)
 	if err != nil {
-		return root{}, unreadable(err)
+		return root{}, addError(err)
 	}
 	if info.IsDir() && !f.Recursive {
-		return root{}, api.Errorf(api.CodeInvalid, "%s is a directory; add -r to add it with all that is in it", given)
+		return root{}, api.Errorf(api.CodeInvalid, "%s is a directory; use -r to add it recursively", given)
 	}
 	return root{path: at, name: filepath.Base(at)}, nil
 }
 
-func unreadable(err error) error {
+func addError(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return api.Errorf(api.CodeNotFound, "cannot add: %w", err)
 	}
 	return api.Errorf(api.CodeInvalid, "cannot add: %w", err)
 }
 
-// pieceBytes is how much of a file is read at once, and how much of small files is
-// sent at once.
-const pieceBytes = 128 << 10
+// chunkSize is the size of file reads and of the buffer that batches small files.
+const chunkSize = 128 << 10
 
-// formWriter writes files as the parts of a form.
+// formWriter writes files as multipart form data.
 type formWriter struct {
-	files Files
-	out   *bufio.Writer // the form writes to it: who reads what it sends pays for every piece
-	form  *multipart.Writer
-	piece []byte // what is read of a file
-	read  int64
-	sent  time.Time // when the last small files were sent, at the latest
+	files     Files
+	out       *bufio.Writer // batches writes, since each write to the pipe is costly
+	form      *multipart.Writer
+	buf       []byte // read buffer
+	read      int64
+	lastFlush time.Time // time of the last periodic flush
 }
 
 func newFormWriter(files Files, to io.Writer) *formWriter {
-	out := bufio.NewWriterSize(to, pieceBytes)
-	return &formWriter{files: files, out: out, form: multipart.NewWriter(out), piece: make([]byte, pieceBytes)}
+	out := bufio.NewWriterSize(to, chunkSize)
+	return &formWriter{files: files, out: out, form: multipart.NewWriter(out), buf: make([]byte, chunkSize)}
 }
 
-func (f *formWriter) all(ctx context.Context, roots []root) error {
+func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 	for _, r := range roots {
 		if r.stdin {
 			in := f.files.Stdin
 			if in == nil {
 				in = os.Stdin
 			}
-			if err := f.content("", awaited{in, f.out}); err != nil {
+			if err := f.content("", flushingReader{in, f.out}); err != nil {
 				return err
 			}
 			continue
@@ -235,7 +232,7 @@ func (f *formWriter) all(ctx context.Context, roots []root) error {
 		}
 		info, err := os.Lstat(r.path)
 		if err != nil {
-			return unreadable(err)
+			return addError(err)
 		}
 		if err := f.entry(ctx, r.path, r.name, info.Mode()); err != nil {
 			return err
@@ -247,7 +244,7 @@ func (f *formWriter) all(ctx context.Context, roots []root) error {
 	return f.out.Flush()
 }
 
-// entry writes the part of one file, or of a directory and all beneath it.
+// entry writes a file, a symbolic link, or a directory and its contents.
 func (f *formWriter) entry(ctx context.Context, at, name string, mode fs.FileMode) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -258,7 +255,7 @@ func (f *formWriter) entry(ctx context.Context, at, name string, mode fs.FileMod
 	case mode&fs.ModeSymlink != 0:
 		target, err := os.Readlink(at)
 		if err != nil {
-			return unreadable(err)
+			return addError(err)
 		}
 		w, err := f.part(name, "application/symlink")
 		if err != nil {
@@ -269,24 +266,24 @@ func (f *formWriter) entry(ctx context.Context, at, name string, mode fs.FileMod
 	case mode.IsRegular():
 		file, err := os.Open(at)
 		if err != nil {
-			return unreadable(err)
+			return addError(err)
 		}
 		defer file.Close()
 		return f.content(name, file)
 	}
-	return api.Errorf(api.CodeInvalid, "%s is neither a file, a directory nor a symbolic link (%s)", at, mode.Type())
+	return api.Errorf(api.CodeInvalid, "%s is not a file, directory or symbolic link (%s)", at, mode.Type())
 }
 
 func (f *formWriter) directory(ctx context.Context, at, name string) error {
 	if 1+strings.Count(name, "/") > api.MaxAddDepth {
-		return unreadable(api.ErrTooDeep)
+		return addError(api.ErrTooDeep)
 	}
 	if _, err := f.part(name, "application/x-directory"); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(at)
 	if err != nil {
-		return unreadable(err)
+		return addError(err)
 	}
 	for _, e := range entries {
 		if !f.files.Hidden && strings.HasPrefix(e.Name(), ".") {
@@ -305,9 +302,9 @@ func (f *formWriter) content(name string, r io.Reader) error {
 		return err
 	}
 	for {
-		n, err := r.Read(f.piece)
+		n, err := r.Read(f.buf)
 		if n > 0 {
-			if _, err := w.Write(f.piece[:n]); err != nil {
+			if _, err := w.Write(f.buf[:n]); err != nil {
 				return err
 			}
 			f.read += int64(n)
@@ -319,38 +316,76 @@ func (f *formWriter) content(name string, r io.Reader) error {
 			return nil
 		}
 		if err != nil {
-			return unreadable(err)
+			return addError(err)
 		}
 	}
 }
 
-// awaited is content that may take its time: what there is leaves before more is
-// waited for.
-type awaited struct {
+// flushingReader flushes out before each read from a source that may block.
+type flushingReader struct {
 	in  io.Reader
 	out *bufio.Writer
 }
 
-func (a awaited) Read(p []byte) (int, error) {
+func (a flushingReader) Read(p []byte) (int, error) {
 	if err := a.out.Flush(); err != nil {
 		return 0, err
 	}
 	return a.in.Read(p)
 }
 
-// heldBack is how long small files wait for others, as a peer gives up who sends nothing.
-const heldBack = time.Second
+// maxFlushDelay bounds how long small files are buffered, because a peer aborts an upload that stalls.
+const maxFlushDelay = time.Second
 
-// part begins a part; names are escaped as Kubo's clients do.
+// part starts a form part, escaping its name as Kubo's clients do.
 func (f *formWriter) part(name, contentType string) (io.Writer, error) {
-	if now := time.Now(); now.Sub(f.sent) > heldBack {
+	if now := time.Now(); now.Sub(f.lastFlush) > maxFlushDelay {
 		if err := f.out.Flush(); err != nil {
 			return nil, err
 		}
-		f.sent = now
+		f.lastFlush = now
 	}
 	header := textproto.MIMEHeader{}
 	header.Set("Content-Disposition", fmt.Sprintf(`form-data; name="file"; filename="%s"`, url.QueryEscape(name)))
 	header.Set("Content-Type", contentType)
 	return f.form.CreatePart(header)
+}
+
+// webRoot returns the root for an http or https URL, named after its last path segment or its host.
+// ok is false for other input.
+func webRoot(given string) (r root, ok bool) {
+	u, err := url.Parse(given)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return root{}, false
+	}
+	name := path.Base(u.Path)
+	if name == "." || name == "/" {
+		name = u.Hostname()
+	}
+	return root{web: u, name: name}, true
+}
+
+// download streams a URL into a form part.
+func (f *formWriter) download(ctx context.Context, r root) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.web.String(), nil)
+	if err != nil {
+		return addError(err)
+	}
+	if err := f.out.Flush(); err != nil { // the request may take long
+		return err
+	}
+	response, err := new(http.Client).Do(request)
+	if err != nil {
+		return api.Errorf(api.CodeUnavailable, "cannot add: %w", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		// Wrapping a cause distinguishes this from a peer's error response.
+		return api.Errorf(api.CodeNotFound, "cannot add %s: %w", r.web.Redacted(), errors.New("the server responded with "+response.Status))
+	}
+	err = f.content(r.name, flushingReader{response.Body, f.out})
+	if cause := context.Cause(ctx); err != nil && cause != nil {
+		return cause
+	}
+	return err
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// recordParts is an adder that notes every part as "type filename content".
+// recordParts returns an adder that records each part as "type filename content".
 func recordParts(parts *[]string) *fake.Service {
 	return &fake.Service{OnAdd: func(body *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		for {
@@ -125,8 +125,7 @@ func TestAddPathsRefusals(t *testing.T) {
 	}
 }
 
-// A file that cannot be read is named, and the peer sees that the upload did
-// not end.
+// An unreadable file is named in the error, and the peer sees a truncated upload.
 func TestAddPathsReadError(t *testing.T) {
 	var parts []string
 	service := recordParts(&parts)
@@ -200,7 +199,7 @@ func TestAddErrors(t *testing.T) {
 	}
 }
 
-// An upload that no peer has begun to read goes to the next.
+// An upload that has not been read from fails over to the next peer.
 func TestAddFailsOverUntouched(t *testing.T) {
 	const dead = "http://127.0.0.1:1"
 	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -216,8 +215,8 @@ func TestAddFailsOverUntouched(t *testing.T) {
 	}
 }
 
-// Folders that nest too deep are refused here, as the peer refuses them.
-func TestDepthOfFolders(t *testing.T) {
+// The client enforces the same directory depth limit as the peer.
+func TestDirectoryDepth(t *testing.T) {
 	for levels, tooDeep := range map[int]bool{api.MaxAddDepth: false, api.MaxAddDepth + 1: true} {
 		top := t.TempDir()
 		if err := os.MkdirAll(top+strings.Repeat("/d", levels-1), 0o755); err != nil {
@@ -238,8 +237,8 @@ func TestDepthOfFolders(t *testing.T) {
 	}
 }
 
-// What a URL leads to is added under its last name, as IPFS Cluster's command does it;
-// what is cut off or missing adds nothing.
+// A URL is added under its last path segment, as in IPFS Cluster. A failed or truncated download
+// adds nothing.
 func TestAddFromTheWeb(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -261,7 +260,7 @@ func TestAddFromTheWeb(t *testing.T) {
 			return
 		}
 		for part, err := reader.NextPart(); err == nil; part, err = reader.NextPart() {
-			data, _ := io.ReadAll(part) // the second test cuts it off
+			data, _ := io.ReadAll(part) // truncated in the second case
 			got = part.FileName() + ": " + string(data)
 		}
 		w.WriteHeader(http.StatusNoContent)
@@ -271,7 +270,7 @@ func TestAddFromTheWeb(t *testing.T) {
 	add := func(path string) error {
 		return c.AddPaths(t.Context(), client.Files{Paths: []string{web.URL + path}}, api.NewAddParams(), func(api.AddedOutput) error { return nil })
 	}
-	if _ = add("/docs/a%20b?x=y"); got != "a+b: content" { // the peer here adds nothing
+	if _ = add("/docs/a%20b?x=y"); got != "a+b: content" { // this fake peer adds nothing
 		t.Errorf("got %q", got)
 	}
 	if err := add("/half"); err == nil || !strings.Contains(err.Error(), "EOF") {

@@ -11,73 +11,64 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Members asks about the peers of a cluster, and changes what part each has. Every
-// Client has its methods.
+// Members groups the operations on peers: membership, roles, drain, GC and pre-existing pins. It is
+// embedded in Client.
 type Members struct{ s *sender }
 
-// Peers yields every peer of the cluster; one that could not be asked has its
-// Error set.
+// Peers yields every peer of the cluster. An unreachable peer has its Error field set.
 func (m Members) Peers(ctx context.Context) iter.Seq2[api.ID, error] {
 	return listing[api.ID](ctx, m.s, call{method: http.MethodGet, path: "/peers"})
 }
 
-// RemovePeer takes a peer out of the cluster.
+// RemovePeer removes a peer from the cluster.
 func (m Members) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	q := url.Values{}
-	if req.Force {
-		q.Set("force", "true")
-	}
-	_, err := m.s.document(ctx, call{method: http.MethodDelete, path: "/peers/" + req.Peer.String(), query: q, removes: true}, nil)
-	return err
+	setBool(q, "force", req.Force)
+	return m.s.exec(ctx, call{method: http.MethodDelete, path: "/peers/" + req.Peer.String(), query: q, removes: true})
 }
 
-// SetRole says what a peer shall be in the votes.
+// SetRole requests a Raft role for a peer.
 func (m Members) SetRole(ctx context.Context, req api.RoleRequest) error {
 	verbs := map[api.Role]string{api.RoleVoter: "promote", api.RoleLearner: "demote", api.RoleAuto: "auto"}
 	verb, ok := verbs[req.Role]
 	if !ok {
-		return api.Errorf(api.CodeInvalid, "%q is no role", req.Role)
+		return api.Errorf(api.CodeInvalid, "unknown role %q", req.Role)
 	}
-	_, err := m.s.document(ctx, call{method: http.MethodPost, path: "/peers/" + req.Peer.String() + "/" + verb}, nil)
-	return err
+	return m.s.exec(ctx, call{method: http.MethodPost, path: "/peers/" + req.Peer.String() + "/" + verb})
 }
 
 // TransferLeadership makes another voter the leader.
 func (m Members) TransferLeadership(ctx context.Context, to peer.ID) error {
-	_, err := m.s.document(ctx, call{method: http.MethodPost, path: "/peers/" + to.String() + "/lead"}, nil)
-	return err
+	return m.s.exec(ctx, call{method: http.MethodPost, path: "/peers/" + to.String() + "/lead"})
 }
 
-// Drain tells how far the drain of a peer is, and begins or cancels it if the
-// request says so.
+// Drain optionally begins or cancels the drain of a peer, and returns its progress.
 func (m Members) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	method := http.MethodGet
 	switch {
 	case req.Begin && req.Cancel:
-		return api.Drain{}, api.Errorf(api.CodeInvalid, "a drain cannot be begun and cancelled at once")
+		return api.Drain{}, api.Errorf(api.CodeInvalid, "cannot both begin and cancel a drain")
 	case req.Begin:
 		method = http.MethodPost
 	case req.Cancel:
 		method = http.MethodDelete
 	}
-	var out api.Drain
-	_, err := m.s.document(ctx, call{method: method, path: "/peers/" + req.Peer.String() + "/drain"}, &out)
-	return out, err
+	return fetch[api.Drain](ctx, m.s, call{method: method, path: "/peers/" + req.Peer.String() + "/drain"})
 }
 
-// RepoGC makes the IPFS nodes delete what nothing pins.
+// RepoGC runs garbage collection on all IPFS nodes, or with local only on that of the queried peer.
 func (m Members) RepoGC(ctx context.Context, local bool) (api.GlobalRepoGC, error) {
 	return api.SumRepoGC(m.FollowRepoGC(ctx, local))
 }
 
-// FollowRepoGC does so and yields how it goes: at first who waits, then each second how far
-// the peer is that collects. When nobody wants more the peer at work stops.
+// FollowRepoGC is like RepoGC but yields progress: first the waiting peers, then the current peer's
+// progress every second. Stopping the iteration stops the run.
 func (m Members) FollowRepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGCStep, error] {
 	q := localQuery(local)
 	q.Set("progress", "true")
 	type line struct {
 		api.RepoGCStep
-		api.GlobalRepoGC // all that a peer of an earlier version answers
+		api.GlobalRepoGC // older peers send only the final result
 	}
 	lines := listing[line](ctx, m.s, call{method: http.MethodPost, path: "/ipfs/gc", query: q, optional: []string{"progress"}})
 	return func(yield func(api.RepoGCStep, error) bool) {
@@ -93,20 +84,18 @@ func (m Members) FollowRepoGC(ctx context.Context, local bool) iter.Seq2[api.Rep
 	}
 }
 
-// NodePins yields the pins of the asked peer's IPFS node that the cluster did not make.
+// NodePins yields the pre-existing pins of the queried peer's IPFS node: those that the cluster did not
+// create.
 func (m Members) NodePins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return listing[api.NodePin](ctx, m.s, call{method: http.MethodGet, path: "/ipfs/pins"})
 }
 
-// RemoveNodePin removes one of them; what the cluster keeps stays.
+// RemoveNodePin removes a pre-existing pin. Content in the cluster's pinset is not affected.
 func (m Members) RemoveNodePin(ctx context.Context, c api.Cid) error {
-	_, err := m.s.document(ctx, call{method: http.MethodDelete, path: "/ipfs/pins/" + c.String()}, nil)
-	return err
+	return m.s.exec(ctx, call{method: http.MethodDelete, path: "/ipfs/pins/" + c.String()})
 }
 
-// HandOver removes those that the cluster keeps.
+// HandOver removes the pre-existing pins that the cluster now covers.
 func (m Members) HandOver(ctx context.Context) (api.Handover, error) {
-	var out api.Handover
-	_, err := m.s.document(ctx, call{method: http.MethodPost, path: "/ipfs/pins/handover"}, &out)
-	return out, err
+	return fetch[api.Handover](ctx, m.s, call{method: http.MethodPost, path: "/ipfs/pins/handover"})
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// Every option that a Go caller asks for reaches the service, and comes back with
-// the pin: in the answer, by itself, and in lists.
+// Every option reaches the service and comes back in the write result, in Allocation and in listings.
 func TestEveryOptionRoundTrip(t *testing.T) {
 	want := apitest.EveryOption(t)
 	var stored api.Pin

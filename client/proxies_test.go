@@ -22,15 +22,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// between is a proxy between a client and a peer, which changes what passes.
-type between struct {
+// faultyProxy is a reverse proxy that alters requests or responses.
+type faultyProxy struct {
 	name string
-	// answer changes what the peer answered.
-	answer func(*http.Response)
-	// whole: it reads the whole request before it asks the peer.
-	whole bool
-	// cuts: the end of the answer never arrives.
-	cuts bool
+	// modify alters the peer's response.
+	modify func(*http.Response)
+	// buffers makes it read the entire request before forwarding it.
+	buffers bool
+	// truncates makes it drop the end of the response.
+	truncates bool
 }
 
 func noTrailers(resp *http.Response) {
@@ -39,7 +39,7 @@ func noTrailers(resp *http.Response) {
 	resp.Body = noTrailerBody{resp.Body, resp}
 }
 
-// noTrailerBody forgets the trailers that come with the end of the body.
+// noTrailerBody discards the trailers that arrive with the end of the body.
 type noTrailerBody struct {
 	io.ReadCloser
 	resp *http.Response
@@ -51,8 +51,7 @@ func (b noTrailerBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// politeBody ends cleanly where the peer's answer broke off, and may lose the
-// last line.
+// politeBody turns an aborted response into a clean end, and may drop the last line.
 type politeBody struct {
 	from io.ReadCloser
 	lose bool
@@ -72,19 +71,19 @@ func (b *politeBody) Read(p []byte) (int, error) {
 
 func (b *politeBody) Close() error { return b.from.Close() }
 
-var proxies = []between{
+var proxies = []faultyProxy{
 	{name: "none"},
-	{name: "drops trailers", answer: noTrailers},
-	{name: "buffers requests and drops trailers", answer: noTrailers, whole: true},
-	{name: "ends cleanly whatever happens", answer: func(resp *http.Response) {
+	{name: "drops trailers", modify: noTrailers},
+	{name: "buffers requests and drops trailers", modify: noTrailers, buffers: true},
+	{name: "ends cleanly whatever happens", modify: func(resp *http.Response) {
 		noTrailers(resp)
 		resp.Body = &politeBody{from: resp.Body}
 	}},
-	{name: "strips headers that it does not know", answer: func(resp *http.Response) {
+	{name: "strips headers that it does not know", modify: func(resp *http.Response) {
 		noTrailers(resp)
 		resp.Header.Del("X-Stream-End")
 	}},
-	{name: "cuts the end off", cuts: true, answer: func(resp *http.Response) {
+	{name: "cuts the end off", truncates: true, modify: func(resp *http.Response) {
 		noTrailers(resp)
 		resp.ContentLength = -1
 		resp.Header.Del("Content-Length")
@@ -92,7 +91,7 @@ var proxies = []between{
 	}},
 }
 
-func (p between) before(t *testing.T, peer string) string {
+func (p faultyProxy) before(t *testing.T, peer string) string {
 	target, err := url.Parse(peer)
 	if err != nil {
 		t.Fatal(err)
@@ -100,14 +99,14 @@ func (p between) before(t *testing.T, peer string) string {
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.FlushInterval = -1
 	proxy.ModifyResponse = func(resp *http.Response) error {
-		if p.answer != nil && resp.StatusCode == http.StatusOK {
-			p.answer(resp)
+		if p.modify != nil && resp.StatusCode == http.StatusOK {
+			p.modify(resp)
 		}
 		return nil
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex()
-		if p.whole {
+		if p.buffers {
 			data, err := io.ReadAll(r.Body)
 			if err != nil {
 				t.Error(err)
@@ -129,8 +128,7 @@ func failing[T any](item T, fails bool) iter.Seq2[T, error] {
 
 var errBroke = api.Errorf(api.CodeNoSpace, "the disk broke")
 
-// INV-END: every stream is whole for its client or fails, whatever stands
-// between it and the peer.
+// INV-END: behind any proxy, a stream is either complete or fails.
 func TestEveryStreamStatesItsEnd(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		service := &fake.Service{
@@ -171,11 +169,11 @@ func TestEveryStreamStatesItsEnd(t *testing.T) {
 			for name, read := range streams(t.Context(), c) {
 				n, err := read()
 				switch {
-				case fails && (err == nil || !p.cuts && err.Error() != "the disk broke"):
+				case fails && (err == nil || !p.truncates && err.Error() != "the disk broke"):
 					t.Errorf("%s, %s: %d results, then %v", name, p.name, n, err)
-				case !fails && p.cuts && err == nil && !strings.HasSuffix(name, "array"):
+				case !fails && p.truncates && err == nil && !strings.HasSuffix(name, "array"):
 					t.Errorf("%s, %s: %d results and no error", name, p.name, n)
-				case !fails && !p.cuts && (err != nil || n != 2):
+				case !fails && !p.truncates && (err != nil || n != 2):
 					t.Errorf("%s, %s: %d results, then %v", name, p.name, n, err)
 				}
 			}
@@ -183,7 +181,7 @@ func TestEveryStreamStatesItsEnd(t *testing.T) {
 	}
 }
 
-// streams reads every stream of the API and counts its results.
+// streams returns, for each streaming method, a function that counts its results.
 func streams(ctx context.Context, c *client.Client) map[string]func() (int, error) {
 	adds := func(progress, stream bool) func() (int, error) {
 		return func() (n int, err error) {
@@ -225,7 +223,7 @@ func oneFile() (string, io.Reader) {
 	return w.FormDataContentType(), &body
 }
 
-// A peer that knows of no end mark says in its trailer that all went well.
+// An older peer without end marks reports success in a trailer.
 func TestOlderPeersStateTheEndInTheTrailer(t *testing.T) {
 	for trailer, whole := range map[string]bool{"": true, "none": false, "it broke": false} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -246,9 +244,8 @@ func TestOlderPeersStateTheEndInTheTrailer(t *testing.T) {
 	}
 }
 
-// What a peer says before it resets the connection is heard, although the
-// upload fails at the same time.
-func TestLastWordOfAPeer(t *testing.T) {
+// A response sent just before a reset is reported, although the upload fails.
+func TestResponseBeforeReset(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -264,7 +261,7 @@ func TestLastWordOfAPeer(t *testing.T) {
 			var buf [4096]byte
 			_, _ = conn.Read(buf[:])
 			fmt.Fprintf(conn, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 507 Insufficient Storage\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s", len(said), said)
-			_ = conn.Close() // with much unread: a reset
+			_ = conn.Close() // unread data causes a reset
 		}
 	}()
 	for range 100 {

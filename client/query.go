@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
@@ -36,8 +37,8 @@ func localQuery(local bool) url.Values {
 	return q
 }
 
-// filterQuery writes what selects pins, but for After and Limit; the parameter
-// for the types has another name where the incumbent knows it.
+// filterQuery encodes f, except After and Limit. typesName is the parameter for f.Types, which is
+// "filter" on routes inherited from IPFS Cluster.
 func filterQuery(f api.PinFilter, typesName string) url.Values {
 	q := url.Values{}
 	var types []string
@@ -58,14 +59,14 @@ func filterQuery(f api.PinFilter, typesName string) url.Values {
 	return q
 }
 
-// statusQuery writes what selects statuses, but for After and Limit.
+// statusQuery encodes query, except After and Limit.
 func statusQuery(query api.StatusQuery) url.Values {
 	q := filterQuery(query.Pins, "type")
 	setBool(q, "local", query.Local)
 	if query.Filter != api.StatusUndefined {
 		q.Set("filter", query.Filter.String())
 	}
-	setText(q, "cids", joined(query.Cids))
+	setText(q, "cids", joinCommas(query.Cids))
 	return q
 }
 
@@ -93,10 +94,33 @@ func setBool(q url.Values, name string, value bool) {
 	}
 }
 
-func joined[T interface{ String() string }](items []T) string {
+func joinCommas[T interface{ String() string }](items []T) string {
 	var out []string
 	for _, item := range items {
 		out = append(out, item.String())
 	}
 	return strings.Join(out, ",")
+}
+
+// withReadPoint returns q with the parameters for at, without modifying q.
+func withReadPoint(q url.Values, at api.ReadPoint) url.Values {
+	if at == (api.ReadPoint{}) {
+		return q
+	}
+	q = maps.Clone(q)
+	if q == nil {
+		q = url.Values{}
+	}
+	setBool(q, "consistent", at.Consistent)
+	if at.Index > 0 {
+		q.Set("wait-index", strconv.FormatUint(at.Index, 10))
+	}
+	return q
+}
+
+func listQuery(filter api.PinFilter) url.Values {
+	q := filterQuery(filter, "filter")
+	setText(q, "after", filter.After.String())
+	setInt(q, "limit", filter.Limit)
+	return q
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// Reads ask for what the client was told that they must show, of the next peer
-// when one is behind; writes do not.
+// Reads send the configured read point and fail over from a lagging peer. Writes do not send it.
 func TestReading(t *testing.T) {
 	var asked []api.ReadPoint
 	var addrs []string

@@ -11,10 +11,12 @@ import (
 // The query parameters of the releases that do not advertise their capabilities.
 // These tables never change.
 const (
-	firstPinOptions = "name mode replication replication-min replication-max shard-size user-allocations expire-in expire-at pin-update origins meta-KEY "
-	addOptions      = "format layout chunker hash cid-version raw-leaves wrap-with-directory local progress stream-channels no-pin only-hash recursive hidden shard nocopy "
-	pinFilter       = "name name-prefix meta-KEY peer type created-after created-before "
-	listOptions     = pinFilter + "filter after limit count "
+	firstPinOptions = "name mode replication replication-min replication-max shard-size user-allocations expire-in expire-at pin-update " +
+		"origins meta-KEY "
+	addOptions = "format layout chunker hash cid-version raw-leaves wrap-with-directory local progress stream-channels no-pin " +
+		"only-hash recursive hidden shard nocopy "
+	pinFilter   = "name name-prefix meta-KEY peer type created-after created-before "
+	listOptions = pinFilter + "filter after limit count "
 
 	secondPinOptions = firstPinOptions + "max-depth priority protect require avoid spread-by max-size "
 )
@@ -62,7 +64,7 @@ var secondRelease = api.Capabilities{Routes: slices.Concat(
 
 const pinPaths = "/pins/{cid} /pins/ipfs/{path...} /pins/ipns/{path...} /pins/ipld/{path...}"
 
-// routes makes a route for each of the space-separated paths.
+// routes returns a route for each of the space-separated paths.
 func routes(method, paths, parameters string) []api.RouteCapability {
 	var out []api.RouteCapability
 	for path := range strings.FieldsSeq(paths) {

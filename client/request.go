@@ -21,81 +21,80 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// maxErrorBytes bounds what is read of an error's body.
+// maxErrorBytes limits how much of an error response is read.
 const maxErrorBytes = 64 << 10
 
-// call is one use of the API.
+// call describes one API request.
 type call struct {
 	method string
-	path   string // escaped, begins with a slash
+	path   string // escaped, with a leading slash
 	query  url.Values
 	// optional names parameters that an older peer may ignore without harm.
 	optional []string
-	// removes: a repeat finds nothing to remove when the first attempt was carried out.
-	// All requests but uploads may be repeated: they read, say how something shall be,
-	// or carry an Idempotency-Key.
+	// removes marks a request whose retry returns not_found if the first attempt succeeded. All
+	// requests except uploads can be retried: they are reads, are naturally idempotent, or carry an
+	// Idempotency-Key.
 	removes     bool
-	upload      *upload // nil: no body
+	upload      *upload // nil if there is no body
 	contentType string
 }
 
-// lost says whether a repeat is out of the question: what was uploaded cannot be read again.
-func (k call) lost() bool { return k.upload != nil && k.upload.touched.Load() }
+// bodyConsumed reports whether the upload has been read from, which rules out a retry.
+func (k call) bodyConsumed() bool { return k.upload != nil && k.upload.started.Load() }
 
-// upload is a body that can be read once. It hides Close, so that a dial that
-// fails leaves it usable.
+// upload is a request body that can be read only once. It hides Close, so that it stays usable
+// after a failed dial.
 type upload struct {
 	r       io.Reader
-	touched atomic.Bool // somebody has begun to read it
+	started atomic.Bool // Read has been called
 }
 
 func (u *upload) Read(p []byte) (int, error) {
-	u.touched.Store(true)
+	u.started.Store(true)
 	return u.r.Read(p)
 }
 
-// retryPolicy says how often a request is repeated that found no leader or has
-// an unknown outcome. Elections take a second or two.
+// retryPolicy controls the retries after no_leader and unknown_outcome errors. An election takes a
+// second or two.
 type retryPolicy struct {
-	attempts int
-	patience time.Duration // after which no further attempt begins: the peers wait for a leader, too
-	first    time.Duration // between two attempts; doubles up to most
-	most     time.Duration
+	attempts       int
+	maxElapsed     time.Duration // no attempt starts after this; each may itself wait for a leader
+	initialBackoff time.Duration // doubles up to maxBackoff
+	maxBackoff     time.Duration
 }
 
-var defaultRetry = retryPolicy{attempts: 8, patience: 10 * time.Second, first: 50 * time.Millisecond, most: time.Second}
+var defaultRetry = retryPolicy{attempts: 8, maxElapsed: 10 * time.Second, initialBackoff: 50 * time.Millisecond, maxBackoff: time.Second}
 
-// errTimeout is the cause of a context that Config.Timeout ended.
-var errTimeout = fmt.Errorf("no answer within the timeout: %w", context.DeadlineExceeded)
+// errTimeout is the cancellation cause when Config.Timeout expires.
+var errTimeout = fmt.Errorf("no response within the timeout: %w", context.DeadlineExceeded)
 
-// sender gets calls to the peers of a cluster: to the one that answered last, and
-// to the others in turn while that cannot.
+// sender sends calls to the peer that responded last, and fails over to the others.
 type sender struct {
 	config  Config
 	targets []target
-	last    atomic.Int32 // index of the target that answered last
+	last    atomic.Int32 // index of the target that responded last
 	retry   retryPolicy
 }
 
 // target is one peer's API.
 type target struct {
-	base         string // URL without a final slash
+	base         string // URL without a trailing slash
 	http         *http.Client
 	capabilities *capabilityCache
 }
 
-// do sends a call until a peer answers it for good. The caller closes the
-// body of the response, whose status is a success.
+// do sends a call, with failover and retries. It returns only successful responses, whose body the
+// caller must close.
 func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 	if k.method == http.MethodGet {
-		k.query = readQuery(k.query, s.config.Read)
+		k.query = withReadPoint(k.query, s.config.Read)
 	}
 	key := ""
 	if k.method != http.MethodGet && !k.removes {
-		key = rand.Text() // net/http, too, repeats what has a key, and does not tell
+		key = rand.Text() // net/http silently retries requests that have a key
 	}
-	uncertain := false // some peer may have carried out the request, and did not answer
-	again := backoff.New(s.retry.first, s.retry.most)
+	uncertain := false // a peer may have executed the request without responding
+	delay := backoff.New(s.retry.initialBackoff, s.retry.maxBackoff)
 	began := time.Now()
 	for attempt := 1; ; attempt++ {
 		resp, err := s.tryAll(ctx, k, key, &uncertain)
@@ -105,61 +104,61 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 		if uncertain && k.removes && api.CodeOf(err) == api.CodeNotFound {
 			return &http.Response{Body: http.NoBody}, nil
 		}
-		if k.lost() || attempt >= s.retry.attempts || time.Since(began) >= s.retry.patience || !(errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome)) {
+		if k.bodyConsumed() || attempt >= s.retry.attempts || time.Since(began) >= s.retry.maxElapsed ||
+			!(errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome)) {
 			return nil, err
 		}
-		if !again.Wait(ctx) {
+		if !delay.Wait(ctx) {
 			return nil, err
 		}
 	}
 }
 
-// tryAll asks the peers in turn, from the last that answered, until one does
-// more than tell that it cannot.
+// tryAll tries each peer once, starting with the last that responded, until one succeeds or returns
+// a non-retryable error.
 func (s *sender) tryAll(ctx context.Context, k call, key string, uncertain *bool) (*http.Response, error) {
 	start := int(s.last.Load())
-	var refusal, silence error // what a peer answered; why one did not
+	var responseErr, transportErr error // last error response; last transport error
 	for i := range s.targets {
 		at := (start + i) % len(s.targets)
-		resp, sent, err := s.ask(ctx, s.targets[at], k, key)
+		resp, sent, err := s.tryTwice(ctx, s.targets[at], k, key)
 		if err == nil {
 			s.last.Store(int32(at))
 			return resp, nil
 		}
-		var answered *api.Error
-		if errors.As(err, &answered) {
-			refusal = answered
-			*uncertain = *uncertain || answered.Code == api.CodeUnknownOutcome
-			if !elsewhere(answered.Code) || k.lost() {
+		var apiErr *api.Error
+		if errors.As(err, &apiErr) {
+			responseErr = apiErr
+			*uncertain = *uncertain || apiErr.Code == api.CodeUnknownOutcome
+			if !isRetryable(apiErr.Code) || k.bodyConsumed() {
 				s.last.Store(int32(at))
-				return nil, refusal
+				return nil, responseErr
 			}
 			continue
 		}
-		silence = api.Errorf(api.CodeUnavailable, "%s %s%s: %w", k.method, s.targets[at].base, k.path, reason(err))
+		transportErr = api.Errorf(api.CodeUnavailable, "%s %s%s: %w", k.method, s.targets[at].base, k.path, explainTransportError(err))
 		*uncertain = *uncertain || sent
-		if ctx.Err() != nil || k.lost() {
+		if ctx.Err() != nil || k.bodyConsumed() {
 			break
 		}
 	}
 	switch {
-	case *uncertain && k.method != http.MethodGet && !errors.Is(refusal, api.ErrUnknownOutcome):
-		return nil, api.Errorf(api.CodeUnknownOutcome, "no peer said what became of the request; it may or may not have been carried out: %w", cmp.Or(silence, refusal))
-	case refusal != nil:
-		return nil, refusal
+	case *uncertain && k.method != http.MethodGet && !errors.Is(responseErr, api.ErrUnknownOutcome):
+		return nil, api.Errorf(api.CodeUnknownOutcome, "no peer confirmed the request; it may or may not have taken effect: %w",
+			cmp.Or(transportErr, responseErr))
+	case responseErr != nil:
+		return nil, responseErr
 	}
-	return nil, silence
+	return nil, transportErr
 }
 
-// elsewhere says whether another peer may do what this one cannot: after these
-// answers a repeat is safe.
-func elsewhere(code api.Code) bool {
+// isRetryable reports whether a request that failed with code can safely be sent to another peer.
+func isRetryable(code api.Code) bool {
 	return code == api.CodeUnavailable || code == api.CodeNoLeader || code == api.CodeUnknownOutcome
 }
 
-// reason prefers the cause of an ended context, and drops the URL that
-// net/http puts in front.
-func reason(err error) error {
+// explainTransportError strips the URL that net/http adds, and adds advice to TLS errors.
+func explainTransportError(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
 		err = u.Err
@@ -167,30 +166,31 @@ func reason(err error) error {
 	var refused *net.OpError
 	switch {
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return fmt.Errorf("the peer has no TLS there; ask it with http (--force-http sends credentials without TLS): %w", err)
-	case errors.As(err, &refused) && refused.Op == "remote error": // an alert of TLS
-		return fmt.Errorf("the peer refused TLS; a certificate that is shown to it must be valid now, made for clients (extended key usage clientAuth), and signed by an authority of its http.client_ca: %w", err)
+		return fmt.Errorf("the peer does not use TLS on this address; use http (--force-http sends credentials without TLS): %w", err)
+	case errors.As(err, &refused) && refused.Op == "remote error": // a TLS alert
+		return fmt.Errorf("the peer rejected the TLS handshake; a client certificate must be currently valid, "+
+			"have the extended key usage clientAuth, and be signed by a CA in the peer's http.client_ca: %w", err)
 	}
 	return err
 }
 
-// wantsTLS is how Go's server answers who speaks HTTP without TLS to it.
-const wantsTLS = "Client sent an HTTP request to an HTTPS server."
+// httpsRequiredBody is what Go's TLS server responds to a plain HTTP request.
+const httpsRequiredBody = "Client sent an HTTP request to an HTTPS server."
 
-// ask is try, and again if a read was sent on a connection that ended before the answer:
-// the peer, or a proxy before it, may have closed it just then. net/http does so by itself
-// on connections that had an answer before, and do repeats writes.
-func (s *sender) ask(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
+// tryTwice is like try, but repeats a GET once if the connection closed before the response, as
+// when the peer or a proxy has just closed it as idle. net/http does that only on reused
+// connections, and writes are retried by do.
+func (s *sender) tryTwice(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
 	resp, sent, err = s.try(ctx, t, k, key)
-	var answered *api.Error
-	if err == nil || !sent || k.method != http.MethodGet || ctx.Err() != nil || errors.Is(err, errTimeout) || errors.As(err, &answered) {
+	var apiErr *api.Error
+	if err == nil || !sent || k.method != http.MethodGet || ctx.Err() != nil || errors.Is(err, errTimeout) || errors.As(err, &apiErr) {
 		return resp, sent, err
 	}
 	return s.try(ctx, t, k, key)
 }
 
-// try sends the call to one peer. An *api.Error is what the peer answered; any
-// other error says that it did not. sent: the peer may have got the request.
+// try sends a call to one peer. An *api.Error is the peer's response; any other error means that
+// there was none. sent reports whether the peer may have received the request.
 func (s *sender) try(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
 	if err := s.checkSupported(ctx, t, k); err != nil {
 		return nil, false, err
@@ -198,7 +198,7 @@ func (s *sender) try(ctx context.Context, t target, k call, key string) (resp *h
 	return s.send(ctx, t, k, key)
 }
 
-// send is try without the check of the peer's capabilities.
+// send is like try, without the capability check.
 func (s *sender) send(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
 	var began atomic.Bool
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -229,7 +229,7 @@ func (s *sender) send(ctx context.Context, t target, k call, key string) (resp *
 		cancel(nil)
 		return nil, began.Load(), err
 	}
-	resp.Body = &answerBody{ReadCloser: resp.Body, cause: func() error { return context.Cause(ctx) }, cancel: cancel, timer: timer}
+	resp.Body = &responseBody{ReadCloser: resp.Body, cause: func() error { return context.Cause(ctx) }, cancel: cancel, timer: timer}
 	if resp.StatusCode >= 300 {
 		defer resp.Body.Close()
 		return nil, true, readError(resp)
@@ -255,46 +255,51 @@ func (s *sender) setHeaders(req *http.Request, k call, key string) {
 	}
 }
 
-// readError makes an api error of a response that is not a success. A peer's
-// own errors say their code; what a proxy in front says is read by its status.
+// readError converts an error response to an *api.Error. If the body has no code, as from a proxy,
+// the code is derived from the status.
 func readError(resp *http.Response) error {
 	data, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes))
-	var body struct {
-		Message string   `json:"message"`
-		Reason  api.Code `json:"reason"`
-		Confirm string   `json:"confirm"`
-	}
+	var body errorBody
 	if json.Unmarshal(data, &body) != nil || body.Message == "" {
-		if resp.StatusCode == http.StatusBadRequest && strings.TrimSpace(string(data)) == wantsTLS {
-			return api.Errorf(api.CodeInvalid, "the peer speaks TLS there; ask it with https (--https)")
+		if resp.StatusCode == http.StatusBadRequest && strings.TrimSpace(string(data)) == httpsRequiredBody {
+			return api.Errorf(api.CodeInvalid, "the peer requires TLS on this address; use https (--https)")
 		}
-		body.Message = "the server answered " + strconv.Itoa(resp.StatusCode) + " " + http.StatusText(resp.StatusCode)
+		body.Message = "the server responded with " + strconv.Itoa(resp.StatusCode) + " " + http.StatusText(resp.StatusCode)
 		if resp.StatusCode == http.StatusNotFound {
-			body.Message += "; is the REST API of a peer there? It has port 9094, unless restapi.listen says otherwise"
+			body.Message += "; check that this is a peer's REST API (port 9094, unless restapi.listen sets another)"
 		}
 	}
-	if body.Reason == "" {
-		body.Reason = api.CodeOfHTTPStatus(resp.StatusCode)
-	}
-	return &api.Error{Code: body.Reason, Message: body.Message, Confirm: body.Confirm}
+	body.Reason = cmp.Or(body.Reason, api.CodeOfHTTPStatus(resp.StatusCode))
+	return body.apiError()
 }
 
-// answerBody is a response's body that ends its request when it is closed.
-type answerBody struct {
+// errorBody is the JSON of an error in a response, a bulk result or an end mark.
+type errorBody struct {
+	Message string   `json:"message"`
+	Reason  api.Code `json:"reason"`
+	Confirm string   `json:"confirm"`
+}
+
+func (b errorBody) apiError() *api.Error {
+	return &api.Error{Code: b.Reason, Message: b.Message, Confirm: b.Confirm}
+}
+
+// responseBody cancels its request's context when it is closed.
+type responseBody struct {
 	io.ReadCloser
-	cause  func() error // why the request's context ended; nil: it did not
+	cause  func() error // cancellation cause of the request's context
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // of Config.Timeout; nil: none
+	timer  *time.Timer // for Config.Timeout; may be nil
 }
 
-// unlimited lifts the timeout: the answer is a stream, which may take long.
-func (b *answerBody) unlimited() {
+// stopTimeout disables the timeout, as streams require.
+func (b *responseBody) stopTimeout() {
 	if b.timer != nil {
 		b.timer.Stop()
 	}
 }
 
-func (b *answerBody) Read(p []byte) (int, error) {
+func (b *responseBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		if cause := b.cause(); cause != nil {
@@ -304,8 +309,8 @@ func (b *answerBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *answerBody) Close() error {
-	b.unlimited()
+func (b *responseBody) Close() error {
+	b.stopTimeout()
 	err := b.ReadCloser.Close()
 	b.cancel(nil)
 	return err

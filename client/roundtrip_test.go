@@ -38,7 +38,7 @@ func collect[T any](t *testing.T, seq iter.Seq2[T, error]) []T {
 	return out
 }
 
-// Every read of the API gives a Go caller what the service said.
+// Every read returns what the service returned.
 func TestReadsRoundTrip(t *testing.T) {
 	at := time.Date(2026, 11, 20, 23, 35, 21, 33, time.UTC)
 	alerts := []api.Alert{{Name: api.AlertBackup, Peer: peerA, Expire: 1, ReceivedAt: 2, TriggeredAt: at, PeerName: "a", Message: "m", LastGood: &at}}
@@ -167,8 +167,8 @@ func TestReadsRoundTrip(t *testing.T) {
 	if peers := collect(t, c.Peers(ctx)); len(peers) != 2 || peers[0].PeerName != "a" || peers[1].Error != "no answer" {
 		t.Errorf("peers: %+v", peers)
 	}
-	if again := collect(t, c.RecoverAll(ctx, true)); len(again) != 0 {
-		t.Errorf("recover all: %+v", again)
+	if delay := collect(t, c.RecoverAll(ctx, true)); len(delay) != 0 {
+		t.Errorf("recover all: %+v", delay)
 	}
 	if err := c.RemovePeer(ctx, api.RemoveRequest{Peer: peerB, Force: true}); err != nil || removed != (api.RemoveRequest{Peer: peerB, Force: true}) {
 		t.Errorf("remove peer: %v, %v", removed, err)
@@ -255,7 +255,7 @@ func TestReadsRoundTrip(t *testing.T) {
 		t.Errorf("alerts %+v, %v", got, err)
 	}
 	if !reflect.DeepEqual(filter, wantFilter) || !reflect.DeepEqual(query, wantQuery) || !reflect.DeepEqual(locals, []bool{false, true, true, true}) {
-		// The map above is made in order, from top to bottom.
+		// The map literal above is evaluated from top to bottom.
 		t.Errorf("the service was asked %+v, %+v, local %v", filter, query, locals)
 	}
 	if !reflect.DeepEqual(counted, []api.PinFilter{conditions, conditions}) {
@@ -266,7 +266,7 @@ func TestReadsRoundTrip(t *testing.T) {
 			t.Errorf("a feed that does not reach back: %v", err)
 		}
 	}
-	// Who has seen enough stops.
+	// The caller can stop early.
 	for got := range c.Allocations(ctx, api.PinFilter{}) {
 		if got.Cid != cidA {
 			t.Error(got)
@@ -313,8 +313,8 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// What is wrong with TLS is said in words that tell what to do.
-func TestErrorsOfTLS(t *testing.T) {
+// TLS errors name the fix.
+func TestTLSErrors(t *testing.T) {
 	plain := httptest.NewServer(http.NotFoundHandler())
 	defer plain.Close()
 	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -322,10 +322,10 @@ func TestErrorsOfTLS(t *testing.T) {
 	secure.TLS = &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: x509.NewCertPool()}
 	secure.StartTLS()
 	defer secure.Close()
-	own := secure.TLS.Certificates[0] // nobody here has signed it
+	own := secure.TLS.Certificates[0] // not signed by a trusted CA
 	for addr, want := range map[string]string{
-		strings.Replace(plain.URL, "http:", "https:", 1):  "ask it with http (",
-		strings.Replace(secure.URL, "https:", "http:", 1): "ask it with https (",
+		strings.Replace(plain.URL, "http:", "https:", 1):  "use http (",
+		strings.Replace(secure.URL, "https:", "http:", 1): "use https (",
 		secure.URL: "clientAuth",
 	} {
 		c := connect(t, client.Config{Addrs: []string{addr}, TLS: &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own}}})
@@ -335,8 +335,8 @@ func TestErrorsOfTLS(t *testing.T) {
 	}
 }
 
-// Who asks another port of a peer hears which one it is.
-func TestNoPeerThere(t *testing.T) {
+// The error for a wrong port names the REST API's port.
+func TestWrongPort(t *testing.T) {
 	c := connect(t, client.Config{HTTPClient: &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusNotFound, Request: r, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("404 page not found\n"))}, nil
 	})}})

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// transport carries requests as a function says.
+// transport is an http.RoundTripper backed by a function.
 type transport func(*http.Request) error
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -27,8 +27,8 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusNoContent, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
 }
 
-// folder makes a folder of files with the same content.
-func folder(t testing.TB, count int, content []byte) string {
+// dirOfFiles creates a directory of files with the same content.
+func dirOfFiles(t testing.TB, count int, content []byte) string {
 	dir := t.TempDir()
 	for i := range count {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("f%05d", i)), content, 0o600); err != nil {
@@ -38,14 +38,13 @@ func folder(t testing.TB, count int, content []byte) string {
 	return dir
 }
 
-// net/http sends what one read gives as a chunk of its own, with at least one
-// system call: small files must not come piecemeal.
-func TestSmallFilesTravelTogether(t *testing.T) {
+// net/http sends each read as its own chunk and system call, so small files must be batched.
+func TestSmallFilesAreBatched(t *testing.T) {
 	const files = 500
 	if reads := readsOf(t, files, nil); reads > files/10 {
 		t.Errorf("%d small files took %d reads", files, reads)
 	}
-	// Those of a slow disk do not wait for others: a peer gives up who sends nothing.
+	// Files from a slow disk are flushed periodically, because a peer aborts a stalled upload.
 	synctest.Test(t, func(t *testing.T) {
 		const files = 10
 		if reads := readsOf(t, files, func(int64) { time.Sleep(time.Minute) }); reads < files {
@@ -54,10 +53,10 @@ func TestSmallFilesTravelTogether(t *testing.T) {
 	})
 }
 
-// readsOf adds small files and counts the reads that the request takes.
+// readsOf adds small files and counts the reads of the request body.
 func readsOf(t *testing.T, files int, progress func(int64)) (reads int) {
 	t.Helper()
-	dir := folder(t, files, make([]byte, 1000))
+	dir := dirOfFiles(t, files, make([]byte, 1000))
 	carry := transport(func(r *http.Request) error {
 		buf := make([]byte, 32<<10)
 		for {
@@ -80,8 +79,8 @@ func readsOf(t *testing.T, files int, progress func(int64)) (reads int) {
 	return reads
 }
 
-// Standard input may take its time: what has come is sent before more is read.
-func TestStdinIsNotHeldBack(t *testing.T) {
+// Data from stdin is flushed before the next read, which may block.
+func TestStdinIsFlushed(t *testing.T) {
 	in, input := io.Pipe()
 	carry := transport(func(r *http.Request) error {
 		_, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))

@@ -11,25 +11,23 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// unreachableGrace is how long a wait bears with peers that do not answer,
-// when it could not end well without them.
+// unreachableGrace is how long WaitFor tolerates unreachable peers that it needs.
 const unreachableGrace = 15 * time.Second
 
-// WaitFor asks for the status of a CID every interval (0: a second), beginning
-// at once, until it is target on limit peers, and returns the last status.
+// WaitFor polls the status of a CID until it is target on limit peers, and returns the last status.
+// It polls immediately and then every interval, or every second if interval is 0.
 //
-// Only the peers that have to do with the CID count; a limit over their number
-// is that number, and 0 means all of them. The wait fails when too few peers
-// are left that can still get there: those with pin_error or unpin_error in
-// two answers in a row (the first may be older than the request that is waited
-// for), those that cannot be reached after 15 seconds. When ctx ends first the
-// error matches that of ctx.
-func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo, error) {
+// Peers with status remote do not count. A limit of 0, or above the number of other peers, means
+// all of them. WaitFor fails when too few peers can still reach the target. It gives up on a peer
+// after two consecutive results with pin_error or unpin_error (the first may predate the awaited
+// request), or after 15 seconds of being unreachable. If ctx ends first, the error matches ctx.Err().
+func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
+	error) {
 	if interval <= 0 {
 		interval = time.Second
 	}
 	var last api.GlobalPinInfo
-	var silentSince time.Time
+	var unreachableSince time.Time
 	failedBefore := false
 	for {
 		status, err := c.Status(ctx, id, false)
@@ -40,17 +38,17 @@ func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStat
 			return last, err
 		}
 		last = status
-		v := verdictOf(status, target, limit)
+		v := evaluateStatus(status, target, limit)
 		switch {
 		case v.reached:
 			return status, nil
 		case v.failed && failedBefore:
 			return status, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", id, target, strings.Join(v.reasons, "; "))
-		case !v.silent:
-			silentSince = time.Time{}
-		case silentSince.IsZero():
-			silentSince = time.Now()
-		case time.Since(silentSince) > unreachableGrace:
+		case !v.unreachable:
+			unreachableSince = time.Time{}
+		case unreachableSince.IsZero():
+			unreachableSince = time.Now()
+		case time.Since(unreachableSince) > unreachableGrace:
 			return status, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", id, target, strings.Join(v.reasons, "; "))
 		}
 		failedBefore = v.failed
@@ -64,39 +62,40 @@ func waitEnded(ctx context.Context, id api.Cid, target api.TrackerStatus, last a
 	var now []string
 	for _, p := range last.PeerMap {
 		if p.Status == api.StatusRemote {
-			continue // others hold it
+			continue
 		}
 		now = append(now, p.PeerName+" "+p.Status.String())
 	}
 	slices.Sort(now)
-	return api.Errorf(api.CodeUnavailable, "%s is not %s yet (%s): %w", id, target, strings.Join(now, ", "), waitOver{context.Cause(ctx), ctx.Err()})
+	return api.Errorf(api.CodeUnavailable, "%s is not %s yet (%s): %w", id, target, strings.Join(now, ", "),
+		contextError{context.Cause(ctx), ctx.Err()})
 }
 
-// waitOver tells why a wait ended, and matches the error of its context, which says less.
-type waitOver struct{ cause, err error }
+// contextError prints a context's cause and matches both the cause and its Err.
+type contextError struct{ cause, err error }
 
-func (w waitOver) Error() string   { return w.cause.Error() }
-func (w waitOver) Unwrap() []error { return []error{w.cause, w.err} }
+func (w contextError) Error() string   { return w.cause.Error() }
+func (w contextError) Unwrap() []error { return []error{w.cause, w.err} }
 
-// verdict is what one status says about a wait.
-type verdict struct {
-	reached bool
-	failed  bool     // and will stay so without help
-	silent  bool     // too few peers answer
-	reasons []string // what is wrong, by peer
+// waitState is the evaluation of one status by WaitFor.
+type waitState struct {
+	reached     bool
+	failed      bool     // too many peers have failed
+	unreachable bool     // too few peers are reachable
+	reasons     []string // one per failed or unreachable peer
 }
 
-func verdictOf(status api.GlobalPinInfo, target api.TrackerStatus, limit int) verdict {
-	var v verdict
-	concerned, there, broken, silent := 0, 0, 0, 0
+func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit int) waitState {
+	var v waitState
+	involved, atTarget, broken, silent := 0, 0, 0, 0
 	for id, p := range status.PeerMap {
 		if p.Status == api.StatusRemote {
-			continue // others hold it
+			continue
 		}
-		concerned++
+		involved++
 		switch {
 		case p.Status.Match(target):
-			there++
+			atTarget++
 		case p.Status == api.StatusClusterError:
 			silent++
 		case p.Status == api.StatusPinError || p.Status == api.StatusUnpinError:
@@ -109,17 +108,17 @@ func verdictOf(status api.GlobalPinInfo, target api.TrackerStatus, limit int) ve
 		}
 	}
 	slices.Sort(v.reasons)
-	need := concerned
+	need := involved
 	if limit > 0 {
-		need = min(limit, concerned)
+		need = min(limit, involved)
 	}
-	if concerned == 0 {
-		// Nobody has anything to do with it: gone, if that was the wish.
+	if involved == 0 {
+		// No peer is involved, which is the goal only when waiting for an unpin.
 		v.reached = target.Match(api.StatusUnpinned)
 		return v
 	}
-	v.reached = there >= need
-	v.failed = !v.reached && concerned-broken < need
-	v.silent = !v.reached && concerned-broken-silent < need
+	v.reached = atTarget >= need
+	v.failed = !v.reached && involved-broken < need
+	v.unreachable = !v.reached && involved-broken-silent < need
 	return v
 }

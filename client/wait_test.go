@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// script answers every request with the next of its statuses, the last for
-// ever; time in a synctest bubble costs nothing.
+// script responds with its statuses in turn, repeating the last.
 type script struct {
 	steps []map[string]api.TrackerStatus
 	asked int
@@ -43,7 +42,7 @@ func TestWaitFor(t *testing.T) {
 		limit  int
 		steps  []m
 		asked  int
-		err    string // "": reached
+		err    string // empty if the target is reached
 	}{
 		{"at once", pinned, 0, []m{{"a": pinned, "b": remote}}, 1, ""},
 		{"all by default", pinned, 0, []m{{"a": pinned, "b": pinning}, {"a": pinned, "b": pinned}}, 2, ""},

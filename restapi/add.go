@@ -1,46 +1,41 @@
 package restapi
 
 import (
+	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// uploads takes files in.
-type uploads struct {
-	*answers
-	adder Adder
-}
-
-func (u uploads) add(w http.ResponseWriter, r *http.Request, q *query) {
+func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	params := q.addParams(time.Now())
 	if q.err != nil {
-		u.fail(w, r, q.err)
+		s.fail(w, r, q.err)
 		return
 	}
 	id, err := requestID(r)
 	if err != nil {
-		u.fail(w, r, err)
+		s.fail(w, r, err)
 		return
 	}
 	params.RequestID = id
 	body, err := r.MultipartReader()
 	if err != nil {
-		u.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
+		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
 		return
 	}
-	w.Header().Set("Connection", "close") // as the incumbent
-	out := u.newOutput(w, r)
+	w.Header().Set("Connection", "close") // as IPFS Cluster does
+	out := s.newStreamWriter(w, r)
 	defer out.close()
 	switch {
 	case !params.StreamChannels:
 		out.hold, out.array = true, true
-	case !params.Progress || relayed(r):
-		// Nobody watches the outputs as they come. What waits until all is over
-		// has a status of its own if it fails, and reaches clients and proxies that
-		// read nothing before they have sent everything.
+	case !params.Progress || isProxied(r):
+		// No client is watching progress, so buffer the response. A failure then gets its own HTTP status,
+		// and clients and proxies that read only after sending work too.
 		out.hold = true
 	}
 	out.spill = true
@@ -48,15 +43,14 @@ func (u uploads) add(w http.ResponseWriter, r *http.Request, q *query) {
 		h.Set("X-Chunked-Output", "1")
 		h.Set("Cache-Control", "no-cache")
 	}
-	out.end(u.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
-		return add(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
+	out.end(s.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
+		return writeItem(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
 	}))
 }
 
-// relayed says whether the request came through a proxy as far as that shows.
-// Many read no answer before they have sent the whole request, or send no more
-// once they have begun to read it.
-func relayed(r *http.Request) bool {
+// isProxied reports whether r appears to come through a proxy. Many proxies do not read a response
+// before they have sent the entire request, or stop sending once they do.
+func isProxied(r *http.Request) bool {
 	for _, name := range []string{"Via", "Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
 		if r.Header.Get(name) != "" {
 			return true
@@ -65,7 +59,7 @@ func relayed(r *http.Request) bool {
 	return !r.ProtoAtLeast(1, 1)
 }
 
-// addParams reads the parameters of POST /add, pin options among them.
+// addParams parses the parameters of POST /add, including the pin options.
 func (q *query) addParams(now time.Time) api.AddParams {
 	p := api.NewAddParams()
 	p.PinOptions = q.pinOptions(now)
@@ -74,14 +68,9 @@ func (q *query) addParams(now time.Time) api.AddParams {
 	}
 	p.Format = q.oneOf("format", p.Format, "unixfs", "car")
 	p.Layout = q.oneOf("layout", "balanced", "balanced", "trickle")
-	if text := q.text("chunker"); text != "" {
-		p.Chunker = text
-	}
-	if text := q.text("hash"); text != "" {
-		p.HashFun = text
-	}
-	// As ipfs add does: only CID version 1 can name other hashes, and version 1
-	// goes with raw leaves.
+	p.Chunker = cmp.Or(q.text("chunker"), p.Chunker)
+	p.HashFun = cmp.Or(q.text("hash"), p.HashFun)
+	// As in 'ipfs add', other hashes imply CID version 1, and version 1 implies raw leaves.
 	version := 0
 	if p.HashFun != "sha2-256" {
 		version = 1
@@ -97,26 +86,26 @@ func (q *query) addParams(now time.Time) api.AddParams {
 	p.StreamChannels = q.boolean("stream-channels", true)
 	p.NoPin = q.boolean("no-pin", false)
 	p.OnlyHash = q.boolean("only-hash", false)
-	q.boolean("recursive", false) // the client has been through them already
+	q.boolean("recursive", false) // validated only; the client applies these
 	q.boolean("hidden", false)
 	q.checkAdd(p)
 	return p
 }
 
-// checkAdd refuses what does not go together or is not offered.
+// checkAdd rejects unsupported and conflicting parameters.
 func (q *query) checkAdd(p api.AddParams) {
 	var err *api.Error
 	switch {
 	case q.boolean("shard", false):
-		err = api.Errorf(api.CodeUnsupported, "parameter shard: adding in shards is not offered; leave it out")
+		err = api.Errorf(api.CodeUnsupported, "parameter shard: sharded adds are not supported; omit it")
 	case q.boolean("nocopy", false):
-		err = api.Errorf(api.CodeUnsupported, "parameter nocopy: blocks are always copied into the cluster; leave it out")
+		err = api.Errorf(api.CodeUnsupported, "parameter nocopy: not supported, blocks are always copied into the cluster; omit it")
 	case p.Format == "car" && p.Wrap:
-		err = api.Errorf(api.CodeInvalid, "parameter wrap-with-directory does not go with format=car, whose root is given")
+		err = api.Errorf(api.CodeInvalid, "parameter wrap-with-directory cannot be used with format=car, which has its own root")
 	case p.PinUpdate.Defined():
-		err = api.Errorf(api.CodeInvalid, "parameter pin-update does not go with an add; pin the added CID with it afterwards")
+		err = api.Errorf(api.CodeInvalid, "parameter pin-update cannot be used with an add; use it to pin the added CID afterwards")
 	case p.CidVersion == 0 && p.HashFun != "sha2-256":
-		err = api.Errorf(api.CodeInvalid, "parameter hash invalid: cid-version 0 has sha2-256 only; ask for cid-version=1")
+		err = api.Errorf(api.CodeInvalid, "parameter hash invalid: cid-version 0 supports only sha2-256; use cid-version=1")
 	}
 	if q.err == nil && err != nil {
 		q.err = err
@@ -128,10 +117,8 @@ func (q *query) oneOf(name, unset string, values ...string) string {
 	if text == "" {
 		return unset
 	}
-	for _, value := range values {
-		if text == value {
-			return value
-		}
+	if slices.Contains(values, text) {
+		return text
 	}
 	q.reject(name, strings.Join(values, " or "))
 	return unset

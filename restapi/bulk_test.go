@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// echo answers each line with a pin of its name, and keeps what it saw.
+// echo returns a pin with each line's name and records the lines.
 func echo(seen *[]api.BulkLine) func(iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 	return func(lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 		return func(yield func(api.BulkResult) bool) {
@@ -112,8 +112,7 @@ func TestBulkRefusals(t *testing.T) {
 	}
 }
 
-// The same body under the same key brings the same request ids, from wherever
-// it goes on; another key, place or content brings others.
+// Request IDs depend only on the key and each line's number and content, also when a write is resumed.
 func TestBulkRequestIDs(t *testing.T) {
 	a, b := `{"cid":"`+cidA.String()+`"}`, `{"cid":"`+cidB.String()+`"}`
 	ids := func(key, target, body string) (out []string) {
@@ -156,8 +155,7 @@ func TestBulkRequestIDs(t *testing.T) {
 	}
 }
 
-// pipeClient talks to a server over a connection that holds nothing: what is not
-// read blocks its writer.
+// pipeClient connects to a server over an unbuffered pipe, so unread data blocks the writer.
 func pipeClient(t *testing.T, server *http.Server) *http.Client {
 	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	done := make(chan struct{})
@@ -195,7 +193,7 @@ func (l *pipeListener) Accept() (net.Conn, error) {
 func (l *pipeListener) Close() error   { close(l.closed); return nil }
 func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// bulkConversation opens a bulk write over a pipe.
+// bulkConversation starts a bulk write over a pipe.
 func bulkConversation(t *testing.T, handler http.Handler, body io.Reader) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), "POST", "http://peer/pins", body)
@@ -210,8 +208,8 @@ func bulkConversation(t *testing.T, handler http.Handler, body io.Reader) *http.
 	return resp
 }
 
-// A result comes before the next line is sent.
-func TestBulkAnswersWhileItReads(t *testing.T) {
+// A result arrives before the next line is sent.
+func TestBulkIsFullDuplex(t *testing.T) {
 	service := &fake.Service{OnBulk: echo(nil)}
 	reader, writer := io.Pipe()
 	go fmt.Fprintf(writer, `{"cid":"%s","name":"0"}`+"\n", cidA)
@@ -233,8 +231,8 @@ func TestBulkAnswersWhileItReads(t *testing.T) {
 	}
 }
 
-// A client that takes no results is not read on, however much it has to send.
-func TestBulkHoldsBack(t *testing.T) {
+// A client that does not read results gets backpressure.
+func TestBulkBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var taken atomic.Int64
 		service := &fake.Service{}
@@ -263,7 +261,7 @@ func TestBulkHoldsBack(t *testing.T) {
 		}()
 		resp := bulkConversation(t, restapi.New(service, service, restapi.Config{}), reader)
 		defer resp.Body.Close()
-		synctest.Wait() // nothing moves any more
+		synctest.Wait() // everything is blocked
 		if n := taken.Load(); n == 0 || n > 2_000 {
 			t.Errorf("%d lines were taken in before any result was read", n)
 		}
@@ -278,7 +276,7 @@ func TestBulkHoldsBack(t *testing.T) {
 	})
 }
 
-// A client that goes away ends the request, also while it is waited for.
+// A disconnect ends the request, even while the server waits for input.
 func TestBulkDisconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended := make(chan struct{})

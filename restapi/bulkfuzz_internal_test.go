@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Whatever a body holds, each line that is not blank has its number and is
-// refused with a code, or says the same after it was written and read again.
+// Every non-blank line gets its number and is either rejected with a code or round-trips.
 func FuzzBulk(f *testing.F) {
 	for _, seed := range []string{"", "\n\n", `{"cid":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy","name":"a"}` + "\n" + `{"unpin":"QmWATWQ7fVPP2EFGu71UkfnqhYXDYH566qy47CnJDgvs8u"}`,
 		`{"path":"/ipns/example.com/a","mode":"direct","max_depth":0,"expire_at":"2100-01-01T00:00:00Z","origins":["/ip4/1.2.3.4/tcp/1/p2p/12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5"]}`,

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// capabilities answers GET /capabilities from the table of routes, so a new
-// route or parameter is advertised without further work.
+// capabilities serves GET /capabilities from the route table, so new routes and parameters are
+// advertised automatically.
 func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
 	var out api.Capabilities
 	for _, o := range s.operations() {
@@ -21,16 +21,16 @@ func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
 			out.Routes = append(out.Routes, api.RouteCapability{Method: o.Method, Path: path, Parameters: names})
 		}
 	}
-	s.answer(w, r, out)
+	s.respond(w, r, out, nil)
 }
 
-// choice matches a path variable with fixed values, such as {space:ipfs|ipns}.
-var choice = regexp.MustCompile(`\{\w+:([\w|]+)\}`)
+// enumVariable matches a path variable with fixed values, such as {space:ipfs|ipns}.
+var enumVariable = regexp.MustCompile(`\{\w+:([\w|]+)\}`)
 
 // advertisedPaths converts a gorilla/mux template to the patterns of
 // api.RouteCapability, one for each value of a variable with fixed values.
 func advertisedPaths(template string) []string {
-	found := choice.FindStringSubmatch(template)
+	found := enumVariable.FindStringSubmatch(template)
 	if found == nil {
 		return []string{strings.Replace(template, ":.+}", "...}", 1)}
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// encoder writes the objects of long lists, byte for byte as encoding/json
-// does but several times as fast: lists have millions of pins and a handful of
-// peers, whose texts are made once.
+// encoder writes the objects of large listings. Its output is identical to that of encoding/json,
+// but it is several times faster, mainly because it caches the strings of the few peers that
+// millions of pins refer to.
 type encoder struct {
 	buf   []byte
 	err   error
 	peers map[peer.ID]string
-	addrs map[string]encodedAddrs // of IPFS nodes, by cluster peer
+	addrs map[string]encodedAddrs // IPFS node addresses, by cluster peer
 	keys  []string                // scratch
 }
 
@@ -34,21 +34,21 @@ func newEncoder() *encoder {
 	return &encoder{peers: map[peer.ID]string{}, addrs: map[string]encodedAddrs{}}
 }
 
-// PinLines writes pins as lists of the REST API have them, a line each. It is for one
-// goroutine at a time.
+// PinLines encodes pins as JSON lines, in the format of REST API listings. It is not safe for
+// concurrent use.
 type PinLines struct{ encoder *encoder }
 
-// NewPinLines returns a PinLines that has written nothing.
+// NewPinLines returns a new PinLines.
 func NewPinLines() *PinLines { return &PinLines{newEncoder()} }
 
-// Append appends the line of a pin.
+// Append appends pin and a newline to a buffer.
 func (l *PinLines) Append(to []byte, pin api.Pin) ([]byte, error) {
 	l.encoder.buf = to
 	l.encoder.pin(pin)
 	return append(l.encoder.buf, '\n'), l.encoder.err
 }
 
-// value writes anything through encoding/json.
+// value writes v using encoding/json.
 func (e *encoder) value(v any) {
 	data, err := json.Marshal(v)
 	if err != nil && e.err == nil {
@@ -65,7 +65,7 @@ func (e *encoder) unsigned(n uint64) { e.buf = strconv.AppendUint(e.buf, n, 10) 
 
 func (e *encoder) boolean(b bool) { e.buf = strconv.AppendBool(e.buf, b) }
 
-// text writes a string; one that needs escapes takes the long way.
+// text writes a string, falling back to encoding/json if it needs escapes.
 func (e *encoder) text(s string) {
 	for i := range len(s) {
 		if c := s[i]; c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
@@ -102,8 +102,8 @@ func (e *encoder) cid(c api.Cid) {
 		e.quoted(c.Cid.String())
 		return
 	}
-	// What String says, in a third of the time.
-	e.buf = append(e.buf, '"', 'b') // multibase's letter for base32
+	// Equivalent to String, and three times as fast.
+	e.buf = append(e.buf, '"', 'b') // multibase prefix for base32
 	e.buf = base32Lower.AppendEncode(e.buf, c.Bytes())
 	e.buf = append(e.buf, '"')
 }
@@ -208,7 +208,7 @@ func (e *encoder) pin(p api.Pin) {
 	e.buf = append(e.buf, '}')
 }
 
-// sizedPin writes a pin, and behind it how much it is.
+// sizedPin writes a pin with its size fields.
 func (e *encoder) sizedPin(p api.SizedPin) {
 	e.pin(p.Pin)
 	e.buf = e.buf[:len(e.buf)-1]
@@ -223,9 +223,8 @@ func (e *encoder) sizedPin(p api.SizedPin) {
 	e.buf = append(e.buf, '}')
 }
 
-// newOptions writes those that came later. Options are looked at through the
-// table, for which they have to be copied into memory of their own: most pins
-// are spared that.
+// newOptions writes the options added after log command version 1. It is a separate function
+// because using the Options table moves options to the heap, which most pins can avoid.
 func (e *encoder) newOptions(options api.PinOptions) {
 	for _, option := range api.Options {
 		if option.Since > 0 && option.Given(&options) {
@@ -235,7 +234,6 @@ func (e *encoder) newOptions(options api.PinOptions) {
 	}
 }
 
-// change writes a change of the pinset.
 func (e *encoder) change(c api.PinChange) {
 	e.raw(`{"index":`)
 	e.unsigned(c.Index)
@@ -278,12 +276,12 @@ func (e *encoder) status(g api.GlobalPinInfo) {
 		}
 		e.text(id)
 		e.buf = append(e.buf, ':')
-		e.short(id, g.PeerMap[id])
+		e.peerStatus(id, g.PeerMap[id])
 	}
 	e.raw("}}")
 }
 
-func (e *encoder) short(id string, p api.PinInfoShort) {
+func (e *encoder) peerStatus(id string, p api.PinInfoShort) {
 	e.raw(`{"peername":`)
 	e.text(p.PeerName)
 	if p.IPFS != "" {
@@ -335,7 +333,7 @@ func (e *encoder) short(id string, p api.PinInfoShort) {
 	e.buf = append(e.buf, '}')
 }
 
-// addresses are those of one peer's IPFS node, nearly always the same.
+// addresses writes the addresses of a peer's IPFS node, which are cached because they rarely change.
 func (e *encoder) addresses(id string, addrs []multiaddr.Multiaddr) {
 	known, ok := e.addrs[id]
 	if !ok || !slices.EqualFunc(known.addrs, addrs, multiaddr.Multiaddr.Equal) {

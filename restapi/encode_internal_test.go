@@ -15,8 +15,8 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// The fast encoder must not be told from encoding/json.
-func TestEncoderIsEncodingJSON(t *testing.T) {
+// The fast encoder's output is identical to that of encoding/json.
+func TestEncoderMatchesEncodingJSON(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	g := generator{rand.New(rand.NewPCG(seed, 0)), apitest.EveryOption(t)}
@@ -53,7 +53,7 @@ func TestEncoderIsEncodingJSON(t *testing.T) {
 	}
 }
 
-// note clears the fields of a struct that are set.
+// note removes the non-zero fields of v from unseen.
 func note(unseen map[string]bool, v any) {
 	value := reflect.ValueOf(v)
 	for _, field := range reflect.VisibleFields(value.Type()) {

@@ -20,20 +20,19 @@ var (
 	nodeB = must(api.DecodePeer("12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo"))
 )
 
-// answering answers every question with err, or with the least that can be
-// answered; lists have one of these.
+// answering returns a service whose methods all return err, or else a minimal value or one-item list.
 func answering(err error) *fake.Service {
 	service := &fake.Service{}
 	results := func(typ reflect.Type) []reflect.Value {
 		var out []reflect.Value
 		for i := range typ.NumOut() {
-			result := least(typ.Out(i))
+			result := minimalValue(typ.Out(i))
 			if typ.Out(i) == reflect.TypeFor[error]() && err != nil {
 				result.Set(reflect.ValueOf(err))
 			}
 			if typ.Out(i).Kind() == reflect.Func { // a list
 				result.Set(reflect.MakeFunc(typ.Out(i), func(args []reflect.Value) []reflect.Value {
-					item := least(args[0].Type().In(0))
+					item := minimalValue(args[0].Type().In(0))
 					if args[0].Type().NumIn() == 2 {
 						failed := reflect.New(reflect.TypeFor[error]()).Elem()
 						if err != nil {
@@ -57,9 +56,8 @@ func answering(err error) *fake.Service {
 	return service
 }
 
-// least is a zero value, but for the CID that it is about, and maps that are
-// empty.
-func least(typ reflect.Type) reflect.Value {
+// minimalValue returns a zero value, except that CIDs are set and maps are non-nil.
+func minimalValue(typ reflect.Type) reflect.Value {
 	out := reflect.New(typ).Elem()
 	if typ.Kind() == reflect.Map {
 		out.Set(reflect.MakeMap(typ))
@@ -73,13 +71,13 @@ func least(typ reflect.Type) reflect.Value {
 		case typ.Field(i).Name == "Cid" && field.Type() == reflect.TypeFor[api.Cid]():
 			field.Set(reflect.ValueOf(cidA))
 		default:
-			field.Set(least(field.Type()))
+			field.Set(minimalValue(field.Type()))
 		}
 	}
 	return out
 }
 
-// exampleService answers everything with what a cluster could answer.
+// exampleService returns a service with realistic responses.
 func exampleService() *fake.Service {
 	pin := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Name: "docs", Mode: api.ModeRecursive, Metadata: map[string]string{"project": "a"}},
 		Cid: cidA, Type: api.TypeData, Allocations: []peer.ID{peerA, peerB}, Timestamp: then, Revision: 12}

@@ -9,10 +9,10 @@ import (
 // ErrorBody is the JSON of an error.
 type ErrorBody = errorBody
 
-// Routes are those of the table.
+// Routes returns the route table.
 func Routes() []route.Route {
 	var out []route.Route
-	for _, o := range (&server{metrics: http.NotFoundHandler(), observed: observed{by: struct{ Observer }{}}}).operations() {
+	for _, o := range (&server{config: Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}}}).operations() {
 		out = append(out, o.Route)
 	}
 	return out

@@ -9,15 +9,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Whatever a query string holds, it is refused with code invalid (or
-// unsupported) or gives options that pass every check.
+// Every query string is either rejected as invalid or unsupported, or yields valid options.
 func FuzzQuery(f *testing.F) {
 	for _, seed := range []string{"", "mode=direct&replication=2&meta-a=b", "expire-in=1h&expire-at=2100-01-01T00:00:00Z",
 		"origins=/ip4/1.2.3.4/tcp/1", "cids=Qm,bafy&limit=1", "hash=sha3-512&cid-version=1&raw-leaves=false", "%zz", "a=1;b=2",
 		"user-allocations=12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5&replication-min=-1&replication-max=-1", "shard=true&nocopy=1"} {
 		f.Add(seed)
 	}
-	known := newParameters(append(pinParams.Params, addParams...))
+	known := newParamSet(append(pinParams.Params, addParams...))
 	now := time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC)
 	f.Fuzz(func(t *testing.T, raw string) {
 		q := parseQuery(&http.Request{URL: &url.URL{RawQuery: raw}}, known)

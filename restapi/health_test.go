@@ -17,8 +17,7 @@ type health func() api.Readiness
 
 func (h health) Readiness(context.Context) api.Readiness { return h() }
 
-// A peer that is alive and not ready says so, with each reason, in the same
-// words before, while and after it answers anything else.
+// The readiness response lists each reason, and is the same from NewHealth and from the full API.
 func TestNotReady(t *testing.T) {
 	why := func() api.Readiness {
 		out := api.NotReady(api.Condition{Name: api.AlertNoLeader, Message: "two of three are away", Since: time.Unix(1, 0).UTC()})
@@ -50,12 +49,12 @@ func TestNotReady(t *testing.T) {
 	}
 }
 
-// Who gave no credentials learns how the peer is, and the names of the reasons.
+// Unauthenticated callers get the readiness and only the names of the reasons.
 func TestPublicHealth(t *testing.T) {
 	full := api.NotReady(api.Condition{Name: "ping", Subject: "peer-a", Message: "peer-a at 10.0.0.1 is away", Since: time.Unix(1, 0)},
 		api.Condition{Name: "ping", Subject: "peer-b", Message: "peer-b is away"}, api.Condition{Name: api.AlertNoLeader, Message: "two of three are away"})
 	full.Stage = "opens /var/lib/secret"
-	const more = "with credentials this peer says more"
+	const more = "authenticate to see details"
 	for _, c := range []struct {
 		path   string
 		says   api.Readiness

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// TestPinFilters: what selects pins reaches the service, on both lists.
+// Filter parameters reach the service on both listings.
 func TestPinFilters(t *testing.T) {
 	at := time.Date(2026, 11, 21, 10, 0, 0, 500_000_000, time.UTC)
 	for query, want := range map[string]api.PinFilter{
@@ -63,7 +63,7 @@ func TestWrongPinFilters(t *testing.T) {
 		"created-before=99999999999999":       `parameter created-before invalid`,
 		"created-before=0001-01-01T00:00:00Z": `parameter created-before invalid`,
 		"created-before=9223372036854775807":  `parameter created-before invalid`,
-		"meta-=v":                             `parameter meta- invalid: the key is missing`,
+		"meta-=v":                             "parameter meta- invalid: missing key",
 		"meta-a=1&meta-a=2":                   `parameter meta-a invalid: it is given 2 times`,
 		"type=pins":                           `parameter type invalid: unknown pin type`,
 		"peer=me":                             `parameter peer invalid`,
@@ -82,7 +82,7 @@ func TestWrongPinFilters(t *testing.T) {
 	}
 }
 
-// TestCounts: HEAD and count=true tell how many there are and list nothing.
+// HEAD and count=true return a count and no items.
 func TestCounts(t *testing.T) {
 	n := uint64(0)
 	var asked api.PinFilter
@@ -100,7 +100,7 @@ func TestCounts(t *testing.T) {
 			}
 		}
 	}
-	// Statuses are counted one by one, whatever the page.
+	// Statuses are counted by listing them, ignoring pagination.
 	var query api.StatusQuery
 	service = &fake.Service{OnStatusAll: func(q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 		query = q
@@ -143,8 +143,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestFollowChanges: a follower gets the header before there is anything to
-// tell, then what comes, and an end when the peer stops.
+// A follower gets the header immediately, then the changes, then an end when the peer stops.
 func TestFollowChanges(t *testing.T) {
 	come, stopping := make(chan api.PinChange), make(chan struct{})
 	service := &fake.Service{OnChanges: func(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {

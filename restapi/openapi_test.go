@@ -18,12 +18,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// template is the path of a route as OpenAPI has it: {path:.+} is {path}.
+// template converts a route path to OpenAPI form: {path:.+} becomes {path}.
 func template(path string) string { return regexp.MustCompile(`:[^}]+`).ReplaceAllString(path, "") }
 
-// openAPI writes the description of some routes, with an example of what each
-// answers.
-func openAPI(t *testing.T, routes []route.Route, examples map[string]answered) string {
+// openAPI generates the OpenAPI document, with an example response for each route.
+func openAPI(t *testing.T, routes []route.Route, examples map[string]response) string {
 	t.Helper()
 	s := newShapes(t)
 	paths, shared := object{}, object{}
@@ -41,7 +40,7 @@ func openAPI(t *testing.T, routes []route.Route, examples map[string]answered) s
 	}
 	s.schema(reflect.TypeFor[restapi.ErrorBody]())
 	var out bytes.Buffer
-	out.WriteString("# Made from the table of routes in restapi/routes.go by its tests: make references.\nopenapi: 3.1.0\n")
+	out.WriteString("# Generated from the route table in restapi/routes.go. Do not edit; run: make references\nopenapi: 3.1.0\n")
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
 	for _, section := range []object{
@@ -58,8 +57,8 @@ func openAPI(t *testing.T, routes []route.Route, examples map[string]answered) s
 	return strings.ReplaceAll(out.String(), "\n---\n", "\n")
 }
 
-func operation(s *shapes, r route.Route, example answered) object {
-	out := object{"summary": r.Does, "operationId": operationID(r)}
+func operation(s *shapes, r route.Route, example response) object {
+	out := object{"summary": r.Summary, "operationId": operationID(r)}
 	var list []object
 	for _, m := range regexp.MustCompile(`\{(\w+)(?::([^}]+))?\}`).FindAllStringSubmatch(r.Path, -1) {
 		schema := object{"type": "string"}
@@ -81,10 +80,10 @@ func operation(s *shapes, r route.Route, example answered) object {
 	}
 	if r.Body != nil {
 		schema := object{"type": "object"}
-		if r.Body.Shape != nil {
-			schema = s.schema(reflect.TypeOf(r.Body.Shape))
+		if r.Body.Schema != nil {
+			schema = s.schema(reflect.TypeOf(r.Body.Schema))
 		}
-		out["requestBody"] = object{"required": true, "description": r.Body.Means, "content": object{r.Body.Media: object{"schema": schema}}}
+		out["requestBody"] = object{"required": true, "description": r.Body.Description, "content": object{r.Body.Media: object{"schema": schema}}}
 	}
 	out["responses"] = responses(s, r, example)
 	return out
@@ -100,41 +99,40 @@ func parameter(p route.Param) object {
 	case route.Count:
 		schema = object{"type": "integer", "minimum": 0}
 	}
-	return object{"name": p.Name, "in": "query", "description": p.Means, "schema": schema}
+	return object{"name": p.Name, "in": "query", "description": p.Description, "schema": schema}
 }
 
-// sharedName is what the description calls a parameter of a set: two sets may
-// have one of the same name.
+// sharedName returns the component name of a shared parameter, which must be unique across sets.
 func sharedName(set route.Set, p route.Param) string {
 	word, _, _ := strings.Cut(set.Name, " ")
 	return word + "-" + p.Name
 }
 
-func responses(s *shapes, r route.Route, example answered) object {
+func responses(s *shapes, r route.Route, example response) object {
 	failure := object{"application/json": object{"schema": object{"$ref": "#/components/schemas/Error"}}}
-	out := object{"default": object{"description": "an error", "content": failure}}
-	for _, code := range r.Fails {
+	out := object{"default": object{"description": "error", "content": failure}}
+	for _, code := range r.Errors {
 		out[fmt.Sprint(code.HTTPStatus())] = object{"description": string(code), "content": failure}
 	}
-	if len(r.Answers) == 0 || r.Many {
+	if len(r.Responses) == 0 || r.Stream {
 		if example.status < 300 {
-			out["204"] = object{"description": "done, with nothing to say"}
+			out["204"] = object{"description": "success, no content"}
 		}
 	}
-	if len(r.Answers) == 0 {
+	if len(r.Responses) == 0 {
 		return out
 	}
 	var some []object
-	for _, answer := range r.Answers {
+	for _, answer := range r.Responses {
 		some = append(some, s.schema(reflect.TypeOf(answer)))
 	}
 	content := object{"schema": some[0]}
 	if len(some) > 1 {
 		content["schema"] = object{"anyOf": some}
 	}
-	description := "done"
-	if r.Many {
-		description = "any number of JSON documents, each in a line; the schema is that of one"
+	description := "success"
+	if r.Stream {
+		description = "one JSON value per line; the schema describes one line"
 	}
 	if value, ok := example.first(); ok {
 		content["example"] = value
@@ -150,7 +148,7 @@ func media(r route.Route) string {
 	return r.Media
 }
 
-// operationID is what generated clients call an operation: getPinsCid.
+// operationID returns the name that generated clients use, such as getPinsCid.
 func operationID(r route.Route) string {
 	out := strings.ToLower(r.Method)
 	for _, word := range regexp.MustCompile(`\w+`).FindAllString(template(r.Path), -1) {
@@ -159,7 +157,7 @@ func operationID(r route.Route) string {
 	return out
 }
 
-// loadOpenAPI reads the description as a stranger would, and checks it.
+// loadOpenAPI loads and validates the document with an independent library.
 func loadOpenAPI(t *testing.T, path string) *openapi3.T {
 	t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromFile(path)
@@ -172,8 +170,8 @@ func loadOpenAPI(t *testing.T, path string) *openapi3.T {
 	return doc
 }
 
-// conforms wants an answer to be one that the description has.
-func conforms(t *testing.T, doc *openapi3.T, r route.Route, got answered) {
+// conforms checks a response against the OpenAPI document.
+func conforms(t *testing.T, doc *openapi3.T, r route.Route, got response) {
 	t.Helper()
 	response := doc.Paths.Value(template(r.Path)).GetOperation(r.Method).Responses.Value(fmt.Sprint(got.status))
 	if response == nil {

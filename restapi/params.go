@@ -1,75 +1,82 @@
 package restapi
 
 import (
+	"cmp"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
-// pinParams are the options of a pin, for every route that makes one.
-var pinParams = route.Set{Name: "options of a pin", Params: optionParams()}
+// pinParams are the pin options, shared by all routes that create a pin.
+var pinParams = route.Set{Name: "pin options", Params: optionParams()}
 
 func optionParams() []route.Param {
 	var out []route.Param
+	renamed := map[api.Kind]route.Kind{api.Number: route.Integer, api.Count: route.Count}
 	for _, option := range api.Options {
 		for _, p := range option.Params {
-			out = append(out, route.Param{Name: p.Name, Kind: route.Kind(p.Kind), Means: p.Means})
+			out = append(out, route.Param{Name: p.Name, Kind: cmp.Or(renamed[p.Kind], route.Kind(p.Kind)), Description: p.Means})
 		}
 	}
 	return out
 }
 
-// filterParams select pins by what stands in the pinset.
-var filterParams = route.Set{Name: "selection of pins", Params: []route.Param{
-	{Name: "name", Kind: route.Text, Means: "the whole name"},
-	{Name: "name-prefix", Kind: route.Text, Means: "how the name begins"},
-	{Name: "meta-KEY", Kind: route.Text, Means: "metadata: the value of KEY"},
-	{Name: "peer", Kind: route.Peer, Means: "a peer that holds it"},
-	{Name: "type", Kind: route.Names, Means: "`pin`, or another type of IPFS Cluster's"},
-	{Name: "created-after", Kind: route.Time, Means: "asked for after that time, also in Unix seconds"},
-	{Name: "created-before", Kind: route.Time, Means: "asked for before it"},
+// filterParams select pins by their pinset entry.
+var filterParams = route.Set{Name: "filter parameters", Params: []route.Param{
+	{Name: "name", Kind: route.Text, Description: "exact name"},
+	{Name: "name-prefix", Kind: route.Text, Description: "name prefix"},
+	{Name: "meta-KEY", Kind: route.Text, Description: "value of the metadata entry KEY"},
+	{Name: "peer", Kind: route.Peer, Description: "a peer that the pin is allocated to"},
+	{Name: "type", Kind: route.Names, Description: "`pin`, or another IPFS Cluster pin type"},
+	{Name: "created-after", Kind: route.Time, Description: "last pinned after this time; Unix seconds are also accepted"},
+	{Name: "created-before", Kind: route.Time, Description: "last pinned before this time; Unix seconds are also accepted"},
 }}
 
-// pageParams cut a list into pages, or count it.
-var pageParams = route.Set{Name: "pages of a list", Params: []route.Param{
-	{Name: "after", Kind: route.Cid, Means: "the last CID of the page before"},
-	{Name: "limit", Kind: route.Count, Means: "the most to answer with; default: all"},
-	{Name: "count", Kind: route.Bool, Means: "answer only with how many there are"},
+// pageParams paginate or count a listing.
+var pageParams = route.Set{Name: "pagination parameters", Params: []route.Param{
+	{Name: "after", Kind: route.Cid, Description: "start after this CID, the last one of the previous page"},
+	{Name: "limit", Kind: route.Count, Description: "maximum number of results; default: no limit"},
+	{Name: "count", Kind: route.Bool, Description: "return only the number of results"},
 }}
 
-var sizeParam = route.Param{Name: "size", Kind: route.Bool, Means: "tell of each pin how much it is, as `blocks` and `bytes`: its holders are asked, which takes longer"}
+var sizeParam = route.Param{Name: "size", Kind: route.Bool,
+	Description: "add each pin's size as `blocks` and `bytes`; slower, because the holders are queried"}
 
-// readParams go with every route that reads the pinset.
-var readParams = route.Set{Name: "point of a read", Params: []route.Param{
-	{Name: "consistent", Kind: route.Bool, Means: "show every write that was answered before"},
-	{Name: "wait-index", Kind: route.Count, Means: "show everything up to this log index, the `X-Cluster-Index` of a write"},
+// readParams are accepted by every route that reads the pinset.
+var readParams = route.Set{Name: "consistency parameters", Params: []route.Param{
+	{Name: "consistent", Kind: route.Bool, Description: "include every write that was acknowledged before this request"},
+	{Name: "wait-index", Kind: route.Count, Description: "wait until this log index, the `X-Cluster-Index` of a write, is applied"},
 }}
 
-var forcePinParam = route.Param{Name: "force", Kind: route.Bool, Means: "take the protection off a pin that has one, unless `protect` is there, too, and let it end earlier or keep less"}
+var forcePinParam = route.Param{Name: "force", Kind: route.Bool,
+	Description: "remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth"}
 
-var forceParam = route.Param{Name: "force", Kind: route.Bool, Means: "also if the pin is protected"}
+var forceParam = route.Param{Name: "force", Kind: route.Bool, Description: "unpin even if the pin is protected"}
 
-var confirmParam = route.Param{Name: "confirm", Kind: route.Text, Means: "the token of a 428: so many pins went that further unpins are refused, and this one is meant"}
+var confirmParam = route.Param{Name: "confirm", Kind: route.Text,
+	Description: "the token from a 428 response of the unpin guard, to confirm this unpin"}
 
-var dryRunParam = route.Param{Name: "dry-run", Kind: route.Bool, Means: "change nothing, and answer with what would go: whether it is protected, and whether no other pin keeps its content"}
+var dryRunParam = route.Param{Name: "dry-run", Kind: route.Bool,
+	Description: "change nothing; report whether the pin is protected and whether another pin covers its content"}
 
-var localParam = route.Param{Name: "local", Kind: route.Bool, Means: "of the asked peer alone"}
+var localParam = route.Param{Name: "local", Kind: route.Bool, Description: "only this peer"}
 
-// addParams say how files become a DAG.
+// addParams control how files are turned into a DAG.
 var addParams = []route.Param{
-	{Name: "format", Kind: route.Text, Means: "`unixfs` for files, `car` for a CAR with one root; default: `unixfs`"},
-	{Name: "layout", Kind: route.Text, Means: "`balanced` or `trickle`; default: `balanced`"},
-	{Name: "chunker", Kind: route.Text, Means: "`size-N`, `rabin-MIN-AVG-MAX` or `buzhash`; default: `size-262144`"},
-	{Name: "raw-leaves", Kind: route.Bool, Means: "default: true with CID version 1"},
-	{Name: "cid-version", Kind: route.Integer, Means: "`0` or `1`; default: 0, with another hash than the default 1"},
-	{Name: "hash", Kind: route.Text, Means: "name of the hash function; default: `sha2-256`"},
-	{Name: "wrap-with-directory", Kind: route.Bool, Means: "put a folder around all"},
-	{Name: "local", Kind: route.Bool, Means: "write to one holder alone, the asked peer if it can be one; the others fetch"},
-	{Name: "progress", Kind: route.Bool, Means: "tell of bytes as they are read"},
-	{Name: "stream-channels", Kind: route.Bool, Means: "false: answer with one array at the end"},
-	{Name: "no-pin", Kind: route.Bool, Means: "write the blocks and pin nothing"},
-	{Name: "only-hash", Kind: route.Bool, Means: "tell the CIDs and write nothing"},
-	{Name: "recursive", Kind: route.Bool, Means: "kept for clients of IPFS Cluster, without effect"},
-	{Name: "hidden", Kind: route.Bool, Means: "likewise"},
-	{Name: "shard", Kind: route.Bool, Means: "refused when true"},
-	{Name: "nocopy", Kind: route.Bool, Means: "refused when true"},
+	{Name: "format", Kind: route.Text, Description: "`unixfs` for files, `car` for a CAR with one root; default: `unixfs`"},
+	{Name: "layout", Kind: route.Text, Description: "`balanced` or `trickle`; default: `balanced`"},
+	{Name: "chunker", Kind: route.Text, Description: "`size-N`, `rabin-MIN-AVG-MAX` or `buzhash`; default: `size-262144`"},
+	{Name: "raw-leaves", Kind: route.Bool, Description: "store leaves as raw blocks; default: true with CID version 1"},
+	{Name: "cid-version", Kind: route.Integer, Description: "`0` or `1`; default: 0, or 1 if the hash is not `sha2-256`"},
+	{Name: "hash", Kind: route.Text, Description: "name of the hash function; default: `sha2-256`"},
+	{Name: "wrap-with-directory", Kind: route.Bool, Description: "wrap the files in a directory"},
+	{Name: "local", Kind: route.Bool, Description: "write to one holder only, preferably this peer; the other holders fetch from it"},
+	{Name: "progress", Kind: route.Bool, Description: "also stream the number of bytes read"},
+	{Name: "stream-channels", Kind: route.Bool, Description: "if false, return one JSON array at the end; default: true"},
+	{Name: "no-pin", Kind: route.Bool, Description: "write the blocks without pinning them"},
+	{Name: "only-hash", Kind: route.Bool, Description: "compute the CIDs without writing anything"},
+	{Name: "recursive", Kind: route.Bool, Description: "accepted for compatibility with IPFS Cluster; has no effect"},
+	{Name: "hidden", Kind: route.Bool, Description: "accepted for compatibility with IPFS Cluster; has no effect"},
+	{Name: "shard", Kind: route.Bool, Description: "not supported; must be false"},
+	{Name: "nocopy", Kind: route.Bool, Description: "not supported; must be false"},
 }

@@ -22,8 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Every wrong option is refused by name, on both pin endpoints and on add, and
-// nothing reaches the service.
+// An invalid option is rejected by name on both pin routes and on add, without calling the service.
 func TestWrongOptionsPinNothing(t *testing.T) {
 	service := &fake.Service{} // a call would panic
 	for query, has := range map[string]string{
@@ -32,10 +31,10 @@ func TestWrongOptionsPinNothing(t *testing.T) {
 		"replication-min=1.5":                        `parameter replication-min invalid`,
 		"replication-max=x":                          `parameter replication-max invalid`,
 		"replication-min=3&replication-max=2":        `min 3 is larger than max 2`,
-		"replication-min=-1&replication-max=2":       `-1 (every peer) goes for both`,
-		"replication=-2":                             `replication factors are -1`,
+		"replication-min=-1&replication-max=2":       "use -1 (every peer) for both",
+		"replication=-2":                             "a replication factor must be -1",
 		"protect=maybe":                              `parameter protect invalid: \"maybe\" is not true or false`,
-		"protect=false":                              `parameter protect invalid: pinning takes no protection off`,
+		"protect=false":                              "parameter protect invalid: removing protection requires force",
 		"shard-size=-1":                              `parameter shard-size invalid`,
 		"user-allocations=" + peerA.String() + ",me": `parameter user-allocations invalid: \"me\" is not a peer ID`,
 		"expire-at=tomorrow":                         `parameter expire-at invalid`,
@@ -59,8 +58,8 @@ func TestWrongOptionsPinNothing(t *testing.T) {
 	}
 }
 
-// A look at what would go that is misspelt removes nothing. What nobody here knows is passed
-// over, as it always was: clients and proxies send what they like.
+// A misspelt dry-run unpins nothing. Unknown parameters are ignored, since clients and proxies add their
+// own.
 func TestMisspeltParameters(t *testing.T) {
 	unpinned := 0
 	service := &fake.Service{OnUnpin: func(api.UnpinRequest) (api.PinResult, error) { unpinned++; return api.PinResult{}, nil }}
@@ -90,9 +89,9 @@ func TestPinOptions(t *testing.T) {
 		"pin-update=" + cidB.String():                               {PinUpdate: cidB},
 		"origins=" + origin:                                         {Origins: must(api.ParseOrigins([]string{origin}))},
 		"name=a+b&shard-size=7&zz=1":                                {Name: "a b", ShardSize: 7},
-		// What a client of the incumbent sends for defaults.
+		// The defaults as an IPFS Cluster client sends them.
 		"name=&mode=recursive&replication-min=0&replication-max=0&shard-size=0&user-allocations=&expire-at=&pin-update=&origins=": {},
-		// What clients send that the incumbent passes over.
+		// Spellings that IPFS Cluster ignores.
 		"replication_factor_min=2&replication_factor_max=3&shard_size=7&user_allocations=a&expire_at=2100-01-02T03:04:05.000Z&pin_update=x&Name=n": {},
 	} {
 		if want.Mode == "" {
@@ -126,7 +125,7 @@ func TestAddParams(t *testing.T) {
 	for query, want := range map[string]api.AddParams{
 		"": base,
 		"recursive=true&hidden=false&shard=false&nocopy=false": base,
-		"no-copy=false&rawLeaves=true&cid_version=1":           base, // passed over by the incumbent
+		"no-copy=false&rawLeaves=true&cid_version=1":           base, // ignored by IPFS Cluster
 		"cid-version=1":                   with(func(p *api.AddParams) { p.CidVersion, p.RawLeaves = 1, true }),
 		"cid-version=1&raw-leaves=false":  with(func(p *api.AddParams) { p.CidVersion = 1 }),
 		"hash=blake2b-256":                with(func(p *api.AddParams) { p.HashFun, p.CidVersion, p.RawLeaves = "blake2b-256", 1, true }),
@@ -192,7 +191,7 @@ func TestAddRefusals(t *testing.T) {
 	}
 }
 
-func TestAddAnswers(t *testing.T) {
+func TestAddResponses(t *testing.T) {
 	outputs := []api.AddedOutput{{Name: "f", Bytes: 12}, {Name: "f", Cid: cidA, Size: 20, Allocations: []peer.ID{peerA}}}
 	full := api.Errorf(api.CodeNoSpace, "the disk is full")
 	adds := func(n int, err error) *fake.Service {
@@ -241,8 +240,8 @@ func TestAddAnswers(t *testing.T) {
 	}
 }
 
-// Outputs come while the upload still goes on when somebody watches the progress.
-func TestAddBothWays(t *testing.T) {
+// With progress, outputs are streamed during the upload.
+func TestAddIsFullDuplex(t *testing.T) {
 	service := &fake.Service{OnAdd: func(body *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		for {
 			part, err := body.NextPart()
@@ -269,7 +268,7 @@ func TestAddBothWays(t *testing.T) {
 				wrote <- err
 				return
 			}
-			// The head of a part is complete when the next begins.
+			// A part is complete only when the next begins.
 			if i > 0 {
 				<-seen
 			}

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// What names content may be one part of the URL's path, whatever it is.
+// Every form of content reference works as one escaped path segment.
 func TestNames(t *testing.T) {
 	for _, method := range []string{"POST", "DELETE"} {
 		apitest.CheckNames(t, func(text string, resolve func(api.Path) (api.Cid, error)) (asked api.Cid, err error) {
@@ -38,7 +38,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// So may what can only be a CID, in the path and in the query.
+// Routes and parameters that need a CID accept the same forms.
 func TestNamesOfCIDs(t *testing.T) {
 	var asked api.Cid
 	service := &fake.Service{
@@ -69,7 +69,7 @@ func TestNamesOfCIDs(t *testing.T) {
 	}
 }
 
-// Names in paths may have any character, and CIDs any base.
+// Path names may contain any character, and CIDs may use any base.
 func TestPathsAsTheyWereSent(t *testing.T) {
 	var resolved string
 	var asked api.Cid
@@ -90,7 +90,7 @@ func TestPathsAsTheyWereSent(t *testing.T) {
 			}
 		}
 	}
-	// A CID of which the base64 text has a slash.
+	// A CID whose base64 form contains a slash.
 	var text string
 	var slashed cid.Cid
 	for i := byte(0); !strings.Contains(text, "/"); i++ {

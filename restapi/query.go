@@ -15,9 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// query is a parsed query string. Its methods read one parameter each; an
-// absent or empty one is the default. The first parameter that does not parse
-// is kept as err, so that a caller asks once, after the last.
+// query is a parsed query string. Each method parses one parameter and returns a default if it is
+// absent or empty. The first error is kept in err, so a handler checks once at the end.
 type query struct {
 	values url.Values
 	known  parameters
@@ -31,17 +30,17 @@ func parseQuery(r *http.Request, known parameters) *query {
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		q.err = api.Errorf(api.CodeInvalid, "the query string does not parse: %w", err)
+		q.err = api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
 		return q
 	}
-	q.values, q.err = values, known.misspelt(values)
+	q.values, q.err = values, known.checkSpelling(values)
 	return q
 }
 
-// parameters are the names of those that the table of routes has for a route.
+// paramSet holds the names of a route's declared parameters.
 type parameters map[string]bool
 
-func newParameters(list []route.Param) parameters {
+func newParamSet(list []route.Param) parameters {
 	out := parameters{}
 	for _, p := range list {
 		out[p.Name] = true
@@ -49,35 +48,36 @@ func newParameters(list []route.Param) parameters {
 	return out
 }
 
-// misspelt refuses what stands in the table in other letters, such as dry_run. To pass over
-// it, as over what nobody here knows, could unpin where a look was asked for.
-func (p parameters) misspelt(values url.Values) error {
+// checkSpelling rejects near misses of declared parameters, such as dry_run. Ignoring that one like
+// other unknown parameters would turn a dry run into a real unpin.
+func (p parameters) checkSpelling(values url.Values) error {
 	for given := range values {
-		if p[given] || strings.HasPrefix(given, "meta-") { // behind that stands a key of the user's
+		if p[given] || strings.HasPrefix(given, "meta-") { // the rest of the name is a user's key
 			continue
 		}
 		for name := range p {
-			if bare(given) == bare(name) && !slices.Contains(inherited, name) {
-				return api.Errorf(api.CodeInvalid, "unknown parameter %s; it is written %s", given, name)
+			if normalizeName(given) == normalizeName(name) && !slices.Contains(ipfsClusterParams, name) {
+				return api.Errorf(api.CodeInvalid, "unknown parameter %s; did you mean %s?", given, name)
 			}
 		}
 	}
 	return nil
 }
 
-// inherited are the parameters of IPFS Cluster. It passes over other spellings of them, and
-// clients that were written for it send some, such as no-copy and replication_factor_min.
-var inherited = strings.Fields(`name mode replication replication-min replication-max shard-size
+// ipfsClusterParams are exempt from checkSpelling. IPFS Cluster ignores variant spellings of them,
+// and its clients send some, such as no-copy and replication_factor_min.
+var ipfsClusterParams = strings.Fields(`name mode replication replication-min replication-max shard-size
+
 	user-allocations expire-at meta-KEY pin-update origins format layout chunker raw-leaves
 	cid-version hash wrap-with-directory local progress stream-channels no-pin recursive hidden
 	shard nocopy filter cids`)
 
-// bare is a name without what people mix up.
-func bare(name string) string {
-	return mixedUp.Replace(strings.ToLower(name))
+// normalizeName lowercases a name and removes hyphens and underscores.
+func normalizeName(name string) string {
+	return separatorRemover.Replace(strings.ToLower(name))
 }
 
-var mixedUp = strings.NewReplacer("-", "", "_", "")
+var separatorRemover = strings.NewReplacer("-", "", "_", "")
 
 func (q *query) reject(name, want string) {
 	if q.err == nil {
@@ -85,18 +85,18 @@ func (q *query) reject(name, want string) {
 	}
 }
 
-// rejectWith keeps an error of a parser as the one of a parameter.
+// rejectWith records err, if it is not nil, as the error of a parameter.
 func (q *query) rejectWith(name string, err error) {
 	if q.err == nil && err != nil {
 		q.err = api.Errorf(api.CodeInvalid, "parameter %s invalid: %w", name, err)
 	}
 }
 
-// text reads a parameter. One that the table does not have would be missing in
-// the documents: its route fails whatever it is asked.
+// text returns a parameter. Reading an undeclared one fails the request, which keeps the route
+// table and the reference complete.
 func (q *query) text(name string) string {
 	if !q.known[name] && q.err == nil {
-		q.err = api.Errorf(api.CodeInternal, "parameter %s does not stand in the table of routes", name)
+		q.err = api.Errorf(api.CodeInternal, "parameter %s is not declared in the route table", name)
 	}
 	return q.values.Get(name)
 }
@@ -120,7 +120,7 @@ func (q *query) integer(name string, unset int) int {
 	}
 	out, err := strconv.Atoi(text)
 	if err != nil {
-		q.reject(name, "a whole number")
+		q.reject(name, "an integer")
 	}
 	return out
 }
@@ -128,12 +128,11 @@ func (q *query) integer(name string, unset int) int {
 func (q *query) count(name string) int {
 	out := q.integer(name, 0)
 	if out < 0 {
-		q.reject(name, "a number from 0")
+		q.reject(name, "a non-negative integer")
 	}
 	return out
 }
 
-// peer reads the ID of a peer; "": none is given.
 func (q *query) peer(name string) peer.ID {
 	text := q.text(name)
 	if text == "" {
@@ -144,7 +143,7 @@ func (q *query) peer(name string) peer.ID {
 	return id
 }
 
-// duration reads how long something takes; 0: that is not said.
+// duration parses a positive duration. It returns 0 if the parameter is absent.
 func (q *query) duration(name string) time.Duration {
 	text := q.text(name)
 	if text == "" {
@@ -177,7 +176,7 @@ func (q *query) cids(name string) []api.Cid {
 	return out
 }
 
-// commas splits a list; an absent or empty parameter has no items.
+// commas splits a comma-separated list.
 func (q *query) commas(name string) []string {
 	text := q.text(name)
 	if text == "" {
@@ -186,12 +185,67 @@ func (q *query) commas(name string) []string {
 	return strings.Split(text, ",")
 }
 
-// pinOptions reads what every endpoint that pins accepts. now is for
-// expire-in.
+// pinOptions parses pinParams. expire-in is relative to now.
 func (q *query) pinOptions(now time.Time) api.PinOptions {
 	o, err := api.ReadPinOptions(q.values, now)
 	if q.err == nil {
 		q.err = err
 	}
 	return o
+}
+
+func (q *query) types(name string) []api.PinType {
+	var out []api.PinType
+	for _, text := range q.commas(name) {
+		t, err := api.ParsePinType(text)
+		q.rejectWith(name, err)
+		out = append(out, t)
+	}
+	return out
+}
+
+// index parses a log index.
+func (q *query) index(name string) uint64 {
+	text := q.text(name)
+	if text == "" {
+		return 0
+	}
+	out, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		q.reject(name, "a log index (a non-negative integer)")
+	}
+	return out
+}
+
+// pinFilter parses filterParams.
+func (q *query) pinFilter() api.PinFilter {
+	f := api.PinFilter{Name: q.text("name"), NamePrefix: q.text("name-prefix"), Types: q.types("type"),
+		Peer: q.peer("peer"), CreatedAfter: q.timestamp("created-after"), CreatedBefore: q.timestamp("created-before")}
+	for name, values := range q.values {
+		key, isMeta := strings.CutPrefix(name, "meta-")
+		switch {
+		case !isMeta:
+			continue
+		case key == "":
+			q.rejectWith(name, api.Errorf(api.CodeInvalid, "missing key; use meta-KEY=VALUE"))
+		case len(values) > 1:
+			q.rejectWith(name, api.Errorf(api.CodeInvalid, "given %d times; a key can have only one value", len(values)))
+		}
+		if f.Meta == nil {
+			f.Meta = map[string]string{}
+		}
+		f.Meta[key] = values[0]
+	}
+	return f
+}
+
+// timestamp parses a time in one of the formats of api.ParseTime.
+func (q *query) timestamp(name string) time.Time {
+	text := q.text(name)
+	if text == "" {
+		return time.Time{}
+	}
+	at, err := api.ParseTime(text)
+	q.rejectWith(name, err)
+	return at
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Every read says up to which index it shows everything, and waits for what it
-// is asked for.
+// Every read waits for the requested consistency and reports its log index.
 func TestReadPoints(t *testing.T) {
 	var asked []api.ReadPoint
 	service := &fake.Service{

@@ -26,21 +26,21 @@ const (
 	openAPIFile = "../openapi.yaml"
 )
 
-// answered is what a route answered.
-type answered struct {
+// response is a recorded HTTP response.
+type response struct {
 	status      int
 	media, body string
 }
 
-// first is the first JSON document of an answer.
-func (a answered) first() (value any, ok bool) {
+// first returns the first JSON document of the body.
+func (a response) first() (value any, ok bool) {
 	err := json.NewDecoder(strings.NewReader(a.body)).Decode(&value)
 	return value, err == nil && a.media != "text/plain"
 }
 
 func name(r route.Route) string { return r.Method + " " + r.Path }
 
-// example is the URL of a route's example, below the server.
+// example returns the path and query of a route's example request.
 func example(r route.Route) string {
 	path := strings.NewReplacer("{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	if r.Example != "" {
@@ -49,8 +49,8 @@ func example(r route.Route) string {
 	return path
 }
 
-// call does what the example of a route does.
-func call(t *testing.T, server string, r route.Route) answered {
+// call sends a route's example request.
+func call(t *testing.T, server string, r route.Route) response {
 	t.Helper()
 	contentType, body := "", ""
 	if r.Body != nil {
@@ -78,20 +78,20 @@ func call(t *testing.T, server string, r route.Route) answered {
 	if err != nil {
 		t.Errorf("%s: %v", name(r), err)
 	}
-	return answered{resp.StatusCode, kind, string(data)}
+	return response{resp.StatusCode, kind, string(data)}
 }
 
-// TestPage holds docs/reference/rest.md and openapi.yaml to the table of routes. Their
-// examples are what the routes answer here, and are checked as a stranger would.
+// TestPage checks docs/reference/rest.md and openapi.yaml against the route table. The examples are
+// real responses and are validated against the OpenAPI document.
 func TestPage(t *testing.T) {
 	routes := restapi.Routes()
-	examples := map[string]answered{}
+	examples := map[string]response{}
 	server := serve(t, exampleService())
 	for _, r := range routes {
 		examples[name(r)] = call(t, server, r)
 	}
-	// Those who know the passwords answer this one before it is here.
-	examples["POST /token"] = answered{http.StatusOK, "application/json", `{"token":"YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ","expires_at":"2033-05-18T03:33:20Z"}` + "\n"}
+	// The HTTP server's authentication serves this route before it reaches restapi.
+	examples["POST /token"] = response{http.StatusOK, "application/json", `{"token":"YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ","expires_at":"2033-05-18T03:33:20Z"}` + "\n"}
 	refdoc.File(t, openAPIFile, openAPI(t, routes, examples))
 	src, err := os.ReadFile(restPage)
 	if err != nil {
@@ -114,12 +114,11 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// Every code that the table has for a route reaches the client with the status
-// that the documents have.
+// Every error code of a route reaches the client with the documented status.
 func TestDocumentedErrors(t *testing.T) {
 	doc := loadOpenAPI(t, openAPIFile)
 	for _, r := range restapi.Routes() {
-		for _, code := range r.Fails {
+		for _, code := range r.Errors {
 			got := call(t, serve(t, answering(api.Errorf(code, "no"))), r)
 			if got.status != code.HTTPStatus() {
 				t.Errorf("%s: %s is answered %d %s", name(r), code, got.status, got.body)
@@ -129,8 +128,7 @@ func TestDocumentedErrors(t *testing.T) {
 	}
 }
 
-// A parameter that no handler reads would be a lie of the documents. That one
-// which is read stands in the table is seen to where it is read.
+// Every declared parameter is read by some handler. query.text checks the converse.
 func TestParametersAreRead(t *testing.T) {
 	files, err := os.ReadDir(".")
 	if err != nil {
@@ -149,7 +147,7 @@ func TestParametersAreRead(t *testing.T) {
 	for _, r := range restapi.Routes() {
 		list := r.Params
 		for _, set := range r.Sets {
-			if set.Name != "options of a pin" { // TestPinOptions tries these
+			if set.Name != "pin options" { // covered by TestPinOptions
 				list = append(list, set.Params...)
 			}
 		}
@@ -158,7 +156,7 @@ func TestParametersAreRead(t *testing.T) {
 			if prefix, many := strings.CutSuffix(p.Name, "KEY"); many {
 				read = `CutPrefix\(name, "` + prefix + `"`
 			}
-			for _, option := range api.Options { // each row reads its own
+			for _, option := range api.Options { // each option parses its own parameters
 				if slices.ContainsFunc(option.Params, func(own api.Param) bool { return own.Name == p.Name }) {
 					read += `|api\.ReadPinOptions\(q\.values`
 				}
@@ -181,18 +179,18 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 	return server.URL
 }
 
-// page writes the part of docs/reference/rest.md that is made.
-func page(t *testing.T, routes []route.Route, examples map[string]answered) string {
+// page generates the part of docs/reference/rest.md below "Routes".
+func page(t *testing.T, routes []route.Route, examples map[string]response) string {
 	t.Helper()
 	var out strings.Builder
 	out.WriteString("\n")
 	s := newShapes(t)
 	for _, r := range routes {
-		fmt.Fprintf(&out, "- [%s %s](%s)\n", r.Method, shown(r.Path), anchor(r.Method+" "+shown(r.Path)))
+		fmt.Fprintf(&out, "- [%s %s](%s)\n", r.Method, displayPath(r.Path), anchor(r.Method+" "+displayPath(r.Path)))
 	}
 	var sets []route.Set
 	for _, r := range routes {
-		fmt.Fprintf(&out, "\n### `%s %s`\n\n%s\n", r.Method, shown(r.Path), r.Does)
+		fmt.Fprintf(&out, "\n### `%s %s`\n\n%s\n", r.Method, displayPath(r.Path), r.Summary)
 		if len(r.Params) > 0 {
 			out.WriteString("\n" + parameters(r.Params))
 		}
@@ -206,7 +204,7 @@ func page(t *testing.T, routes []route.Route, examples map[string]answered) stri
 		if len(shared) > 0 {
 			fmt.Fprintf(&out, "\nShared parameters: %s.\n", strings.Join(shared, ", "))
 		}
-		out.WriteString("\n" + answers(s, r) + "\n")
+		out.WriteString("\n" + describeResponses(s, r) + "\n")
 		got := examples[name(r)]
 		fmt.Fprintf(&out, "\n```console\n$ curl %s\n%s```\n", curl(r), got.body)
 	}
@@ -214,7 +212,7 @@ func page(t *testing.T, routes []route.Route, examples map[string]answered) stri
 	for _, set := range sets {
 		out.WriteString("\n### " + strings.ToUpper(set.Name[:1]) + set.Name[1:] + "\n\n" + parameters(set.Params))
 	}
-	out.WriteString("\n## Objects\n\nA field marked * may be missing.\n")
+	out.WriteString("\n## Objects\n\nFields marked * may be absent.\n")
 	s.schema(reflect.TypeFor[restapi.ErrorBody]())
 	for i := 0; i < len(s.order); i++ {
 		var rows [][]string
@@ -229,7 +227,7 @@ func page(t *testing.T, routes []route.Route, examples map[string]answered) stri
 			}
 			rows = append(rows, []string{label, kind, f.means})
 		}
-		out.WriteString("\n### " + s.order[i] + "\n\n" + refdoc.Markdown([]string{"field", "is", "means"}, rows))
+		out.WriteString("\n### " + s.order[i] + "\n\n" + refdoc.Markdown([]string{"field", "type", "description"}, rows))
 	}
 	return out.String()
 }
@@ -237,9 +235,9 @@ func page(t *testing.T, routes []route.Route, examples map[string]answered) stri
 func parameters(list []route.Param) string {
 	var rows [][]string
 	for _, p := range list {
-		rows = append(rows, []string{"`" + p.Name + "`", string(p.Kind), p.Means})
+		rows = append(rows, []string{"`" + p.Name + "`", string(p.Kind), p.Description})
 	}
-	return refdoc.Markdown([]string{"parameter", "is", "means"}, rows)
+	return refdoc.Markdown([]string{"parameter", "type", "description"}, rows)
 }
 
 // anchor is the link to a heading of the page.
@@ -247,30 +245,30 @@ func anchor(heading string) string {
 	return "#" + strings.ReplaceAll(regexp.MustCompile(`[^a-z ]`).ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
-// shown is a path as people read it: {space:ipfs|ipns} is ipfs|ipns.
-func shown(path string) string {
+// displayPath formats a path for the page: {space:ipfs|ipns} becomes (ipfs|ipns).
+func displayPath(path string) string {
 	return template(regexp.MustCompile(`\{\w+:([a-z|]+)\}`).ReplaceAllString(path, "($1)"))
 }
 
-func answers(s *shapes, r route.Route) string {
+func describeResponses(s *shapes, r route.Route) string {
 	var kinds, codes []string
-	for _, answer := range r.Answers {
+	for _, answer := range r.Responses {
 		kinds = append(kinds, s.kind(reflect.TypeOf(answer)))
 	}
-	text := "Answers 204."
+	text := "Response: 204 No Content."
 	switch {
-	case slices.Contains(r.Fails, api.CodeUnsupported) && len(r.Answers) == 0:
+	case slices.Contains(r.Errors, api.CodeUnsupported) && len(r.Responses) == 0:
 		text = ""
-	case r.Many:
-		text = "Answers with lines, or 204 if there are none: " + strings.Join(kinds, ", or ") + "."
+	case r.Stream:
+		text = "Response: one JSON value per line (204 if there are none): " + strings.Join(kinds, " or ") + "."
 	case len(kinds) > 0:
-		text = "Answers with: " + strings.Join(kinds, ", or ") + "."
+		text = "Response: " + strings.Join(kinds, " or ") + "."
 	}
-	for _, code := range r.Fails {
+	for _, code := range r.Errors {
 		codes = append(codes, "`"+string(code)+"`")
 	}
 	if len(codes) > 0 {
-		text += " Fails with " + strings.Join(codes, ", ") + "."
+		text += " Errors: " + strings.Join(codes, ", ") + "."
 	}
 	return strings.TrimSpace(text)
 }
@@ -288,7 +286,7 @@ func curl(r route.Route) string {
 	return text + "'http://127.0.0.1:9094" + example(r) + "'"
 }
 
-// TestPageOfCodes holds the table of codes to those that there are.
+// TestPageOfCodes checks the page's table of error codes.
 func TestPageOfCodes(t *testing.T) {
 	comments := refdoc.Comments(t, "../api")
 	everywhere := []api.Code{api.CodeInvalid, api.CodeUnauthorized, api.CodeForbidden, api.CodeRateLimited, api.CodeUnavailable, api.CodeInternal}
@@ -299,7 +297,7 @@ func TestPageOfCodes(t *testing.T) {
 			constant += strings.ToUpper(word[:1]) + word[1:]
 		}
 		if comments[constant] == "" {
-			t.Errorf("no comment says what %s means", constant)
+			t.Errorf("%s has no comment", constant)
 		}
 		label := "`" + string(code) + "`"
 		if slices.Contains(everywhere, code) {
@@ -307,5 +305,5 @@ func TestPageOfCodes(t *testing.T) {
 		}
 		rows = append(rows, []string{label, fmt.Sprint(code.HTTPStatus()), comments[constant]})
 	}
-	refdoc.Table(t, restPage, []string{"code", "status", "means"}, rows)
+	refdoc.Table(t, restPage, []string{"code", "status", "meaning"}, rows)
 }

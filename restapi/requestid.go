@@ -16,20 +16,19 @@ const (
 	maxKeyBytes       = 256
 )
 
-var traceable = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,128}$`)
+var traceIDPattern = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,128}$`)
 
-// traceID is what a request is called in answers and logs: the client's own
-// X-Request-Id when it is harmless.
+// traceID returns the ID of a request in responses and logs: the client's X-Request-Id if it is
+// safe to log, or a random one.
 func traceID(r *http.Request) string {
-	if id := r.Header.Get(headerRequestID); traceable.MatchString(id) {
+	if id := r.Header.Get(headerRequestID); traceIDPattern.MatchString(id) {
 		return id
 	}
 	return randomID()
 }
 
-// requestID is what makes a repeat of a write safe. The key is bound to the
-// method and the URL, so that a client which uses one key for two different
-// pins does not get the first one's answer for the second.
+// requestID returns the ID that makes a write idempotent. It is bound to the method and URL, so
+// reusing a key for a different pin does not return the first result.
 func requestID(r *http.Request) (string, error) {
 	key, err := requestKey(r)
 	if err != nil || r.Header.Get(headerIdempotency) == "" {
@@ -39,14 +38,14 @@ func requestID(r *http.Request) (string, error) {
 	return hex.EncodeToString(sum[:16]), nil
 }
 
-// requestKey is the Idempotency-Key as the client sent it, or a new one.
+// requestKey returns the Idempotency-Key header, or a random key if there is none.
 func requestKey(r *http.Request) (string, error) {
 	key := r.Header.Get(headerIdempotency)
 	if key == "" {
 		return randomID(), nil
 	}
 	if len(key) > maxKeyBytes {
-		return "", api.Errorf(api.CodeInvalid, "the %s header has %d bytes; at most %d are allowed", headerIdempotency, len(key), maxKeyBytes)
+		return "", api.Errorf(api.CodeInvalid, "the %s header has %d bytes; the limit is %d", headerIdempotency, len(key), maxKeyBytes)
 	}
 	return key, nil
 }

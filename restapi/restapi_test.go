@@ -44,8 +44,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// ask sends a request to a handler over a real connection, so that streams,
-// trailers and HEAD are those of net/http, and returns the read body.
+// ask sends a request over a real connection, so that net/http handles streams, trailers and HEAD.
+// It returns the response and its body.
 func ask(t *testing.T, service *fake.Service, method, target, contentType, body string) (*http.Response, string) {
 	t.Helper()
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Observer: service}))
@@ -109,7 +109,7 @@ func fullStatus() api.GlobalPinInfo {
 		}}
 }
 
-// The files in testdata are what clients of the incumbent parse.
+// The files in testdata are the JSON that IPFS Cluster clients parse.
 func TestGoldenJSON(t *testing.T) {
 	everywhere := api.Pin{Cid: cidB, Type: api.TypeData, Timestamp: then,
 		PinOptions: api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: -1, ReplicationFactorMax: -1}}
@@ -200,7 +200,7 @@ func TestStatuses(t *testing.T) {
 	for _, tc := range []struct {
 		method, target string
 		status         int
-		has            string // in the body; "": the body is empty
+		has            string // substring of the body; empty if the body must be empty
 	}{
 		{"GET", "/health", 204, ""},
 		{"HEAD", "/health", 204, ""},
@@ -253,7 +253,7 @@ func TestStatuses(t *testing.T) {
 		{"GET", "/pins?filter=undefined", 400, `parameter filter invalid`},
 		{"GET", "/pins?local=perhaps", 400, `parameter local invalid: \"perhaps\" is not true or false`},
 		{"GET", "/pins?cids=" + a + ",x", 400, `parameter cids invalid`},
-		{"GET", "/pins?x=%zz", 400, `query string does not parse`},
+		{"GET", "/pins?x=%zz", 400, "invalid query string"},
 		{"GET", "/pins/x", 400, `is not a CID`},
 		{"POST", "/pins/x", 400, `is not a CID`},
 		{"DELETE", "/pins/x", 400, `is not a CID`},
@@ -361,7 +361,7 @@ func TestManyCids(t *testing.T) {
 	}
 }
 
-// A client that waits sees an object before the next one exists.
+// A client receives an object before the next one is produced.
 func TestFirstObjectAtOnce(t *testing.T) {
 	next := make(chan struct{})
 	service := &fake.Service{OnAllocations: func(api.PinFilter) iter.Seq2[api.Pin, error] {
@@ -391,7 +391,7 @@ func TestFirstObjectAtOnce(t *testing.T) {
 	}
 }
 
-// A client that goes away ends the walk, however long the list is.
+// A disconnect stops the iteration.
 func TestClientGone(t *testing.T) {
 	ended := make(chan int, 1)
 	service := &fake.Service{OnAllocations: func(api.PinFilter) iter.Seq2[api.Pin, error] {
@@ -441,9 +441,8 @@ func BenchmarkStream(b *testing.B) {
 	b.ReportMetric(float64(n)/float64(b.N), "B/pin")
 }
 
-// Proofs are large, and each is in memory until its client has it: so few are made at a
-// time, whoever asks.
-func TestProofsAtOnce(t *testing.T) {
+// Proofs are large and stay in memory until sent, so their concurrency is limited.
+func TestConcurrentProofLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var begun atomic.Int32
 		more := make(chan struct{})

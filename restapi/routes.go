@@ -3,127 +3,193 @@ package restapi
 import (
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
-// An operation is a line of the one table of routes: the router serves it, and
-// docs/reference/rest.md and openapi.yaml are made from it.
+// operation is an entry of the route table, from which the router, docs/reference/rest.md and
+// openapi.yaml are built.
 type operation struct {
 	route.Route
 	serve handler
 }
 
-// handler answers a request, whose query has the parameters of its route.
+// op builds an operation from its handler and its description.
+func op(method, path string, serve handler, r route.Route) operation {
+	r.Method, r.Path = method, path
+	return operation{r, serve}
+}
+
+// handler serves a request with its parsed query.
 type handler func(http.ResponseWriter, *http.Request, *query)
 
-// plain serves a route that has no parameters.
-func plain(h http.HandlerFunc) handler {
+// noParams adapts a handler that takes no query parameters.
+func noParams(h http.HandlerFunc) handler {
 	return func(w http.ResponseWriter, r *http.Request, _ *query) { h(w, r) }
 }
 
-// How writes fail: those that any can, and those that place replicas.
+// Error codes shared by groups of routes.
 var (
-	writing = []api.Code{api.CodeConflict, api.CodeNoLeader, api.CodeUnknownOutcome}
-	placing = also(writing, api.CodeNotEnoughPeers)
-	naming  = also(writing, api.CodeNotFound)
-	asking  = []api.Code{api.CodeNoLeader, api.CodeUnsupported}
+	writeErrors      = []api.Code{api.CodeConflict, api.CodeNoLeader, api.CodeUnknownOutcome}
+	allocateErrors   = withCodes(writeErrors, api.CodeNotEnoughPeers)
+	targetErrors     = withCodes(writeErrors, api.CodeNotFound)
+	leaderReadErrors = []api.Code{api.CodeNoLeader, api.CodeUnsupported}
 )
 
-func also(codes []api.Code, more ...api.Code) []api.Code { return slices.Concat(codes, more) }
+func withCodes(codes []api.Code, more ...api.Code) []api.Code { return slices.Concat(codes, more) }
 
 func (s *server) operations() []operation {
-	return slices.Concat(s.pinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(), s.copies.operations(), s.healthOperations(), s.observed.operations())
+	return slices.Concat(s.pinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(), s.repairOperations(),
+		s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations())
 }
 
 func (s *server) healthOperations() []operation {
 	out := []operation{
-		{route.Route{Method: "GET", Path: "/health", Does: "Says that the process serves. It wants no credentials."}, plain(alive)},
-		{route.Route{Method: "GET", Path: "/health/ready", Does: "Says whether the peer can take writes: 200, or 503 with the reasons. Without credentials it only names them.",
-			Answers: []any{api.Readiness{}}, Fails: []api.Code{api.CodeUnavailable}}, plain(readiness(s.self))},
-		{route.Route{Method: "GET", Path: "/health/alerts", Does: "Lists what an operator should look at now, newest first.",
-			Params:  []route.Param{{Name: "history", Kind: route.Bool, Means: "also those that are over, with their end: the last thousand that the asked peer has seen"}},
-			Answers: []any{[]api.Alert{}, []api.AlertRecord{}}}, s.peers.alerts},
+		op("GET", "/health", noParams(serveLiveness), route.Route{
+			Summary: "Liveness probe: succeeds while the process is serving. Needs no credentials."}),
+		op("GET", "/health/ready", noParams(readinessHandler(s.service)), route.Route{
+			Summary: "Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. " +
+				"Unauthenticated callers get only their names.",
+			Responses: []any{api.Readiness{}}, Errors: []api.Code{api.CodeUnavailable}}),
+		op("GET", "/health/alerts", s.alerts, route.Route{
+			Summary: "Lists the active alerts, newest first.",
+			Params: []route.Param{
+				{Name: "history", Kind: route.Bool, Description: "list the last 1,000 alerts that this peer has seen, including resolved ones"},
+			},
+			Responses: []any{[]api.Alert{}, []api.AlertRecord{}}}),
 	}
-	out = append(out, operation{route.Route{Method: "POST", Path: "/token", Does: "Gives a bearer token for the user and password of the request. Every peer of the cluster with that user takes it, for a day.",
-		Answers: []any{api.AccessToken{}}, Fails: []api.Code{api.CodeUnauthorized}}, plain(s.noToken)})
-	if s.metrics != nil {
-		out = append(out, operation{route.Route{Method: "GET", Path: "/metrics", Does: "Shows the peer's metrics for Prometheus.",
-			Answers: []any{""}, Media: "text/plain"}, plain(s.metrics.ServeHTTP)})
+	out = append(out, op("POST", "/token", noParams(s.rejectTokenRequest), route.Route{
+		Summary:   "Issues a bearer token for the request's user name and password. It is valid for a day on every peer that has this user.",
+		Responses: []any{api.AccessToken{}}, Errors: []api.Code{api.CodeUnauthorized}}))
+	if s.config.Metrics != nil {
+		out = append(out, op("GET", "/metrics", noParams(s.config.Metrics.ServeHTTP), route.Route{
+			Summary:   "Returns this peer's Prometheus metrics.",
+			Responses: []any{""}, Media: "text/plain"}))
 	}
 	return out
 }
 
 func (s *server) peerOperations() []operation {
 	return []operation{
-		s.read(operation{route.Route{Method: "GET", Path: "/id", Does: "Tells who the asked peer is.", Answers: []any{api.ID{}}}, plain(s.peers.id)}),
-		{route.Route{Method: "GET", Path: "/version", Does: "Tells the version of the asked peer.", Answers: []any{api.Version{}}}, plain(s.peers.version)},
-		{route.Route{Method: "GET", Path: "/capabilities", Does: "Lists the routes of the asked peer and the query parameters that each reads. A peer ignores other parameters, so check here before you rely on a new one.",
-			Answers: []any{api.Capabilities{}}}, plain(s.capabilities)},
-		s.read(operation{route.Route{Method: "GET", Path: "/peers", Does: "Tells who the peers are. One that does not answer has an `error`.",
-			Answers: []any{api.ID{}}, Many: true}, plain(s.peers.peers)}),
-		{route.Route{Method: "POST", Path: "/peers", Does: "Always fails, and says how peers join: with a token.",
-			Fails: []api.Code{api.CodeUnsupported}}, plain(s.peers.addPeer)},
-		{route.Route{Method: "DELETE", Path: "/peers/{peer}", Does: "Removes a peer from the cluster. Its pins are given to others.",
-			Params: []route.Param{{Name: "force", Kind: route.Bool, Means: "also if pins are lost with it, or no majority of the voters is left"}}, Fails: naming}, s.peers.removePeer},
-		{route.Route{Method: "POST", Path: "/peers/{peer}/promote", Does: "Wishes that a peer votes.", Fails: naming}, plain(s.peers.setRole(api.RoleVoter))},
-		{route.Route{Method: "POST", Path: "/peers/{peer}/demote", Does: "Wishes that a peer never votes.", Fails: naming}, plain(s.peers.setRole(api.RoleLearner))},
-		{route.Route{Method: "POST", Path: "/peers/{peer}/auto", Does: "Leaves it to the leader whether a peer votes.", Fails: naming}, plain(s.peers.setRole(api.RoleAuto))},
-		{route.Route{Method: "POST", Path: "/peers/{peer}/lead", Does: "Makes a voter the leader.", Fails: naming}, plain(s.peers.transferLeadership)},
-		{route.Route{Method: "GET", Path: "/peers/{peer}/drain", Does: "Tells how far the drain of a peer is: its pins go to others, so that it can be removed.",
-			Answers: []any{api.Drain{}}, Fails: naming}, plain(s.peers.drain(api.DrainRequest{}))},
-		{route.Route{Method: "POST", Path: "/peers/{peer}/drain", Does: "Begins to drain a peer, and answers how far that is.",
-			Answers: []any{api.Drain{}}, Fails: also(naming, api.CodeUnsupported)}, plain(s.peers.drain(api.DrainRequest{Begin: true}))},
-		{route.Route{Method: "DELETE", Path: "/peers/{peer}/drain", Does: "Ends the drain of a peer, which keeps what it still has.",
-			Answers: []any{api.Drain{}}, Fails: also(naming, api.CodeUnsupported)}, plain(s.peers.drain(api.DrainRequest{Cancel: true}))},
+		s.withReadPoint(op("GET", "/id", noParams(s.id), route.Route{
+			Summary: "Describes this peer.", Responses: []any{api.ID{}}})),
+		op("GET", "/version", noParams(s.version), route.Route{
+			Summary: "Returns this peer's version.", Responses: []any{api.Version{}}}),
+		op("GET", "/capabilities", noParams(s.capabilities), route.Route{
+			Summary: "Lists this peer's routes and the query parameters that each supports. " +
+				"Unknown parameters are ignored, so check here before you rely on a new one.",
+			Responses: []any{api.Capabilities{}}}),
+		s.withReadPoint(op("GET", "/peers", noParams(s.listPeers), route.Route{
+			Summary:   "Lists the peers. A peer that does not respond has an `error`.",
+			Responses: []any{api.ID{}}, Stream: true})),
+		op("POST", "/peers", noParams(s.addPeer), route.Route{
+			Summary: "Always fails, with instructions for joining a peer with a token.", Errors: []api.Code{api.CodeUnsupported}}),
+		op("DELETE", "/peers/{peer}", s.removePeer, route.Route{
+			Summary: "Removes a peer from the cluster and reallocates its pins.",
+			Params: []route.Param{
+				{Name: "force", Kind: route.Bool, Description: "remove it even if pins would be lost or the remaining voters are not a quorum"},
+			},
+			Errors: targetErrors}),
+		op("POST", "/peers/{peer}/promote", noParams(s.setRole(api.RoleVoter)), route.Route{
+			Summary: "Requests that a peer be a Raft voter.", Errors: targetErrors}),
+		op("POST", "/peers/{peer}/demote", noParams(s.setRole(api.RoleLearner)), route.Route{
+			Summary: "Requests that a peer be a learner, which never votes.", Errors: targetErrors}),
+		op("POST", "/peers/{peer}/auto", noParams(s.setRole(api.RoleAuto)), route.Route{
+			Summary: "Lets the leader decide whether a peer votes.", Errors: targetErrors}),
+		op("POST", "/peers/{peer}/lead", noParams(s.transferLeadership), route.Route{
+			Summary: "Transfers leadership to a voter.", Errors: targetErrors}),
+		op("GET", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{})), route.Route{
+			Summary:   "Shows the progress of a drain, which moves a peer's pins to other peers so that it can be removed.",
+			Responses: []any{api.Drain{}}, Errors: targetErrors}),
+		op("POST", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{Begin: true})), route.Route{
+			Summary:   "Starts draining a peer and returns the progress.",
+			Responses: []any{api.Drain{}}, Errors: withCodes(targetErrors, api.CodeUnsupported)}),
+		op("DELETE", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{Cancel: true})), route.Route{
+			Summary:   "Cancels a drain. The peer keeps the pins that it still has.",
+			Responses: []any{api.Drain{}}, Errors: withCodes(targetErrors, api.CodeUnsupported)}),
 	}
 }
 
 func (s *server) nodeOperations() []operation {
 	return []operation{
-		{route.Route{Method: "POST", Path: "/ipfs/gc", Does: "Collects garbage on the IPFS nodes, one after the other. When the client goes away the peer at work stops, and those after it do not begin.",
-			Params:  []route.Param{localParam, {Name: "progress", Kind: route.Bool, Means: "answer with lines, as long as it takes: who waits, and each second how far the peer at work is"}},
-			Answers: []any{api.GlobalRepoGC{}, api.RepoGCStep{}}}, s.peers.repoGC},
-		{route.Route{Method: "GET", Path: "/ipfs/pins", Does: "Lists the pins of the asked peer's IPFS node that the cluster did not make, such as those of a repository that was taken over from Kubo.",
-			Answers: []any{api.NodePin{}}, Many: true}, plain(s.nodePins.list)},
-		{route.Route{Method: "DELETE", Path: "/ipfs/pins/{cid}", Does: "Removes such a pin from the asked peer's IPFS node. What the cluster keeps stays.",
-			Fails: []api.Code{api.CodeNotFound}}, plain(s.nodePins.remove)},
-		{route.Route{Method: "POST", Path: "/ipfs/pins/handover", Does: "Removes those of such pins that the cluster keeps: on the asked peer, or whole on as many others as must have them.",
-			Answers: []any{api.Handover{}}, Fails: []api.Code{api.CodeNoLeader}}, plain(s.nodePins.handOver)},
+		op("POST", "/ipfs/gc", s.repoGC, route.Route{
+			Summary: "Runs garbage collection on the IPFS nodes, one at a time. If the client disconnects, the run stops.",
+			Params: []route.Param{
+				localParam,
+				{Name: "progress", Kind: route.Bool, Description: "stream progress: first the waiting peers, then the current peer's progress every " +
+					"second"},
+			},
+			Responses: []any{api.GlobalRepoGC{}, api.RepoGCStep{}}}),
+		op("GET", "/ipfs/pins", noParams(s.listNodePins), route.Route{
+			Summary: "Lists the pre-existing pins of this peer's IPFS node: " +
+				"those that the cluster did not create, such as the pins of a repository taken over from Kubo.",
+			Responses: []any{api.NodePin{}}, Stream: true}),
+		op("DELETE", "/ipfs/pins/{cid}", noParams(s.removeNodePin), route.Route{
+			Summary: "Removes a pre-existing pin from this peer's IPFS node. Content in the cluster's pinset is not affected.",
+			Errors:  []api.Code{api.CodeNotFound}}),
+		op("POST", "/ipfs/pins/handover", noParams(s.handOver), route.Route{
+			Summary: "Removes the pre-existing pins that the cluster now covers, " +
+				"either on this peer or with enough complete copies on other peers.",
+			Responses: []any{api.Handover{}}, Errors: []api.Code{api.CodeNoLeader}}),
 	}
 }
 
 func (s *server) pinOperations() []operation {
 	pin, path := "/pins/{cid}", "/pins/{space:ipfs|ipns|ipld}/{path:.+}"
 	return []operation{
-		// The most frequent ones come first: a request is compared with each in turn. What
-		// matches several stands where it belongs.
-		{route.Route{Method: "POST", Path: "/pins/recover", Does: "Makes the peers try all failed pins again now, and answers with these.",
-			Params: []route.Param{localParam}, Answers: []any{api.GlobalPinInfo{}}, Many: true}, s.statuses.recoverAll},
-		{route.Route{Method: "POST", Path: "/pins/sync", Does: "Does what `recover` does, under the name that it once had in IPFS Cluster.",
-			Params: []route.Param{localParam}, Answers: []any{api.GlobalPinInfo{}}, Many: true}, s.statuses.recoverAll},
-		{route.Route{Method: "POST", Path: pin, Does: "Pins a CID, or changes its pin. The answer means that a majority of the voters has it on disk; blocks are fetched afterwards.",
-			Params: []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Answers: []any{api.Pin{}}, Fails: also(placing, api.CodeProtected), Example: "name=docs&replication-min=2&meta-project=a"}, s.pins.pin},
-		{route.Route{Method: "POST", Path: "/pins", Does: "Pins and unpins what the lines of the body say, and answers each in its place with its pin or error. See [bulk writes](bulk.md).",
-			Params:  []route.Param{{Name: "line", Kind: route.Count, Means: "number of the first line, for an input that is sent in parts; default: 1"}, dryRunParam},
-			Body:    &route.Body{Media: mediaNDJSON, Means: "a pin or an unpin in each line", Shape: api.BulkLine{}, Example: bulkExample},
-			Answers: []any{api.Pin{}, api.UnpinPreview{}, bulkError{}}, Many: true, Media: mediaNDJSON}, s.pins.bulk},
-		{route.Route{Method: "POST", Path: "/add", Does: "Adds files and pins them. Each file and folder is answered when it is done, the root last.",
-			Params: addParams, Sets: []route.Set{pinParams}, Body: &route.Body{Media: "multipart/form-data", Means: "a part for each file and folder, with its path as the file name", Example: "-F file=@hello.txt"},
-			Answers: []any{api.AddedOutput{}, []api.AddedOutput{}}, Many: true,
-			Fails: also(placing, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}, s.uploads.add},
-		// Behind a namespace all is a path.
-		{route.Route{Method: "POST", Path: path, Does: "Pins what a path leads to now.",
-			Params: []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Answers: []any{api.Pin{}}, Fails: also(placing, api.CodeNotFound, api.CodeProtected)}, s.pins.pin},
-		{route.Route{Method: "POST", Path: "/pins/{cid}/recover", Does: "Makes the peers try a pin again now.",
-			Params: []route.Param{localParam}, Answers: []any{api.GlobalPinInfo{}}}, s.statuses.recover},
-		{route.Route{Method: "POST", Path: "/pins/{cid}/sync", Does: "Likewise, for one pin.",
-			Params: []route.Param{localParam}, Answers: []any{api.GlobalPinInfo{}}}, s.statuses.recover},
-		{route.Route{Method: "DELETE", Path: pin, Does: "Unpins a CID, and answers with the pin as it was.", Params: []route.Param{forceParam, confirmParam, dryRunParam}, Answers: []any{api.Pin{}, api.UnpinPreview{}}, Fails: also(naming, api.CodeProtected, api.CodeUnconfirmed)}, s.pins.unpin},
-		{route.Route{Method: "DELETE", Path: path, Does: "Unpins what a path leads to now.", Params: []route.Param{forceParam, confirmParam, dryRunParam}, Answers: []any{api.Pin{}, api.UnpinPreview{}}, Fails: also(naming, api.CodeProtected, api.CodeUnconfirmed)}, s.pins.unpin},
-		{route.Route{Method: "POST", Path: "/unpins/{token}", Does: "Says that unpins are meant which were refused with a token. All of that user's then go on for a while, also those of clients that cannot repeat them with it.",
-			Answers: []any{api.UnpinsConfirmed{}}, Fails: naming}, plain(s.pins.confirmUnpins)},
+		// Routes are matched in order, so the most frequent come first, except where a more specific route
+		// must precede them.
+		op("POST", "/pins/recover", s.recoverAll, route.Route{
+			Summary: "Retries all failed pins now and lists them.",
+			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
+		op("POST", "/pins/sync", s.recoverAll, route.Route{
+			Summary: "Former IPFS Cluster name of `POST /pins/recover`.",
+			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
+		op("POST", pin, s.pin, route.Route{
+			Summary: "Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.",
+			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
+			Errors: withCodes(allocateErrors, api.CodeProtected), Example: "name=docs&replication-min=2&meta-project=a"}),
+		op("POST", "/pins", s.bulk, route.Route{
+			Summary: "Pins or unpins one CID or path per line, and returns one pin or error per line, in order. " +
+				"See [bulk operations](../guides/bulk.md).",
+			Params: []route.Param{
+				{Name: "line", Kind: route.Count, Description: "number of the first line, when an input is sent in several requests; default: 1"},
+				dryRunParam,
+			},
+			Body:      &route.Body{Media: mediaNDJSON, Description: "one pin or unpin per line", Schema: api.BulkLine{}, Example: bulkExample},
+			Responses: []any{api.Pin{}, api.UnpinPreview{}, bulkError{}}, Stream: true, Media: mediaNDJSON}),
+		op("POST", "/add", s.add, route.Route{
+			Summary: "Adds files and pins them. Each file and directory is reported when it is complete, the root last.",
+			Params:  addParams, Sets: []route.Set{pinParams},
+			Body: &route.Body{Media: "multipart/form-data", Description: "one part per file and directory, with its path as the file name",
+				Example: "-F file=@hello.txt"},
+			Responses: []any{api.AddedOutput{}, []api.AddedOutput{}}, Stream: true,
+			Errors: withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}),
+		// Everything after the namespace is a content path.
+		op("POST", path, s.pin, route.Route{
+			Summary: "Resolves a path and pins the resulting CID.",
+			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
+			Errors: withCodes(allocateErrors, api.CodeNotFound, api.CodeProtected)}),
+		op("POST", "/pins/{cid}/recover", s.recoverOne, route.Route{
+			Summary: "Retries a pin now.",
+			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
+		op("POST", "/pins/{cid}/sync", s.recoverOne, route.Route{
+			Summary: "Former IPFS Cluster name of `POST /pins/{cid}/recover`.",
+			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
+		op("DELETE", pin, s.unpin, route.Route{
+			Summary: "Unpins a CID and returns the removed pin.",
+			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},
+			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
+		op("DELETE", path, s.unpin, route.Route{
+			Summary: "Resolves a path and unpins the resulting CID.",
+			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},
+			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
+		op("POST", "/unpins/{token}", noParams(s.confirmUnpins), route.Route{
+			Summary: "Confirms unpins that the unpin guard refused with this token. " +
+				"All unpins of that user are then allowed for a while, which helps clients that cannot send the token.",
+			Responses: []any{api.UnpinsConfirmed{}}, Errors: targetErrors}),
 	}
 }
 
@@ -131,32 +197,71 @@ const bulkExample = `{"cid":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7a
 
 func (s *server) listOperations() []operation {
 	pinset := func(path, does string) operation {
-		return s.read(operation{route.Route{Method: "GET", Path: path, Does: does,
-			Params: []route.Param{{Name: "filter", Kind: route.Names, Means: "the same as `type`"}, sizeParam}, Sets: []route.Set{filterParams, pageParams},
-			Answers: []any{api.Pin{}, api.SizedPin{}, counted{}}, Many: true, Example: "limit=100"}, s.pins.allocations})
+		return s.withReadPoint(op("GET", path, s.listAllocations, route.Route{
+			Summary: does,
+			Params:  []route.Param{{Name: "filter", Kind: route.Names, Description: "synonym of `type`"}, sizeParam},
+			Sets:    []route.Set{filterParams, pageParams}, Responses: []any{api.Pin{}, api.SizedPin{}, countBody{}}, Stream: true,
+			Example: "limit=100"}))
 	}
 	return []operation{
-		pinset("/allocations", "Lists the pinset, in the order of the CIDs' bytes."),
-		pinset("/pinlist", "Does what `/allocations` does, under the name that it once had in IPFS Cluster."),
-		s.read(operation{route.Route{Method: "GET", Path: "/allocations/{cid}", Does: "Shows a pin as it stands in the pinset.",
-			Answers: []any{api.Pin{}}, Fails: []api.Code{api.CodeNotFound}}, plain(s.pins.allocation)}),
-		s.read(operation{route.Route{Method: "GET", Path: "/pins", Does: "Lists how far the peers got with the pins, in the order of the CIDs' bytes.",
-			Params: []route.Param{{Name: "filter", Kind: route.Names, Means: "statuses that a peer of it has: " + api.StatusNames()},
-				{Name: "cids", Kind: route.Cids, Means: "these alone"}, localParam}, Sets: []route.Set{filterParams, pageParams},
-			Answers: []any{api.GlobalPinInfo{}, counted{}}, Many: true, Example: "filter=error"}, s.statuses.statusAll}),
-		s.read(operation{route.Route{Method: "GET", Path: "/pins/{cid}", Does: "Tells how far the peers got with a pin. A CID that is not pinned is `unpinned`.",
-			Params: []route.Param{localParam}, Answers: []any{api.GlobalPinInfo{}}}, s.statuses.status}),
-		s.read(operation{route.Route{Method: "GET", Path: "/pins/{cid}/explain", Does: "Says where a pin should be and why, what each peer does about it, what went wrong last, and when it is tried again.",
-			Answers: []any{api.Explanation{}}}, s.statuses.explain}),
-		s.read(operation{route.Route{Method: "GET", Path: "/changes", Does: "Tells which pins changed after a log index, as they are now. See [following the pinset](bulk.md).",
-			Params: []route.Param{{Name: "since", Kind: route.Count, Means: "the log index; 0: all pins. It is required"},
-				{Name: "follow", Kind: route.Bool, Means: "go on with what changes from now on"}},
-			Answers: []any{api.PinChange{}}, Many: true, Fails: []api.Code{api.CodeGone}, Example: "since=0"}, s.pins.changes}),
+		pinset("/allocations", "Lists the pinset in CID byte order."),
+		pinset("/pinlist", "Former IPFS Cluster name of `GET /allocations`."),
+		s.withReadPoint(op("GET", "/allocations/{cid}", noParams(s.getAllocation), route.Route{
+			Summary:   "Returns the pinset entry of a CID.",
+			Responses: []any{api.Pin{}}, Errors: []api.Code{api.CodeNotFound}})),
+		s.withReadPoint(op("GET", "/pins", s.statusAll, route.Route{
+			Summary: "Lists the status of pins on their peers, in CID byte order.",
+			Params: []route.Param{
+				{Name: "filter", Kind: route.Names, Description: "only pins that have one of these statuses on some peer: " + api.StatusNames()},
+				{Name: "cids", Kind: route.Cids, Description: "only these CIDs"},
+				localParam,
+			},
+			Sets: []route.Set{filterParams, pageParams}, Responses: []any{api.GlobalPinInfo{}, countBody{}}, Stream: true,
+			Example: "filter=error"})),
+		s.withReadPoint(op("GET", "/pins/{cid}", s.status, route.Route{
+			Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
+			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}})),
+		s.withReadPoint(op("GET", "/pins/{cid}/explain", s.explain, route.Route{
+			Summary:   "Explains a pin's placement and, for each peer, its current activity, last error and next retry.",
+			Responses: []any{api.Explanation{}}})),
+		s.withReadPoint(op("GET", "/changes", s.changes, route.Route{
+			Summary: "Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).",
+			Params: []route.Param{
+				{Name: "since", Kind: route.Count, Description: "log index, or 0 for all pins (required)"},
+				{Name: "follow", Kind: route.Bool, Description: "keep the response open and stream new changes"},
+			},
+			Responses: []any{api.PinChange{}}, Stream: true, Errors: []api.Code{api.CodeGone}, Example: "since=0"})),
 	}
 }
 
-// noToken answers who asks for a token and has shown no password: those that have are
-// answered before, where passwords are known.
-func (s *server) noToken(w http.ResponseWriter, r *http.Request) {
-	s.pins.fail(w, r, api.ErrWantsPassword)
+// rejectTokenRequest serves POST /token for requests that reach this handler. Those with a valid
+// password are served earlier, by the HTTP server's authentication.
+func (s *server) rejectTokenRequest(w http.ResponseWriter, r *http.Request) {
+	s.fail(w, r, api.ErrWantsPassword)
+}
+
+// withReadPoint adds readParams to an operation. The handler waits for the requested consistency,
+// and reports the applied log index in a header.
+func (s *server) withReadPoint(o operation) operation {
+	o.Sets = slices.Concat(o.Sets, []route.Set{readParams})
+	o.Errors = withCodes(o.Errors, api.CodeNoLeader)
+	handle := o.serve
+	o.serve = func(w http.ResponseWriter, r *http.Request, q *query) {
+		var at api.ReadPoint
+		if r.URL.RawQuery != "" {
+			at.Consistent, at.Index = q.boolean("consistent", false), q.index("wait-index")
+			if q.err != nil {
+				s.fail(w, r, q.err)
+				return
+			}
+		}
+		index, err := s.service.ReadAt(r.Context(), at)
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
+		handle(w, r, q)
+	}
+	return o
 }

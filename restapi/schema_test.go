@@ -4,21 +4,22 @@ import (
 	"cmp"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
-
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
 type object = map[string]any
 
-// A shape is a JSON object as documents show it.
+// shape is a JSON object type in the reference.
 type shape struct {
 	name   string
 	fields []field
@@ -27,11 +28,11 @@ type shape struct {
 type field struct {
 	name, means string
 	typ         reflect.Type
-	optional    bool // it may be missing
+	optional    bool // may be absent
 	null        bool
 }
 
-// shapes collects the objects that a type and its fields are made of.
+// shapes collects the object types reachable from the responses.
 type shapes struct {
 	comments map[string]string
 	order    []string
@@ -44,14 +45,14 @@ func newShapes(t *testing.T) *shapes {
 	return &shapes{comments: comments, all: map[string]shape{}}
 }
 
-// published are the names of types that have another one in Go.
-var published = map[string]string{"errorBody": "Error", "bulkError": "LineError", "counted": "Count"}
+// published maps Go type names to their names in the reference.
+var published = map[string]string{"errorBody": "Error", "bulkError": "LineError", "countBody": "Count"}
 
-// nullable are null when they are empty; others are never.
+// nullable lists the non-pointer fields that are null when empty.
 var nullable = []string{"PinOptions.UserAllocations", "PinOptions.Metadata", "PinOptions.Origins", "PinOptions.PinUpdate",
 	"GlobalPinInfo.Metadata", "AddedOutput.Cid", "RepoGCKey.Key", "bulkError.Cid"}
 
-// texts are the types whose JSON is a string of this format.
+// texts lists the types that are encoded as strings, with their format.
 var texts = map[reflect.Type]string{
 	reflect.TypeFor[time.Time](): "time", reflect.TypeFor[api.Cid](): "CID", reflect.TypeFor[peer.ID](): "peer ID",
 	reflect.TypeFor[multiaddr.Multiaddr](): "multiaddr", reflect.TypeFor[api.TrackerStatus](): "status", reflect.TypeFor[api.Code](): "code",
@@ -72,11 +73,10 @@ func (s *shapes) add(typ reflect.Type) string {
 	return name
 }
 
-// bulkLine is written by hand in api, too: which fields it has depends on what
-// it says.
+// bulkLine lists the fields of api.BulkLine, which has a custom JSON encoding.
 func (s *shapes) bulkLine() []field {
 	text := reflect.TypeFor[string]()
-	out := []field{{name: "cid", means: "to pin", typ: text}, {name: "path", means: "to pin what it leads to", typ: text}, {name: "unpin", means: "a CID or path to unpin", typ: text}}
+	out := []field{{name: "cid", means: "CID to pin", typ: text}, {name: "path", means: "path to resolve and pin", typ: text}, {name: "unpin", means: "CID or path to unpin", typ: text}}
 	out = append(out, s.fields(reflect.TypeFor[api.PinOptions]())...)
 	for i := range out {
 		out[i].optional = true
@@ -103,16 +103,14 @@ func (s *shapes) fields(typ reflect.Type) []field {
 	return out
 }
 
-// comment is what the code says of a field, for those who do not see the code.
+// comment turns the doc comment of a field into its description.
 func (s *shapes) comment(typ, name string) string {
 	text := strings.TrimSuffix(s.comments[typ+"."+name], ".")
-	for _, verb := range []string{" is ", " are "} {
-		text = strings.TrimPrefix(text, name+verb)
-	}
-	return strings.ReplaceAll(text, "nil:", "absent:")
+	text = regexp.MustCompile(`^`+name+` (is |are |lists )?`).ReplaceAllString(text, "")
+	return regexp.MustCompile(`\bnil\b`).ReplaceAllString(text, "absent")
 }
 
-// schema is a type as JSON Schema has it.
+// schema returns the JSON Schema of a type.
 func (s *shapes) schema(typ reflect.Type) object {
 	if format, ok := texts[typ]; ok {
 		if format == "time" {
@@ -144,10 +142,10 @@ func (s *shapes) schema(typ reflect.Type) object {
 	return object{"type": "integer"}
 }
 
-// components are the schemas of all objects that were met.
+// components returns the schemas of all collected objects.
 func (s *shapes) components() object {
 	out := object{}
-	for i := 0; i < len(s.order); i++ { // schemas of fields bring further ones
+	for i := 0; i < len(s.order); i++ { // s.order grows during the loop
 		properties, required := object{}, []string{}
 		for _, f := range s.all[s.order[i]].fields {
 			property := s.schema(f.typ)
@@ -172,7 +170,7 @@ func (s *shapes) components() object {
 	return out
 }
 
-// kind is a type in a word, for the page.
+// kind returns the name of a type on the page.
 func (s *shapes) kind(typ reflect.Type) string {
 	if word, ok := texts[typ]; ok {
 		return word
@@ -193,7 +191,7 @@ func (s *shapes) kind(typ reflect.Type) string {
 		}
 		return "list of " + item
 	case reflect.Map:
-		return "object of " + s.kind(typ.Elem())
+		return "map of " + s.kind(typ.Elem())
 	case reflect.String:
 		return "text"
 	case reflect.Bool:

@@ -16,141 +16,122 @@ import (
 	"github.com/gorilla/mux"
 )
 
-// Config is what New may be told; its zero value works.
+// Config holds the optional settings of New. The zero value is valid.
 type Config struct {
-	// Logger gets faults of ours with their request id, and every request at
-	// level debug. nil: nothing is logged.
+	// Logger receives internal errors with their request ID, and every request at debug level. If it is
+	// nil, nothing is logged.
 	Logger *slog.Logger
-	// Stopping is closed when requests that would never end shall. nil: never.
+	// Stopping, if not nil, is closed at shutdown to end responses that follow the change feed.
 	Stopping <-chan struct{}
-	// Spools keep answers that cannot go to their clients yet. nil: some of them,
-	// in memory.
+	// Spools buffers responses that cannot be sent yet. If it is nil, a limited amount is buffered in memory.
 	Spools *spool.Store
-	// Metrics answers GET /metrics. nil: there is no such route.
+	// Metrics, if not nil, serves GET /metrics.
 	Metrics http.Handler
-	// AlertHistory are the alerts that the peer has seen, newest first. nil: it
-	// remembers none.
+	// AlertHistory, if not nil, returns the alerts that the peer has seen, newest first.
 	AlertHistory func() []api.AlertRecord
-	// Observer answers operators' questions. nil: their routes do not exist.
+	// Observer, if not nil, enables the connection graph, bandwidth and /monitor routes.
 	Observer Observer
 }
 
-// server routes requests to the parts that answer them.
 type server struct {
-	*answers
-	self    Peer
-	metrics http.Handler
-	router  *mux.Router
+	*responder
 
-	pins     pins
-	uploads  uploads
-	statuses statuses
-	peers    peers
-	nodePins nodePins
-	copies   copies
-	observed observed
+	service    Service
+	adder      Adder
+	config     Config
+	router     *mux.Router
+	proofSlots chan struct{} // semaphore for proofs being built or sent
 }
 
-// New returns the handler of every route. Listening, TLS, credentials, CORS
-// and host checks are its caller's.
+// New returns the handler of the REST API. The caller is responsible for listening, TLS,
+// authentication, CORS and Host checks.
 func New(service Service, adder Adder, config Config) http.Handler {
-	a := newAnswers(config.Logger, config.Spools)
-	s := &server{answers: a, self: service, metrics: config.Metrics, router: mux.NewRouter().SkipClean(true).UseEncodedPath(),
-		pins:     pins{a, service, service, service, config.Stopping},
-		uploads:  uploads{a, adder},
-		statuses: statuses{a, service, service},
-		peers:    peers{a, service, service, config.AlertHistory},
-		nodePins: nodePins{a, service},
-		copies:   newCopies(a, service),
-		observed: observed{a, config.Observer},
+	s := &server{
+		responder:  newResponder(config.Logger, config.Spools),
+		service:    service,
+		adder:      adder,
+		config:     config,
+		router:     mux.NewRouter().SkipClean(true).UseEncodedPath(),
+		proofSlots: make(chan struct{}, maxConcurrentProofs),
 	}
+
 	s.register(s.operations())
 	return bodydrain.Handler(http.HandlerFunc(s.serve))
 }
 
-// register makes the router serve the operations of the table.
+// register adds the operations to the router.
 func (s *server) register(operations []operation) {
 	for _, o := range operations {
-		known := newParameters(o.All())
+		known := newParamSet(o.All())
 		methods := []string{o.Method}
 		if o.Method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
 		s.router.HandleFunc(o.Path, func(w http.ResponseWriter, r *http.Request) {
+			route.Serves(w, o.Path)
 			o.serve(w, r, parseQuery(r, known))
 		}).Methods(methods...)
 	}
-	s.router.Use(nameRoute)
 	s.router.NotFoundHandler = http.HandlerFunc(s.notFound)
 	s.router.MethodNotAllowedHandler = http.HandlerFunc(s.methodNotAllowed)
 }
 
-// nameRoute tells who measures requests which route serves one.
-func nameRoute(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if template, err := mux.CurrentRoute(r).GetPathTemplate(); err == nil {
-			route.Serves(w, template)
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// serve gives the request an id, sends a path that ends in a slash to the one
-// without, and routes the rest.
+// serve assigns a request ID, redirects paths with a trailing slash, and routes the request.
 func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	answer := &recorder.Answer{ResponseWriter: w}
+	rec := &recorder.Answer{ResponseWriter: w}
 	id := traceID(r)
-	answer.Header().Set(headerRequestID, id)
-	answer.Header().Set("Content-Type", "application/json")
-	defer func() { // also when the answer is cut off
+	rec.Header().Set(headerRequestID, id)
+	rec.Header().Set("Content-Type", "application/json")
+	defer func() { // also runs if the handler panics
 		if !s.log.Enabled(r.Context(), slog.LevelDebug) {
 			return
 		}
-		s.log.Debug("request", "request_id", id, "method", r.Method, "path", r.URL.Path, "status", answer.Status,
-			"bytes", answer.Bytes, "took", time.Since(began))
+		s.log.Debug("request", "request_id", id, "method", r.Method, "path", r.URL.Path, "status", rec.Status,
+			"bytes", rec.Bytes, "took", time.Since(began))
 	}()
 	if at := r.URL.EscapedPath(); at != "/" && strings.HasSuffix(at, "/") {
-		redirectSlash(answer, r)
+		redirectSlash(rec, r)
 	} else {
-		s.router.ServeHTTP(answer, r)
+		s.router.ServeHTTP(rec, r)
 	}
 }
 
-// pathVar is a part of the path that a route names. Routes match the path as it
-// was sent, in which a slash or a line feed of a name is not one of the path.
-func pathVar(r *http.Request, name string) string { return unescaped(mux.Vars(r)[name]) }
+// pathVar returns an unescaped path variable. Routes match the escaped path, so an escaped slash or
+// newline in a name does not affect routing.
+func pathVar(r *http.Request, name string) string {
+	text := mux.Vars(r)[name]
 
-func unescaped(text string) string {
 	plain, err := url.PathUnescape(text)
 	if err != nil {
-		return text // cannot be: net/http has unescaped it before
+		return text // unreachable: net/http has validated the path
 	}
 	return plain
 }
 
-// redirectSlash keeps one leading slash only: "//host/" must not lead to
-// another host.
+// redirectSlash redirects to the path without trailing slashes. It keeps only one leading slash, so
+// that "//host/" cannot redirect to another host.
 func redirectSlash(w http.ResponseWriter, r *http.Request) {
-	target := url.URL{Path: "/" + strings.Trim(r.URL.Path, "/"), RawPath: "/" + strings.Trim(r.URL.EscapedPath(), "/"), RawQuery: r.URL.RawQuery}
-	w.Header().Del("Content-Type") // the body is HTML, for a person who looks
+	target := url.URL{Path: "/" + strings.Trim(r.URL.Path, "/"), RawPath: "/" + strings.Trim(r.URL.EscapedPath(), "/"),
+		RawQuery: r.URL.RawQuery}
+	w.Header().Del("Content-Type") // http.Redirect writes HTML
 	http.Redirect(w, r, target.String(), http.StatusTemporaryRedirect)
 }
 
 func (s *server) notFound(w http.ResponseWriter, r *http.Request) {
-	s.fail(w, r, api.Errorf(api.CodeNotFound, "there is nothing at %s", r.URL.Path))
+	s.fail(w, r, api.Errorf(api.CodeNotFound, "no such route: %s", r.URL.Path))
 }
 
-// methodNotAllowed answers 405, which no api code stands for: the reason is
+// methodNotAllowed responds with 405. No API code maps to that status, so the reason is
 // "unsupported".
 func (s *server) methodNotAllowed(w http.ResponseWriter, r *http.Request) {
-	allowed := s.methodsOf(r)
+	allowed := s.allowedMethods(r)
 	w.Header().Set("Allow", allowed)
 	writeError(w, http.StatusMethodNotAllowed,
-		api.Errorf(api.CodeUnsupported, "%s is not possible on %s; use %s", r.Method, r.URL.Path, allowed))
+		api.Errorf(api.CodeUnsupported, "method %s is not allowed on %s; use %s", r.Method, r.URL.Path, allowed))
 }
 
-func (s *server) methodsOf(r *http.Request) string {
+func (s *server) allowedMethods(r *http.Request) string {
 	var out []string
 	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodDelete} {
 		probe := &http.Request{Method: method, URL: r.URL, Header: r.Header, Host: r.Host}

@@ -10,8 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Service is what the API asks of the cluster. Errors with an api code reach
-// the client with that code; all others are internal.
+// Service is the cluster as the API uses it. An error with an API code reaches the client with that
+// code; any other is reported as internal.
 type Service interface {
 	Pinset
 	Listing
@@ -22,112 +22,105 @@ type Service interface {
 	Copies
 }
 
-// Pinset reads and changes what is to be kept.
+// Pinset reads and writes the pinset.
 type Pinset interface {
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
-	// Bulk carries lines out and yields a result for each, in their order.
+	// Bulk executes lines and yields one result for each, in order.
 	Bulk(context.Context, iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult]
-	// ConfirmUnpins says that unpins are meant which were refused with a token.
+	// ConfirmUnpins confirms the unpins that the unpin guard refused with token.
 	ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error)
-	// PreviewUnpins tells what lines would unpin, and changes nothing.
+	// PreviewUnpins yields what each line would unpin, without changing anything.
 	PreviewUnpins(context.Context, iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview]
-	// Resolve finds the CID that a path leads to now.
+	// Resolve resolves a path to a CID.
 	Resolve(ctx context.Context, path api.Path) (api.Cid, error)
 	Allocation(context.Context, api.Cid) (api.Pin, error)
 	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
 }
 
-// Listing counts the pinset and tells how it changes.
+// Listing counts pins and provides the change feed.
 type Listing interface {
-	// Count is the number of pins that a filter selects, whatever its After and
-	// Limit.
+	// Count returns the number of pins that a filter selects, ignoring After and Limit.
 	Count(context.Context, api.PinFilter) (uint64, error)
-	// Changes yields what changed after a log index; with follow, until its
-	// context ends.
+	// Changes yields the changes after a log index. With follow, it continues until ctx is cancelled.
 	Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error]
 }
 
-// Statuses tells how far the peers got, and makes them try again. Of an
-// iteration that yields an error nothing more is asked.
+// Statuses reports pin statuses and retries failed pins. The API stops iterating at the first error.
 type Statuses interface {
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 	Recover(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error]
-	// Explain says where a pin should be, and what each peer does about it.
+	// Explain describes a pin's placement and each peer's activity.
 	Explain(context.Context, api.Cid) (api.Explanation, error)
 }
 
-// Peer tells of the peer that is asked.
+// Peer describes the local peer.
 type Peer interface {
 	Health
-	// ReadAt waits until reads show what is asked for, and returns the log
-	// index that they show at least.
+	// ReadAt waits until reads satisfy the read point, and returns a log index that they include.
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	ID(context.Context) (api.ID, error)
 	Version() api.Version
-	// Alerts are what an operator should look at now, newest first.
+	// Alerts returns the active alerts, newest first.
 	Alerts() []api.Alert
 }
 
-// Members knows all peers, and what part each has.
+// Members manages the cluster's peers and runs cluster-wide GC.
 type Members interface {
 	Peers(context.Context) iter.Seq2[api.ID, error]
 	RemovePeer(context.Context, api.RemoveRequest) error
 	SetRole(context.Context, api.RoleRequest) error
 	TransferLeadership(context.Context, peer.ID) error
-	// Drain tells how far the drain of a peer is, and begins or cancels it when it
-	// is asked to.
+	// Drain optionally begins or cancels a drain, and returns its progress.
 	Drain(context.Context, api.DrainRequest) (api.Drain, error)
-	// RepoGC has the peers collect their garbage, one after the other, and yields how it
-	// goes. The peer at work stops when ctx ends or nobody wants more.
+	// RepoGC runs GC on one peer at a time and yields progress. The run stops when ctx is cancelled or
+	// the caller stops iterating.
 	RepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGCStep, error]
 }
 
-// NodePins are the pins of the asked peer's IPFS node that the cluster did not make.
+// NodePins manages pre-existing pins: those in the local IPFS node that the cluster did not create.
 type NodePins interface {
 	NodePins(context.Context) iter.Seq2[api.NodePin, error]
 	RemoveNodePin(context.Context, api.Cid) error
-	// HandOver removes those that the cluster keeps.
+	// HandOver removes the pre-existing pins that the cluster now covers.
 	HandOver(context.Context) (api.Handover, error)
 }
 
-// Copies tells how the leader moves copies of pins, how much there is, and whether it
-// is whole. All peers answer the same.
+// Copies covers the operations on replicas: repair, maintenance, rebalance, scrub, usage, storage
+// proofs and policy. Every peer gives the same results.
 type Copies interface {
 	Repair(context.Context) (api.Repair, error)
-	// Maintain lists what is held back, after it began or ended what it was asked to.
+	// Maintain optionally begins or ends a maintenance window, and lists the windows.
 	Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error)
-	// Rebalance tells how full the peers are, after it began or ended what it was asked to.
+	// Rebalance optionally plans, begins or cancels a rebalance, and returns its progress.
 	Rebalance(context.Context, api.RebalanceRequest) (api.Rebalance, error)
-	// Scrub tells how far the peers are with reading what their pins need, after it
-	// started or paused that as it was asked to.
+	// Scrub optionally starts or pauses scrubs, and returns their progress.
 	Scrub(context.Context, api.ScrubRequest) ([]api.Scrub, error)
-	// Usage is how much the pins that a filter selects are, whatever its After and
-	// Limit.
+	// Usage returns the total size of the pins that a filter selects, ignoring After and Limit.
 	Usage(context.Context, api.PinFilter) (api.Usage, error)
-	// Sizes yields the pins that a filter selects, with how much each is.
+	// Sizes yields the pins that a filter selects, with their sizes.
 	Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
-	// Prove has the holders of a pin show that they have it.
+	// Prove collects storage proofs from the holders of a pin.
 	Prove(context.Context, api.Challenge) (api.Proof, error)
-	// Policy tells how far the pins follow the defaults, after it began or ended what it was
-	// asked to.
+	// Policy optionally previews, begins or cancels applying the policy to existing pins, and returns
+	// the progress.
 	Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error)
 }
 
-// Observer tells operators how the peers are connected and what they report.
+// Observer provides the connection graph, peer metrics and bandwidth statistics.
 type Observer interface {
 	ConnectGraph(context.Context) (api.ConnectGraph, error)
 	MetricNames() []string
-	// Metrics are the last ones of all peers; none for an unknown name.
+	// Metrics returns each peer's latest value of a metric, or none for an unknown name.
 	Metrics(ctx context.Context, name string) ([]api.Metric, error)
-	// Bandwidth is by protocol.
+	// Bandwidth returns the local peer's traffic by protocol.
 	Bandwidth() map[string]api.Bandwidth
 }
 
-// Adder turns an upload into a pinned DAG. It calls emit, from one goroutine
-// at a time, as files are done; an error of emit ends the add.
+// Adder turns an upload into a pinned DAG. It calls emit as files are completed, never
+// concurrently. An error from emit aborts the add.
 type Adder interface {
 	Add(ctx context.Context, body *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error
 }

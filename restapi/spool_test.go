@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// adds emits so many outputs and does then what after says.
+// adds returns a service whose Add emits outputs and then calls after.
 func adds(outputs int, after func() error) *fake.Service {
 	return &fake.Service{OnAdd: func(_ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		for range outputs {
@@ -37,7 +37,7 @@ func serverWith(t *testing.T, service *fake.Service, spools *spool.Store) *httpt
 	return server
 }
 
-func folder(t *testing.T, limits spool.Limits) *spool.Store {
+func tempStore(t *testing.T, limits spool.Limits) *spool.Store {
 	t.Helper()
 	s, err := spool.Open(t.TempDir(), limits)
 	if err != nil {
@@ -46,10 +46,10 @@ func folder(t *testing.T, limits spool.Limits) *spool.Store {
 	return s
 }
 
-// An answer for which there is no room has the status that says why.
-func TestNoRoomForAnAnswer(t *testing.T) {
+// A response that cannot be buffered fails with the matching status.
+func TestSpoolLimitErrors(t *testing.T) {
 	full := spool.New(func() (spool.File, error) { return nil, syscall.ENOSPC }, spool.Limits{})
-	other := folder(t, spool.Limits{Memory: 1, Files: 2 << 20, Each: 2 << 20})
+	other := tempStore(t, spool.Limits{Memory: 1, Files: 2 << 20, Each: 2 << 20})
 	waits := other.New()
 	if _, err := waits.Write(make([]byte, 1<<20)); err != nil {
 		t.Fatal(err)
@@ -59,10 +59,10 @@ func TestNoRoomForAnAnswer(t *testing.T) {
 		status int
 		text   string
 	}{
-		"the disk is full":        {full, http.StatusInsufficientStorage, "disk of this peer is full"},
+		"the disk is full":        {full, http.StatusInsufficientStorage, "this peer's disk is full"},
 		"others take the budget":  {other, http.StatusServiceUnavailable, "try again later"},
-		"it is too long":          {folder(t, spool.Limits{Each: 1 << 20}), http.StatusRequestEntityTooLarge, "1.0 MiB"},
-		"memory alone, too small": {spool.New(nil, spool.Limits{}), http.StatusServiceUnavailable, "read while you send"},
+		"it is too long":          {tempStore(t, spool.Limits{Each: 1 << 20}), http.StatusRequestEntityTooLarge, "1.0 MiB"},
+		"memory alone, too small": {spool.New(nil, spool.Limits{}), http.StatusServiceUnavailable, "read the response while sending"},
 	} {
 		for _, query := range []string{"", "?stream-channels=false"} {
 			contentType, body := upload(1, 1)
@@ -83,9 +83,8 @@ func TestNoRoomForAnAnswer(t *testing.T) {
 	}
 }
 
-// A client that goes away, or whose add ends in any other way, leaves nothing
-// of the budget behind.
-func TestShareIsGivenBack(t *testing.T) {
+// The spool budget is released however an add ends.
+func TestSpoolBudgetIsReleased(t *testing.T) {
 	for name, end := range map[string]func() error{
 		"the client goes": nil,
 		"success":         nothing,
@@ -93,7 +92,7 @@ func TestShareIsGivenBack(t *testing.T) {
 		"panic":           func() error { panic(http.ErrAbortHandler) },
 	} {
 		for _, query := range []string{"", "?progress=true", "?stream-channels=false"} {
-			spools := folder(t, spool.Limits{Memory: 1 << 20})
+			spools := tempStore(t, spool.Limits{Memory: 1 << 20})
 			written, gone := make(chan struct{}), make(chan struct{})
 			var handling sync.WaitGroup
 			service := adds(20_000, func() error {

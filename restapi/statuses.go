@@ -7,42 +7,35 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// statuses tells how far the peers got with their pins, and makes them try again.
-type statuses struct {
-	*answers
-	statuses Statuses
-	listing  Listing
-}
-
-func (s statuses) statusAll(w http.ResponseWriter, r *http.Request, q *query) {
-	ask := api.StatusQuery{Cids: q.cids("cids"), Local: q.boolean("local", false), After: q.cid("after"), Limit: q.count("limit"),
+func (s *server) statusAll(w http.ResponseWriter, r *http.Request, q *query) {
+	req := api.StatusQuery{Cids: q.cids("cids"), Local: q.boolean("local", false), After: q.cid("after"), Limit: q.count("limit"),
 		Pins: q.pinFilter()}
 	filter, err := api.ParseTrackerStatus(q.text("filter"))
 	q.rejectWith("filter", err)
-	ask.Filter = filter
+	req.Filter = filter
 	count := q.boolean("count", false)
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
 	}
-	// Who holds what does not change how many pins there are.
-	counted := ask.Filter == api.StatusUndefined && len(ask.Cids) == 0 && !ask.Local
-	if count || counted && r.Method == http.MethodHead {
-		n, err := s.countStatuses(r.Context(), ask, counted)
-		s.answerCount(w, r, count, n, err)
+	// Without status conditions, the pinset alone gives the count.
+	pinsetOnly := req.Filter == api.StatusUndefined && len(req.Cids) == 0 && !req.Local
+	if count || pinsetOnly && r.Method == http.MethodHead {
+		n, err := s.countStatuses(r.Context(), req, pinsetOnly)
+		s.respondCount(w, r, count, n, err)
 		return
 	}
-	stream(s.answers, w, r, s.statuses.StatusAll(r.Context(), ask), (*encoder).status)
+	stream(s.responder, w, r, s.service.StatusAll(r.Context(), req), (*encoder).status)
 }
 
-// countStatuses goes through all statuses when the pinset cannot tell.
-func (s statuses) countStatuses(ctx context.Context, ask api.StatusQuery, counted bool) (uint64, error) {
-	if counted {
-		return s.listing.Count(ctx, ask.Pins)
+// countStatuses counts in the pinset if possible, and otherwise by listing all statuses.
+func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetOnly bool) (uint64, error) {
+	if pinsetOnly {
+		return s.service.Count(ctx, req.Pins)
 	}
-	ask.After, ask.Limit = api.Cid{}, 0
+	req.After, req.Limit = api.Cid{}, 0
 	n := uint64(0)
-	for _, err := range s.statuses.StatusAll(ctx, ask) {
+	for _, err := range s.service.StatusAll(ctx, req) {
 		if err != nil {
 			return 0, err
 		}
@@ -51,26 +44,26 @@ func (s statuses) countStatuses(ctx context.Context, ask api.StatusQuery, counte
 	return n, nil
 }
 
-func (s statuses) status(w http.ResponseWriter, r *http.Request, q *query) {
-	s.one(w, r, q, s.statuses.Status)
+func (s *server) status(w http.ResponseWriter, r *http.Request, q *query) {
+	s.statusOfOne(w, r, q, s.service.Status)
 }
 
-func (s statuses) recover(w http.ResponseWriter, r *http.Request, q *query) {
-	s.one(w, r, q, s.statuses.Recover)
+func (s *server) recoverOne(w http.ResponseWriter, r *http.Request, q *query) {
+	s.statusOfOne(w, r, q, s.service.Recover)
 }
 
-func (s statuses) recoverAll(w http.ResponseWriter, r *http.Request, q *query) {
+func (s *server) recoverAll(w http.ResponseWriter, r *http.Request, q *query) {
 	local := q.boolean("local", false)
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
 	}
-	stream(s.answers, w, r, s.statuses.RecoverAll(r.Context(), local), (*encoder).status)
+	stream(s.responder, w, r, s.service.RecoverAll(r.Context(), local), (*encoder).status)
 }
 
-// one answers with the status of the CID in the path, on all peers or, with
-// local=true, on this one.
-func (s statuses) one(w http.ResponseWriter, r *http.Request, q *query, ask func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) {
+// statusOfOne responds with the result of get for the CID in the path.
+func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, q *query,
+	get func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) {
 	c, err := api.ParseCid(pathVar(r, "cid"))
 	if err != nil {
 		s.fail(w, r, err)
@@ -81,25 +74,17 @@ func (s statuses) one(w http.ResponseWriter, r *http.Request, q *query, ask func
 		s.fail(w, r, q.err)
 		return
 	}
-	status, err := ask(r.Context(), c, local)
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	s.answer(w, r, statusJSON(status))
+	status, err := get(r.Context(), c, local)
+	s.respond(w, r, statusJSON(status), err)
 }
 
-func (s statuses) explain(w http.ResponseWriter, r *http.Request, _ *query) {
+func (s *server) explain(w http.ResponseWriter, r *http.Request, _ *query) {
 	c, err := api.ParseCid(pathVar(r, "cid"))
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	explanation, err := s.statuses.Explain(r.Context(), c)
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	explanation.Pin, explanation.Peers = pinJSON(explanation.Pin), list(explanation.Peers)
-	s.answer(w, r, explanation)
+	explanation, err := s.service.Explain(r.Context(), c)
+	explanation.Pin, explanation.Peers = pinJSON(explanation.Pin), nonNil(explanation.Peers)
+	s.respond(w, r, explanation, err)
 }

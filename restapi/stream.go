@@ -15,80 +15,79 @@ import (
 )
 
 const (
-	trailerError = "X-Stream-Error"      // text of what ended the stream early; always sent, empty when all went well
-	trailerCode  = "X-Stream-Error-Code" // its api code
+	trailerError = "X-Stream-Error"      // message of the error that ended the stream; always sent, empty on success
+	trailerCode  = "X-Stream-Error-Code" // API code of that error
 
-	// headerEnd with the value true in a request asks for a last line that says
-	// that the stream is over, and how; in the answer, that the line will come.
-	// Trailers get lost in many proxies, and HTTP/1.0 has none.
+	// headerEnd: true in a request asks for a final endMark line, and in a response announces it. Many
+	// proxies drop trailers, and HTTP/1.0 has none.
 	headerEnd = "X-Stream-End"
 
-	// maxPending bounds the bytes that wait for a slow client.
+	// maxPending bounds the bytes buffered in memory for a slow client.
 	maxPending = 256 << 10
-	// sendBytes are sent at once; fewer are when they waited for sendAfter.
+	// Lines are flushed once sendBytes are pending, or sendAfter has passed since the last flush.
 	sendBytes = 32 << 10
 	sendAfter = 2 * time.Millisecond
 )
 
-// endMark is the last line of a stream whose client asked for it. No object of
-// a stream has a field "end".
+// endMark is the last line of a stream, if the client asked for it. No other stream object has an
+// "end" field.
 type endMark struct {
-	End   bool       `json:"end"` // true
+	End   bool       `json:"end"` // always true
 	Error *errorBody `json:"error,omitempty"`
 }
 
-// stream answers with one JSON object per line: 204 when there are none, an
-// error's own status when it comes first; see output for one that comes later.
-func stream[T any](a *answers, w http.ResponseWriter, r *http.Request, items iter.Seq2[T, error], encode func(*encoder, T)) {
-	out := a.newOutput(w, r)
+// stream responds with one JSON object per line, or 204 if there are none. An error before the
+// first item gets its own HTTP status; see streamWriter for later ones.
+func stream[T any](a *responder, w http.ResponseWriter, r *http.Request, items iter.Seq2[T, error], encode func(*encoder, T)) {
+	out := a.newStreamWriter(w, r)
 	defer out.close()
 	var failed error
 	for item, err := range items {
 		if err == nil && r.Method == http.MethodHead {
-			out.announce()
+			out.setHeaders()
 			w.WriteHeader(http.StatusOK)
 			return
 		}
 		if err == nil {
-			err = add(out, item, encode)
+			err = writeItem(out, item, encode)
 		}
 		if err != nil {
 			failed = err
-			break // end may panic, which is not for the iterator to see
+			break // end may panic, which must not happen inside the iterator
 		}
 	}
 	out.end(failed)
 }
 
-// output is the answer of a stream on its way. Its end is always stated: by the
-// end mark for those who asked for it, by the length of an answer that is kept
-// until it is whole (which then still has a status of its own), else by the
-// trailers and the end of the chunks. INV-END: no client sees a clean end after
-// an error: one that asked for no mark, and does not say that it reads trailers
-// (TE: trailers), sees its connection break.
-type output struct {
-	a       *answers
+// streamWriter writes a streamed response, whose end is always explicit: an end mark if the client
+// asked for one, a Content-Length if the response is buffered (an error then gets its own status),
+// and otherwise trailers.
+//
+// INV-END: no client sees a clean end after an error. If it asked for neither the mark nor trailers
+// (TE: trailers), its connection is aborted.
+type streamWriter struct {
+	a       *responder
 	w       http.ResponseWriter
 	r       *http.Request
 	encoder *encoder
 	mark    bool                // the client asked for the end mark
-	hold    bool                // keep everything until the end
-	array   bool                // one array in place of lines; goes with hold
-	spill   bool                // lines may wait in a file: whoever makes them must not wait for the client
-	header  func(h http.Header) // called before anything is sent; nil: nothing to do
-	trailer func(h http.Header) // called at the end of an answer with trailers; nil: none of its own
+	hold    bool                // buffer the entire response
+	array   bool                // send one JSON array instead of lines; requires hold
+	spill   bool                // spool lines to a file instead of blocking on a slow client
+	header  func(h http.Header) // optional; called before anything is sent
+	trailer func(h http.Header) // optional; called to set further trailers
 
-	kept  *spool.Spool // nil: nothing
-	lines *lines       // nil: nothing was sent yet
+	buffered *spool.Spool // the buffered response; nil if empty
+	lines    *lineSender  // nil until streaming starts
 }
 
-func (a *answers) newOutput(w http.ResponseWriter, r *http.Request) *output {
+func (a *responder) newStreamWriter(w http.ResponseWriter, r *http.Request) *streamWriter {
 	mark := r.Header.Get(headerEnd) == "true"
-	return &output{a: a, w: w, r: r, encoder: newEncoder(), mark: mark, hold: !mark && !r.ProtoAtLeast(1, 1)}
+	return &streamWriter{a: a, w: w, r: r, encoder: newEncoder(), mark: mark, hold: !mark && !r.ProtoAtLeast(1, 1)}
 }
 
-// announce sets the headers of an answer that is not empty.
-func (o *output) announce() {
+// setHeaders sets the headers of a non-empty response.
+func (o *streamWriter) setHeaders() {
 	h := o.w.Header()
 	h.Add("Vary", headerEnd)
 	if o.mark {
@@ -103,60 +102,60 @@ func (o *output) announce() {
 	}
 }
 
-// begin makes the headers leave with the first line.
-func (o *output) begin() {
+// begin starts streaming. The headers are sent with the first line.
+func (o *streamWriter) begin() {
 	if o.lines == nil {
-		o.announce()
+		o.setHeaders()
 		var spilled *spool.Spool
 		if o.spill {
 			spilled = o.a.spools.New()
 		}
-		o.lines = newLines(o.w, spilled)
+		o.lines = newLineSender(o.w, spilled)
 	}
 }
 
-// add encodes a value as the next line. It waits while the client is too slow,
-// and returns an error when it is gone.
-func add[T any](o *output, value T, encode func(*encoder, T)) error {
+// writeItem encodes value as the next line. It may block on a slow client, and fails if the client
+// has disconnected.
+func writeItem[T any](o *streamWriter, value T, encode func(*encoder, T)) error {
 	e := o.encoder
 	e.buf = e.buf[:0]
-	if o.array && o.kept.Len() > 0 {
+	if o.array && o.buffered.Len() > 0 {
 		e.buf = append(e.buf, ',')
 	}
 	encode(e, value)
 	if e.err != nil {
-		return api.Errorf(api.CodeInternal, "encode the answer: %w", e.err)
+		return api.Errorf(api.CodeInternal, "encode the response: %w", e.err)
 	}
 	if !o.array {
 		e.buf = append(e.buf, '\n')
 	}
 	if o.hold {
-		if o.kept == nil {
-			o.kept = o.a.spools.New()
+		if o.buffered == nil {
+			o.buffered = o.a.spools.New()
 		}
-		_, err := o.kept.Write(e.buf)
+		_, err := o.buffered.Write(e.buf)
 		return err
 	}
 	o.begin()
 	return o.lines.add(e.buf)
 }
 
-// end finishes the answer.
-func (o *output) end(err error) {
+// end finishes the response, reporting err if it is not nil.
+func (o *streamWriter) end(err error) {
 	e := api.AsError(err)
 	if o.lines == nil {
 		switch {
 		case e != nil:
 			o.a.fail(o.w, o.r, e)
-		case o.array || o.kept.Len() > 0:
-			o.endKept()
+		case o.array || o.buffered.Len() > 0:
+			o.sendBuffered()
 		default:
 			o.w.WriteHeader(http.StatusNoContent)
 		}
 		return
 	}
 	if o.lines.close() != nil {
-		panic(http.ErrAbortHandler) // something is missing, and nobody can be told
+		panic(http.ErrAbortHandler) // lines were lost, and no error can be sent
 	}
 	if e != nil {
 		o.a.logFault(o.w, o.r, e)
@@ -165,7 +164,7 @@ func (o *output) end(err error) {
 		}
 	}
 	if o.mark {
-		// A failing write means that the client is gone: nobody is left to tell.
+		// A write fails only if the client has disconnected.
 		_, _ = o.w.Write(markLine(e))
 	}
 	text, code := "", ""
@@ -180,8 +179,8 @@ func (o *output) end(err error) {
 	}
 }
 
-// endKept sends what was kept, whose length is known.
-func (o *output) endKept() {
+// sendBuffered sends the buffered response with a Content-Length.
+func (o *streamWriter) sendBuffered() {
 	before, after := "", ""
 	switch {
 	case o.array:
@@ -190,27 +189,27 @@ func (o *output) endKept() {
 		after = string(markLine(nil))
 	}
 	if !o.array {
-		o.announce()
+		o.setHeaders()
 	}
-	o.w.Header().Set("Content-Length", strconv.FormatInt(int64(len(before))+o.kept.Len()+int64(len(after)), 10))
+	o.w.Header().Set("Content-Length", strconv.FormatInt(int64(len(before))+o.buffered.Len()+int64(len(after)), 10))
 	_, err := io.WriteString(o.w, before)
-	if err == nil && o.kept != nil {
-		o.kept.End()
-		_, err = io.Copy(o.w, o.kept)
+	if err == nil && o.buffered != nil {
+		o.buffered.End()
+		_, err = io.Copy(o.w, o.buffered)
 	}
 	if err == nil {
 		_, err = io.WriteString(o.w, after)
 	}
-	if e := api.AsError(err); e != nil { // it is cut short, and must look so
-		o.a.log.Debug("a kept answer could not be sent", "error", e.Message)
+	if e := api.AsError(err); e != nil { // the client must see that the response is truncated
+		o.a.log.Debug("cannot send a buffered response", "error", e.Message)
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// close lets go of what end did not send. It may be called after end.
-func (o *output) close() {
-	_ = o.lines.close() // end has looked at it
-	o.kept.Close()
+// close releases the buffers. It is safe to call after end.
+func (o *streamWriter) close() {
+	_ = o.lines.close() // end has handled the error
+	o.buffered.Close()
 }
 
 func markLine(e *api.Error) []byte {
@@ -222,7 +221,7 @@ func markLine(e *api.Error) []byte {
 	return append(data, '\n')
 }
 
-// readsTrailers says whether the client says that it looks at trailers.
+// readsTrailers reports whether the request has "TE: trailers".
 func readsTrailers(r *http.Request) bool {
 	for _, value := range r.Header.Values("Te") {
 		for coding := range strings.SplitSeq(value, ",") {
@@ -234,7 +233,7 @@ func readsTrailers(r *http.Request) bool {
 	return false
 }
 
-// trailerText makes a message fit into a header: it is one line.
+// trailerText replaces control characters, which are not allowed in a header.
 func trailerText(message string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 0x20 || r == 0x7f {
@@ -244,34 +243,32 @@ func trailerText(message string) string {
 	}, message)
 }
 
-// lines sends JSON lines in a goroutine of its own while its user makes the
-// next ones. A line leaves at once when nothing was sent for a moment, and
-// together with others when many come: each sending costs as much as the making
-// of several lines. The user must call close.
-type lines struct {
+// lineSender sends lines from its own goroutine while the caller produces the next ones. A line is
+// flushed immediately after a quiet period and batched otherwise, because a flush costs as much as
+// encoding several lines. The caller must call close.
+type lineSender struct {
 	w    http.ResponseWriter
 	done chan struct{}
 
 	mu      sync.Mutex
-	more    sync.Cond // pending grew, or closed
-	room    sync.Cond // pending was taken, or failed
+	more    sync.Cond // signalled when there is something to send, or on close
+	drained sync.Cond // signalled when pending was emptied, or on failure
 	pending []byte
-	spilled *spool.Spool // comes after pending; not nil: who adds lines must not wait for the client
-	due     bool         // what is pending has waited for long enough, however little it is
+	spilled *spool.Spool // overflow that follows pending; if nil, add blocks instead
+	due     bool         // sendAfter has passed since the last flush
 	closed  bool
 	err     error // why sending failed
 }
 
-func newLines(w http.ResponseWriter, spilled *spool.Spool) *lines {
-	l := &lines{w: w, spilled: spilled, done: make(chan struct{}), due: true}
-	l.more.L, l.room.L = &l.mu, &l.mu
+func newLineSender(w http.ResponseWriter, spilled *spool.Spool) *lineSender {
+	l := &lineSender{w: w, spilled: spilled, done: make(chan struct{}), due: true}
+	l.more.L, l.drained.L = &l.mu, &l.mu
 	go l.send() // close waits for it
 	return l
 }
 
-// add sends data, which ends with a newline. It waits while the client is too
-// slow, unless what it has not read yet can be spilled.
-func (l *lines) add(data []byte) error {
+// add queues data, which ends with a newline. Without a spool, it blocks while the buffer is full.
+func (l *lineSender) add(data []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.spilled != nil && l.err == nil && (len(l.pending) >= maxPending || l.spilled.Len() > 0) {
@@ -279,7 +276,7 @@ func (l *lines) add(data []byte) error {
 		return err
 	}
 	for len(l.pending) >= maxPending && l.err == nil {
-		l.room.Wait()
+		l.drained.Wait()
 	}
 	if l.err != nil {
 		return l.err
@@ -291,15 +288,13 @@ func (l *lines) add(data []byte) error {
 	return nil
 }
 
-// ready says that there is something to send, or nothing more to wait for.
-// Caller holds mu.
-func (l *lines) ready() bool {
+// ready reports whether the sender should wake up. The caller holds mu.
+func (l *lineSender) ready() bool {
 	return l.closed || len(l.pending) >= sendBytes || l.due && len(l.pending) > 0
 }
 
-// close returns when everything was sent, or why it could not be. It may be
-// called twice, and on nil.
-func (l *lines) close() error {
+// close waits until everything is sent and returns the first error. It is idempotent and safe on nil.
+func (l *lineSender) close() error {
 	if l == nil {
 		return nil
 	}
@@ -312,9 +307,8 @@ func (l *lines) close() error {
 	return l.err
 }
 
-// take moves the oldest bytes, some of them, into the room of buf and returns
-// them. There must be some.
-func take(from *spool.Spool, buf []byte) ([]byte, error) {
+// readSpool reads the next bytes of a non-empty spool, reusing buf if it is large enough.
+func readSpool(from *spool.Spool, buf []byte) ([]byte, error) {
 	if cap(buf) < maxPending {
 		buf = make([]byte, maxPending)
 	}
@@ -322,7 +316,7 @@ func take(from *spool.Spool, buf []byte) ([]byte, error) {
 	return buf[:n], err
 }
 
-func (l *lines) send() {
+func (l *lineSender) send() {
 	defer close(l.done)
 	flusher := http.NewResponseController(l.w)
 	timer := time.AfterFunc(sendAfter, func() {
@@ -345,10 +339,10 @@ func (l *lines) send() {
 		taken, l.pending = l.pending, taken[:0]
 		var err error
 		if l.spilled.Len() > 0 {
-			l.pending, err = take(l.spilled, l.pending)
+			l.pending, err = readSpool(l.spilled, l.pending)
 		}
 		l.due = false
-		l.room.Signal()
+		l.drained.Signal()
 		l.mu.Unlock()
 
 		if err == nil {
@@ -360,7 +354,7 @@ func (l *lines) send() {
 		if err != nil {
 			l.mu.Lock()
 			l.err, l.pending = err, nil
-			l.room.Signal()
+			l.drained.Signal()
 			l.mu.Unlock()
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// A refusal brings the token with which the same request goes through.
+// A refused unpin returns the token that confirms it.
 func TestUnconfirmedUnpin(t *testing.T) {
 	service := &fake.Service{OnUnpin: func(r api.UnpinRequest) (api.PinResult, error) {
 		if r.Confirm != "abc" {
@@ -28,7 +28,7 @@ func TestUnconfirmedUnpin(t *testing.T) {
 	}
 }
 
-// With dry-run nothing but a preview is asked for.
+// A dry run calls only PreviewUnpins.
 func TestDryRun(t *testing.T) {
 	var seen []api.BulkLine
 	service := &fake.Service{

@@ -1,2 +1,2 @@
-// Package fake is a cluster made of funcs, for tests of the HTTP API and its clients.
+// Package fake provides a fake cluster for testing the REST API and its clients.
 package fake

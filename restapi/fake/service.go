@@ -4,14 +4,14 @@ import (
 	"context"
 	"iter"
 	"mime/multipart"
-	"slices"
-
-	"github.com/holdfast-ipfs/holdfast/api"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Service is a restapi.Service, Adder and Observer made of funcs; a test sets those that it expects to be called.
+// Service is a fake restapi.Service, Adder and Observer. Each method calls the corresponding On
+// field, which a test must set.
 type Service struct {
 	Brought
 	Copies
@@ -19,7 +19,7 @@ type Service struct {
 
 	OnID                 func() (api.ID, error)
 	OnAlerts             func() []api.Alert
-	OnReadiness          func() api.Readiness // nil: ready
+	OnReadiness          func() api.Readiness // if nil, the peer is ready
 	OnPeers              func() iter.Seq2[api.ID, error]
 	OnRemovePeer         func(api.RemoveRequest) error
 	OnSetRole            func(api.RoleRequest) error
@@ -31,7 +31,7 @@ type Service struct {
 	OnBulk               func(iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult]
 	OnConfirmUnpins      func(token string) (api.UnpinsConfirmed, error)
 	OnPreviewUnpins      func(iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview]
-	OnReadAt             func(api.ReadPoint) (uint64, error) // nil: index 1
+	OnReadAt             func(api.ReadPoint) (uint64, error) // if nil, ReadAt returns index 1
 	OnResolve            func(api.Path) (api.Cid, error)
 	OnAllocation         func(api.Cid) (api.Pin, error)
 	OnAllocations        func(api.PinFilter) iter.Seq2[api.Pin, error]
@@ -49,16 +49,16 @@ type Service struct {
 	Release              api.Version
 }
 
-// ID is part of restapi's interfaces.
+// ID calls OnID.
 func (f *Service) ID(context.Context) (api.ID, error) { return f.OnID() }
 
-// Version is part of restapi's interfaces.
+// Version returns Release.
 func (f *Service) Version() api.Version { return f.Release }
 
-// Alerts is part of restapi's interfaces.
+// Alerts calls OnAlerts.
 func (f *Service) Alerts() []api.Alert { return f.OnAlerts() }
 
-// Readiness is part of restapi's interfaces.
+// Readiness calls OnReadiness.
 func (f *Service) Readiness(context.Context) api.Readiness {
 	if f.OnReadiness == nil {
 		return api.NotReady()
@@ -66,61 +66,61 @@ func (f *Service) Readiness(context.Context) api.Readiness {
 	return f.OnReadiness()
 }
 
-// Peers is part of restapi's interfaces.
+// Peers calls OnPeers.
 func (f *Service) Peers(context.Context) iter.Seq2[api.ID, error] { return f.OnPeers() }
 
-// RemovePeer is part of restapi's interfaces.
+// RemovePeer calls OnRemovePeer.
 func (f *Service) RemovePeer(_ context.Context, r api.RemoveRequest) error {
 	return f.OnRemovePeer(r)
 }
 
-// SetRole is part of restapi's interfaces.
+// SetRole calls OnSetRole.
 func (f *Service) SetRole(_ context.Context, r api.RoleRequest) error { return f.OnSetRole(r) }
 
-// TransferLeadership is part of restapi's interfaces.
+// TransferLeadership calls OnTransferLeadership.
 func (f *Service) TransferLeadership(_ context.Context, id peer.ID) error {
 	return f.OnTransferLeadership(id)
 }
 
-// Drain is part of restapi's interfaces.
+// Drain calls OnDrain.
 func (f *Service) Drain(_ context.Context, r api.DrainRequest) (api.Drain, error) {
 	return f.OnDrain(r)
 }
 
-// Resolve is part of restapi's interfaces.
+// Resolve calls OnResolve.
 func (f *Service) Resolve(_ context.Context, p api.Path) (api.Cid, error) { return f.OnResolve(p) }
 
-// RepoGC is part of restapi's interfaces.
+// RepoGC calls OnRepoGC.
 func (f *Service) RepoGC(_ context.Context, local bool) iter.Seq2[api.RepoGCStep, error] {
 	return f.OnRepoGC(local)
 }
 
-// Pin is part of restapi's interfaces.
+// Pin calls OnPin.
 func (f *Service) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) {
 	return f.OnPin(r)
 }
 
-// Unpin is part of restapi's interfaces.
+// Unpin calls OnUnpin.
 func (f *Service) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
 	return f.OnUnpin(r)
 }
 
-// Bulk is part of restapi's interfaces.
+// Bulk calls OnBulk.
 func (f *Service) Bulk(_ context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 	return f.OnBulk(lines)
 }
 
-// ConfirmUnpins is part of restapi's interfaces.
+// ConfirmUnpins calls OnConfirmUnpins.
 func (f *Service) ConfirmUnpins(_ context.Context, token string) (api.UnpinsConfirmed, error) {
 	return f.OnConfirmUnpins(token)
 }
 
-// PreviewUnpins is part of restapi's interfaces.
+// PreviewUnpins calls OnPreviewUnpins.
 func (f *Service) PreviewUnpins(_ context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	return f.OnPreviewUnpins(lines)
 }
 
-// ReadAt is part of restapi's interfaces.
+// ReadAt calls OnReadAt.
 func (f *Service) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
 	if f.OnReadAt == nil {
 		return 1, nil
@@ -128,77 +128,77 @@ func (f *Service) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
 	return f.OnReadAt(at)
 }
 
-// Allocation is part of restapi's interfaces.
+// Allocation calls OnAllocation.
 func (f *Service) Allocation(_ context.Context, c api.Cid) (api.Pin, error) {
 	return f.OnAllocation(c)
 }
 
-// Allocations is part of restapi's interfaces.
+// Allocations calls OnAllocations.
 func (f *Service) Allocations(_ context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
 	return f.OnAllocations(filter)
 }
 
-// Count is part of restapi's interfaces.
+// Count calls OnCount.
 func (f *Service) Count(_ context.Context, filter api.PinFilter) (uint64, error) {
 	return f.OnCount(filter)
 }
 
-// Changes is part of restapi's interfaces.
+// Changes calls OnChanges.
 func (f *Service) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
 	return f.OnChanges(ctx, since, follow)
 }
 
-// Explain is part of restapi's interfaces.
+// Explain calls OnExplain.
 func (f *Service) Explain(_ context.Context, c api.Cid) (api.Explanation, error) {
 	return f.OnExplain(c)
 }
 
-// Status is part of restapi's interfaces.
+// Status calls OnStatus.
 func (f *Service) Status(_ context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
 	return f.OnStatus(c, local)
 }
 
-// StatusAll is part of restapi's interfaces.
+// StatusAll calls OnStatusAll.
 func (f *Service) StatusAll(_ context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return f.OnStatusAll(q)
 }
 
-// Recover is part of restapi's interfaces.
+// Recover calls OnRecover.
 func (f *Service) Recover(_ context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
 	return f.OnRecover(c, local)
 }
 
-// RecoverAll is part of restapi's interfaces.
+// RecoverAll calls OnRecoverAll.
 func (f *Service) RecoverAll(_ context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
 	return f.OnRecoverAll(local)
 }
 
-// Add is part of restapi's interfaces.
+// Add calls OnAdd.
 func (f *Service) Add(_ context.Context, body *multipart.Reader, p api.AddParams, emit func(api.AddedOutput) error) error {
 	return f.OnAdd(body, p, emit)
 }
 
-// ConnectGraph is part of restapi's interfaces.
+// ConnectGraph calls OnConnectGraph.
 func (f *Service) ConnectGraph(context.Context) (api.ConnectGraph, error) { return f.OnConnectGraph() }
 
-// MetricNames is part of restapi's interfaces.
+// MetricNames calls OnMetricNames.
 func (f *Service) MetricNames() []string { return f.OnMetricNames() }
 
-// Metrics is part of restapi's interfaces.
+// Metrics calls OnMetrics.
 func (f *Service) Metrics(_ context.Context, name string) ([]api.Metric, error) {
 	return f.OnMetrics(name)
 }
 
-// OnBandwidth tells of the traffic.
+// OnBandwidth implements the Bandwidth method of restapi.Observer.
 type OnBandwidth func() map[string]api.Bandwidth
 
-// Bandwidth is part of restapi's interfaces.
+// Bandwidth calls f.
 func (f OnBandwidth) Bandwidth() map[string]api.Bandwidth { return f() }
 
-// Yields is a sequence of items that ends with err, if there is one.
+// Yields returns a sequence of items, followed by err if it is not nil.
 func Yields[T any](err error, items ...T) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		for item := range slices.Values(items) {
+		for _, item := range items {
 			if !yield(item, nil) {
 				return
 			}
@@ -208,4 +208,68 @@ func Yields[T any](err error, items ...T) iter.Seq2[T, error] {
 			yield(zero, err)
 		}
 	}
+}
+
+// Brought is a fake restapi.NodePins.
+type Brought struct {
+	OnNodePins      func() iter.Seq2[api.NodePin, error]
+	OnRemoveNodePin func(api.Cid) error
+	OnHandOver      func() (api.Handover, error)
+}
+
+// NodePins calls OnNodePins.
+func (f *Brought) NodePins(context.Context) iter.Seq2[api.NodePin, error] { return f.OnNodePins() }
+
+// RemoveNodePin calls OnRemoveNodePin.
+func (f *Brought) RemoveNodePin(_ context.Context, c api.Cid) error { return f.OnRemoveNodePin(c) }
+
+// HandOver calls OnHandOver.
+func (f *Brought) HandOver(context.Context) (api.Handover, error) { return f.OnHandOver() }
+
+// Copies is a fake restapi.Copies.
+type Copies struct {
+	OnRepair    func() (api.Repair, error)
+	OnMaintain  func(api.MaintenanceRequest) ([]api.Maintenance, error)
+	OnRebalance func(api.RebalanceRequest) (api.Rebalance, error)
+	OnScrub     func(api.ScrubRequest) ([]api.Scrub, error)
+	OnUsage     func(api.PinFilter) (api.Usage, error)
+	OnSizes     func(api.PinFilter) iter.Seq2[api.SizedPin, error]
+	OnProve     func(api.Challenge) (api.Proof, error)
+	OnPolicy    func(api.PolicyRequest) (api.PolicyChange, error)
+}
+
+// Repair calls OnRepair.
+func (f *Copies) Repair(context.Context) (api.Repair, error) { return f.OnRepair() }
+
+// Maintain calls OnMaintain.
+func (f *Copies) Maintain(_ context.Context, r api.MaintenanceRequest) ([]api.Maintenance, error) {
+	return f.OnMaintain(r)
+}
+
+// Rebalance calls OnRebalance.
+func (f *Copies) Rebalance(_ context.Context, r api.RebalanceRequest) (api.Rebalance, error) {
+	return f.OnRebalance(r)
+}
+
+// Scrub calls OnScrub.
+func (f *Copies) Scrub(_ context.Context, r api.ScrubRequest) ([]api.Scrub, error) {
+	return f.OnScrub(r)
+}
+
+// Usage calls OnUsage.
+func (f *Copies) Usage(_ context.Context, filter api.PinFilter) (api.Usage, error) {
+	return f.OnUsage(filter)
+}
+
+// Prove calls OnProve.
+func (f *Copies) Prove(_ context.Context, in api.Challenge) (api.Proof, error) { return f.OnProve(in) }
+
+// Policy calls OnPolicy.
+func (f *Copies) Policy(_ context.Context, r api.PolicyRequest) (api.PolicyChange, error) {
+	return f.OnPolicy(r)
+}
+
+// Sizes calls OnSizes.
+func (f *Copies) Sizes(_ context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
+	return f.OnSizes(filter)
 }

@@ -1,6 +1,5 @@
-// Package pinsvc serves the IPFS Pinning Service API (version 1) from a cluster's pinset.
+// Package pinsvc implements the IPFS Pinning Service API (version 1) on a cluster's pinset.
 //
-// The id of a pin request is its CID: the pinset has one pin per CID, so two
-// requests for one CID are one, and the later changes what it names. Listing reads the pinset and
-// keeps only the newest results in memory.
+// The request ID of a pin is its CID. The pinset has one pin per CID, so a second request for a CID
+// updates the first. Listing scans the pinset and keeps only the newest results in memory.
 package pinsvc

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What the specification has no place for is said in the metadata, which stays as it
-// is; and who replaces a pin keeps what he does not say.
+// Cluster options can be set through meta, which is stored unchanged. A replacement inherits the
+// options that it does not set.
 func TestOptionsInMeta(t *testing.T) {
 	f := newFake()
 	c, d := cidOf(1), cidOf(2)

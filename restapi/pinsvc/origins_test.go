@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestOriginsAreHints pins as a machine with many interfaces does: its node
-// names every address it has, on every transport.
+// A host with many interfaces sends every address of its node, on every transport.
 func TestOriginsAreHints(t *testing.T) {
 	at := func(format string, k int) string { return fmt.Sprintf(format, k) + "/p2p/" + peerA.String() }
 	var origins []string

@@ -49,16 +49,16 @@ func cidOf(i int) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, must(multihash.Sum(fmt.Append(nil, i), multihash.SHA2_256, -1))))
 }
 
-// fakeCluster is a pinset in memory with given statuses.
+// fakeCluster is an in-memory pinset with preset statuses.
 type fakeCluster struct {
 	pins     map[api.Cid]api.Pin
-	statuses map[api.Cid][]api.TrackerStatus // of peers A and B; none: pinned on both
-	requests []string                        // ids of the writes
-	filters  []api.PinFilter                 // of the lists of pins
+	statuses map[api.Cid][]api.TrackerStatus // of peers A and B; by default pinned on both
+	requests []string                        // request IDs of the writes
+	filters  []api.PinFilter                 // filters of the listings
 	fail     error
 	asked    []api.StatusQuery
 	looked   int    // pins that Newest yielded
-	meantime func() // is called before a status is told; may be nil
+	meantime func() // optional; called before a status is returned
 }
 
 func (f *fakeCluster) ReadAt(context.Context, api.ReadPoint) (uint64, error) { return 1, nil }
@@ -219,7 +219,7 @@ func do(t *testing.T, f *fakeCluster, method, target, body string, out any) *htt
 	return w
 }
 
-func TestLifeOfARequest(t *testing.T) {
+func TestRequestLifecycle(t *testing.T) {
 	f := newFake()
 	c, d := cidOf(1), cidOf(2)
 	f.statuses[c] = []api.TrackerStatus{api.StatusPinned, api.StatusPinQueued}
@@ -244,7 +244,7 @@ func TestLifeOfARequest(t *testing.T) {
 	if _, there := f.pins[c]; there || f.pins[d].ReplicationFactorMin != 1 || !slices.Equal(f.pins[d].UserAllocations, []peer.ID{peerA, peerB}) {
 		t.Errorf("replaced pins: %+v", f.pins)
 	}
-	// By itself: new name, still pinned.
+	// Replacing a pin with itself updates its name.
 	if w = do(t, f, "POST", "/pins/"+d.String(), fmt.Sprintf(`{"cid":%q,"name":"third"}`, d), nil); w.Code != 202 || f.pins[d].Name != "third" {
 		t.Errorf("replace by itself: %d %v", w.Code, f.pins)
 	}
@@ -257,9 +257,9 @@ func TestLifeOfARequest(t *testing.T) {
 	}
 }
 
-// Until the new pin is whole the old one alone keeps the blocks that both share,
-// so it stays. The same request finishes the replacement later.
-func TestReplaceKeepsWhatIsShared(t *testing.T) {
+// The old pin protects shared blocks until the new one is complete. Repeating the request finishes
+// the replacement.
+func TestReplaceKeepsSharedBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
 		from, to := cidOf(1), cidOf(2)
@@ -285,8 +285,8 @@ func TestReplaceKeepsWhatIsShared(t *testing.T) {
 	})
 }
 
-// Who asks for the old pin while the new one is fetched keeps it.
-func TestReplaceKeepsWhatIsAskedForMeanwhile(t *testing.T) {
+// Pinning the old CID again during a replacement keeps it.
+func TestReplaceKeepsRepinnedCID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
 		from, to := cidOf(1), cidOf(2)
@@ -307,7 +307,7 @@ func TestReplaceKeepsWhatIsAskedForMeanwhile(t *testing.T) {
 	})
 }
 
-// A replaced pin is gone for the client at once, while the cluster keeps it for its blocks.
+// A replaced pin is hidden from the client immediately, while the cluster keeps its blocks.
 func TestReplacedPinIsGoneAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
@@ -363,10 +363,10 @@ func TestErrors(t *testing.T) {
 	}{
 		{"POST", "/pins", `{}`, nil, 400, "BAD_REQUEST", "the cid is missing"},
 		{"POST", "/pins", `{"cid":"x"}`, nil, 400, "BAD_REQUEST", `"x" is not a CID`},
-		{"POST", "/pins", `nonsense`, nil, 400, "BAD_REQUEST", "not a pin"},
-		{"POST", "/pins", ``, nil, 400, "BAD_REQUEST", "not a pin"},
+		{"POST", "/pins", `nonsense`, nil, 400, "BAD_REQUEST", "not a valid pin"},
+		{"POST", "/pins", ``, nil, 400, "BAD_REQUEST", "not a valid pin"},
 		{"POST", "/pins", strings.TrimSuffix(pin, "}") + `,"name":"` + strings.Repeat("ü", 256) + `"}`, nil, 400, "BAD_REQUEST", "255 characters"},
-		{"POST", "/pins", strings.TrimSuffix(pin, "}") + `,"meta":{"a":1}}`, nil, 400, "BAD_REQUEST", "not a pin"},
+		{"POST", "/pins", strings.TrimSuffix(pin, "}") + `,"meta":{"a":1}}`, nil, 400, "BAD_REQUEST", "not a valid pin"},
 		{"POST", "/pins", strings.Repeat(" ", 300<<10) + pin, nil, 413, "TOO_LARGE", "larger than"},
 		{"POST", "/pins", pin, api.Errorf(api.CodeNotEnoughPeers, "need 2, have 1"), 503, "NOT_ENOUGH_PEERS", "need 2"},
 		{"POST", "/pins", pin, errors.New("broke"), 500, "INTERNAL_SERVER_ERROR", "broke"},
@@ -444,8 +444,8 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// Pins of one and the same time are all looked at, however few of them are results.
-func TestListOfOneMoment(t *testing.T) {
+// All pins with the same timestamp are examined, however few match.
+func TestListEqualTimestamps(t *testing.T) {
 	f := newFake()
 	for i := range 500 {
 		c := cidOf(i)
@@ -461,7 +461,7 @@ func TestListOfOneMoment(t *testing.T) {
 	}
 }
 
-// A big pinset, listed in every way, against a list made by hand.
+// Every kind of query on a large pinset agrees with a reference implementation.
 func TestList(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -473,12 +473,12 @@ func TestList(t *testing.T) {
 	for i := 0; i < 1500; i++ {
 		c := cidOf(i)
 		at := then.Add(time.Duration(random.IntN(20)) * time.Second)
-		if i%2 == 0 { // some of one millisecond, as a bulk write leaves them
+		if i%2 == 0 { // several per millisecond, as after a bulk write
 			at = at.Add(time.Duration(random.IntN(300))*500*time.Microsecond + time.Duration(i)*100*time.Nanosecond)
 		}
 		f.pins[c] = api.Pin{Cid: c, Type: api.TypeData, Timestamp: at, PinOptions: api.PinOptions{
 			ReplicationFactorMin: 2, Name: fmt.Sprintf("Pin %d", i%10), Metadata: map[string]string{"app": fmt.Sprint(i % 3), "n": fmt.Sprint(i)}}}
-		if made := f.pins[c].Requested(); taken[made] { // their order is that of the CIDs
+		if made := f.pins[c].Requested(); taken[made] { // ties would be ordered by CID
 			i--
 			continue
 		} else {
@@ -538,7 +538,7 @@ func TestList(t *testing.T) {
 			}
 		}
 	}
-	// What the pinset has indexes for is asked of these, also for statuses.
+	// Indexed conditions are passed to the pinset, also in status queries.
 	f.filters, f.asked = nil, nil
 	at := time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC)
 	do(t, f, "GET", "/pins?name=Pin+3&meta="+url.QueryEscape(`{"app":"1"}`)+"&before="+at.Format(time.RFC3339)+"&after=2026-11-20T00:00:01Z", "", nil)
@@ -546,8 +546,8 @@ func TestList(t *testing.T) {
 	if len(f.filters) != 1 || !reflect.DeepEqual(f.filters[0], wantFilter) {
 		t.Errorf("the pinset was asked for %+v, want %+v", f.filters, wantFilter)
 	}
-	// What the pages of a client hold together is everything, once.
-	for _, known := range []time.Duration{time.Nanosecond, time.Microsecond, time.Millisecond} { // JavaScript knows the last alone
+	// Pagination returns every pin exactly once.
+	for _, known := range []time.Duration{time.Nanosecond, time.Microsecond, time.Millisecond} { // JavaScript has only milliseconds
 		seen, before := map[string]bool{}, then.Add(time.Hour)
 		for {
 			var page listing
@@ -574,7 +574,7 @@ func TestList(t *testing.T) {
 	}
 }
 
-// pageOf is how many of the results are on a page, which ends where a millisecond does.
+// pageOf returns the length of a page, which ends on a millisecond boundary.
 func pageOf(want []result, limit int) int {
 	end := min(limit, len(want))
 	for end > 0 && end < len(want) && want[end-1].Created.Truncate(time.Millisecond).Equal(want[end].Created.Truncate(time.Millisecond)) {
@@ -583,8 +583,7 @@ func pageOf(want []result, limit int) int {
 	return end
 }
 
-// What was asked for has its time to the microsecond, always with as many digits, so that
-// the texts sort as the times do.
+// Creation times always have six fractional digits, so that they sort as strings.
 func TestCreated(t *testing.T) {
 	f := newFake()
 	c := cidOf(1)
@@ -602,8 +601,7 @@ func TestCreated(t *testing.T) {
 	}
 }
 
-// A list costs what it returns, however many pins there are: when most of them
-// are pinned, and for those that are not when few are not.
+// The cost of a listing depends on its results, not on the size of the pinset, when most pins are pinned.
 func TestListCost(t *testing.T) {
 	f := newFake()
 	for i := range 6000 {
@@ -617,18 +615,18 @@ func TestListCost(t *testing.T) {
 	for _, tc := range []struct {
 		query         string
 		count         int
-		looked, asked int // pins of the pinset, and statuses, at the most
+		looked, asked int // maximum pins examined and statuses queried
 	}{
 		{"", 5994, 80, 70},
 		{"limit=5", 5994, 80, 70},
 		{"limit=5&status=queued,pinning,pinned,failed", 6000, 80, 5},
 		{"status=pinned,failed", 6000, 80, 70},
-		{"limit=1&status=pinned", 5994, 80, 70}, // what 'ipfs pin remote service ls --stat' asks
+		{"limit=1&status=pinned", 5994, 80, 70}, // as sent by 'ipfs pin remote service ls --stat'
 		{"limit=1&status=failed", 6, 0, 6},
 		{"limit=1&status=queued", 0, 0, 6},
 		{"name=Pin&match=partial", 5994, 80, 70},
 		{"name=pin+59&match=ipartial", 110, 80, 70},
-		{"name=pin+5990&match=iexact", 1, 4200, 2}, // by looking at all, once that is the better way
+		{"name=pin+5990&match=iexact", 1, 4200, 2}, // falls back to a full scan
 		{"name=n+1&match=partial&limit=1", 1110, 4200, 300},
 		{"name=Pin+5990", 1, 0, 1},
 		{"meta=" + url.QueryEscape(`{"app":"x"}`), 5994, 80, 70},

@@ -20,7 +20,7 @@ const (
 	maxLimit     = 1000
 )
 
-// readPin reads a request to pin: its body, what it wishes, and its id.
+// readPin parses a pin request into its body, its options and an idempotency ID.
 func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.PinOptions, id string, err error) {
 	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var tooLarge *http.MaxBytesError
@@ -31,7 +31,7 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 		return body, options, "", api.Errorf(api.CodeInvalid, "read the body: %w", err)
 	}
 	if err := json.Unmarshal(data, &body); err != nil {
-		return body, options, "", api.Errorf(api.CodeInvalid, "the body is not a pin: %w", err)
+		return body, options, "", api.Errorf(api.CodeInvalid, "the body is not a valid pin object: %w", err)
 	}
 	if options, err = body.options(); err != nil {
 		return body, options, "", err
@@ -40,17 +40,17 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 	return body, options, id, err
 }
 
-// parseList reads the parameters of GET /pins; an error names the parameter.
+// parseList parses the parameters of GET /pins.
 func parseList(r *http.Request) (api.PinSearch, error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return api.PinSearch{}, api.Errorf(api.CodeInvalid, "the query string does not parse: %w", err)
+		return api.PinSearch{}, api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
 	}
 	q := api.PinSearch{Name: values.Get("name"), Limit: defaultLimit}
 	if utf8.RuneCountInString(q.Name) > maxName {
 		return q, api.Errorf(api.CodeInvalid, "parameter name: longer than %d characters", maxName)
 	}
-	for _, text := range items(values["cid"]) {
+	for _, text := range splitLists(values["cid"]) {
 		c, err := api.DecodeCid(text)
 		if err != nil {
 			return q, api.Errorf(api.CodeInvalid, "parameter cid: %w", err)
@@ -62,7 +62,7 @@ func parseList(r *http.Request) (api.PinSearch, error) {
 	if q.Match, err = oneOf("match", values.Get("match"), api.MatchExact, api.MatchIExact, api.MatchPartial, api.MatchIPartial); err != nil {
 		return q, err
 	}
-	for _, text := range items(values["status"]) {
+	for _, text := range splitLists(values["status"]) {
 		status, err := oneOf("status", text, api.ServiceStatuses...)
 		if err != nil {
 			return q, err
@@ -72,10 +72,10 @@ func parseList(r *http.Request) (api.PinSearch, error) {
 	if len(q.Statuses) == 0 {
 		q.Statuses = []api.ServiceStatus{api.ServicePinned}
 	}
-	if q.Before, err = moment("before", values.Get("before")); err != nil {
+	if q.Before, err = parseTime("before", values.Get("before")); err != nil {
 		return q, err
 	}
-	if q.After, err = moment("after", values.Get("after")); err != nil {
+	if q.After, err = parseTime("after", values.Get("after")); err != nil {
 		return q, err
 	}
 	if text := values.Get("limit"); text != "" {
@@ -93,8 +93,8 @@ func parseList(r *http.Request) (api.PinSearch, error) {
 	return q, nil
 }
 
-// addMeta reads meta[KEY]=VALUE, as the clients write it that are generated from the
-// specification for JavaScript. To overlook it would select every pin.
+// addMeta parses meta[KEY]=VALUE, the form sent by JavaScript clients generated from the
+// specification. Ignoring it would select every pin.
 func addMeta(q *api.PinSearch, values url.Values) {
 	for name, given := range values {
 		key, ok := strings.CutPrefix(name, "meta[")
@@ -107,9 +107,8 @@ func addMeta(q *api.PinSearch, values url.Values) {
 	}
 }
 
-// items splits comma lists, of which there may be several; empty items count
-// for nothing.
-func items(values []string) []string {
+// splitLists flattens comma-separated lists and drops empty items.
+func splitLists(values []string) []string {
 	var out []string
 	for _, value := range values {
 		for item := range strings.SplitSeq(value, ",") {
@@ -121,7 +120,7 @@ func items(values []string) []string {
 	return out
 }
 
-// oneOf checks a word; "" is the first of them.
+// oneOf checks that text is one of words. The first word is the default.
 func oneOf[T ~string](name, text string, words ...T) (T, error) {
 	if text == "" {
 		return words[0], nil
@@ -136,7 +135,7 @@ func oneOf[T ~string](name, text string, words ...T) (T, error) {
 	return "", api.Errorf(api.CodeInvalid, "parameter %s: %q is not one of %s", name, text, strings.Join(all, ", "))
 }
 
-func moment(name, text string) (time.Time, error) {
+func parseTime(name, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}

@@ -12,20 +12,20 @@ import (
 
 const page = "../../docs/reference/pinsvc.md"
 
-// TestPage holds docs/reference/pinsvc.md to the table of routes.
+// TestPage checks docs/reference/pinsvc.md against the route table.
 func TestPage(t *testing.T) {
 	var rows, list [][]string
 	for _, o := range (&server{}).operations() {
-		rows = append(rows, []string{"`" + o.Method + " " + o.Path + "`", o.Does})
+		rows = append(rows, []string{"`" + o.Method + " " + o.Path + "`", o.Summary})
 		for _, p := range o.Params {
-			list = append(list, []string{"`" + p.Name + "`", string(p.Kind), p.Means})
+			list = append(list, []string{"`" + p.Name + "`", string(p.Kind), p.Description})
 		}
 	}
-	refdoc.Table(t, page, []string{"route", "does"}, rows)
-	refdoc.Table(t, page, []string{"parameter", "is", "means"}, list)
+	refdoc.Table(t, page, []string{"route", "description"}, rows)
+	refdoc.Table(t, page, []string{"parameter", "type", "description"}, list)
 }
 
-// The table has the parameters that are read, and no others.
+// The route table declares exactly the parameters that are read.
 func TestParametersAreRead(t *testing.T) {
 	src, err := os.ReadFile("read.go")
 	if err != nil {
@@ -45,7 +45,7 @@ func TestParametersAreRead(t *testing.T) {
 	}
 	for _, name := range read {
 		if !slices.ContainsFunc(params, func(p route.Param) bool { return p.Name == name }) {
-			t.Errorf("the parameter %s does not stand in the table", name)
+			t.Errorf("the parameter %s is not declared", name)
 		}
 	}
 }

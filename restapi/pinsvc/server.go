@@ -22,21 +22,20 @@ import (
 )
 
 const (
-	// maxBody bounds the JSON of one pin; metadata and origins of the allowed
-	// size fit many times.
+	// maxBody limits a request body. It is far above the limits on metadata and origins.
 	maxBody     = 256 << 10
 	maxKeyBytes = 256
 
-	// replaceWait is how long a replace request waits for the new pin. Most share nearly all
-	// blocks with the old one, which then need not be remembered on disk for a later unpin.
+	// replaceWait is how long a replace request waits for the new pin. Most new pins share nearly all
+	// blocks with the old one and finish in time, which avoids persisting a deferred unpin.
 	replaceWait = 250 * time.Millisecond
 )
 
-// Config is what New may be told; its zero value works.
+// Config holds the settings of New.
 type Config struct {
-	// Logger gets faults of ours with their request id. nil: nothing is logged.
+	// Logger receives internal errors with their request ID. If it is nil, nothing is logged.
 	Logger *slog.Logger
-	// Replacements are for clients that replace pins.
+	// Replacements is required to serve replace requests.
 	Replacements Replacements
 }
 
@@ -46,8 +45,8 @@ type server struct {
 	log          *slog.Logger
 }
 
-// New returns the handler of the API, which has its routes at the root.
-// Listening, TLS and the check of access tokens are its caller's.
+// New returns the handler of the API, with its routes at the root. The caller is responsible for
+// listening, TLS and authentication.
 func New(service Service, config Config) http.Handler {
 	s := &server{service: service, replacements: config.Replacements, log: config.Logger}
 	if s.log == nil {
@@ -59,21 +58,17 @@ func New(service Service, config Config) http.Handler {
 		if o.Method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
-		r.HandleFunc(o.Path, o.serve).Methods(methods...)
+		r.HandleFunc(o.Path, func(w http.ResponseWriter, req *http.Request) {
+			route.Serves(w, o.Path)
+
+			o.serve(w, req)
+		}).Methods(methods...)
 	}
-	r.Use(func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-			if template, err := mux.CurrentRoute(req).GetPathTemplate(); err == nil {
-				route.Serves(w, template)
-			}
-			next.ServeHTTP(w, req)
-		})
-	})
 	r.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, api.Errorf(api.CodeNotFound, "there is nothing at %s", r.URL.Path))
+		s.fail(w, r, api.Errorf(api.CodeNotFound, "no such route: %s", r.URL.Path))
 	})
 	r.MethodNotAllowedHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		writeError(w, http.StatusMethodNotAllowed, "METHOD_NOT_ALLOWED", r.Method+" is not possible on "+r.URL.Path)
+		writeError(w, http.StatusMethodNotAllowed, "METHOD_NOT_ALLOWED", r.Method+" is not allowed on "+r.URL.Path)
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -93,11 +88,11 @@ func (s *server) create(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	s.answer(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
+	s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 }
 
-// statusOf asks the peers. The pin is committed: when they cannot be asked, it
-// is queued as far as anybody knows.
+// statusOf returns the status of a committed pin. If the peers cannot be queried, it reports the
+// pin as queued.
 func (s *server) statusOf(ctx context.Context, pin api.Pin) pinStatus {
 	info, err := s.service.Status(ctx, pin.Cid, false)
 	if err != nil {
@@ -117,13 +112,12 @@ func (s *server) get(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	s.answer(w, r, http.StatusOK, newStatus(pin, info))
+	s.respond(w, r, http.StatusOK, newStatus(pin, info))
 }
 
-// replace pins the new CID, and lets go of the old one when that is whole: until
-// then the old pin alone keeps what both share from being collected. What takes
-// longer than replaceWait is finished later; the same request once more finishes
-// it, too, through any peer. For all other requests the old pin is gone at once.
+// replace pins the new CID and unpins the old one once the new pin is complete. Until then the old
+// pin protects the shared blocks from GC, but is hidden from other requests. If that takes longer
+// than replaceWait, it is finished in the background, or by repeating the request on any peer.
 func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 	old, err := s.lookUp(r)
 	if err != nil {
@@ -139,15 +133,16 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, errNoRequest(r))
 		return
 	}
-	other := !old.Cid.Equals(body.Cid.Cid) // which somebody else may have pinned already
-	if other && old.Protect {              // before anything is changed
-		s.fail(w, r, api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new one beside it", old.Cid))
+	other := !old.Cid.Equals(body.Cid.Cid) // the new CID may already be pinned
+	if other && old.Protect {              // check before changing anything
+		s.fail(w, r, api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new CID separately",
+			old.Cid))
 		return
 	}
 	if _, err := s.service.Allocation(r.Context(), body.Cid); !other || errors.Is(err, api.ErrNotFound) {
-		options.UserAllocations = s.holders(r.Context(), old) // they have most of the blocks already
+		options.UserAllocations = s.holders(r.Context(), old) // they already have most of the blocks
 		for _, option := range api.Options {
-			if (option.Since > 0 || option.InMeta) && option.Open(&options) { // what was not said stays
+			if (option.Since > 0 || option.InMeta) && option.Open(&options) { // inherit options that are not set
 				option.Copy(&options, &old.PinOptions)
 			}
 		}
@@ -158,23 +153,23 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !other {
-		s.answer(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
+		s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 		return
 	}
-	stays := s.replacements.Finish(r.Context(), s.replacements.Begin(r.Context(), old, result.Pin.Cid), result.Pin.Cid, replaceWait)
+	stillPinned := s.replacements.Finish(r.Context(), s.replacements.Begin(r.Context(), old, result.Pin.Cid), result.Pin.Cid, replaceWait)
 	status := s.statusOf(r.Context(), result.Pin)
-	if stays != "" {
-		status.tell(stays)
+	if stillPinned != "" {
+		status.prependDetails(stillPinned)
 	}
-	s.answer(w, r, http.StatusAccepted, status)
+	s.respond(w, r, http.StatusAccepted, status)
 }
 
-// holders are the peers that hold a pin, without those that were removed: they stay with
-// it for as long as they may have the last copy, and nothing new can be given to them.
+// holders returns the allocations of a pin that are still members. A removed peer stays allocated
+// while it may have the last copy, but cannot take new pins.
 func (s *server) holders(ctx context.Context, pin api.Pin) []peer.ID {
 	info, err := s.service.Status(ctx, pin.Cid, false)
 	if err != nil {
-		return nil // then the cluster chooses
+		return nil // let the cluster choose
 	}
 	return slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
 		_, member := info.PeerMap[id.String()]
@@ -206,8 +201,8 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusAccepted)
 }
 
-// catchUp waits until this peer shows what was acknowledged before, by any peer:
-// a client's requests may each reach another one (INV-MINE).
+// catchUp waits until this peer has applied every acknowledged write, because a client's requests
+// may each reach a different peer (INV-MINE).
 func (s *server) catchUp(ctx context.Context) error {
 	_, err := s.service.ReadAt(ctx, api.ReadPoint{Consistent: true})
 	return err
@@ -227,7 +222,7 @@ func errNoRequest(r *http.Request) error {
 	return api.Errorf(api.CodeNotFound, "there is no pin request %q", mux.Vars(r)["requestid"])
 }
 
-// lookUp is find, including replaced pins. What is not a CID was never a request id of ours.
+// lookUp is like find, but includes replaced pins.
 func (s *server) lookUp(r *http.Request) (api.Pin, error) {
 	c, err := api.DecodeCid(mux.Vars(r)["requestid"])
 	if err != nil {
@@ -243,15 +238,15 @@ func (s *server) lookUp(r *http.Request) (api.Pin, error) {
 	return pin, err
 }
 
-// requestID makes a repeat with one Idempotency-Key safe. It is bound to the
-// whole request: a key used twice for different pins makes two pins.
+// requestID derives an idempotency ID from the Idempotency-Key and the entire request, so reusing a
+// key for a different pin creates that pin.
 func requestID(r *http.Request, body pinBody) (string, error) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" {
 		return rand.Text(), nil
 	}
 	if len(key) > maxKeyBytes {
-		return "", api.Errorf(api.CodeInvalid, "the Idempotency-Key header has %d bytes; at most %d are allowed", len(key), maxKeyBytes)
+		return "", api.Errorf(api.CodeInvalid, "the Idempotency-Key header has %d bytes; the limit is %d", len(key), maxKeyBytes)
 	}
 	data, err := json.Marshal(body)
 	if err != nil {
@@ -261,18 +256,18 @@ func requestID(r *http.Request, body pinBody) (string, error) {
 	return hex.EncodeToString(sum[:16]), nil
 }
 
-func (s *server) answer(w http.ResponseWriter, r *http.Request, status int, value any) {
+func (s *server) respond(w http.ResponseWriter, r *http.Request, status int, value any) {
 	data, err := json.Marshal(value)
 	if err != nil {
-		s.fail(w, r, api.Errorf(api.CodeInternal, "encode the answer: %w", err))
+		s.fail(w, r, api.Errorf(api.CodeInternal, "encode the response: %w", err))
 		return
 	}
 	w.WriteHeader(status)
-	// A failing write means that the client is gone: nobody is left to tell.
+	// A write fails only if the client has disconnected.
 	_, _ = w.Write(append(data, '\n'))
 }
 
-// fail answers with an error in the form of the specification.
+// fail writes an error in the format of the specification.
 func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	e := api.AsError(err)
 	status, reason := e.Code.HTTPStatus(), strings.ToUpper(string(e.Code))
@@ -285,7 +280,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 			s.log.Error("request failed", "request_id", w.Header().Get("X-Request-Id"), "method", r.Method, "path", r.URL.Path, "error", e.Message)
 		}
 	case api.CodeNotEnoughPeers:
-		status = http.StatusServiceUnavailable // 409 tells users of this API that they have not paid
+		status = http.StatusServiceUnavailable // in this API, 409 means insufficient funds
 	}
 	writeError(w, status, reason, e.Message)
 }
@@ -301,4 +296,29 @@ func writeError(w http.ResponseWriter, status int, reason, details string) {
 	data, _ := json.Marshal(body) // strings always encode
 	w.WriteHeader(status)
 	_, _ = w.Write(append(data, '\n'))
+}
+
+func (s *server) list(w http.ResponseWriter, r *http.Request) {
+	q, err := parseList(r)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	if err := s.catchUp(r.Context()); err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	found, err := s.service.Search(r.Context(), q)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	page := struct {
+		Count   int         `json:"count"`
+		Results []pinStatus `json:"results"`
+	}{Count: found.Count, Results: []pinStatus{}}
+	for _, row := range found.Pins {
+		page.Results = append(page.Results, newStatus(row.Pin, row.Status))
+	}
+	s.respond(w, r, http.StatusOK, page)
 }

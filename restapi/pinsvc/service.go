@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Replacements let go of pins that others replace.
+// Replacements removes pins once the pins that replace them are safely stored.
 type Replacements interface {
-	// Begin marks old as what next replaces, and returns it so.
+	// Begin marks old as replaced by next and returns the updated pin.
 	Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin
-	// Finish lets go of old, as Begin returned it, once next is as safe. What takes
-	// longer than patience is done later, over restarts, too. It returns why old is
-	// pinned still; "": it is not.
-	Finish(ctx context.Context, old api.Pin, next api.Cid, patience time.Duration) string
+	// Finish unpins old, as returned by Begin, once next is equally well replicated. After timeout it
+	// returns and continues in the background, also across restarts. The result says why old is still
+	// pinned, or is empty if it is not.
+	Finish(ctx context.Context, old api.Pin, next api.Cid, timeout time.Duration) string
 }
 
 // discarder is implemented by Replacements that can finish a replacement early.
@@ -23,14 +23,14 @@ type discarder interface {
 	Discard(ctx context.Context, next api.Cid) error
 }
 
-// Service is what the API asks of the cluster.
+// Service is the cluster as the API uses it.
 type Service interface {
-	// ReadAt returns once reads of this peer show what is asked for.
+	// ReadAt waits until local reads satisfy the read point.
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 	Allocation(context.Context, api.Cid) (api.Pin, error)
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
-	// Search finds the latest pins that meet conditions.
+	// Search returns the most recent pins that meet the conditions.
 	Search(context.Context, api.PinSearch) (api.FoundPins, error)
 }

@@ -23,12 +23,11 @@ type pinBody struct {
 	Meta    map[string]string `json:"meta,omitempty"`
 }
 
-// metaPrefix begins the keys of meta that say an option of the cluster, under the name
-// that its parameter has in the REST API: the specification has no place for these.
+// metaPrefix marks meta keys that set a cluster pin option, for which the specification has no
+// field. The rest of the key is the name of the REST API parameter.
 const metaPrefix = "holdfast-"
 
-// options checks a body and turns it into a wish; replication is the
-// cluster's default.
+// options validates the body and converts it to pin options.
 func (b pinBody) options() (api.PinOptions, error) {
 	if !b.Cid.Defined() {
 		return api.PinOptions{}, api.Errorf(api.CodeInvalid, "the cid is missing")
@@ -36,7 +35,7 @@ func (b pinBody) options() (api.PinOptions, error) {
 	if utf8.RuneCountInString(b.Name) > maxName {
 		return api.PinOptions{}, api.Errorf(api.CodeInvalid, "the name is longer than %d characters", maxName)
 	}
-	o := api.PinOptions{Name: b.Name, Mode: api.ModeRecursive, Metadata: b.Meta, Origins: usable(b.Origins)}
+	o := api.PinOptions{Name: b.Name, Mode: api.ModeRecursive, Metadata: b.Meta, Origins: selectOrigins(b.Origins)}
 	for _, option := range api.Options {
 		for _, param := range option.Params {
 			text, given := b.Meta[metaPrefix+param.Name]
@@ -55,29 +54,29 @@ func (b pinBody) options() (api.PinOptions, error) {
 type pinStatus struct {
 	RequestID string            `json:"requestid"`
 	Status    api.ServiceStatus `json:"status"`
-	Created   instant           `json:"created"`
+	Created   fixedTime         `json:"created"`
 	Pin       pinBody           `json:"pin"`
 	Delegates []string          `json:"delegates"`
 	Info      map[string]string `json:"info,omitempty"`
 }
 
-// instant is a time with all its digits: such texts sort as the times do, and parsers that
-// want three digits or six find six.
-type instant time.Time
+// fixedTime is encoded with exactly six fractional digits, so that the strings sort chronologically
+// and strict parsers accept them.
+type fixedTime time.Time
 
-func (i instant) MarshalJSON() ([]byte, error) {
+func (i fixedTime) MarshalJSON() ([]byte, error) {
 	return []byte(time.Time(i).UTC().Format(`"2006-01-02T15:04:05.000000Z"`)), nil
 }
 
 func newStatus(pin api.Pin, info api.GlobalPinInfo) pinStatus {
-	s := pinStatus{RequestID: pin.Cid.String(), Status: api.ServiceStatusOf(pin, info), Created: instant(pin.Requested()),
+	s := pinStatus{RequestID: pin.Cid.String(), Status: api.ServiceStatusOf(pin, info), Created: fixedTime(pin.Requested()),
 		Pin: pinBody{Cid: pin.Cid, Name: pin.Name, Meta: pin.Metadata}, Delegates: delegates(info)}
 	for _, origin := range pin.Origins {
 		s.Pin.Origins = append(s.Pin.Origins, origin.String())
 	}
 	if s.Status != api.ServicePinned {
 		for _, p := range info.PeerMap {
-			if p.Error != "" && s.Info["status_details"] < p.Error { // one of them, always the same
+			if p.Error != "" && s.Info["status_details"] < p.Error { // choose one error deterministically
 				s.Info = map[string]string{"status_details": p.Error}
 			}
 		}
@@ -85,17 +84,16 @@ func newStatus(pin api.Pin, info api.GlobalPinInfo) pinStatus {
 	return s
 }
 
-// tell puts a sentence before what info says already.
-func (s *pinStatus) tell(text string) {
+// prependDetails puts text before the existing status details.
+func (s *pinStatus) prependDetails(text string) {
 	if fault := s.Info["status_details"]; fault != "" {
 		text += "; " + fault
 	}
 	s.Info = map[string]string{"status_details": text}
 }
 
-// delegates are addresses of the IPFS nodes that shall hold the pin, each
-// node's first before any node's second: a client connects to them to hand
-// over the blocks.
+// delegates returns addresses of the holders' IPFS nodes, to which a client connects to provide the
+// blocks. The nodes' addresses are interleaved, so that truncation keeps some of each.
 func delegates(info api.GlobalPinInfo) []string {
 	var perPeer [][]string
 	longest := 0

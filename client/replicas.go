@@ -10,19 +10,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Copies asks how the cluster moves copies of pins between its peers, how much they are,
-// and whether they are whole. Every Client has its methods.
+// Copies groups the operations on replicas: repair, maintenance, rebalance, scrub, usage, storage
+// proofs and policy. It is embedded in Client.
 type Copies struct{ s *sender }
 
-// Repair tells what moves, and what holds it up.
+// Repair returns the progress of repair and what is blocking it.
 func (c Copies) Repair(ctx context.Context) (api.Repair, error) {
-	var out api.Repair
-	_, err := c.s.document(ctx, call{method: http.MethodGet, path: "/repair"}, &out)
-	return out, err
+	return fetch[api.Repair](ctx, c.s, call{method: http.MethodGet, path: "/repair"})
 }
 
-// Maintain lists the maintenance that there is, and begins or ends one if the request
-// says so.
+// Maintain optionally begins or ends a maintenance window, and lists the windows.
 func (c Copies) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
 	if err := req.Validate(); err != nil {
 		return nil, err
@@ -40,13 +37,11 @@ func (c Copies) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api
 	if req.Peer != "" && method != http.MethodGet {
 		q.Set("peer", req.Peer.String())
 	}
-	var out []api.Maintenance
-	_, err := c.s.document(ctx, call{method: method, path: "/maintenance", query: q}, &out)
-	return out, err
+	return fetch[[]api.Maintenance](ctx, c.s, call{method: method, path: "/maintenance", query: q})
 }
 
-// Rebalance tells how full the peers are and how far it is to make them equally full. The
-// request may begin or cancel that, or ask what it would move.
+// Rebalance optionally plans, begins or cancels a rebalance, and returns the peers' utilization and
+// the progress.
 func (c Copies) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
 	at := call{method: http.MethodGet, path: "/rebalance"}
 	switch req {
@@ -58,15 +53,12 @@ func (c Copies) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Re
 	case api.RebalanceRequest{Cancel: true}:
 		at.method = http.MethodDelete
 	default:
-		return api.Rebalance{}, api.Errorf(api.CodeInvalid, "a rebalance is planned, begun or cancelled, one at a time")
+		return api.Rebalance{}, api.Errorf(api.CodeInvalid, "only one of plan, begin and cancel can be requested at a time")
 	}
-	var out api.Rebalance
-	_, err := c.s.document(ctx, at, &out)
-	return out, err
+	return fetch[api.Rebalance](ctx, c.s, at)
 }
 
-// Scrub tells how far the peers are with reading again what their pins need. The request
-// may start or pause that.
+// Scrub optionally starts or pauses scrubs, and returns their progress.
 func (c Copies) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub, error) {
 	if err := req.Validate(); err != nil {
 		return nil, err
@@ -84,39 +76,33 @@ func (c Copies) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub, e
 	if req.Peer != "" {
 		at.query.Set("peer", req.Peer.String())
 	}
-	var out []api.Scrub
-	_, err := c.s.document(ctx, at, &out)
-	return out, err
+	return fetch[[]api.Scrub](ctx, c.s, at)
 }
 
-// Usage tells how much the pins that a filter selects are, in all and on each peer. Its
-// After and Limit do not count.
+// Usage returns the size of the pins that filter selects, in total and per peer. It ignores After and
+// Limit.
 func (c Copies) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
-	var out api.Usage
-	_, err := c.s.document(ctx, call{method: http.MethodGet, path: "/usage", query: filterQuery(filter, "type")}, &out)
-	return out, err
+	return fetch[api.Usage](ctx, c.s, call{method: http.MethodGet, path: "/usage", query: filterQuery(filter, "type")})
 }
 
-// Sizes yields the pins that a filter selects, each with how much it is. The holders are
-// asked for that, so it takes longer than Allocations.
+// Sizes yields the pins that filter selects, with their sizes. It queries the holders, so it is
+// slower than Allocations.
 func (c Copies) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
 	q := listQuery(filter)
 	setBool(q, "size", true)
 	return listing[api.SizedPin](ctx, c.s, call{method: http.MethodGet, path: "/allocations", query: q, optional: []string{"size"}})
 }
 
-// Prove has the holders of a pin show that they have it. A nonce of one's own is one that
-// nobody in the cluster can have known before; "": the peer that is asked makes one.
+// Prove collects storage proofs from the holders of a pin. Supply a random nonce to be sure that no
+// peer knew it in advance; if it is empty, the peer generates one.
 func (c Copies) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
-	var out api.Proof
 	q := url.Values{}
 	setText(q, "nonce", in.Nonce)
-	_, err := c.s.document(ctx, call{method: http.MethodGet, path: "/pins/" + in.Cid.String() + "/proof", query: q}, &out)
-	return out, err
+	return fetch[api.Proof](ctx, c.s, call{method: http.MethodGet, path: "/pins/" + in.Cid.String() + "/proof", query: q})
 }
 
-// Policy tells which defaults new pins get, and how far the others follow them. The
-// request may begin or cancel to change these, or ask what that would take.
+// Policy optionally previews, begins or cancels applying the default policy to existing pins, and
+// returns the policy and the progress.
 func (c Copies) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	if err := req.Validate(); err != nil {
 		return api.PolicyChange{}, err
@@ -134,7 +120,5 @@ func (c Copies) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyCh
 		at.query.Set("from-min", strconv.Itoa(req.FromMin))
 		at.query.Set("from-max", strconv.Itoa(req.FromMax))
 	}
-	var out api.PolicyChange
-	_, err := c.s.document(ctx, at, &out)
-	return out, err
+	return fetch[api.PolicyChange](ctx, c.s, at)
 }

@@ -20,8 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// dial opens a connection to a server of the API, for clients that are not
-// net/http's.
+// dial opens a raw connection to a test server.
 func dial(t *testing.T, service *fake.Service) net.Conn {
 	t.Helper()
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{}))
@@ -36,7 +35,7 @@ func connect(t *testing.T, server *httptest.Server) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(2 * time.Minute)) // of a test that hangs
+	_ = conn.SetDeadline(time.Now().Add(2 * time.Minute)) // in case the test hangs
 	return conn
 }
 
@@ -51,7 +50,7 @@ func readResponse(t *testing.T, conn net.Conn) (*http.Response, string, error) {
 	return resp, string(data), err
 }
 
-// INV-END: a client that asked for nothing sees no clean end after an error.
+// INV-END: a client that asked for neither an end mark nor trailers sees no clean end after an error.
 func TestNoCleanEndAfterAnError(t *testing.T) {
 	broke := api.Errorf(api.CodeNoSpace, "the disk broke")
 	fails := true
@@ -104,7 +103,7 @@ func upload(files, size int) (contentType string, body []byte) {
 	return w.FormDataContentType(), buf.Bytes()
 }
 
-// post sends a whole request before it reads a byte of the answer.
+// post sends the entire request before it reads the response.
 func post(t *testing.T, conn net.Conn, target, contentType string, body []byte) (*http.Response, string, error) {
 	t.Helper()
 	send(t, conn, target, contentType, body)
@@ -145,8 +144,8 @@ func TestAddSendsBeforeItReads(t *testing.T) {
 	}
 }
 
-// An error that is known early reaches a client that still sends.
-func TestEarlyErrorIsHeard(t *testing.T) {
+// An early error reaches a client that is still sending.
+func TestEarlyErrorReachesClient(t *testing.T) {
 	service := &fake.Service{OnAdd: func(r *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		if _, err := r.NextPart(); err != nil {
 			return err
@@ -164,8 +163,8 @@ func TestEarlyErrorIsHeard(t *testing.T) {
 	}
 }
 
-// Who follows a collection of garbage hears of each step as it is made.
-func TestGarbageIsFollowed(t *testing.T) {
+// GC progress is streamed step by step.
+func TestGCProgress(t *testing.T) {
 	heard := make(chan struct{})
 	service := &fake.Service{OnRepoGC: func(local bool) iter.Seq2[api.RepoGCStep, error] {
 		return func(yield func(api.RepoGCStep, error) bool) {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// refusingConn breaks for writing in the middle of an upload; what the peer has
-// said arrives a moment later.
+// refusingConn fails a write in the middle of an upload. The peer's response arrives shortly after.
 type refusingConn struct {
 	net.Conn
 	wrote  int
@@ -43,7 +42,7 @@ func (c *refusingConn) Read(p []byte) (int, error) {
 
 func (c *refusingConn) Close() error { return nil }
 
-// A refusal is heard although the upload breaks before it arrives.
+// An error response is reported even if the upload fails before it arrives.
 func TestRefusalAfterABrokenWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const body = `{"code":507,"message":"the disk is full","reason":"no_space"}`

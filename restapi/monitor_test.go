@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// What clients of the incumbent parse of the answers for operators.
+// The monitoring responses are what IPFS Cluster clients parse.
 func TestObserverJSON(t *testing.T) {
 	service := exampleService()
 	for name, target := range map[string]string{"graph": "/health/graph", "bandwidth": "/health/bandwidth",

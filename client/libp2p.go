@@ -25,10 +25,9 @@ import (
 
 const handshakeTimeout = 5 * time.Second
 
-// throughLibp2p makes a dialer of one that reaches a peer's address: each of its
-// connections carries one stream to that peer, and to no other. A whole libp2p host
-// would have to be closed, and is three times as large.
-func throughLibp2p(dial dialer, to peer.ID, secret []byte) dialer {
+// libp2pDialer wraps a TCP dialer so that each connection carries one libp2p stream to the given
+// peer. This avoids a full libp2p host, which would need closing and is three times as large.
+func libp2pDialer(dial dialer, to peer.ID, secret []byte) dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		raw, err := dial(ctx, network, addr)
 		if err != nil {
@@ -46,7 +45,7 @@ func throughLibp2p(dial dialer, to peer.ID, secret []byte) dialer {
 }
 
 func openStream(ctx context.Context, raw net.Conn, to peer.ID, secret []byte) (net.Conn, error) {
-	// Nobody knows a client by its key, so each connection has its own.
+	// The client's identity is not used, so each connection gets a new key.
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -57,7 +56,7 @@ func openStream(ctx context.Context, raw net.Conn, to peer.ID, secret []byte) (n
 		return nil, err
 	}
 	if len(secret) == 0 {
-		secret = nil // libp2p tells them apart
+		secret = nil // libp2p treats only nil as no secret
 	}
 	up, err := upgrader.New([]sec.SecureTransport{secure}, muxers, secret, nil, nil)
 	if err != nil {
@@ -67,40 +66,42 @@ func openStream(ctx context.Context, raw net.Conn, to peer.ID, secret []byte) (n
 	if err != nil {
 		return nil, err
 	}
-	// A wrong secret cannot be told from noise: the other side never answers.
-	unheard := func(err error) error {
-		return fmt.Errorf("no libp2p with %s there, or with another secret (give that of its restapi.libp2p_secret: --secret), or it has no room for more clients now: %w", to, err)
+	// A wrong secret looks like any other handshake failure.
+	handshakeError := func(err error) error {
+		return fmt.Errorf("libp2p handshake with %s failed: check the address and that --secret matches "+
+			"its restapi.libp2p_secret; the peer may also be at its connection limit: %w", to, err)
 	}
 	conn, err := up.Upgrade(ctx, nil, below, network.DirOutbound, to, &network.NullScope{})
 	if err != nil {
-		return nil, unheard(err)
+		return nil, handshakeError(err)
 	}
 	opened, err := conn.OpenStream(ctx)
 	if err != nil {
-		return nil, unheard(err)
+		return nil, handshakeError(err)
 	}
 	deadline, _ := ctx.Deadline()
 	if err := opened.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
 	if err := multistream.SelectProtoOrFail(protocol.ID(api.HTTPProtocol), opened); err != nil {
-		return nil, fmt.Errorf("%s does not serve its REST API there (restapi.libp2p_listen says where), or has no room for more clients now: %w", to, err)
+		return nil, fmt.Errorf("%s does not serve its REST API on this address (see restapi.libp2p_listen), or is at its connection limit: %w",
+			to, err)
 	}
 	return &stream{opened, conn, raw}, opened.SetDeadline(time.Time{})
 }
 
-// stream is a connection that carries nothing else.
+// stream adapts a libp2p stream, which has its own connection, to net.Conn.
 type stream struct {
 	network.MuxedStream
 	conn transport.CapableConn
 	raw  net.Conn
 }
 
-// LocalAddr is this machine's end.
+// LocalAddr implements net.Conn.
 func (s *stream) LocalAddr() net.Addr { return s.raw.LocalAddr() }
 
-// RemoteAddr is the peer's.
+// RemoteAddr implements net.Conn.
 func (s *stream) RemoteAddr() net.Addr { return s.raw.RemoteAddr() }
 
-// Close ends the stream and what carries it.
+// Close closes the stream and its connection.
 func (s *stream) Close() error { return errors.Join(s.MuxedStream.Close(), s.conn.Close()) }
