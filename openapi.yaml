@@ -1,4 +1,4 @@
-# Made from the table of routes in restapi/routes.go by its tests: make references.
+# Generated from the route table in restapi/routes.go. Do not edit; run: make references
 openapi: 3.1.0
 info:
   license:
@@ -33,12 +33,12 @@ paths:
           name: chunker
           schema:
             type: string
-        - description: 'default: true with CID version 1'
+        - description: 'store leaves as raw blocks; default: true with CID version 1'
           in: query
           name: raw-leaves
           schema:
             type: boolean
-        - description: '`0` or `1`; default: 0, with another hash than the default 1'
+        - description: '`0` or `1`; default: 0, or 1 if the hash is not `sha2-256`'
           in: query
           name: cid-version
           schema:
@@ -48,81 +48,81 @@ paths:
           name: hash
           schema:
             type: string
-        - description: put a folder around all
+        - description: wrap the files in a directory
           in: query
           name: wrap-with-directory
           schema:
             type: boolean
-        - description: write to one holder alone, the asked peer if it can be one; the others fetch
+        - description: write to one holder only, preferably this peer; the other holders fetch from it
           in: query
           name: local
           schema:
             type: boolean
-        - description: tell of bytes as they are read
+        - description: also stream the number of bytes read
           in: query
           name: progress
           schema:
             type: boolean
-        - description: 'false: answer with one array at the end'
+        - description: 'if false, return one JSON array at the end; default: true'
           in: query
           name: stream-channels
           schema:
             type: boolean
-        - description: write the blocks and pin nothing
+        - description: write the blocks without pinning them
           in: query
           name: no-pin
           schema:
             type: boolean
-        - description: tell the CIDs and write nothing
+        - description: compute the CIDs without writing anything
           in: query
           name: only-hash
           schema:
             type: boolean
-        - description: kept for clients of IPFS Cluster, without effect
+        - description: accepted for compatibility with IPFS Cluster; has no effect
           in: query
           name: recursive
           schema:
             type: boolean
-        - description: likewise
+        - description: accepted for compatibility with IPFS Cluster; has no effect
           in: query
           name: hidden
           schema:
             type: boolean
-        - description: refused when true
+        - description: not supported; must be false
           in: query
           name: shard
           schema:
             type: boolean
-        - description: refused when true
+        - description: not supported; must be false
           in: query
           name: nocopy
           schema:
             type: boolean
-        - $ref: '#/components/parameters/options-name'
-        - $ref: '#/components/parameters/options-mode'
-        - $ref: '#/components/parameters/options-max-depth'
-        - $ref: '#/components/parameters/options-replication-min'
-        - $ref: '#/components/parameters/options-replication-max'
-        - $ref: '#/components/parameters/options-replication'
-        - $ref: '#/components/parameters/options-shard-size'
-        - $ref: '#/components/parameters/options-user-allocations'
-        - $ref: '#/components/parameters/options-expire-in'
-        - $ref: '#/components/parameters/options-expire-at'
-        - $ref: '#/components/parameters/options-meta-KEY'
-        - $ref: '#/components/parameters/options-pin-update'
-        - $ref: '#/components/parameters/options-origins'
-        - $ref: '#/components/parameters/options-priority'
-        - $ref: '#/components/parameters/options-protect'
-        - $ref: '#/components/parameters/options-require'
-        - $ref: '#/components/parameters/options-avoid'
-        - $ref: '#/components/parameters/options-spread-by'
-        - $ref: '#/components/parameters/options-max-size'
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
       requestBody:
         content:
           multipart/form-data:
             schema:
               type: object
-        description: a part for each file and folder, with its path as the file name
+        description: one part per file and directory, with its path as the file name
         required: true
       responses:
         "200":
@@ -140,9 +140,9 @@ paths:
                   - items:
                       $ref: '#/components/schemas/AddedOutput'
                     type: array
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "409":
           content:
             application/json:
@@ -190,34 +190,34 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Adds files and pins them. Each file and folder is answered when it is done, the root last.
+          description: error
+      summary: Adds files and pins them. Each file and directory is reported when it is complete, the root last.
   /allocations:
     get:
       operationId: getAllocations
       parameters:
-        - description: the same as `type`
+        - description: synonym of `type`
           in: query
           name: filter
           schema:
             type: string
-        - description: 'tell of each pin how much it is, as `blocks` and `bytes`: its holders are asked, which takes longer'
+        - description: add each pin's size as `blocks` and `bytes`; slower, because the holders are queried
           in: query
           name: size
           schema:
             type: boolean
-        - $ref: '#/components/parameters/selection-name'
-        - $ref: '#/components/parameters/selection-name-prefix'
-        - $ref: '#/components/parameters/selection-meta-KEY'
-        - $ref: '#/components/parameters/selection-peer'
-        - $ref: '#/components/parameters/selection-type'
-        - $ref: '#/components/parameters/selection-created-after'
-        - $ref: '#/components/parameters/selection-created-before'
-        - $ref: '#/components/parameters/pages-after'
-        - $ref: '#/components/parameters/pages-limit'
-        - $ref: '#/components/parameters/pages-count'
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/filter-name'
+        - $ref: '#/components/parameters/filter-name-prefix'
+        - $ref: '#/components/parameters/filter-meta-KEY'
+        - $ref: '#/components/parameters/filter-peer'
+        - $ref: '#/components/parameters/filter-type'
+        - $ref: '#/components/parameters/filter-created-after'
+        - $ref: '#/components/parameters/filter-created-before'
+        - $ref: '#/components/parameters/pagination-after'
+        - $ref: '#/components/parameters/pagination-limit'
+        - $ref: '#/components/parameters/pagination-count'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -248,9 +248,9 @@ paths:
                   - $ref: '#/components/schemas/Pin'
                   - $ref: '#/components/schemas/SizedPin'
                   - $ref: '#/components/schemas/Count'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "503":
           content:
             application/json:
@@ -262,8 +262,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists the pinset, in the order of the CIDs' bytes.
+          description: error
+      summary: Lists the pinset in CID byte order.
   /allocations/{cid}:
     get:
       operationId: getAllocationsCid
@@ -273,8 +273,8 @@ paths:
           required: true
           schema:
             type: string
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -302,7 +302,7 @@ paths:
                 user_allocations: null
               schema:
                 $ref: '#/components/schemas/Pin'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -320,8 +320,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Shows a pin as it stands in the pinset.
+          description: error
+      summary: Returns the pinset entry of a CID.
   /capabilities:
     get:
       operationId: getCapabilities
@@ -742,31 +742,31 @@ paths:
                     path: /monitor/metrics/{name}
               schema:
                 $ref: '#/components/schemas/Capabilities'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists the routes of the asked peer and the query parameters that each reads. A peer ignores other parameters, so check here before you rely on a new one.
+          description: error
+      summary: Lists this peer's routes and the query parameters that each supports. Unknown parameters are ignored, so check here before you rely on a new one.
   /changes:
     get:
       operationId: getChanges
       parameters:
-        - description: 'the log index; 0: all pins. It is required'
+        - description: log index, or 0 for all pins (required)
           in: query
           name: since
           schema:
             minimum: 0
             type: integer
-        - description: go on with what changes from now on
+        - description: keep the response open and stream new changes
           in: query
           name: follow
           schema:
             type: boolean
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -797,9 +797,9 @@ paths:
                   user_allocations: null
               schema:
                 $ref: '#/components/schemas/PinChange'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "410":
           content:
             application/json:
@@ -817,26 +817,26 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells which pins changed after a log index, as they are now. See [following the pinset](bulk.md).
+          description: error
+      summary: Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).
   /health:
     get:
       operationId: getHealth
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Says that the process serves. It wants no credentials.
+          description: error
+      summary: 'Liveness probe: succeeds while the process is serving. Needs no credentials.'
   /health/alerts:
     get:
       operationId: getHealthAlerts
       parameters:
-        - description: 'also those that are over, with their end: the last thousand that the asked peer has seen'
+        - description: list the last 1,000 alerts that this peer has seen, including resolved ones
           in: query
           name: history
           schema:
@@ -865,14 +865,14 @@ paths:
                   - items:
                       $ref: '#/components/schemas/AlertRecord'
                     type: array
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists what an operator should look at now, newest first.
+          description: error
+      summary: Lists the active alerts, newest first.
   /health/bandwidth:
     get:
       operationId: getHealthBandwidth
@@ -890,14 +890,14 @@ paths:
                 additionalProperties:
                   $ref: '#/components/schemas/Bandwidth'
                 type: object
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells what the asked peer has moved in the cluster swarm since it started, by protocol.
+          description: error
+      summary: Shows this peer's traffic in the cluster swarm since it started, by protocol.
   /health/graph:
     get:
       operationId: getHealthGraph
@@ -928,14 +928,14 @@ paths:
                     - 12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X
               schema:
                 $ref: '#/components/schemas/ConnectGraph'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells which peers, and which of their IPFS nodes, are connected. Every peer is asked; one that does not answer has no links.
+          description: error
+      summary: Shows the connections between peers and between their IPFS nodes. A peer that does not respond has no links.
   /health/ready:
     get:
       operationId: getHealthReady
@@ -948,7 +948,7 @@ paths:
                 reasons: []
               schema:
                 $ref: '#/components/schemas/Readiness'
-          description: done
+          description: success
         "503":
           content:
             application/json:
@@ -960,14 +960,14 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Says whether the peer can take writes: 200, or 503 with the reasons. Without credentials it only names them.'
+          description: error
+      summary: 'Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. Unauthenticated callers get only their names.'
   /id:
     get:
       operationId: getId
       parameters:
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -997,7 +997,7 @@ paths:
                 version: 0.1.0
               schema:
                 $ref: '#/components/schemas/ID'
-          description: done
+          description: success
         "503":
           content:
             application/json:
@@ -1009,18 +1009,18 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells who the asked peer is.
+          description: error
+      summary: Describes this peer.
   /ipfs/gc:
     post:
       operationId: postIpfsGc
       parameters:
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
             type: boolean
-        - description: 'answer with lines, as long as it takes: who waits, and each second how far the peer at work is'
+        - description: 'stream progress: first the waiting peers, then the current peer''s progress every second'
           in: query
           name: progress
           schema:
@@ -1040,14 +1040,14 @@ paths:
                 anyOf:
                   - $ref: '#/components/schemas/GlobalRepoGC'
                   - $ref: '#/components/schemas/RepoGCStep'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Collects garbage on the IPFS nodes, one after the other. When the client goes away the peer at work stops, and those after it do not begin.
+          description: error
+      summary: Runs garbage collection on the IPFS nodes, one at a time. If the client disconnects, the run stops.
   /ipfs/pins:
     get:
       operationId: getIpfsPins
@@ -1061,16 +1061,16 @@ paths:
                 name: docs
               schema:
                 $ref: '#/components/schemas/NodePin'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists the pins of the asked peer's IPFS node that the cluster did not make, such as those of a repository that was taken over from Kubo.
+          description: error
+      summary: 'Lists the pre-existing pins of this peer''s IPFS node: those that the cluster did not create, such as the pins of a repository taken over from Kubo.'
   /ipfs/pins/{cid}:
     delete:
       operationId: deleteIpfsPinsCid
@@ -1082,7 +1082,7 @@ paths:
             type: string
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1094,8 +1094,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Removes such a pin from the asked peer's IPFS node. What the cluster keeps stays.
+          description: error
+      summary: Removes a pre-existing pin from this peer's IPFS node. Content in the cluster's pinset is not affected.
   /ipfs/pins/handover:
     post:
       operationId: postIpfsPinsHandover
@@ -1108,7 +1108,7 @@ paths:
                 taken: 12
               schema:
                 $ref: '#/components/schemas/Handover'
-          description: done
+          description: success
         "503":
           content:
             application/json:
@@ -1120,13 +1120,13 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Removes those of such pins that the cluster keeps: on the asked peer, or whole on as many others as must have them.'
+          description: error
+      summary: Removes the pre-existing pins that the cluster now covers, either on this peer or with enough complete copies on other peers.
   /maintenance:
     delete:
       operationId: deleteMaintenance
       parameters:
-        - description: 'of this peer; default: of all'
+        - description: 'the peer; default: the entire cluster'
           in: query
           name: peer
           schema:
@@ -1145,7 +1145,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Maintenance'
                 type: array
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -1181,8 +1181,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Ends a maintenance.
+          description: error
+      summary: Ends a maintenance window.
     get:
       operationId: getMaintenance
       responses:
@@ -1199,7 +1199,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Maintenance'
                 type: array
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -1217,17 +1217,17 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists the maintenance that there is, and what ended by itself within the last day.
+          description: error
+      summary: Lists the active maintenance windows and those that expired within the last day.
     post:
       operationId: postMaintenance
       parameters:
-        - description: 'of this peer; default: of all'
+        - description: 'the peer; default: the entire cluster'
           in: query
           name: peer
           schema:
             type: string
-        - description: 'how long, such as `2h`, at most a week; default: `1h`'
+        - description: 'length of the window, such as `2h`, at most a week; default: `1h`'
           in: query
           name: for
           schema:
@@ -1246,7 +1246,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Maintenance'
                 type: array
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -1282,8 +1282,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Begins a maintenance, or gives it another end: nothing is moved away from a peer, or from any, until then. New pins are made all the same; and while it is of all peers, so are copies that pins need to have their minimum.'
+          description: error
+      summary: Starts or extends a maintenance window, during which no replicas are moved off the peer (or off any peer). New pins are still allocated. Cluster-wide maintenance still repairs pins below their minimum replication.
   /metrics:
     get:
       operationId: getMetrics
@@ -1293,14 +1293,14 @@ paths:
             text/plain:
               schema:
                 type: string
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Shows the peer's metrics for Prometheus.
+          description: error
+      summary: Returns this peer's Prometheus metrics.
   /monitor/metrics:
     get:
       operationId: getMonitorMetrics
@@ -1319,14 +1319,14 @@ paths:
                 items:
                   type: string
                 type: array
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Lists the names of what the peers report: `freespace`, `reposize`, `pinqueue`, `numpin`, `ping`, and `tag:KEY` for each tag.'
+          description: error
+      summary: 'Lists the metric names: `freespace`, `reposize`, `pinqueue`, `numpin`, `ping`, and `tag:KEY` for each tag.'
   /monitor/metrics/{name}:
     get:
       operationId: getMonitorMetricsName
@@ -1353,20 +1353,20 @@ paths:
                 items:
                   $ref: '#/components/schemas/Metric'
                 type: array
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Shows what the peers reported last under a name, without those that are down.
+          description: error
+      summary: Shows the latest value of a metric for each peer that is not down.
   /peers:
     get:
       operationId: getPeers
       parameters:
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -1396,9 +1396,9 @@ paths:
                 version: 0.1.0
               schema:
                 $ref: '#/components/schemas/ID'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "503":
           content:
             application/json:
@@ -1410,8 +1410,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells who the peers are. One that does not answer has an `error`.
+          description: error
+      summary: Lists the peers. A peer that does not respond has an `error`.
     post:
       operationId: postPeers
       responses:
@@ -1426,8 +1426,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Always fails, and says how peers join: with a token.'
+          description: error
+      summary: Always fails, with instructions for joining a peer with a token.
   /peers/{peer}:
     delete:
       operationId: deletePeersPeer
@@ -1437,14 +1437,14 @@ paths:
           required: true
           schema:
             type: string
-        - description: also if pins are lost with it, or no majority of the voters is left
+        - description: remove it even if pins would be lost or the remaining voters are not a quorum
           in: query
           name: force
           schema:
             type: boolean
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1474,8 +1474,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Removes a peer from the cluster. Its pins are given to others.
+          description: error
+      summary: Removes a peer from the cluster and reallocates its pins.
   /peers/{peer}/auto:
     post:
       operationId: postPeersPeerAuto
@@ -1487,7 +1487,7 @@ paths:
             type: string
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1517,8 +1517,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Leaves it to the leader whether a peer votes.
+          description: error
+      summary: Lets the leader decide whether a peer votes.
   /peers/{peer}/demote:
     post:
       operationId: postPeersPeerDemote
@@ -1530,7 +1530,7 @@ paths:
             type: string
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1560,8 +1560,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Wishes that a peer never votes.
+          description: error
+      summary: Requests that a peer be a learner, which never votes.
   /peers/{peer}/drain:
     delete:
       operationId: deletePeersPeerDrain
@@ -1582,7 +1582,7 @@ paths:
                 pins_left: 12
               schema:
                 $ref: '#/components/schemas/Drain'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -1618,8 +1618,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Ends the drain of a peer, which keeps what it still has.
+          description: error
+      summary: Cancels a drain. The peer keeps the pins that it still has.
     get:
       operationId: getPeersPeerDrain
       parameters:
@@ -1639,7 +1639,7 @@ paths:
                 pins_left: 12
               schema:
                 $ref: '#/components/schemas/Drain'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -1669,8 +1669,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Tells how far the drain of a peer is: its pins go to others, so that it can be removed.'
+          description: error
+      summary: Shows the progress of a drain, which moves a peer's pins to other peers so that it can be removed.
     post:
       operationId: postPeersPeerDrain
       parameters:
@@ -1690,7 +1690,7 @@ paths:
                 pins_left: 12
               schema:
                 $ref: '#/components/schemas/Drain'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -1726,8 +1726,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Begins to drain a peer, and answers how far that is.
+          description: error
+      summary: Starts draining a peer and returns the progress.
   /peers/{peer}/lead:
     post:
       operationId: postPeersPeerLead
@@ -1739,7 +1739,7 @@ paths:
             type: string
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1769,8 +1769,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Makes a voter the leader.
+          description: error
+      summary: Transfers leadership to a voter.
   /peers/{peer}/promote:
     post:
       operationId: postPeersPeerPromote
@@ -1782,7 +1782,7 @@ paths:
             type: string
       responses:
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "404":
           content:
             application/json:
@@ -1812,34 +1812,34 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Wishes that a peer votes.
+          description: error
+      summary: Requests that a peer be a Raft voter.
   /pinlist:
     get:
       operationId: getPinlist
       parameters:
-        - description: the same as `type`
+        - description: synonym of `type`
           in: query
           name: filter
           schema:
             type: string
-        - description: 'tell of each pin how much it is, as `blocks` and `bytes`: its holders are asked, which takes longer'
+        - description: add each pin's size as `blocks` and `bytes`; slower, because the holders are queried
           in: query
           name: size
           schema:
             type: boolean
-        - $ref: '#/components/parameters/selection-name'
-        - $ref: '#/components/parameters/selection-name-prefix'
-        - $ref: '#/components/parameters/selection-meta-KEY'
-        - $ref: '#/components/parameters/selection-peer'
-        - $ref: '#/components/parameters/selection-type'
-        - $ref: '#/components/parameters/selection-created-after'
-        - $ref: '#/components/parameters/selection-created-before'
-        - $ref: '#/components/parameters/pages-after'
-        - $ref: '#/components/parameters/pages-limit'
-        - $ref: '#/components/parameters/pages-count'
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/filter-name'
+        - $ref: '#/components/parameters/filter-name-prefix'
+        - $ref: '#/components/parameters/filter-meta-KEY'
+        - $ref: '#/components/parameters/filter-peer'
+        - $ref: '#/components/parameters/filter-type'
+        - $ref: '#/components/parameters/filter-created-after'
+        - $ref: '#/components/parameters/filter-created-before'
+        - $ref: '#/components/parameters/pagination-after'
+        - $ref: '#/components/parameters/pagination-limit'
+        - $ref: '#/components/parameters/pagination-count'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -1870,9 +1870,9 @@ paths:
                   - $ref: '#/components/schemas/Pin'
                   - $ref: '#/components/schemas/SizedPin'
                   - $ref: '#/components/schemas/Count'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "503":
           content:
             application/json:
@@ -1884,39 +1884,39 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Does what `/allocations` does, under the name that it once had in IPFS Cluster.
+          description: error
+      summary: Former IPFS Cluster name of `GET /allocations`.
   /pins:
     get:
       operationId: getPins
       parameters:
-        - description: 'statuses that a peer of it has: cluster_error, pin_error, unpin_error, error, pinned, pinning, unpinning, unpinned, remote, pin_queued, unpin_queued, queued, sharded, unexpectedly_unpinned, stuck'
+        - description: 'only pins that have one of these statuses on some peer: cluster_error, pin_error, unpin_error, error, pinned, pinning, unpinning, unpinned, remote, pin_queued, unpin_queued, queued, sharded, unexpectedly_unpinned, stuck'
           in: query
           name: filter
           schema:
             type: string
-        - description: these alone
+        - description: only these CIDs
           in: query
           name: cids
           schema:
             type: string
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
             type: boolean
-        - $ref: '#/components/parameters/selection-name'
-        - $ref: '#/components/parameters/selection-name-prefix'
-        - $ref: '#/components/parameters/selection-meta-KEY'
-        - $ref: '#/components/parameters/selection-peer'
-        - $ref: '#/components/parameters/selection-type'
-        - $ref: '#/components/parameters/selection-created-after'
-        - $ref: '#/components/parameters/selection-created-before'
-        - $ref: '#/components/parameters/pages-after'
-        - $ref: '#/components/parameters/pages-limit'
-        - $ref: '#/components/parameters/pages-count'
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/filter-name'
+        - $ref: '#/components/parameters/filter-name-prefix'
+        - $ref: '#/components/parameters/filter-meta-KEY'
+        - $ref: '#/components/parameters/filter-peer'
+        - $ref: '#/components/parameters/filter-type'
+        - $ref: '#/components/parameters/filter-created-after'
+        - $ref: '#/components/parameters/filter-created-before'
+        - $ref: '#/components/parameters/pagination-after'
+        - $ref: '#/components/parameters/pagination-limit'
+        - $ref: '#/components/parameters/pagination-count'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -1958,9 +1958,9 @@ paths:
                 anyOf:
                   - $ref: '#/components/schemas/GlobalPinInfo'
                   - $ref: '#/components/schemas/Count'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         "503":
           content:
             application/json:
@@ -1972,18 +1972,18 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Lists how far the peers got with the pins, in the order of the CIDs' bytes.
+          description: error
+      summary: Lists the status of pins on their peers, in CID byte order.
     post:
       operationId: postPins
       parameters:
-        - description: 'number of the first line, for an input that is sent in parts; default: 1'
+        - description: 'number of the first line, when an input is sent in several requests; default: 1'
           in: query
           name: line
           schema:
             minimum: 0
             type: integer
-        - description: 'change nothing, and answer with what would go: whether it is protected, and whether no other pin keeps its content'
+        - description: change nothing; report whether the pin is protected and whether another pin covers its content
           in: query
           name: dry-run
           schema:
@@ -1993,7 +1993,7 @@ paths:
           application/x-ndjson:
             schema:
               $ref: '#/components/schemas/BulkLine'
-        description: a pin or an unpin in each line
+        description: one pin or unpin per line
         required: true
       responses:
         "200":
@@ -2025,16 +2025,16 @@ paths:
                   - $ref: '#/components/schemas/Pin'
                   - $ref: '#/components/schemas/UnpinPreview'
                   - $ref: '#/components/schemas/LineError'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Pins and unpins what the lines of the body say, and answers each in its place with its pin or error. See [bulk writes](bulk.md).
+          description: error
+      summary: Pins or unpins one CID or path per line, and returns one pin or error per line, in order. See [bulk operations](../guides/bulk.md).
   /pins/{cid}:
     delete:
       operationId: deletePinsCid
@@ -2044,17 +2044,17 @@ paths:
           required: true
           schema:
             type: string
-        - description: also if the pin is protected
+        - description: unpin even if the pin is protected
           in: query
           name: force
           schema:
             type: boolean
-        - description: 'the token of a 428: so many pins went that further unpins are refused, and this one is meant'
+        - description: the token from a 428 response of the unpin guard, to confirm this unpin
           in: query
           name: confirm
           schema:
             type: string
-        - description: 'change nothing, and answer with what would go: whether it is protected, and whether no other pin keeps its content'
+        - description: change nothing; report whether the pin is protected and whether another pin covers its content
           in: query
           name: dry-run
           schema:
@@ -2088,7 +2088,7 @@ paths:
                 anyOf:
                   - $ref: '#/components/schemas/Pin'
                   - $ref: '#/components/schemas/UnpinPreview'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -2130,8 +2130,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Unpins a CID, and answers with the pin as it was.
+          description: error
+      summary: Unpins a CID and returns the removed pin.
     get:
       operationId: getPinsCid
       parameters:
@@ -2140,13 +2140,13 @@ paths:
           required: true
           schema:
             type: string
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
             type: boolean
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -2186,7 +2186,7 @@ paths:
                     timestamp: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/GlobalPinInfo'
-          description: done
+          description: success
         "503":
           content:
             application/json:
@@ -2198,8 +2198,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells how far the peers got with a pin. A CID that is not pinned is `unpinned`.
+          description: error
+      summary: Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.
     post:
       operationId: postPinsCid
       parameters:
@@ -2208,30 +2208,30 @@ paths:
           required: true
           schema:
             type: string
-        - description: take the protection off a pin that has one, unless `protect` is there, too, and let it end earlier or keep less
+        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth
           in: query
           name: force
           schema:
             type: boolean
-        - $ref: '#/components/parameters/options-name'
-        - $ref: '#/components/parameters/options-mode'
-        - $ref: '#/components/parameters/options-max-depth'
-        - $ref: '#/components/parameters/options-replication-min'
-        - $ref: '#/components/parameters/options-replication-max'
-        - $ref: '#/components/parameters/options-replication'
-        - $ref: '#/components/parameters/options-shard-size'
-        - $ref: '#/components/parameters/options-user-allocations'
-        - $ref: '#/components/parameters/options-expire-in'
-        - $ref: '#/components/parameters/options-expire-at'
-        - $ref: '#/components/parameters/options-meta-KEY'
-        - $ref: '#/components/parameters/options-pin-update'
-        - $ref: '#/components/parameters/options-origins'
-        - $ref: '#/components/parameters/options-priority'
-        - $ref: '#/components/parameters/options-protect'
-        - $ref: '#/components/parameters/options-require'
-        - $ref: '#/components/parameters/options-avoid'
-        - $ref: '#/components/parameters/options-spread-by'
-        - $ref: '#/components/parameters/options-max-size'
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
       responses:
         "200":
           content:
@@ -2259,7 +2259,7 @@ paths:
                 user_allocations: null
               schema:
                 $ref: '#/components/schemas/Pin'
-          description: done
+          description: success
         "409":
           content:
             application/json:
@@ -2295,8 +2295,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Pins a CID, or changes its pin. The answer means that a majority of the voters has it on disk; blocks are fetched afterwards.
+          description: error
+      summary: Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.
   /pins/{cid}/explain:
     get:
       operationId: getPinsCidExplain
@@ -2306,8 +2306,8 @@ paths:
           required: true
           schema:
             type: string
-        - $ref: '#/components/parameters/point-consistent'
-        - $ref: '#/components/parameters/point-wait-index'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -2364,7 +2364,7 @@ paths:
                 summary: 1 of its 2 holders has every block
               schema:
                 $ref: '#/components/schemas/Explanation'
-          description: done
+          description: success
         "503":
           content:
             application/json:
@@ -2376,8 +2376,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Says where a pin should be and why, what each peer does about it, what went wrong last, and when it is tried again.
+          description: error
+      summary: Explains a pin's placement and, for each peer, its current activity, last error and next retry.
   /pins/{cid}/proof:
     get:
       operationId: getPinsCidProof
@@ -2387,7 +2387,7 @@ paths:
           required: true
           schema:
             type: string
-        - description: 'a text of 8 to 256 bytes that nobody can guess, and that chooses the blocks; default: one is made'
+        - description: 'unpredictable string of 8 to 256 bytes that selects the blocks; default: random'
           in: query
           name: nonce
           schema:
@@ -2412,7 +2412,7 @@ paths:
                     peername: b
               schema:
                 $ref: '#/components/schemas/Proof'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -2430,8 +2430,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Has the holders of a pin show that they have it, and answers with what they signed and the blocks that it is about. Anybody can check that without the cluster: `cluster-ctl proof verify`.'
+          description: error
+      summary: Challenges the holders of a pin and returns their signed storage proofs with the sampled blocks. Verify the result offline with `cluster-ctl proof verify`.
   /pins/{cid}/recover:
     post:
       operationId: postPinsCidRecover
@@ -2441,7 +2441,7 @@ paths:
           required: true
           schema:
             type: string
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
@@ -2485,14 +2485,14 @@ paths:
                     timestamp: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/GlobalPinInfo'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Makes the peers try a pin again now.
+          description: error
+      summary: Retries a pin now.
   /pins/{cid}/sync:
     post:
       operationId: postPinsCidSync
@@ -2502,7 +2502,7 @@ paths:
           required: true
           schema:
             type: string
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
@@ -2546,14 +2546,14 @@ paths:
                     timestamp: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/GlobalPinInfo'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Likewise, for one pin.
+          description: error
+      summary: Former IPFS Cluster name of `POST /pins/{cid}/recover`.
   /pins/{space}/{path}:
     delete:
       operationId: deletePinsSpacePath
@@ -2572,17 +2572,17 @@ paths:
           required: true
           schema:
             type: string
-        - description: also if the pin is protected
+        - description: unpin even if the pin is protected
           in: query
           name: force
           schema:
             type: boolean
-        - description: 'the token of a 428: so many pins went that further unpins are refused, and this one is meant'
+        - description: the token from a 428 response of the unpin guard, to confirm this unpin
           in: query
           name: confirm
           schema:
             type: string
-        - description: 'change nothing, and answer with what would go: whether it is protected, and whether no other pin keeps its content'
+        - description: change nothing; report whether the pin is protected and whether another pin covers its content
           in: query
           name: dry-run
           schema:
@@ -2616,7 +2616,7 @@ paths:
                 anyOf:
                   - $ref: '#/components/schemas/Pin'
                   - $ref: '#/components/schemas/UnpinPreview'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -2658,8 +2658,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Unpins what a path leads to now.
+          description: error
+      summary: Resolves a path and unpins the resulting CID.
     post:
       operationId: postPinsSpacePath
       parameters:
@@ -2677,30 +2677,30 @@ paths:
           required: true
           schema:
             type: string
-        - description: take the protection off a pin that has one, unless `protect` is there, too, and let it end earlier or keep less
+        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth
           in: query
           name: force
           schema:
             type: boolean
-        - $ref: '#/components/parameters/options-name'
-        - $ref: '#/components/parameters/options-mode'
-        - $ref: '#/components/parameters/options-max-depth'
-        - $ref: '#/components/parameters/options-replication-min'
-        - $ref: '#/components/parameters/options-replication-max'
-        - $ref: '#/components/parameters/options-replication'
-        - $ref: '#/components/parameters/options-shard-size'
-        - $ref: '#/components/parameters/options-user-allocations'
-        - $ref: '#/components/parameters/options-expire-in'
-        - $ref: '#/components/parameters/options-expire-at'
-        - $ref: '#/components/parameters/options-meta-KEY'
-        - $ref: '#/components/parameters/options-pin-update'
-        - $ref: '#/components/parameters/options-origins'
-        - $ref: '#/components/parameters/options-priority'
-        - $ref: '#/components/parameters/options-protect'
-        - $ref: '#/components/parameters/options-require'
-        - $ref: '#/components/parameters/options-avoid'
-        - $ref: '#/components/parameters/options-spread-by'
-        - $ref: '#/components/parameters/options-max-size'
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
       responses:
         "200":
           content:
@@ -2728,7 +2728,7 @@ paths:
                 user_allocations: null
               schema:
                 $ref: '#/components/schemas/Pin'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -2770,13 +2770,13 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Pins what a path leads to now.
+          description: error
+      summary: Resolves a path and pins the resulting CID.
   /pins/recover:
     post:
       operationId: postPinsRecover
       parameters:
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
@@ -2820,21 +2820,21 @@ paths:
                     timestamp: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/GlobalPinInfo'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Makes the peers try all failed pins again now, and answers with these.
+          description: error
+      summary: Retries all failed pins now and lists them.
   /pins/sync:
     post:
       operationId: postPinsSync
       parameters:
-        - description: of the asked peer alone
+        - description: only this peer
           in: query
           name: local
           schema:
@@ -2878,16 +2878,16 @@ paths:
                     timestamp: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/GlobalPinInfo'
-          description: any number of JSON documents, each in a line; the schema is that of one
+          description: one JSON value per line; the schema describes one line
         "204":
-          description: done, with nothing to say
+          description: success, no content
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Does what `recover` does, under the name that it once had in IPFS Cluster.
+          description: error
+      summary: Former IPFS Cluster name of `POST /pins/recover`.
   /policy:
     delete:
       operationId: deletePolicy
@@ -2908,7 +2908,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/PolicyChange'
-          description: done
+          description: success
         "412":
           content:
             application/json:
@@ -2938,8 +2938,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Ends that. What has changed stays as it is.
+          description: error
+      summary: Stops applying the defaults. Pins that have changed stay as they are.
     get:
       operationId: getPolicy
       responses:
@@ -2959,7 +2959,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/PolicyChange'
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -2977,12 +2977,12 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells which defaults new pins get (replication factors and tags), and how far it is to have the others follow them.
+          description: error
+      summary: Shows the default replication factors and placement constraints, and the progress of applying them to existing pins.
     post:
       operationId: postPolicy
       parameters:
-        - description: 'with `from-max`: pins with just these replication factors follow, too, whoever chose them; default: those alone of which nobody did'
+        - description: 'with `from-max`, also change pins that have exactly these replication factors, even if they were set explicitly; default: only pins that inherited theirs'
           in: query
           name: from-min
           schema:
@@ -3009,7 +3009,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/PolicyChange'
-          description: done
+          description: success
         "409":
           content:
             application/json:
@@ -3045,13 +3045,13 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Begins to have them follow, within the budget of repair. Pins that name other options keep them.
+          description: error
+      summary: Starts applying the defaults to existing pins, within the repair rate limit. Explicitly set options are kept.
   /policy/diff:
     get:
       operationId: getPolicyDiff
       parameters:
-        - description: 'with `from-max`: pins with just these replication factors follow, too, whoever chose them; default: those alone of which nobody did'
+        - description: 'with `from-max`, also change pins that have exactly these replication factors, even if they were set explicitly; default: only pins that inherited theirs'
           in: query
           name: from-min
           schema:
@@ -3087,7 +3087,7 @@ paths:
                 running: false
               schema:
                 $ref: '#/components/schemas/PolicyChange'
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -3105,8 +3105,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells what would change if the pins that there are followed the defaults. Nothing is changed.
+          description: error
+      summary: Shows what applying the defaults to existing pins would change, without changing anything.
   /rebalance:
     delete:
       operationId: deleteRebalance
@@ -3126,7 +3126,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/Rebalance'
-          description: done
+          description: success
         "412":
           content:
             application/json:
@@ -3156,8 +3156,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Ends that. What has moved stays where it is.
+          description: error
+      summary: Cancels the rebalance. Pins that have moved stay where they are.
     get:
       operationId: getRebalance
       responses:
@@ -3176,7 +3176,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/Rebalance'
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -3194,8 +3194,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells how full the peers are, and how far it is to make them equally full.
+          description: error
+      summary: Shows the utilization of the peers and the progress of a rebalance.
     post:
       operationId: postRebalance
       responses:
@@ -3214,7 +3214,7 @@ paths:
                 since: "2026-11-20T23:35:21Z"
               schema:
                 $ref: '#/components/schemas/Rebalance'
-          description: done
+          description: success
         "412":
           content:
             application/json:
@@ -3244,8 +3244,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Begins to move pins from fuller peers to emptier ones, within the budget of repair. A peer keeps its copy until the new one is whole.
+          description: error
+      summary: Starts moving pins from fuller peers to emptier ones, within the repair rate limit. A peer keeps its copy until the new one is complete.
   /rebalance/plan:
     get:
       operationId: getRebalancePlan
@@ -3265,7 +3265,7 @@ paths:
                 running: false
               schema:
                 $ref: '#/components/schemas/Rebalance'
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -3283,8 +3283,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells what would move to make the peers equally full, and how full each would be. Nothing is changed.
+          description: error
+      summary: Shows what a rebalance would move and the resulting utilization, without changing anything.
   /repair:
     get:
       operationId: getRepair
@@ -3313,7 +3313,7 @@ paths:
                     under_way: 1
               schema:
                 $ref: '#/components/schemas/Repair'
-          description: done
+          description: success
         "501":
           content:
             application/json:
@@ -3331,13 +3331,13 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Tells what the leader does to have each pin on as many peers as it should be, and on the right ones: what waits, what was moved, how fast, and what holds it up.'
+          description: error
+      summary: 'Shows repair progress: the pins waiting to move, how many have moved, the rate, and what is blocking moves.'
   /scrub:
     get:
       operationId: getScrub
       parameters:
-        - description: 'of this peer alone; default: of all'
+        - description: 'only this peer; default: all peers'
           in: query
           name: peer
           schema:
@@ -3374,7 +3374,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Scrub'
                 type: array
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -3392,12 +3392,12 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: 'Tells how far the peers are with a scrub: reading every block that their pins need, and comparing it with its hash. What is damaged or missing is fetched again from other peers.'
+          description: error
+      summary: Shows scrub progress. A scrub verifies every pinned block and refetches corrupt or missing ones from other peers.
     post:
       operationId: postScrub
       parameters:
-        - description: 'of this peer alone; default: of all'
+        - description: 'only this peer; default: all peers'
           in: query
           name: peer
           schema:
@@ -3434,7 +3434,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Scrub'
                 type: array
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -3452,18 +3452,18 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Has peers begin a scrub now, as fast as `scrub.bytes_per_second` allows. One that is paused goes on instead.
+          description: error
+      summary: Starts a scrub now, limited by `scrub.bytes_per_second`, or resumes a paused one.
   /scrub/pause:
     post:
       operationId: postScrubPause
       parameters:
-        - description: 'of this peer alone; default: of all'
+        - description: 'only this peer; default: all peers'
           in: query
           name: peer
           schema:
             type: string
-        - description: 'how long, such as `2h`, at most `720h`; default: `24h`'
+        - description: 'length of the pause, such as `2h`, at most `720h`; default: `24h`'
           in: query
           name: for
           schema:
@@ -3500,7 +3500,7 @@ paths:
                 items:
                   $ref: '#/components/schemas/Scrub'
                 type: array
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -3518,8 +3518,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Pauses the scrubs of peers, which go on by themselves afterwards.
+          description: error
+      summary: Pauses scrubbing. It resumes automatically when the pause ends.
   /token:
     post:
       operationId: postToken
@@ -3532,7 +3532,7 @@ paths:
                 token: YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ
               schema:
                 $ref: '#/components/schemas/AccessToken'
-          description: done
+          description: success
         "401":
           content:
             application/json:
@@ -3544,8 +3544,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Gives a bearer token for the user and password of the request. Every peer of the cluster with that user takes it, for a day.
+          description: error
+      summary: Issues a bearer token for the request's user name and password. It is valid for a day on every peer that has this user.
   /unpins/{token}:
     post:
       operationId: postUnpinsToken
@@ -3565,7 +3565,7 @@ paths:
                 user: backup
               schema:
                 $ref: '#/components/schemas/UnpinsConfirmed'
-          description: done
+          description: success
         "404":
           content:
             application/json:
@@ -3595,19 +3595,19 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Says that unpins are meant which were refused with a token. All of that user's then go on for a while, also those of clients that cannot repeat them with it.
+          description: error
+      summary: Confirms unpins that the unpin guard refused with this token. All unpins of that user are then allowed for a while, which helps clients that cannot send the token.
   /usage:
     get:
       operationId: getUsage
       parameters:
-        - $ref: '#/components/parameters/selection-name'
-        - $ref: '#/components/parameters/selection-name-prefix'
-        - $ref: '#/components/parameters/selection-meta-KEY'
-        - $ref: '#/components/parameters/selection-peer'
-        - $ref: '#/components/parameters/selection-type'
-        - $ref: '#/components/parameters/selection-created-after'
-        - $ref: '#/components/parameters/selection-created-before'
+        - $ref: '#/components/parameters/filter-name'
+        - $ref: '#/components/parameters/filter-name-prefix'
+        - $ref: '#/components/parameters/filter-meta-KEY'
+        - $ref: '#/components/parameters/filter-peer'
+        - $ref: '#/components/parameters/filter-type'
+        - $ref: '#/components/parameters/filter-created-after'
+        - $ref: '#/components/parameters/filter-created-before'
       responses:
         "200":
           content:
@@ -3639,14 +3639,14 @@ paths:
                 pins_left_out: 0
               schema:
                 $ref: '#/components/schemas/Usage'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells how much the cluster keeps, in all and on each peer. Without a selection it costs nothing, and is some seconds old; with one, the peers are asked about each pin.
+          description: error
+      summary: Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; with one, the peers are queried for each pin.
   /version:
     get:
       operationId: getVersion
@@ -3658,203 +3658,203 @@ paths:
                 version: 0.1.0
               schema:
                 $ref: '#/components/schemas/Version'
-          description: done
+          description: success
         default:
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
-          description: an error
-      summary: Tells the version of the asked peer.
+          description: error
+      summary: Returns this peer's version.
 components:
   parameters:
-    options-avoid:
-      description: 'tags that none of its holders shall have, such as `zone=attic`; default: the peer''s setting'
-      in: query
-      name: avoid
-      schema:
-        type: string
-    options-expire-at:
-      description: 'when it is dropped by itself; default: never'
-      in: query
-      name: expire-at
-      schema:
-        type: string
-    options-expire-in:
-      description: the same, from now on; at least `1s`
-      in: query
-      name: expire-in
-      schema:
-        type: string
-    options-max-depth:
-      description: 'the mode as a number: how many levels of blocks below the root are kept, at most 64; 0 is `direct`, -1 `recursive`'
-      in: query
-      name: max-depth
-      schema:
-        type: integer
-    options-max-size:
-      description: 'how many bytes the pin may have, such as `10GiB`: a larger one is not held, and has the reason `too_large`; default: any number. An add has none'
-      in: query
-      name: max-size
-      schema:
-        type: string
-    options-meta-KEY:
-      description: 'metadata: the value of KEY'
-      in: query
-      name: meta-KEY
-      schema:
-        type: string
-    options-mode:
-      description: '`recursive` keeps the whole DAG, `direct` the one block, `recursive-N` also N levels below it; default: `recursive`'
-      in: query
-      name: mode
-      schema:
-        type: string
-    options-name:
-      description: a name for people, of at most 1,024 bytes
-      in: query
-      name: name
-      schema:
-        type: string
-    options-origins:
-      description: who surely has the blocks; each ends in `/p2p/ID`
-      in: query
-      name: origins
-      schema:
-        type: string
-    options-pin-update:
-      description: a pin to take options and replicas from
-      in: query
-      name: pin-update
-      schema:
-        type: string
-    options-priority:
-      description: '`low`, `normal` or `high`: what waits on a peer is fetched in this order; default: `normal`'
-      in: query
-      name: priority
-      schema:
-        type: string
-    options-protect:
-      description: refuse to unpin it unless that is forced; pinning it again keeps that, unless that is forced, too
-      in: query
-      name: protect
-      schema:
-        type: boolean
-    options-replication:
-      description: both of them
-      in: query
-      name: replication
-      schema:
-        type: integer
-    options-replication-max:
-      description: replicas that it should have
-      in: query
-      name: replication-max
-      schema:
-        type: integer
-    options-replication-min:
-      description: 'replicas that it must have; -1: every peer; default: the peer''s setting'
-      in: query
-      name: replication-min
-      schema:
-        type: integer
-    options-require:
-      description: 'tags that its holders must have, such as `region=eu,disk=ssd`; of several values for one tag each will do; default: the peer''s setting'
-      in: query
-      name: require
-      schema:
-        type: string
-    options-shard-size:
-      description: kept for clients of IPFS Cluster, without effect
-      in: query
-      name: shard-size
-      schema:
-        minimum: 0
-        type: integer
-    options-spread-by:
-      description: 'names of tags over whose values its replicas are spread, the largest domain first, such as `region,zone`; default: the peer''s setting'
-      in: query
-      name: spread-by
-      schema:
-        type: string
-    options-user-allocations:
-      description: peers to prefer
-      in: query
-      name: user-allocations
-      schema:
-        type: string
-    pages-after:
-      description: the last CID of the page before
-      in: query
-      name: after
-      schema:
-        type: string
-    pages-count:
-      description: answer only with how many there are
-      in: query
-      name: count
-      schema:
-        type: boolean
-    pages-limit:
-      description: 'the most to answer with; default: all'
-      in: query
-      name: limit
-      schema:
-        minimum: 0
-        type: integer
-    point-consistent:
-      description: show every write that was answered before
+    consistency-consistent:
+      description: include every write that was acknowledged before this request
       in: query
       name: consistent
       schema:
         type: boolean
-    point-wait-index:
-      description: show everything up to this log index, the `X-Cluster-Index` of a write
+    consistency-wait-index:
+      description: wait until this log index, the `X-Cluster-Index` of a write, is applied
       in: query
       name: wait-index
       schema:
         minimum: 0
         type: integer
-    selection-created-after:
-      description: asked for after that time, also in Unix seconds
+    filter-created-after:
+      description: last pinned after this time; Unix seconds are also accepted
       in: query
       name: created-after
       schema:
         type: string
-    selection-created-before:
-      description: asked for before it
+    filter-created-before:
+      description: last pinned before this time; Unix seconds are also accepted
       in: query
       name: created-before
       schema:
         type: string
-    selection-meta-KEY:
-      description: 'metadata: the value of KEY'
+    filter-meta-KEY:
+      description: value of the metadata entry KEY
       in: query
       name: meta-KEY
       schema:
         type: string
-    selection-name:
-      description: the whole name
+    filter-name:
+      description: exact name
       in: query
       name: name
       schema:
         type: string
-    selection-name-prefix:
-      description: how the name begins
+    filter-name-prefix:
+      description: name prefix
       in: query
       name: name-prefix
       schema:
         type: string
-    selection-peer:
-      description: a peer that holds it
+    filter-peer:
+      description: a peer that the pin is allocated to
       in: query
       name: peer
       schema:
         type: string
-    selection-type:
-      description: '`pin`, or another type of IPFS Cluster''s'
+    filter-type:
+      description: '`pin`, or another IPFS Cluster pin type'
       in: query
       name: type
+      schema:
+        type: string
+    pagination-after:
+      description: start after this CID, the last one of the previous page
+      in: query
+      name: after
+      schema:
+        type: string
+    pagination-count:
+      description: return only the number of results
+      in: query
+      name: count
+      schema:
+        type: boolean
+    pagination-limit:
+      description: 'maximum number of results; default: no limit'
+      in: query
+      name: limit
+      schema:
+        minimum: 0
+        type: integer
+    pin-avoid:
+      description: 'tags that holders must not have, such as `zone=attic`; default: the peer''s setting'
+      in: query
+      name: avoid
+      schema:
+        type: string
+    pin-expire-at:
+      description: 'unpin automatically at this time; overrides `expire-in`; default: never'
+      in: query
+      name: expire-at
+      schema:
+        type: string
+    pin-expire-in:
+      description: unpin automatically after this duration, at least `1s`
+      in: query
+      name: expire-in
+      schema:
+        type: string
+    pin-max-depth:
+      description: the mode as a number of levels pinned below the root, at most 64; 0 is `direct`, -1 is `recursive`
+      in: query
+      name: max-depth
+      schema:
+        type: integer
+    pin-max-size:
+      description: 'size limit, such as `10GiB`; a larger pin fails with reason `too_large`; default: no limit. Not available when adding files'
+      in: query
+      name: max-size
+      schema:
+        type: string
+    pin-meta-KEY:
+      description: sets the metadata entry KEY
+      in: query
+      name: meta-KEY
+      schema:
+        type: string
+    pin-mode:
+      description: '`recursive` (default) pins the entire DAG, `direct` only the root block, `recursive-N` the root and N levels below it'
+      in: query
+      name: mode
+      schema:
+        type: string
+    pin-name:
+      description: human-readable name, at most 1,024 bytes
+      in: query
+      name: name
+      schema:
+        type: string
+    pin-origins:
+      description: nodes known to have the content; each address ends in `/p2p/ID`
+      in: query
+      name: origins
+      schema:
+        type: string
+    pin-pin-update:
+      description: existing pin whose options and allocations are copied
+      in: query
+      name: pin-update
+      schema:
+        type: string
+    pin-priority:
+      description: '`low`, `normal` (default) or `high`; peers fetch queued pins with higher priority first'
+      in: query
+      name: priority
+      schema:
+        type: string
+    pin-protect:
+      description: require `force` to unpin; pinning again keeps the protection unless `force` is set
+      in: query
+      name: protect
+      schema:
+        type: boolean
+    pin-replication:
+      description: sets both `replication-min` and `replication-max`
+      in: query
+      name: replication
+      schema:
+        type: integer
+    pin-replication-max:
+      description: 'desired number of replicas; -1 for every peer; default: the peer''s setting'
+      in: query
+      name: replication-max
+      schema:
+        type: integer
+    pin-replication-min:
+      description: 'minimum number of replicas; -1 for every peer; default: the peer''s setting'
+      in: query
+      name: replication-min
+      schema:
+        type: integer
+    pin-require:
+      description: 'tags that holders must have, such as `region=eu,disk=ssd`; if a tag is listed with several values, any of them matches; default: the peer''s setting'
+      in: query
+      name: require
+      schema:
+        type: string
+    pin-shard-size:
+      description: accepted for compatibility with IPFS Cluster; has no effect
+      in: query
+      name: shard-size
+      schema:
+        minimum: 0
+        type: integer
+    pin-spread-by:
+      description: 'tag names to spread replicas across, largest failure domain first, such as `region,zone`; default: the peer''s setting'
+      in: query
+      name: spread-by
+      schema:
+        type: string
+    pin-user-allocations:
+      description: peers to prefer as holders
+      in: query
+      name: user-allocations
       schema:
         type: string
   schemas:
@@ -3883,7 +3883,7 @@ components:
             - string
             - "null"
         copies:
-          description: 'of a root: how many peers were known to have all of it when the add was answered'
+          description: for a root, the number of peers known to have a complete copy when the add returned
           type: integer
         name:
           type: string
@@ -3898,17 +3898,17 @@ components:
     Alert:
       properties:
         expire:
-          description: when it began, in Unix nanoseconds
+          description: when the alert began, in Unix nanoseconds
           type: integer
         last_good:
-          description: 'of backups; absent: there was none'
+          description: time of the last successful backup, in backup alerts; absent if there was none
           format: date-time
           type: string
         message:
-          description: what is wrong, and what to do
+          description: description of the problem and how to fix it
           type: string
         name:
-          description: 'what kind of alert: ping and the others'
+          description: kind of alert, such as ping or disk_low
           type: string
         partitionable:
           description: always false
@@ -3919,13 +3919,13 @@ components:
           description: name of the peer
           type: string
         received_at:
-          description: 'when the peer last reported, in Unix nanoseconds; 0: never'
+          description: when the peer last reported, in Unix nanoseconds; 0 if never
           type: integer
         subject:
-          description: 'what it is about, where a peer can have several of one name: a CID, a file'
+          description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
         triggered_at:
-          description: when it began
+          description: when the alert began
           format: date-time
           type: string
         valid:
@@ -3952,23 +3952,23 @@ components:
     AlertRecord:
       properties:
         ended_at:
-          description: 'null: it is not over'
+          description: when the alert ended; null while it is active
           format: date-time
           type:
             - string
             - "null"
         expire:
-          description: when it began, in Unix nanoseconds
+          description: when the alert began, in Unix nanoseconds
           type: integer
         last_good:
-          description: 'of backups; absent: there was none'
+          description: time of the last successful backup, in backup alerts; absent if there was none
           format: date-time
           type: string
         message:
-          description: what is wrong, and what to do
+          description: description of the problem and how to fix it
           type: string
         name:
-          description: 'what kind of alert: ping and the others'
+          description: kind of alert, such as ping or disk_low
           type: string
         partitionable:
           description: always false
@@ -3979,13 +3979,13 @@ components:
           description: name of the peer
           type: string
         received_at:
-          description: 'when the peer last reported, in Unix nanoseconds; 0: never'
+          description: when the peer last reported, in Unix nanoseconds; 0 if never
           type: integer
         subject:
-          description: 'what it is about, where a peer can have several of one name: a CID, a file'
+          description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
         triggered_at:
-          description: when it began
+          description: when the alert began
           format: date-time
           type: string
         valid:
@@ -4029,10 +4029,10 @@ components:
     Bandwidth:
       properties:
         rate_in:
-          description: bytes per second, now
+          description: current rate in bytes per second
           type: number
         rate_out:
-          description: bytes per second, now
+          description: current rate in bytes per second
           type: number
         total_in:
           description: bytes
@@ -4049,19 +4049,19 @@ components:
     BulkLine:
       properties:
         avoid:
-          description: TAG=VALUE that no holder shall have
+          description: TAG=VALUE pairs that holders must not have
           items:
             type: string
           type: array
         cid:
-          description: to pin
+          description: CID to pin
           type: string
         expire_at:
-          description: 'zero: never'
+          description: when the pin expires; the zero time means never
           format: date-time
           type: string
         max_size:
-          description: 'a pin that has more is not held; 0: any size'
+          description: size limit in bytes, above which the pin fails; 0 means no limit
           minimum: 0
           type: integer
         metadata:
@@ -4075,33 +4075,33 @@ components:
         name:
           type: string
         origins:
-          description: who surely has the blocks; each ends in /p2p/<id>
+          description: nodes known to have the content; each address ends in /p2p/<id>
           items:
             type: string
           type:
             - array
             - "null"
         path:
-          description: to pin what it leads to
+          description: path to resolve and pin
           type: string
         pin_update:
-          description: take options and replicas from this pin, at the moment of the request
+          description: existing pin whose options and allocations are copied at the time of the request
           type:
             - string
             - "null"
         priority:
           type: string
         protect:
-          description: unpinning it has to be forced
+          description: whether unpinning requires force
           type: boolean
         replication_factor_max:
-          description: replicas that it should have
+          description: desired number of replicas
           type: integer
         replication_factor_min:
-          description: 'replicas that it must have; 0: the cluster''s default, -1 (both): every peer'
+          description: minimum number of replicas; 0 for the cluster default, -1 (in both factors) for every peer
           type: integer
         require:
-          description: TAG=VALUE that the holders must have
+          description: TAG=VALUE pairs that holders must have
           items:
             type: string
           type: array
@@ -4109,15 +4109,15 @@ components:
           minimum: 0
           type: integer
         spread_by:
-          description: tags over whose values the replicas are spread
+          description: tags across whose values the replicas are spread
           items:
             type: string
           type: array
         unpin:
-          description: a CID or path to unpin
+          description: CID or path to unpin
           type: string
         user_allocations:
-          description: peers to prefer; a wish of one request, never stored
+          description: preferred holders; applies to one request and is not stored
           items:
             type: string
           type:
@@ -4127,7 +4127,7 @@ components:
     Capabilities:
       properties:
         routes:
-          description: a request is served by the first that matches
+          description: 'in matching order: the first match serves a request'
           items:
             $ref: '#/components/schemas/RouteCapability'
           type: array
@@ -4137,36 +4137,36 @@ components:
     ConnectGraph:
       properties:
         cluster_id:
-          description: of the peer that was asked
+          description: ID of the queried peer
           type: string
         cluster_links:
           additionalProperties:
             items:
               type: string
             type: array
-          description: 'by peer: the peers that it is connected with'
+          description: for each peer, the peers it is connected to
           type: object
         cluster_to_ipfs:
           additionalProperties:
             type: string
-          description: 'by peer: its IPFS node'
+          description: ID of each peer's IPFS node
           type: object
         cluster_trust_links:
           additionalProperties:
             type: boolean
-          description: 'by peer: always true, for strangers are no peers'
+          description: true for every peer, since all members are trusted
           type: object
         id_to_peername:
           additionalProperties:
             type: string
-          description: by peer
+          description: name of each peer
           type: object
         ipfs_links:
           additionalProperties:
             items:
               type: string
             type: array
-          description: 'by IPFS node of a peer: the nodes that it is connected with'
+          description: for each peer's IPFS node, the nodes it is connected to
           type: object
       required:
         - cluster_id
@@ -4187,23 +4187,23 @@ components:
     Drain:
       properties:
         done:
-          description: 'Done says that other peers have all that this one holds: it can be removed without a loss'
+          description: true when other peers have all of this peer's pins, so it can be removed safely
           type: boolean
         draining:
           type: boolean
         peer:
           type: string
         pins_left:
-          description: those of which other peers do not have enough copies yet, and which the peer holds so long. Those for every peer are not counted
+          description: the number of pins that the peer still holds because other peers do not have enough copies yet. Pins allocated to every peer are not counted
           minimum: 0
           type: integer
         problems:
-          description: 'some of the pins that are left, and why: others are still fetching them, or they could not be moved at the last try. They are tried again'
+          description: 'a sample of the remaining pins, each with its reason: other peers are still fetching it, or the last attempt to move it failed and will be retried'
           items:
             $ref: '#/components/schemas/DrainProblem'
           type: array
         warnings:
-          description: 'Warnings name what a drain does not move, and what leaves with the peer: pins of its IPFS node that the cluster does not keep, and IPNS keys. Only a request that begins a drain gets them'
+          description: 'data that a drain does not move and that leaves with the peer: IPNS keys, and pins of its IPFS node that are not in the pinset. It is set only in the response that begins a drain'
           items:
             type: string
           type: array
@@ -4215,13 +4215,13 @@ components:
     DrainProblem:
       properties:
         cid:
-          description: 'absent: it is about the peer'
+          description: absent if the problem concerns the peer rather than a pin
           type: string
         error:
-          description: why, and what to do
+          description: description of the problem and how to fix it
           type: string
         name:
-          description: of the pin
+          description: name of the pin
           type: string
       required:
         - error
@@ -4229,16 +4229,16 @@ components:
     Error:
       properties:
         code:
-          description: the HTTP status
+          description: HTTP status
           type: integer
         confirm:
-          description: 'with code 428: repeat the request with this as the parameter confirm, if it is meant'
+          description: with status 428, the token to pass as the confirm parameter when retrying
           type: string
         message:
-          description: what is wrong, and what to do
+          description: description of the problem and how to fix it
           type: string
         reason:
-          description: the code
+          description: error code
           type: string
       required:
         - code
@@ -4248,19 +4248,19 @@ components:
     Explanation:
       properties:
         former:
-          description: peers that gave the pin up, at most 4, the latest first, as far as the peer that was asked has seen it since it started
+          description: up to 4 former holders, most recent first. It covers only changes that the queried peer has seen since it started
           items:
             $ref: '#/components/schemas/FormerHolder'
           type: array
         peers:
-          description: its holders, then the others, those first that would be the next
+          description: the holders, then the other peers in the order they would be chosen
           items:
             $ref: '#/components/schemas/PeerReason'
           type: array
         pin:
           $ref: '#/components/schemas/Pin'
         summary:
-          description: how it is as a whole
+          description: overall state of the pin
           type: string
       required:
         - pin
@@ -4274,7 +4274,7 @@ components:
         peername:
           type: string
         reason:
-          description: 'why it gave the pin up, as in Repair. Absent: another took its place because it was away or did not comply, it was one too many, or somebody wished it so'
+          description: why the pin was moved off the peer, as in Repair. It is absent if the peer was down or violated a placement constraint, if the pin was over-replicated, or if a user requested the change
           type: string
         until:
           format: date-time
@@ -4331,14 +4331,14 @@ components:
     Handover:
       properties:
         left:
-          description: 'still the node''s: the cluster does not keep as much, or not yet'
+          description: pins left with the node, because the cluster does not cover them, or not yet
           minimum: 0
           type: integer
         more:
-          description: 'there are others, which were not looked at yet: ask again'
+          description: whether pins remain to be examined; if so, repeat the request
           type: boolean
         taken:
-          description: the cluster alone keeps them now
+          description: pins now managed only by the cluster
           minimum: 0
           type: integer
       required:
@@ -4348,17 +4348,17 @@ components:
     ID:
       properties:
         addresses:
-          description: each ends in /p2p/<id>
+          description: cluster addresses, each ending in /p2p/<id>
           items:
             type: string
           type: array
         alerts:
-          description: the names of what is wrong with it, in their order
+          description: the names of the peer's active alerts
           items:
             type: string
           type: array
         clock_skew_seconds:
-          description: 'by how much its clock is ahead of the leader''s; absent: not known'
+          description: how far the peer's clock is ahead of the leader's; absent if unknown
           type: number
         cluster_peers:
           items:
@@ -4371,18 +4371,18 @@ components:
         commit:
           type: string
         drain_pins_left:
-          description: 'how many pins a peer still holds that is being drained; absent: it is not'
+          description: the number of pins still on a draining peer; absent if the peer is not draining
           minimum: 0
           type: integer
         error:
-          description: why the peer could not be asked
+          description: why the peer could not be queried
           type: string
         free_bytes:
-          description: 'what new replicas may take; absent: not known'
+          description: the space available for new replicas; absent if unknown
           minimum: 0
           type: integer
         heard_seconds_ago:
-          description: 'how long ago the leader heard of a peer whose state is unknown, as far as the peer that is asked knows. absent: its state is known'
+          description: the time since the leader last heard from the peer, as far as the queried peer knows; absent unless the state is unknown
           type: number
         id:
           type: string
@@ -4390,54 +4390,55 @@ components:
           $ref: '#/components/schemas/IPFSID'
         lag:
           $ref: '#/components/schemas/Lag'
-          description: 'absent: not known'
+          description: how far the peer is behind the leader; absent if unknown
         latency_seconds:
-          description: 'how long the peer that was asked waited for its answer; absent: it did not ask another one'
+          description: the round-trip time from the queried peer to this peer; absent for the queried peer itself
           type: number
         leader_changes:
+          description: counts the times the peer has found a leader since it started, including the same leader after a loss of contact
           minimum: 0
           type: integer
         maintenance_until:
-          description: 'when the maintenance of a peer ends by itself; absent: it is in none'
+          description: when the peer's maintenance window expires; absent if it is not in maintenance
           format: date-time
           type: string
         peername:
           type: string
         pin_queue:
-          description: 'how many pins wait for it or are under way, as it last told the leader; absent: not known'
+          description: the number of pins queued or in progress, as last reported to the leader; absent if unknown
           minimum: 0
           type: integer
         raft_term:
-          description: 'that of the agreement, as the peer knows it: every election ends one. LeaderChanges is how often the peer came to know a leader since it started; one that loses sight of its leader and finds it again counts, too'
+          description: the peer's current Raft term, which every election increases
           minimum: 0
           type: integer
         reachable_peers:
-          description: 'those of ClusterPeers that the peer is in touch with now, itself left out. absent: not told'
+          description: the other members that the peer is currently in contact with; absent if not reported
           items:
             type: string
           type: array
         repo_bytes:
-          description: 'what its IPFS repository takes, as it last told the leader; absent: not known'
+          description: the size of the IPFS repository, as last reported to the leader; absent if unknown
           minimum: 0
           type: integer
         role:
           description: leader, voter or learner
           type: string
         role_wish:
-          description: 'what an operator wants its role to be; "": auto'
+          description: the role requested by an operator; absent means auto
           type: string
         rpc_protocol_version:
           type: string
         state:
-          description: as the leader sees it
+          description: 'health as seen by the leader: up, suspect, down, node_down or unknown'
           type: string
         tags:
           additionalProperties:
             type: string
-          description: those of its settings
+          description: the tags from the peer's settings
           type: object
         uptime_seconds:
-          description: 'how long ago its process started; absent: it did not say'
+          description: the time since the peer's process started; absent if not reported
           type: number
         version:
           type: string
@@ -4469,11 +4470,11 @@ components:
     Lag:
       properties:
         entries:
-          description: of the log, that its pinset does not contain yet
+          description: log entries not yet applied to the peer's pinset
           minimum: 0
           type: integer
         silent_seconds:
-          description: how long ago the leader heard from it
+          description: the time since the leader last heard from the peer
           type: number
       required:
         - entries
@@ -4482,7 +4483,7 @@ components:
     LineError:
       properties:
         cid:
-          description: 'null: the line names none'
+          description: null if the line has no CID
           type:
             - string
             - "null"
@@ -4498,13 +4499,13 @@ components:
     Maintenance:
       properties:
         note:
-          description: what may have been forgotten
+          description: warning that the window may have been forgotten
           type: string
         "on":
-          description: 'false: it ended by itself'
+          description: false if the window has expired
           type: boolean
         peer:
-          description: 'absent: all peers'
+          description: absent if the window covers the entire cluster
           type: string
         peername:
           type: string
@@ -4512,7 +4513,7 @@ components:
           format: date-time
           type: string
         until:
-          description: when it ends or ended by itself
+          description: when the window expires or expired
           format: date-time
           type: string
       required:
@@ -4523,7 +4524,7 @@ components:
     Metric:
       properties:
         expire:
-          description: until when it counts, in Unix nanoseconds
+          description: when the metric expires, in Unix nanoseconds
           type: integer
         name:
           type: string
@@ -4536,10 +4537,10 @@ components:
           description: when the peer reported it, in Unix nanoseconds
           type: integer
         valid:
-          description: 'always true: others are left out'
+          description: always true; invalid metrics are omitted
           type: boolean
         value:
-          description: a number, a text, or JSON as text
+          description: a number, a string or JSON, encoded as a string
           type: string
         weight:
           description: larger is better
@@ -4570,7 +4571,7 @@ components:
     PeerLevel:
       properties:
         capacity_bytes:
-          description: used and free
+          description: used plus free bytes
           minimum: 0
           type: integer
         peer:
@@ -4578,7 +4579,7 @@ components:
         peername:
           type: string
         planned_bytes:
-          description: 'what it holds afterwards; absent: that was not asked'
+          description: the peer's usage after the rebalance; absent unless a plan was requested
           minimum: 0
           type: integer
         used_bytes:
@@ -4592,14 +4593,14 @@ components:
     PeerProof:
       properties:
         error:
-          description: why there is none, or why it is not true
+          description: why the statement is missing or invalid
           type: string
         peer:
           type: string
         peername:
           type: string
         statement:
-          description: 'signed with the key of the peer, an envelope of libp2p: that it has read the blocks, by a hash over them, the nonce and its ID'
+          description: a libp2p envelope, signed with the peer's key, that contains a hash of the sampled blocks, the nonce and the peer ID
           format: byte
           type: string
       required:
@@ -4609,20 +4610,20 @@ components:
     PeerReason:
       properties:
         allocated:
-          description: it shall hold the pin, as the pinset says
+          description: whether the pin is allocated to the peer
           type: boolean
         chosen:
-          description: it would, if that were decided now
+          description: whether the peer would be chosen if the pin were allocated now
           type: boolean
         does:
-          description: about the pin now, and when it tries again
+          description: what the peer is doing about the pin, and when it will retry
           type: string
         peer:
           type: string
         peername:
           type: string
         score:
-          description: 'what its free space, how full it is, and the content come to: 100 for the highest. Of peers that share equally little with the other holders the highest gets the pin. 0: it can be given nothing'
+          description: ranks the peer by its free space, its utilization and the CID; the best peer has 100. Among peers that spread the replicas equally well, the highest score wins. A peer with 0 can take no pins
           type: integer
         status:
           $ref: '#/components/schemas/PinInfoShort'
@@ -4631,7 +4632,7 @@ components:
             type: string
           type: object
         why:
-          description: it is chosen, or not
+          description: why the peer would or would not be chosen
           type: string
       required:
         - peer
@@ -4648,14 +4649,14 @@ components:
         copies:
           $ref: '#/components/schemas/Amount'
         error:
-          description: why it is not counted
+          description: why the peer is not included in the totals
           type: string
         peer:
           type: string
         peername:
           type: string
         repo_bytes:
-          description: 'what its IPFS repository takes on the disk; absent: not known'
+          description: the disk usage of the peer's IPFS repository; absent if unknown
           minimum: 0
           type: integer
       required:
@@ -4666,26 +4667,26 @@ components:
     Pin:
       properties:
         allocations:
-          description: 'the peers that hold a replica; empty: every peer'
+          description: peers allocated to hold a replica; empty means every peer
           items:
             type: string
           type: array
         avoid:
-          description: TAG=VALUE that no holder shall have
+          description: TAG=VALUE pairs that holders must not have
           items:
             type: string
           type: array
         cid:
           type: string
         expire_at:
-          description: 'zero: never'
+          description: when the pin expires; the zero time means never
           format: date-time
           type: string
         max_depth:
-          description: 'the mode as a number: how many levels below the root are kept; -1: all'
+          description: Mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
-          description: 'a pin that has more is not held; 0: any size'
+          description: size limit in bytes, above which the pin fails; 0 means no limit
           minimum: 0
           type: integer
         metadata:
@@ -4699,58 +4700,58 @@ components:
         name:
           type: string
         origins:
-          description: who surely has the blocks; each ends in /p2p/<id>
+          description: nodes known to have the content; each address ends in /p2p/<id>
           items:
             type: string
           type:
             - array
             - "null"
         pin_update:
-          description: take options and replicas from this pin, at the moment of the request
+          description: existing pin whose options and allocations are copied at the time of the request
           type:
             - string
             - "null"
         priority:
           type: string
         protect:
-          description: unpinning it has to be forced
+          description: whether unpinning requires force
           type: boolean
         reference:
-          description: always null; kept for the incumbent's clients
+          description: always null; present for IPFS Cluster clients
           type:
             - string
             - "null"
         replication_factor_max:
-          description: replicas that it should have
+          description: desired number of replicas
           type: integer
         replication_factor_min:
-          description: 'replicas that it must have; 0: the cluster''s default, -1 (both): every peer'
+          description: minimum number of replicas; 0 for the cluster default, -1 (in both factors) for every peer
           type: integer
         require:
-          description: TAG=VALUE that the holders must have
+          description: TAG=VALUE pairs that holders must have
           items:
             type: string
           type: array
         revision:
-          description: 'log index of the last change; 0: never stored'
+          description: log index of the last change; 0 if the pin was never stored
           minimum: 0
           type: integer
         shard_size:
           minimum: 0
           type: integer
         spread_by:
-          description: tags over whose values the replicas are spread
+          description: tags across whose values the replicas are spread
           items:
             type: string
           type: array
         timestamp:
-          description: when the pin was last asked for, to the microsecond; a whole second where no more is known
+          description: when the pin was last requested, in microsecond precision (seconds for some imported pins)
           format: date-time
           type: string
         type:
           type: string
         user_allocations:
-          description: peers to prefer; a wish of one request, never stored
+          description: preferred holders; applies to one request and is not stored
           items:
             type: string
           type:
@@ -4785,7 +4786,7 @@ components:
           anyOf:
             - $ref: '#/components/schemas/Pin'
             - type: "null"
-          description: 'null: the CID is not pinned any more'
+          description: the current pin; null if the CID is no longer pinned
         removed:
           type: boolean
       required:
@@ -4798,17 +4799,17 @@ components:
         attempt_count:
           type: integer
         blocks:
-          description: blocks in the local store so far
+          description: blocks stored so far
           minimum: 0
           type: integer
         bytes:
-          description: their bytes
+          description: bytes stored so far
           minimum: 0
           type: integer
         error:
           type: string
         error_code:
-          description: 'What the incumbent does not tell: what kind of error, how far, and when again'
+          description: the code of the error. This and the following fields are not in IPFS Cluster
           type: string
         ipfs_peer_addresses:
           items:
@@ -4817,11 +4818,11 @@ components:
         ipfs_peer_id:
           type: string
         last_block_at:
-          description: when the last block came
+          description: when the last block was received
           format: date-time
           type: string
         next_attempt:
-          description: when a failed pin is tried again
+          description: when a failed pin will be retried
           format: date-time
           type: string
         peername:
@@ -4829,7 +4830,7 @@ components:
         priority_pin:
           type: boolean
         reason:
-          description: why it is not pinned, in a word; see docs/deployment.md; none if nothing went wrong, or the peer is of an earlier version
+          description: machine-readable failure reason (see docs/operations/troubleshooting.md); absent if nothing failed, and from older versions
           type: string
         status:
           type: string
@@ -4838,7 +4839,7 @@ components:
           format: date-time
           type: string
         unproven_since:
-          description: 'since when the peer could not show the leader that it has the pin, though it says so: another copy is made. Absent: nothing speaks against it'
+          description: when the peer first failed a storage proof for a pin that it reports as pinned, which makes the leader create another replica; absent if no proof is failing
           format: date-time
           type: string
       required:
@@ -4852,7 +4853,7 @@ components:
     Policy:
       properties:
         avoid:
-          description: TAG=VALUE that no holder shall have
+          description: TAG=VALUE pairs that holders must not have
           items:
             type: string
           type: array
@@ -4861,12 +4862,12 @@ components:
         replication_factor_min:
           type: integer
         require:
-          description: TAG=VALUE that the holders must have
+          description: TAG=VALUE pairs that holders must have
           items:
             type: string
           type: array
         spread_by:
-          description: tags over whose values the replicas are spread
+          description: tags across whose values the replicas are spread
           items:
             type: string
           type: array
@@ -4891,34 +4892,35 @@ components:
     PolicyChange:
       properties:
         asked:
-          description: 'Asked counts the pins that keep other replication factors, by these: somebody asked for them, or it is not known that nobody did'
+          description: counts, by replication factors, the pins that would keep their own factors because these were set explicitly or their origin is unknown
           items:
             $ref: '#/components/schemas/PolicyAsked'
           type: array
         changed:
-          description: how many pins were changed by the peer that leads, of a comparison how many would be
+          description: the number of pins changed by the current leader; in a diff, the number that would change
           minimum: 0
           type: integer
         checked:
-          description: 'how many pins of how many were looked at: in this round, or for the comparison'
+          description: the number of pins examined in the current pass or in the diff
           minimum: 0
           type: integer
         ended:
-          description: when all pins followed, or it was cancelled
+          description: when applying it finished or was cancelled
           format: date-time
           type: string
         estimated:
-          description: Estimated says that there was no time to look at all pins. The numbers are for all, reckoned from those that were looked at
+          description: true if the diff ran out of time and its numbers are extrapolated from the pins examined
           type: boolean
         note:
-          description: what it waits for, or what to do
+          description: what the operation is waiting for, or what to do next
           type: string
         peers:
-          description: those that would get or lose copies, the most first
+          description: the peers that would gain or lose replicas, most affected first
           items:
             $ref: '#/components/schemas/PolicyPeer'
           type: array
         pins:
+          description: total number of pins
           minimum: 0
           type: integer
         policy:
@@ -4926,7 +4928,7 @@ components:
         running:
           type: boolean
         since:
-          description: 'when it was applied last; absent: never'
+          description: when the policy was last applied; absent if never
           format: date-time
           type: string
       required:
@@ -4939,14 +4941,15 @@ components:
     PolicyPeer:
       properties:
         get_bytes:
+          description: bytes to fetch, estimated from the mean pin size
           minimum: 0
           type: integer
         gets:
-          description: copies
+          description: replicas gained
           minimum: 0
           type: integer
         loses:
-          description: copies
+          description: replicas lost
           minimum: 0
           type: integer
         peer:
@@ -4962,7 +4965,7 @@ components:
     Proof:
       properties:
         blocks:
-          description: that it chose, in order
+          description: the sampled blocks, in order
           items:
             $ref: '#/components/schemas/ProofBlock'
           type: array
@@ -4971,10 +4974,10 @@ components:
         mode:
           type: string
         nonce:
-          description: the text that chose the blocks. Nobody knew it before, unless it is that of somebody who wants to be sure of it
+          description: the string that selected the sampled blocks. It is random unless the caller supplied it
           type: string
         peers:
-          description: the holders
+          description: one entry per holder
           items:
             $ref: '#/components/schemas/PeerProof'
           type: array
@@ -5001,12 +5004,12 @@ components:
         ready:
           type: boolean
         reasons:
-          description: why it is not ready; empty when it is
+          description: why the peer is not ready; empty if it is ready
           items:
             $ref: '#/components/schemas/Reason'
           type: array
         stage:
-          description: what the peer's start is at; "" once it has started
+          description: the current startup stage, or empty once the peer has started
           type: string
       required:
         - ready
@@ -5015,10 +5018,10 @@ components:
     Reason:
       properties:
         message:
-          description: what is wrong, and what to do
+          description: description of the problem and how to fix it
           type: string
         name:
-          description: of the alert
+          description: name of the corresponding alert
           type: string
         since:
           format: date-time
@@ -5032,31 +5035,32 @@ components:
     Rebalance:
       properties:
         bytes_to_move:
+          description: size of those pins
           minimum: 0
           type: integer
         ended:
-          description: when it ended or was cancelled
+          description: when it finished or was cancelled
           format: date-time
           type: string
         note:
-          description: what it waits for, or why nothing moves
+          description: what the rebalance is waiting for, or why nothing moves
           type: string
         partly:
-          description: 'Partly says that the plan was not thought through to the end for want of time: more will move'
+          description: true if planning ran out of time, so more will move than is shown
           type: boolean
         peers:
-          description: the fullest first; those that can be given nothing are left out
+          description: fullest first; peers that cannot take replicas are omitted
           items:
             $ref: '#/components/schemas/PeerLevel'
           type: array
         pins_to_move:
-          description: 'PinsToMove and BytesToMove are what is left, or, of a plan, all. absent: the leader has just changed and has not looked yet'
+          description: the number of pins left to move, or the total in a plan; absent if a new leader has not computed it yet
           minimum: 0
           type: integer
         running:
           type: boolean
         since:
-          description: 'when it began last; absent: never'
+          description: when the last rebalance began; absent if never
           format: date-time
           type: string
       required:
@@ -5066,6 +5070,7 @@ components:
     Repair:
       properties:
         bytes_per_second:
+          description: rate limit in bytes; 0 means no limit
           minimum: 0
           type: integer
         leader:
@@ -5073,15 +5078,15 @@ components:
         leader_name:
           type: string
         pins_per_second:
-          description: 'The budget: what moves in a second at most. BytesPerSecond 0: no limit'
+          description: the rate limit for moves, in pins
           minimum: 0
           type: integer
         queued_pins:
-          description: how many replicas the peers were given and did not fetch yet
+          description: the number of replicas allocated but not yet fetched
           minimum: 0
           type: integer
         sources:
-          description: the reasons for which copies move, in a fixed order. All share one budget, and of all their pins the one with the fewest live copies is the next
+          description: the reasons for moving replicas, in a fixed order. They share one rate limit, and the pin with the fewest live copies goes first
           items:
             $ref: '#/components/schemas/RepairSource'
           type: array
@@ -5095,39 +5100,43 @@ components:
     RepairSource:
       properties:
         blocked:
-          description: Blocked says why pins wait though there is a budget, and what to do
+          description: explains why pins are waiting other than for the rate limit, and how to fix it
           items:
             type: string
           type: array
         bytes_left:
+          description: estimated from the mean pin size
           minimum: 0
           type: integer
         bytes_moved:
+          description: bytes that the new holders had to fetch, where known
           minimum: 0
           type: integer
         bytes_per_second:
+          description: rate over the last minute
           type: number
         failed:
+          description: failed attempts
           minimum: 0
           type: integer
         pins_left:
-          description: 'how many pins wait, and BytesLeft what they take by the mean size of a pin. absent: to know it the whole pinset would have to be read'
+          description: the number of pins waiting; absent if counting them would need a scan of the entire pinset
           minimum: 0
           type: integer
         pins_moved:
-          description: PinsMoved were given other holders, and BytesMoved is what these had to fetch, as far as it is known. Failed are attempts
+          description: the number of pins that were given new holders
           minimum: 0
           type: integer
         pins_per_second:
-          description: The rates are those of the last minute
+          description: the rate over the last minute
           type: number
         reason:
           type: string
         seconds_left:
-          description: 'how long the rest takes at that rate; absent: nothing is left, or nothing moves, and then nobody knows'
+          description: the estimated time remaining at the current rate; absent if nothing is left or nothing is moving
           type: number
         under_way:
-          description: pins
+          description: pins being moved now
           minimum: 0
           type: integer
       required:
@@ -5169,18 +5178,18 @@ components:
     RepoGCStep:
       properties:
         blocks:
-          description: that it has removed so far
+          description: blocks removed so far
           minimum: 0
           type: integer
         bytes:
-          description: of these; 0 with a peer of an earlier version
+          description: bytes removed so far; 0 for peers running an older version
           minimum: 0
           type: integer
         error:
-          description: of a peer that failed
+          description: why the peer failed
           type: string
         keys:
-          description: what it has removed, or could not, since the step before
+          description: blocks removed, or errors, since the previous step
           items:
             $ref: '#/components/schemas/RepoGCKey'
           type: array
@@ -5202,12 +5211,12 @@ components:
         method:
           type: string
         parameters:
-          description: one that ends in -KEY matches every name with that prefix
+          description: supported query parameters; a name ending in -KEY matches every name with that prefix
           items:
             type: string
           type: array
         path:
-          description: '{name} matches one segment, {name...} all that remain'
+          description: '{name} matches one path segment, {name...} the rest of the path'
           type: string
       required:
         - method
@@ -5217,19 +5226,19 @@ components:
     Scrub:
       properties:
         began:
-          description: 'when the present one did, or the last one; absent: there was none yet'
+          description: when the current or last scrub started; absent if none has run
           format: date-time
           type: string
         error:
-          description: why the peer could not be asked
+          description: why the peer could not be queried
           type: string
         held:
           $ref: '#/components/schemas/Amount'
         last:
           $ref: '#/components/schemas/ScrubResult'
-          description: 'the last one that read everything; absent: none did yet'
+          description: the result of the last completed scrub; absent if none has completed
         next:
-          description: 'when it goes on by itself, or the next one begins; absent: it runs, or somebody has to start it'
+          description: when the scrub resumes or the next one starts; absent if it is running or must be started manually
           format: date-time
           type: string
         peer:
@@ -5237,21 +5246,21 @@ components:
         peername:
           type: string
         pins_lost:
-          description: how many pins it found not to be whole. What is missing is fetched again from other peers
+          description: the number of pins that the scrub found incomplete. Their missing blocks are fetched again from other peers
           minimum: 0
           type: integer
         pins_unmended:
-          description: how many pins of the peer have lost blocks, by whatever way that was found, that no other peer has given again so far
+          description: the number of pins with lost blocks, however detected, that no other peer has supplied yet
           minimum: 0
           type: integer
         read:
           $ref: '#/components/schemas/Amount'
-          description: what it has read of Held, and that is what the peer's pins need, as far as they are pinned or were until something was lost
+          description: the amount verified so far, out of the amount held. The amount held includes pins that have since lost blocks
         seconds_left:
-          description: 'how long it takes at the speed since it last went on; absent: not known yet'
+          description: the estimated time remaining, at the rate since the scrub last resumed; absent if not yet known
           type: number
         state:
-          description: '"": the peer could not be asked'
+          description: running, waiting or paused; absent if the peer could not be queried
           type: string
       required:
         - peername
@@ -5282,34 +5291,34 @@ components:
     SizedPin:
       properties:
         allocations:
-          description: 'the peers that hold a replica; empty: every peer'
+          description: peers allocated to hold a replica; empty means every peer
           items:
             type: string
           type: array
         avoid:
-          description: TAG=VALUE that no holder shall have
+          description: TAG=VALUE pairs that holders must not have
           items:
             type: string
           type: array
         blocks:
-          description: 'absent: no holder has pinned it yet, or none of those that did can be asked'
+          description: number of blocks; absent if no reachable holder has pinned it yet
           minimum: 0
           type: integer
         bytes:
-          description: 'absent: likewise'
+          description: size in bytes; absent if no reachable holder has pinned it yet
           minimum: 0
           type: integer
         cid:
           type: string
         expire_at:
-          description: 'zero: never'
+          description: when the pin expires; the zero time means never
           format: date-time
           type: string
         max_depth:
-          description: 'the mode as a number: how many levels below the root are kept; -1: all'
+          description: Mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
-          description: 'a pin that has more is not held; 0: any size'
+          description: size limit in bytes, above which the pin fails; 0 means no limit
           minimum: 0
           type: integer
         metadata:
@@ -5323,58 +5332,58 @@ components:
         name:
           type: string
         origins:
-          description: who surely has the blocks; each ends in /p2p/<id>
+          description: nodes known to have the content; each address ends in /p2p/<id>
           items:
             type: string
           type:
             - array
             - "null"
         pin_update:
-          description: take options and replicas from this pin, at the moment of the request
+          description: existing pin whose options and allocations are copied at the time of the request
           type:
             - string
             - "null"
         priority:
           type: string
         protect:
-          description: unpinning it has to be forced
+          description: whether unpinning requires force
           type: boolean
         reference:
-          description: always null; kept for the incumbent's clients
+          description: always null; present for IPFS Cluster clients
           type:
             - string
             - "null"
         replication_factor_max:
-          description: replicas that it should have
+          description: desired number of replicas
           type: integer
         replication_factor_min:
-          description: 'replicas that it must have; 0: the cluster''s default, -1 (both): every peer'
+          description: minimum number of replicas; 0 for the cluster default, -1 (in both factors) for every peer
           type: integer
         require:
-          description: TAG=VALUE that the holders must have
+          description: TAG=VALUE pairs that holders must have
           items:
             type: string
           type: array
         revision:
-          description: 'log index of the last change; 0: never stored'
+          description: log index of the last change; 0 if the pin was never stored
           minimum: 0
           type: integer
         shard_size:
           minimum: 0
           type: integer
         spread_by:
-          description: tags over whose values the replicas are spread
+          description: tags across whose values the replicas are spread
           items:
             type: string
           type: array
         timestamp:
-          description: when the pin was last asked for, to the microsecond; a whole second where no more is known
+          description: when the pin was last requested, in microsecond precision (seconds for some imported pins)
           format: date-time
           type: string
         type:
           type: string
         user_allocations:
-          description: peers to prefer; a wish of one request, never stored
+          description: preferred holders; applies to one request and is not stored
           items:
             type: string
           type:
@@ -5401,18 +5410,18 @@ components:
     UnpinPreview:
       properties:
         kept_by:
-          description: another pin that the content is below, and that keeps it
+          description: another pin whose DAG contains the content
           type: string
         last_copy:
-          description: 'whether no other pin keeps the content: it is gone for good once the peers have collected their garbage. null: that would have taken too long to find out'
+          description: true if no other pin covers the content, so that the next GC would delete it permanently; null if checking would have taken too long
           type:
             - boolean
             - "null"
         pin:
           $ref: '#/components/schemas/Pin'
-          description: that would go, as it stands
+          description: the pin that would be removed
         protected:
-          description: it goes only when that is forced
+          description: whether unpinning requires force
           type: boolean
       required:
         - pin
@@ -5422,13 +5431,13 @@ components:
     UnpinsConfirmed:
       properties:
         from:
-          description: address of the client that was refused last
+          description: address of the client that was last refused
           type: string
         until:
           format: date-time
           type: string
         user:
-          description: '"": all clients without credentials'
+          description: the user; empty for all unauthenticated clients
           type: string
       required:
         - user
@@ -5439,19 +5448,19 @@ components:
       properties:
         content:
           $ref: '#/components/schemas/Amount'
-          description: 'each pin once, whatever its replicas: as one of its holders has it'
+          description: the total with each pin counted once, regardless of its replicas
         copies:
           $ref: '#/components/schemas/Amount'
-          description: the replicas of all peers together
+          description: the total of all replicas on all peers
         note:
-          description: UsageNote
+          description: how the amounts are counted
           type: string
         peers:
           items:
             $ref: '#/components/schemas/PeerUsage'
           type: array
         pins_left_out:
-          description: 'the pins that are not in Content: no holder that answers has pinned them yet, or there were too many to ask about'
+          description: the number of pins missing from the content total, because no reachable holder has pinned them yet or there were too many to query
           minimum: 0
           type: integer
       required:

@@ -37,7 +37,7 @@ func TestLenientJSON(t *testing.T) {
 		t.Errorf("as a pin: %+v, %v", pin.PinOptions, err)
 	}
 	for rest, want := range map[string]string{
-		"\"name\":\"Caf\xe9\"}": "UTF-8", `"name":"a","name":"b"}`: "duplicate key", `"metadata":{"k":"a","k":"b"}}`: "twice",
+		"\"name\":\"Caf\xe9\"}": "UTF-8", `"name":"a","name":"b"}`: "duplicate key", `"metadata":{"k":"a","k":"b"}}`: "duplicate key",
 		`"expire_at":"01/02/2030"}`: "ambiguous", `"metadata":{"k":[]}}`: "give a string",
 	} {
 		if err := line.UnmarshalJSON([]byte(start + rest)); err == nil || !strings.Contains(err.Error(), want) {

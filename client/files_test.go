@@ -114,7 +114,7 @@ func TestAddPathsRefusals(t *testing.T) {
 	}{
 		{client.Files{}, api.CodeInvalid, "nothing to add"},
 		{client.Files{Paths: []string{dir + "/absent"}}, api.CodeNotFound, "absent"},
-		{client.Files{Paths: []string{dir + "/top"}}, api.CodeInvalid, "add -r"},
+		{client.Files{Paths: []string{dir + "/top"}}, api.CodeInvalid, "use -r"},
 		{client.Files{Paths: []string{dir + "/lone", dir + "/top/../lone"}}, api.CodeInvalid, "same name"},
 		{client.Files{Paths: []string{dir + "/lone"}}, api.CodeUnavailable, "127.0.0.1:1"},
 	} {

@@ -63,8 +63,8 @@ func TestBulkLines(t *testing.T) {
 		code api.Code
 		text string
 	}{
-		{100, "", `"name":"first"`}, {103, "", cidB.String()}, {104, api.CodeInvalid, "is not a CID"}, {105, api.CodeInvalid, "ends in the middle"},
-		{106, api.CodeInvalid, "JSON array"}, {107, api.CodeInvalid, `unknown field \"nmae\"`}, {108, api.CodeTooLarge, "more than"},
+		{100, "", `"name":"first"`}, {103, "", cidB.String()}, {104, api.CodeInvalid, "is not a CID"}, {105, api.CodeInvalid, "unexpected end of input"},
+		{106, api.CodeInvalid, "JSON array"}, {107, api.CodeInvalid, `unknown field \"nmae\"`}, {108, api.CodeTooLarge, "exceeds"},
 		{109, "", `"cid":null`}, {110, "", cidA.String()}, {111, api.CodeInvalid, "one of"}, {112, api.CodeInvalid, "shard-pin"},
 		{113, api.CodeInvalid, `\"name\" cannot be a JSON number`}, {114, "", "without newline"}}
 	if len(answers) != len(want) || len(seen) != len(want) {

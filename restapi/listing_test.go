@@ -64,7 +64,7 @@ func TestWrongPinFilters(t *testing.T) {
 		"created-before=0001-01-01T00:00:00Z": `parameter created-before invalid`,
 		"created-before=9223372036854775807":  `parameter created-before invalid`,
 		"meta-=v":                             "parameter meta- invalid: missing key",
-		"meta-a=1&meta-a=2":                   `parameter meta-a invalid: it is given 2 times`,
+		"meta-a=1&meta-a=2":                   `parameter meta-a invalid: given 2 times`,
 		"type=pins":                           `parameter type invalid: unknown pin type`,
 		"peer=me":                             `parameter peer invalid`,
 		"after=x":                             `parameter after invalid`,

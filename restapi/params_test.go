@@ -27,7 +27,7 @@ func TestWrongOptionsPinNothing(t *testing.T) {
 	service := &fake.Service{} // a call would panic
 	for query, has := range map[string]string{
 		"mode=deep":                                  `parameter mode invalid: unknown pin mode \"deep\"`,
-		"replication=many":                           `parameter replication invalid: \"many\" is not a whole number`,
+		"replication=many":                           `parameter replication invalid: \"many\" is not an integer`,
 		"replication-min=1.5":                        `parameter replication-min invalid`,
 		"replication-max=x":                          `parameter replication-max invalid`,
 		"replication-min=3&replication-max=2":        `min 3 is larger than max 2`,
@@ -44,8 +44,8 @@ func TestWrongOptionsPinNothing(t *testing.T) {
 		"pin-update=x":                               `parameter pin-update invalid: \"x\" is not a CID`,
 		"origins=/ip4/1.2.3.4/tcp/1":                 `parameter origins invalid`,
 		"origins=here":                               `parameter origins invalid: origin \"here\" is not a multiaddr`,
-		"expire_in=1h":                               `unknown parameter expire_in; it is written expire-in`,
-		"Protect=true":                               `unknown parameter Protect; it is written protect`,
+		"expire_in=1h":                               `unknown parameter expire_in; did you mean expire-in?`,
+		"Protect=true":                               `unknown parameter Protect; did you mean protect?`,
 		"name=" + strings.Repeat("n", 2000):          `the name has 2000 bytes`,
 		"meta-k=" + strings.Repeat("v", 20_000):      `the metadata has`,
 	} {

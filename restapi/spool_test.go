@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
@@ -85,6 +86,7 @@ func TestSpoolLimitErrors(t *testing.T) {
 
 // The spool budget is released however an add ends.
 func TestSpoolBudgetIsReleased(t *testing.T) {
+	slow.Test(t)
 	for name, end := range map[string]func() error{
 		"the client goes": nil,
 		"success":         nothing,

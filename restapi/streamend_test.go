@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
@@ -120,6 +121,7 @@ func send(t *testing.T, conn net.Conn, target, contentType string, body []byte) 
 
 // A client that sends everything before it reads gets every output.
 func TestAddSendsBeforeItReads(t *testing.T) {
+	slow.Test(t)
 	const files = 60_000
 	service := &fake.Service{OnAdd: func(r *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		for {
@@ -145,7 +147,15 @@ func TestAddSendsBeforeItReads(t *testing.T) {
 }
 
 // An early error reaches a client that is still sending.
-func TestEarlyErrorReachesClient(t *testing.T) {
+func TestEarlyErrorReachesClient(t *testing.T) { testEarlyError(t, 1) }
+
+// Losing the response to a connection reset is a race, so try often.
+func TestEarlyErrorReachesClientRepeatedly(t *testing.T) {
+	slow.Test(t)
+	testEarlyError(t, 20)
+}
+
+func testEarlyError(t *testing.T, rounds int) {
 	service := &fake.Service{OnAdd: func(r *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 		if _, err := r.NextPart(); err != nil {
 			return err
@@ -153,7 +163,7 @@ func TestEarlyErrorReachesClient(t *testing.T) {
 		return api.Errorf(api.CodeNoSpace, "the disk is full")
 	}}
 	contentType, body := upload(16, 1<<20)
-	for i := range 20 {
+	for i := range rounds {
 		for _, target := range []string{"/add", "/add?chunker=", "/add?progress=true", "/add?layout=wrong", "/nowhere", "/pins"} {
 			resp, got, err := post(t, dial(t, service), target, contentType, body)
 			if err != nil || resp.StatusCode < 400 || !strings.Contains(got, `"message"`) {
