@@ -11,20 +11,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// addOptions omits "mode", which has two types (see fileMode).
 var addOptions = append([]option{
-	{"recursive", "r", isBool}, {"dereference-args", "", isBool}, {"dereference-symlinks", "", isBool}, {"stdin-name", "", isString},
-	{"hidden", "H", isBool}, {"ignore-rules-path", "", isString}, {"empty-dirs", "E", isBool},
-	{"quiet", "q", isBool}, {"quieter", "Q", isBool}, {"silent", "", isBool}, {"progress", "p", isBool},
-	{"only-hash", "n", isBool}, {"wrap-with-directory", "w", isBool}, {"pin", "", isBool}, {"pin-name", "", isString},
-	{"to-files", "", isString}, {"cid-version", "", isInt}, {"hash", "", isString}, {"raw-leaves", "", isBool},
-	{"chunker", "s", isString}, {"trickle", "t", isBool},
-	{"max-file-links", "", isInt}, {"max-directory-links", "", isInt}, {"max-hamt-fanout", "", isInt},
-	{"inline", "", isBool}, {"inline-limit", "", isInt}, {"nocopy", "", isBool}, {"fscache", "", isBool},
-	{"preserve-mode", "", isBool}, {"preserve-mtime", "", isBool}, {"mtime", "", isInt64}, {"mtime-nsecs", "", isUint}, // mode: see fileMode
-	{"no-pin", "", isBool}, {"local", "", isBool}, {"shard", "", isBool},
+	{"recursive", "r", boolOpt}, {"dereference-args", "", boolOpt}, {"dereference-symlinks", "", boolOpt},
+	{"stdin-name", "", stringOpt}, {"hidden", "H", boolOpt}, {"ignore-rules-path", "", stringOpt}, {"empty-dirs", "E", boolOpt},
+	{"quiet", "q", boolOpt}, {"quieter", "Q", boolOpt}, {"silent", "", boolOpt}, {"progress", "p", boolOpt},
+	{"only-hash", "n", boolOpt}, {"wrap-with-directory", "w", boolOpt}, {"pin", "", boolOpt}, {"pin-name", "", stringOpt},
+	{"to-files", "", stringOpt}, {"cid-version", "", intOpt}, {"hash", "", stringOpt}, {"raw-leaves", "", boolOpt},
+	{"chunker", "s", stringOpt}, {"trickle", "t", boolOpt},
+	{"max-file-links", "", intOpt}, {"max-directory-links", "", intOpt}, {"max-hamt-fanout", "", intOpt},
+	{"inline", "", boolOpt}, {"inline-limit", "", intOpt}, {"nocopy", "", boolOpt}, {"fscache", "", boolOpt},
+	{"preserve-mode", "", boolOpt}, {"preserve-mtime", "", boolOpt}, {"mtime", "", int64Opt}, {"mtime-nsecs", "", uintOpt},
+	{"no-pin", "", boolOpt}, {"local", "", boolOpt}, {"shard", "", boolOpt},
 }, fastProvide...)
 
-// addEvent tells of one file or folder, or of progress with one.
+// addEvent is one output of add: an added file or directory, or a progress update.
 type addEvent struct {
 	Name       string
 	Hash       string `json:",omitempty"`
@@ -35,7 +36,7 @@ type addEvent struct {
 	MtimeNsecs int    `json:",omitempty"`
 }
 
-// Kubo has no text of an event: it prints the Go value.
+// text is our own format: Kubo has no text encoder for add events.
 func (v addEvent) text() string {
 	if v.Hash == "" {
 		return ""
@@ -43,21 +44,21 @@ func (v addEvent) text() string {
 	return fmt.Sprintf("added %s %s\n", v.Hash, v.Name)
 }
 
-// add makes the DAG with the cluster's adder, so its blocks are on every peer
-// that shall hold them when the root's event is sent.
-func (p *proxy) add(ctx context.Context, c *call, a *answer) error {
+// add builds the DAG with the cluster's adder, so the blocks are on the allocated peers by the time
+// the root's event is sent.
+func (p *proxy) add(ctx context.Context, c *call, a *response) error {
 	params, err := c.addParams(time.Now(), p.importSettings(ctx))
 	if err != nil {
 		return err
 	}
-	write, err := c.writer()
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
-	silent := c.on("silent", false)
-	var roots []api.AddedOutput // for MFS
+	silent := c.flag("silent", false)
+	var roots []api.AddedOutput // for --to-files
 	err = p.deps.Adder.Add(ctx, c.upload, params, func(out api.AddedOutput) error {
-		if c.given("to-files") && out.Cid.Defined() && !strings.Contains(out.Name, "/") {
+		if c.has("to-files") && out.Cid.Defined() && !strings.Contains(out.Name, "/") {
 			roots = append(roots, out)
 		}
 		if silent {
@@ -65,7 +66,7 @@ func (p *proxy) add(ctx context.Context, c *call, a *answer) error {
 		}
 		event := addEvent{Name: out.Name}
 		if out.Cid.Defined() {
-			event.Hash, event.Size = write.write(out.Cid.Cid), strconv.FormatUint(out.Size, 10)
+			event.Hash, event.Size = enc.encode(out.Cid.Cid), strconv.FormatUint(out.Size, 10)
 		} else {
 			event.Bytes = out.Bytes
 		}
@@ -81,7 +82,7 @@ func (p *proxy) add(ctx context.Context, c *call, a *answer) error {
 		return err
 	}
 	if err := p.toFiles(ctx, c.text("to-files"), roots); err != nil {
-		return errors.Join(a.tellDone(), err) // it was added all the same
+		return errors.Join(a.sendCompleted(), err) // the add itself succeeded
 	}
 	return nil
 }

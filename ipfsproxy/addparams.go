@@ -1,6 +1,7 @@
 package ipfsproxy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -12,17 +13,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// maxInline is how many bytes Kubo lets a CID hold itself.
-const maxInline = 128
+// maxInlineSize is Kubo's limit on the data in an identity CID, in bytes.
+const maxInlineSize = 128
 
-// addParams reads what makes the DAG and the pin, with Kubo's messages.
+// addParams parses the DAG and pin options of add. Errors use Kubo's texts.
 func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, error) {
 	params := api.NewAddParams()
 	for name, instead := range map[string]string{
-		"nocopy": "the files are on your machine, not on the peers'; add without it",
-		"shard":  "add without it; a folder of any size and number of entries is one pin",
+		"nocopy": "the peers cannot read files on your machine; add without this option",
+		"shard":  "add without this option; a directory of any size is stored as one pin",
 	} {
-		if c.on(name, false) {
+		if c.flag(name, false) {
 			return params, unsupported(name, instead)
 		}
 	}
@@ -32,7 +33,7 @@ func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, erro
 	}
 	params.PinOptions = options
 	if c.text("expire-at") == "" {
-		params.ExpireIn, _ = syntax.Duration(c.text("expire-in")) // it was checked
+		params.ExpireIn, _ = syntax.Duration(c.text("expire-in")) // validated by pinOptions
 	}
 	mode, err := c.fileMode(&params)
 	if err != nil {
@@ -41,38 +42,27 @@ func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, erro
 	if err := c.pinParams(&params); err != nil {
 		return params, err
 	}
-	params.Wrap = c.on("wrap-with-directory", false)
-	params.Progress = c.on("progress", false)
-	// What is put into the tree of files (MFS) of this peer later lives on the
-	// blocks that are here: that copies no more than the root. Without a pin they
-	// are needed nowhere else.
-	params.Local, params.Near = params.NoPin || c.on("local", false), true
+	params.Wrap = c.flag("wrap-with-directory", false)
+	params.Progress = c.flag("progress", false)
+	// Prefer this peer: a later 'files cp' copies only the root and relies on the other blocks being
+	// local. Unpinned blocks are stored on this peer only.
+	params.Local, params.Near = params.NoPin || c.flag("local", false), true
 	if err := c.checkToFiles(params); err != nil {
 		return params, err
 	}
-	if c.on("trickle", or(c.text("layout"), set.UnixFSDAGLayout) == "trickle") {
+	if c.flag("trickle", cmp.Or(c.text("layout"), set.UnixFSDAGLayout) == "trickle") {
 		params.Layout = "trickle"
 	}
-	params.Chunker = or(c.text("chunker"), set.UnixFSChunker, params.Chunker)
-	params.HashFun = or(c.text("hash"), set.HashFunction, params.HashFun)
+	params.Chunker = cmp.Or(c.text("chunker"), set.UnixFSChunker, params.Chunker)
+	params.HashFun = cmp.Or(c.text("hash"), set.HashFunction, params.HashFun)
 	if err := c.unixfsParams(&params.Unixfs, mode, set); err != nil {
 		return params, err
 	}
 	return params, c.cidParams(&params, set)
 }
 
-// or is the first text that is not empty.
-func or(texts ...string) string {
-	for _, text := range texts {
-		if text != "" {
-			return text
-		}
-	}
-	return ""
-}
-
-// fileMode reads an option that two kinds of clients know: a number is Kubo's,
-// the mode of files; a word is the incumbent's, the mode of the pin.
+// fileMode parses the "mode" option: a number is Kubo's file mode, and a word is IPFS Cluster's pin
+// mode, which it sets in params.
 func (c *call) fileMode(params *api.AddParams) (os.FileMode, error) {
 	switch text := c.text("mode"); text {
 	case "", string(api.ModeRecursive):
@@ -83,40 +73,37 @@ func (c *call) fileMode(params *api.AddParams) (os.FileMode, error) {
 	default:
 		mode, err := strconv.ParseUint(text, 0, 32)
 		if err != nil {
-			return 0, api.Errorf(api.CodeUnsupported, "option \"mode\": %q is neither a mode of files, such as 0644, nor one of pins: recursive, direct", text)
+			return 0, api.Errorf(api.CodeUnsupported, "option \"mode\": %q is neither a file mode (such as 0644) nor a pin mode (recursive, direct)", text)
 		}
 		return os.FileMode(mode), nil
 	}
 }
 
 func (c *call) pinParams(params *api.AddParams) error {
-	params.OnlyHash = c.on("only-hash", false)
-	params.NoPin = params.OnlyHash || !c.on("pin", true) || c.on("no-pin", false)
-	if !c.given("pin-name") {
+	params.OnlyHash = c.flag("only-hash", false)
+	params.NoPin = params.OnlyHash || !c.flag("pin", true) || c.flag("no-pin", false)
+	if !c.has("pin-name") {
 		return nil
 	}
 	if params.NoPin {
 		return errors.New("pin-name option requires pin to be set")
 	}
-	if len(c.text("pin-name")) > maxPinName {
-		return fmt.Errorf("pin name is %d bytes (max %d bytes)", len(c.text("pin-name")), maxPinName)
-	}
 	params.Name = c.text("pin-name")
-	return nil
+	return checkPinName(params.Name)
 }
 
-// unixfsParams reads how files and folders become nodes.
+// unixfsParams parses the options that shape the UnixFS nodes.
 func (c *call) unixfsParams(u *api.UnixfsParams, mode os.FileMode, set importSettings) error {
-	u.Inline, u.InlineLimit = c.on("inline", false), c.integer("inline-limit", 32)
-	if u.Inline && u.InlineLimit > maxInline {
-		return fmt.Errorf("inline-limit %d exceeds maximum allowed size of %d bytes", u.InlineLimit, maxInline)
+	u.Inline, u.InlineLimit = c.flag("inline", false), c.integer("inline-limit", 32)
+	if u.Inline && u.InlineLimit > maxInlineSize {
+		return fmt.Errorf("inline-limit %d exceeds maximum allowed size of %d bytes", u.InlineLimit, maxInlineSize)
 	}
 	u.FileLinks = c.integer("max-file-links", set.UnixFSFileMaxLinks)
 	u.DirectoryLinks = c.integer("max-directory-links", set.UnixFSDirectoryMaxLinks)
 	u.HAMTFanout = c.integer("max-hamt-fanout", set.UnixFSHAMTDirectoryMaxFanout)
-	u.ShardAbove, u.ShardBy = set.shardAbove(), set.UnixFSHAMTDirectorySizeEstimation
-	u.NoEmptyFolders = !c.on("empty-dirs", true)
-	u.KeepMode, u.KeepMtime, u.Mode = c.on("preserve-mode", false), c.on("preserve-mtime", false), mode
+	u.ShardAbove, u.ShardBy = set.hamtThreshold(), set.UnixFSHAMTDirectorySizeEstimation
+	u.NoEmptyFolders = !c.flag("empty-dirs", true)
+	u.KeepMode, u.KeepMtime, u.Mode = c.flag("preserve-mode", false), c.flag("preserve-mtime", false), mode
 	seconds, nanoseconds := c.integer("mtime", 0), c.integer("mtime-nsecs", 0)
 	switch {
 	case seconds == 0 && nanoseconds != 0:
@@ -129,9 +116,9 @@ func (c *call) unixfsParams(u *api.UnixfsParams, mode os.FileMode, set importSet
 	return nil
 }
 
-// cidParams chooses the version of the CIDs, and whether leaves are raw.
+// cidParams selects the CID version and whether leaves are raw.
 func (c *call) cidParams(params *api.AddParams, set importSettings) error {
-	version, given := c.integer("cid-version", 0), c.given("cid-version")
+	version, given := c.integer("cid-version", 0), c.has("cid-version")
 	if !given && set.CidVersion != nil {
 		version, given = *set.CidVersion, true
 	}
@@ -139,10 +126,10 @@ func (c *call) cidParams(params *api.AddParams, set importSettings) error {
 		if given && version == 0 {
 			return errors.New("CIDv0 only supports sha2-256")
 		}
-		version = 1 // version 0 has no room for other hashes
+		version = 1 // CIDv0 supports only sha2-256
 	}
 	params.CidVersion = version
-	raw, given := c.on("raw-leaves", version > 0), c.given("raw-leaves")
+	raw, given := c.flag("raw-leaves", version > 0), c.has("raw-leaves")
 	if !given && set.UnixFSRawLeaves != nil {
 		raw, given = *set.UnixFSRawLeaves, true
 	}
@@ -150,7 +137,7 @@ func (c *call) cidParams(params *api.AddParams, set importSettings) error {
 		if given && raw {
 			return errors.New("raw-leaves can't be used with UnixFS metadata like mode or modification time")
 		}
-		raw = false // only dag-pb has room for them
+		raw = false // only dag-pb nodes can carry metadata
 	}
 	params.RawLeaves = raw
 	return nil

@@ -10,49 +10,46 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// visitor is what Kubo tells clients apart by: a browser on a foreign page must
-// not reach the API.
-type visitor struct {
+// clientKey holds the request headers that Kubo's origin and authorization checks depend on.
+type clientKey struct {
 	origin, referer, agent, authorization string
 }
 
-// verdict is what the node answers to a visitor.
-type verdict struct {
-	status int
-	header http.Header // of every answer, and of a refusal
-	later  http.Header // of every answer to a well-formed request
-	body   []byte      // of a refusal
+// admission is the node's decision about a client.
+type admission struct {
+	status      int
+	header      http.Header // sent with every response
+	extraHeader http.Header // sent only if the request parses
+	body        []byte      // sent if the client is refused
 }
 
-// What is remembered of visitors: how many, and of how many bytes each.
+// Limits of the admission cache: the number of entries, and the bytes per key.
 const (
-	maxVerdicts = 1024
-	maxVisitor  = 1024
+	maxAdmissions    = 1024
+	maxClientKeySize = 1024
 )
 
-func (v visitor) size() int {
+func (v clientKey) size() int {
 	return len(v.origin) + len(v.referer) + len(v.agent) + len(v.authorization)
 }
 
-// admit lets the node decide about a request that the cluster is to answer: either it
-// copies the headers that the node gives such a visitor (CORS) and returns
-// those of its configuration, which are for well-formed requests only, or it
-// passes the refusal on.
-func (p *proxy) admit(w http.ResponseWriter, r *http.Request) (later http.Header, ok bool) {
-	v := p.verdictOn(r)
+// admit applies the node's origin and authorization checks to a request that the cluster handles.
+// If they pass, it sets the CORS headers and returns the node's configured headers, which the
+// caller adds once the request has parsed. Otherwise it relays the node's refusal.
+func (p *proxy) admit(w http.ResponseWriter, r *http.Request) (extraHeader http.Header, ok bool) {
+	v := p.admissionFor(r)
 	copyHeader(w.Header(), v.header)
 	if v.status == http.StatusOK {
-		return v.later, true
+		return v.extraHeader, true
 	}
 	w.WriteHeader(v.status)
-	_, _ = w.Write(v.body) // nobody is left to tell
+	_, _ = w.Write(v.body) // the client may have disconnected
 	return nil, false
 }
 
-// ownPage takes the marks of a browser off a request that a page of this very
-// address makes: such pages may do what programs may. Whether the address is
-// this peer's was checked before.
-func ownPage(r *http.Request) *http.Request {
+// stripSameOrigin removes the browser headers from a same-origin request, so that Kubo treats it
+// like a request from a program. The HTTP server has already validated the Host header.
+func stripSameOrigin(r *http.Request) *http.Request {
 	marked := false
 	for _, page := range []string{r.Header.Get("Origin"), r.Referer()} {
 		if page == "" {
@@ -80,19 +77,20 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// verdictOn asks the node for its version in the visitor's name, and remembers what
-// it says: the node's configuration does not change while it runs.
-func (p *proxy) verdictOn(r *http.Request) verdict {
-	who := visitor{origin: r.Header.Get("Origin"), referer: r.Referer(), agent: browser(r.UserAgent()), authorization: r.Header.Get("Authorization")}
+// admissionFor sends the node a version request with the client's headers. It caches the result,
+// because the node's configuration does not change while it runs.
+func (p *proxy) admissionFor(r *http.Request) admission {
+	key := clientKey{origin: r.Header.Get("Origin"), referer: r.Referer(), agent: browserKind(r.UserAgent()),
+		authorization: r.Header.Get("Authorization")}
 	p.mu.Lock()
-	known, ok := p.verdict[who]
+	known, ok := p.admissions[key]
 	p.mu.Unlock()
 	if ok {
 		return known
 	}
 	probe, err := http.NewRequestWithContext(r.Context(), http.MethodPost, kuborpc.Root+"/version", nil)
 	if err != nil {
-		return verdict{status: http.StatusBadRequest, body: []byte("bad request\n")}
+		return admission{status: http.StatusBadRequest, body: []byte("bad request\n")}
 	}
 	for _, name := range []string{"Origin", "Referer", "User-Agent", "Authorization"} {
 		if values, ok := r.Header[name]; ok {
@@ -100,37 +98,35 @@ func (p *proxy) verdictOn(r *http.Request) verdict {
 		}
 	}
 	probe.Host, probe.RemoteAddr = r.Host, r.RemoteAddr
-	kept := newCapture(64 << 10)
-	p.deps.Node.ServeHTTP(kept, probe)
-	kept.WriteHeader(http.StatusOK) // what a handler means that says nothing
-	v := verdict{status: kept.status, header: kept.header, body: bytes.Clone(kept.body.Bytes())}
+	rec := record(p.deps.Node, probe, maxNodeResponse)
+	v := admission{status: rec.status, header: rec.header, body: bytes.Clone(rec.body.Bytes())}
 	if v.status == http.StatusOK {
-		v.header, v.later = make(http.Header), kept.header
+		v.header, v.extraHeader = make(http.Header), rec.header
 		for _, name := range []string{"Vary", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials"} {
-			if values, ok := kept.header[name]; ok {
+			if values, ok := rec.header[name]; ok {
 				v.header[name] = values
 			}
-			v.later.Del(name)
+			v.extraHeader.Del(name)
 		}
 		for _, name := range []string{"Content-Type", "Content-Length", "Trailer", "Connection", "X-Chunked-Output", "X-Stream-Output", "Date",
 			"Access-Control-Allow-Headers", "Access-Control-Expose-Headers"} {
-			v.later.Del(name) // of the answer about the version
+			v.extraHeader.Del(name) // specific to the version response
 		}
 	}
-	// Anything else may be a passing trouble of the node.
-	if lasting := v.status == http.StatusOK || v.status == http.StatusForbidden; lasting && who.size() <= maxVisitor {
+	// Any other status may be a transient failure, so it is not cached.
+	if cacheable := v.status == http.StatusOK || v.status == http.StatusForbidden; cacheable && key.size() <= maxClientKeySize {
 		p.mu.Lock()
-		if len(p.verdict) >= maxVerdicts {
-			clear(p.verdict)
+		if len(p.admissions) >= maxAdmissions {
+			clear(p.admissions)
 		}
-		p.verdict[who] = v
+		p.admissions[key] = v
 		p.mu.Unlock()
 	}
 	return v
 }
 
-// browser shortens a user agent to what Kubo looks at.
-func browser(agent string) string {
+// browserKind reduces a User-Agent to the part that Kubo checks.
+func browserKind(agent string) string {
 	switch {
 	case strings.Contains(agent, "Electron"):
 		return "Electron"

@@ -15,41 +15,41 @@ import (
 )
 
 const (
-	// maxBlock is the largest block that peers exchange, and so the largest that is stored,
-	// pinned or not: it could be pinned later.
-	maxBlock = 2 << 20
+	// maxBlockSize is the largest block that peers exchange. It also applies to unpinned blocks, which
+	// could be pinned later.
+	maxBlockSize = 2 << 20
 	// maxDagInput bounds one input of dag put, which the node decodes in memory. JSON can be
 	// several times as long as the block that it becomes.
-	maxDagInput = 4 * maxBlock
-	// maxNodeError bounds an error of the node that is examined before it is sent.
-	maxNodeError = 64 << 10
+	maxDagInput = 4 * maxBlockSize
 )
 
 // allowBigBlock is Kubo's option to store a larger block.
 const allowBigBlock = "allow-big-block"
 
-// The first error begins as Kubo's does, because clients look at the text.
+// errBigBlock starts with Kubo's text, which clients match.
 var (
-	errBigBlock    = errors.New("produced block is over 2MiB: peers cannot exchange larger blocks, so --allow-big-block has no effect; split the data, or use 'ipfs add', which does")
-	errBigDagInput = errors.New("the input is over 8MiB: dag put makes one block of it, and peers cannot exchange blocks over 2MiB; split the data, or use 'ipfs add', which does")
+	errBigBlock = errors.New("produced block is over 2MiB: peers cannot exchange larger blocks, so --allow-big-block has no effect; " +
+		"split the data, or use 'ipfs add', which does")
+	errBigDagInput = errors.New("the input is over 8MiB: dag put stores it as one block, and peers cannot exchange blocks over 2MiB; " +
+		"split the data, or use 'ipfs add', which does")
 )
 
-// blockWriter is a command that writes blocks of a size that its client chooses.
+// blockWriter describes a command whose client chooses the size of the blocks.
 type blockWriter struct {
-	maxPart  int64 // bytes of one uploaded file; 0: the node bounds what it reads
+	maxPart  int64 // max bytes per uploaded file; 0 if the node enforces the limit while reading
 	tooLarge error
 }
 
 var blockWriters = map[string]blockWriter{
-	"block/put":             {maxBlock, errBigBlock},
+	"block/put":             {maxBlockSize, errBigBlock},
 	"dag/put":               {maxDagInput, errBigDagInput},
 	"dag/import":            {},
 	"object/patch/add-link": {},
 	"object/patch/rm-link":  {},
 }
 
-// limitBlocks enforces maxBlock on requests in canonical form. The node checks a block only after
-// it has read it, and block put after it has stored it, so their uploads are cut off at the limit.
+// limitBlocks is middleware that enforces maxBlockSize on canonical requests. The node checks a
+// block only after reading it (block put: after storing it), so uploads are cut off at the limit.
 func limitBlocks(node http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command, writes := blockWriters[strings.TrimPrefix(r.URL.Path, kuborpc.Root+"/")]
@@ -59,9 +59,9 @@ func limitBlocks(node http.Handler) http.Handler {
 		}
 		r = r.Clone(r.Context())
 		query := r.URL.Query()
-		out := &blockAnswer{ResponseWriter: w, tooLarge: command.tooLarge, text: query.Get("encoding") == "text"}
+		out := &blockLimitWriter{ResponseWriter: w, tooLarge: command.tooLarge, text: query.Get("encoding") == "text"}
 		if query.Has(allowBigBlock) {
-			out.insisted, _ = kuborpc.ParseBool(query.Get(allowBigBlock)) // an invalid value is off
+			out.allowBig, _ = kuborpc.ParseBool(query.Get(allowBigBlock)) // an invalid value is off
 			query.Del(allowBigBlock)
 			r.URL.RawQuery = query.Encode()
 			r.RequestURI = r.URL.RequestURI()
@@ -80,10 +80,10 @@ type partLimiter struct {
 	command blockWriter
 	cutOff  *atomic.Bool
 	parts   *multipart.Reader
-	part    *multipart.Part // nil: between parts
-	size    int64           // of part, so far
-	checked bytes.Buffer    // read by parts, and not yet passed on
-	parsed  bool            // parts has ended
+	part    *multipart.Part // nil between parts
+	size    int64           // bytes of part read so far
+	checked bytes.Buffer    // consumed by the parser, not yet returned by Read
+	parsed  bool            // the parser has finished
 	body    *stickyReader
 }
 
@@ -103,15 +103,15 @@ func (l *partLimiter) Read(p []byte) (int, error) {
 	if l.checked.Len() == 0 {
 		return l.body.Read(p)
 	}
-	n, _ := l.checked.Read(p) // it is not empty
+	n, _ := l.checked.Read(p) // cannot fail: the buffer is not empty
 	if l.checked.Len() > 0 {
 		return n, nil
 	}
-	return n, l.body.err // Kubo closes the connection unless it sees the end with the last bytes
+	return n, l.body.err // Kubo closes the connection unless EOF comes with the last bytes
 }
 
-// advance parses the next piece of the body. Where the parser ends or fails, the node's does too,
-// and reports it in its own words.
+// advance parses the next piece of the body. It does not report parse errors: the node hits the
+// same error and reports it.
 func (l *partLimiter) advance() {
 	var err error
 	if l.part == nil {
@@ -131,7 +131,7 @@ func (l *partLimiter) advance() {
 		l.cutOff.Store(true)
 		l.checked.Reset()
 		l.parsed, l.body.err = true, l.command.tooLarge
-	case err != nil: // the next call of NextPart fails if the body has
+	case err != nil: // if the body failed, so does the next NextPart
 		l.part = nil
 	}
 }
@@ -149,23 +149,23 @@ func (s *stickyReader) Read(p []byte) (n int, err error) {
 	return n, s.err
 }
 
-// blockAnswer passes the node's answer on, and replaces its error about a block that is too large:
-// that recommends --allow-big-block, or names only the upload that was cut off.
-type blockAnswer struct {
+// blockLimitWriter relays the node's response but replaces its error for an oversized block, which
+// either recommends --allow-big-block or mentions only the truncated upload.
+type blockLimitWriter struct {
 	http.ResponseWriter
-	tooLarge error       // the error if cutOff
-	cutOff   atomic.Bool // the upload was
+	tooLarge error       // reported if cutOff
+	cutOff   atomic.Bool // the upload exceeded the limit
 	text     bool        // encoding=text
-	insisted bool        // the client gave --allow-big-block
+	allowBig bool        // the client passed --allow-big-block
 	status   int
-	failure  bytes.Buffer // the body of an error, held until finish
+	errBody  bytes.Buffer // error body, buffered until finish
 }
 
-// Unwrap lets http.ResponseController find the connection.
-func (a *blockAnswer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+// Unwrap supports http.ResponseController.
+func (a *blockLimitWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// WriteHeader holds the status of an error.
-func (a *blockAnswer) WriteHeader(status int) {
+// WriteHeader defers an error status until finish.
+func (a *blockLimitWriter) WriteHeader(status int) {
 	if a.status != 0 {
 		return
 	}
@@ -174,56 +174,56 @@ func (a *blockAnswer) WriteHeader(status int) {
 	}
 }
 
-func (a *blockAnswer) Write(p []byte) (int, error) {
+func (a *blockLimitWriter) Write(p []byte) (int, error) {
 	if a.WriteHeader(http.StatusOK); a.status == http.StatusOK {
 		return a.ResponseWriter.Write(p)
 	}
-	if a.failure.Len()+len(p) > maxNodeError {
+	if a.errBody.Len()+len(p) > maxNodeResponse {
 		return 0, io.ErrShortWrite
 	}
-	return a.failure.Write(p)
+	return a.errBody.Write(p)
 }
 
-// Flush sends what is not held. Kubo looks for this method.
-func (a *blockAnswer) Flush() {
+// Flush implements http.Flusher, which Kubo requires. It does nothing while the response is buffered.
+func (a *blockLimitWriter) Flush() {
 	if a.WriteHeader(http.StatusOK); a.status == http.StatusOK {
-		_ = http.NewResponseController(a.ResponseWriter).Flush() // a capture cannot
+		_ = http.NewResponseController(a.ResponseWriter).Flush() // a recorder cannot flush
 	}
 }
 
 // finish sends the error, if there is one.
-func (a *blockAnswer) finish() {
+func (a *blockLimitWriter) finish() {
 	var refusal error
 	switch {
 	case a.cutOff.Load():
 		refusal = a.tooLarge
-	case strings.Contains(a.Header().Get(streamError)+a.failure.String(), "pass --"+allowBigBlock):
+	case strings.Contains(a.Header().Get(streamErrorTrailer)+a.errBody.String(), "pass --"+allowBigBlock):
 		refusal = errBigBlock
 	}
 	switch {
 	case refusal != nil && a.status == http.StatusOK:
-		a.Header().Set(streamError, refusal.Error())
+		a.Header().Set(streamErrorTrailer, refusal.Error())
 	case refusal != nil:
 		a.refuse(refusal)
 	case a.status != 0 && a.status != http.StatusOK:
 		a.ResponseWriter.WriteHeader(a.status)
-		_, _ = a.failure.WriteTo(a.ResponseWriter) // the client has gone
+		_, _ = a.errBody.WriteTo(a.ResponseWriter) // the client may have disconnected
 	}
 }
 
-// refuse answers with Kubo's status, or as for an unsupported option if the client gave one.
-func (a *blockAnswer) refuse(err error) {
+// refuse sends err with status 500, as Kubo does, or 400 if the client passed --allow-big-block.
+func (a *blockLimitWriter) refuse(err error) {
 	status, code := http.StatusInternalServerError, codeNormal
-	if a.insisted {
+	if a.allowBig {
 		status, code = http.StatusBadRequest, codeClient
 	}
 	a.Header().Del("Content-Length")
-	a.Header().Del(streamError)
+	a.Header().Del(streamErrorTrailer)
 	if a.text {
 		http.Error(a.ResponseWriter, err.Error(), status)
 		return
 	}
 	a.Header().Set("Content-Type", "application/json")
 	a.ResponseWriter.WriteHeader(status)
-	_ = json.NewEncoder(a.ResponseWriter).Encode(failure{Message: err.Error(), Code: code, Type: "error"}) // the client has gone
+	_ = json.NewEncoder(a.ResponseWriter).Encode(errorBody{Message: err.Error(), Code: code, Type: "error"}) // the client may have disconnected
 }

@@ -54,10 +54,9 @@ func carOf(t *testing.T, data string) string {
 	return string(append(binary.AppendUvarint(out, uint64(len(root)+len(data))), root...)) + data
 }
 
-// TestBlockLimit: no command stores a block over the limit, and the node is not sent the rest of
-// an upload that has passed it.
+// No command stores a block over the limit, and the rest of an oversized upload does not reach the node.
 func TestBlockLimit(t *testing.T) {
-	behind, cluster := newKubo(t), newCluster()
+	behind, cluster := newKubo(t), newFakeCluster()
 	var read atomic.Int64
 	node := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Body != nil {
@@ -72,8 +71,8 @@ func TestBlockLimit(t *testing.T) {
 	for _, c := range []struct {
 		target  string
 		files   []string
-		refusal string // "": it succeeds
-		reads   int64  // at most
+		refusal string // "" for success
+		reads   int64  // max bytes read
 	}{
 		{"block/put", []string{most, most}, "", 2*limit + 1024},
 		{"block/put", []string{over}, "over 2MiB", limit + 1024},
@@ -89,15 +88,15 @@ func TestBlockLimit(t *testing.T) {
 		{"dag/import?pin-roots=false&allow-big-block=true", []string{carOf(t, over)}, "over 2MiB", limit + 1024},
 	} {
 		read.Store(0)
-		answer, err := server.Client().Post(server.URL+"/api/v0/"+c.target, "multipart/form-data; boundary=cut", strings.NewReader(formOf(c.files...)))
+		rec, err := server.Client().Post(server.URL+"/api/v0/"+c.target, "multipart/form-data; boundary=cut", strings.NewReader(formOf(c.files...)))
 		if err != nil {
 			t.Fatalf("%s: %v", c.target, err)
 		}
-		body, err := io.ReadAll(answer.Body)
-		_ = answer.Body.Close()
-		text := string(body) + answer.Trailer.Get(streamError)
-		if c.refusal == "" && (err != nil || answer.StatusCode != http.StatusOK) || !strings.Contains(text, c.refusal) || strings.Contains(text, "pass --") {
-			t.Errorf("%s: %d %s, %v; want %q", c.target, answer.StatusCode, text, err, c.refusal)
+		body, err := io.ReadAll(rec.Body)
+		_ = rec.Body.Close()
+		text := string(body) + rec.Trailer.Get(streamErrorTrailer)
+		if c.refusal == "" && (err != nil || rec.StatusCode != http.StatusOK) || !strings.Contains(text, c.refusal) || strings.Contains(text, "pass --") {
+			t.Errorf("%s: %d %s, %v; want %q", c.target, rec.StatusCode, text, err, c.refusal)
 		}
 		if read.Load() > c.reads {
 			t.Errorf("%s: the node read %d bytes, want at most %d", c.target, read.Load(), c.reads)
@@ -113,7 +112,7 @@ func TestBlockLimit(t *testing.T) {
 	}
 }
 
-// FuzzPartLimiter: a body is passed on unchanged, or cut off with the command's error.
+// A body passes through unchanged or is cut off with the command's error.
 func FuzzPartLimiter(f *testing.F) {
 	for _, body := range []string{"", "no form", formOf(), formOf("a", "b"), formOf("longer than the limit"), formOf("a")[:60], formOf("a") + "epilogue"} {
 		f.Add(body)

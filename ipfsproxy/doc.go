@@ -1,5 +1,6 @@
-// Package ipfsproxy speaks the RPC API of Kubo so that an unmodified IPFS client pins into the cluster.
+// Package ipfsproxy serves Kubo's RPC API, so that an unmodified IPFS client pins into the cluster.
 //
-// Requests that pin, unpin, list pins or add are answered by the cluster, in
-// Kubo's own shapes; all others reach the peer's IPFS node untouched.
+// The cluster handles the commands that add, pin, unpin, list pins or collect garbage, in Kubo's
+// response formats. Other commands are forwarded to the peer's IPFS node, or refused if they would
+// interfere with the cluster.
 package ipfsproxy

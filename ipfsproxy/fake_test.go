@@ -14,20 +14,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// cluster is a Service in memory.
-type cluster struct {
+// fakeCluster is an in-memory Service.
+type fakeCluster struct {
 	resolve func(context.Context, api.Path) (api.Cid, error)
-	fail    error // of Pin
-	broken  error // of Allocations, after the last
+	fail    error // returned by Pin
+	broken  error // returned by Allocations after the last pin
 	stat    api.RepoStat
 	gc      api.GlobalRepoGC
 
-	below map[cid.Cid]api.Cid // what is pinned through which pin
-	stuck bool                // a search for anything else does not end
+	below map[cid.Cid]api.Cid // indirectly pinned block -> its root
+	stuck bool                // searches for other blocks hang
 
-	missing bool // nobody has the pins whole, for StatusAll
+	missing bool // StatusAll reports no complete copies
 
-	behind bool // this peer shows no pins until it caught up
+	behind bool // pins are invisible until a consistent read
 
 	mu       sync.Mutex
 	pins     map[cid.Cid]api.Pin
@@ -35,9 +35,9 @@ type cluster struct {
 	leases   int
 }
 
-func newCluster() *cluster { return &cluster{pins: make(map[cid.Cid]api.Pin)} }
+func newFakeCluster() *fakeCluster { return &fakeCluster{pins: make(map[cid.Cid]api.Pin)} }
 
-func (c *cluster) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) {
+func (c *fakeCluster) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fail != nil {
@@ -49,7 +49,7 @@ func (c *cluster) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error
 	return api.PinResult{Pin: pin}, nil
 }
 
-func (c *cluster) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
+func (c *fakeCluster) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	pin, ok := c.pins[r.Cid.Cid]
@@ -60,14 +60,14 @@ func (c *cluster) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, e
 	return api.PinResult{Pin: pin}, nil
 }
 
-func (c *cluster) Resolve(ctx context.Context, path api.Path) (api.Cid, error) {
+func (c *fakeCluster) Resolve(ctx context.Context, path api.Path) (api.Cid, error) {
 	if c.resolve == nil {
 		return api.Cid{}, api.Errorf(api.CodeInvalid, "%q is not a path", path)
 	}
 	return c.resolve(ctx, path)
 }
 
-func (c *cluster) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
+func (c *fakeCluster) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if at.Consistent {
@@ -76,7 +76,7 @@ func (c *cluster) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
 	return 1, nil
 }
 
-func (c *cluster) Allocation(_ context.Context, id api.Cid) (api.Pin, error) {
+func (c *fakeCluster) Allocation(_ context.Context, id api.Cid) (api.Pin, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	pin, ok := c.pins[id.Cid]
@@ -86,8 +86,8 @@ func (c *cluster) Allocation(_ context.Context, id api.Cid) (api.Pin, error) {
 	return pin, nil
 }
 
-// Status says that every pin is held here, but for those that are missing.
-func (c *cluster) Status(_ context.Context, id api.Cid, _ bool) (api.GlobalPinInfo, error) {
+// Status reports every pin as pinned on this peer, except the missing ones.
+func (c *fakeCluster) Status(_ context.Context, id api.Cid, _ bool) (api.GlobalPinInfo, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	short := api.PinInfoShort{Status: api.StatusPinned, Blocks: 1, Bytes: 6}
@@ -99,7 +99,7 @@ func (c *cluster) Status(_ context.Context, id api.Cid, _ bool) (api.GlobalPinIn
 	return api.GlobalPinInfo{Cid: id, PeerMap: map[string]api.PinInfoShort{"self": short}}, nil
 }
 
-func (c *cluster) Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error] {
+func (c *fakeCluster) Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.behind {
@@ -118,7 +118,7 @@ func (c *cluster) Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin,
 	}
 }
 
-func (c *cluster) StatusAll(ctx context.Context, _ api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+func (c *fakeCluster) StatusAll(ctx context.Context, _ api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		for pin, err := range c.Allocations(ctx, api.PinFilter{}) {
 			info, _ := c.Status(ctx, pin.Cid, false) // it never fails
@@ -132,19 +132,19 @@ func (c *cluster) StatusAll(ctx context.Context, _ api.StatusQuery) iter.Seq2[ap
 	}
 }
 
-func (c *cluster) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
-	through := make([]api.Cid, len(sought))
+func (c *fakeCluster) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
+	roots := make([]api.Cid, len(sought))
 	for i, one := range sought {
-		through[i] = c.below[one.Cid]
-		if c.stuck && !through[i].Defined() {
+		roots[i] = c.below[one.Cid]
+		if c.stuck && !roots[i].Defined() {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
 	}
-	return through, nil
+	return roots, nil
 }
 
-func (c *cluster) Below(context.Context) iter.Seq2[api.Cid, error] {
+func (c *fakeCluster) Below(context.Context) iter.Seq2[api.Cid, error] {
 	return func(yield func(api.Cid, error) bool) {
 		for _, one := range slices.SortedFunc(maps.Keys(c.below), func(a, b cid.Cid) int { return bytes.Compare(a.Bytes(), b.Bytes()) }) {
 			if !yield(api.NewCid(one), nil) {
@@ -154,27 +154,27 @@ func (c *cluster) Below(context.Context) iter.Seq2[api.Cid, error] {
 	}
 }
 
-func (c *cluster) RepoStat(context.Context) (api.RepoStat, error) { return c.stat, nil }
+func (c *fakeCluster) RepoStat(context.Context) (api.RepoStat, error) { return c.stat, nil }
 
-func (c *cluster) RepoSizes(context.Context) api.RepoStat { return c.stat }
+func (c *fakeCluster) RepoSizes(context.Context) api.RepoStat { return c.stat }
 
-func (c *cluster) RepoGC(context.Context, bool) iter.Seq2[api.RepoGCStep, error] {
+func (c *fakeCluster) RepoGC(context.Context, bool) iter.Seq2[api.RepoGCStep, error] {
 	return c.gc.Steps()
 }
 
-func (c *cluster) lease(context.Context) (func(), error) {
+func (c *fakeCluster) lease(context.Context) (func(), error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leases++
 	return func() { c.mu.Lock(); defer c.mu.Unlock(); c.leases-- }, nil
 }
 
-// Begin, Cancel and Finish replace at once.
-func (c *cluster) Begin(_ context.Context, old api.Pin, _ api.Cid) api.Pin { return old }
+// Begin, Cancel and Finish replace pins immediately.
+func (c *fakeCluster) Begin(_ context.Context, old api.Pin, _ api.Cid) api.Pin { return old }
 
-func (c *cluster) Cancel(context.Context, api.Pin) {}
+func (c *fakeCluster) Cancel(context.Context, api.Pin) {}
 
-func (c *cluster) Finish(ctx context.Context, old api.Pin, _ api.Cid, _ time.Duration) string {
+func (c *fakeCluster) Finish(ctx context.Context, old api.Pin, _ api.Cid, _ time.Duration) string {
 	if _, err := c.Unpin(ctx, api.UnpinRequest{Cid: old.Cid}); err != nil {
 		return err.Error()
 	}

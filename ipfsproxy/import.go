@@ -11,10 +11,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var importOptions = append([]option{{"pin-roots", "", isBool}, {"local-only", "", isBool}, {"silent", "", isBool}, {"stats", "", isBool}, {"allow-big-block", "", isBool}}, fastProvide...)
+var importOptions = append([]option{
+	{"pin-roots", "", boolOpt}, {"local-only", "", boolOpt}, {"silent", "", boolOpt},
+	{"stats", "", boolOpt}, {"allow-big-block", "", boolOpt},
+}, fastProvide...)
 
-// imported is one output of an import.
-type imported struct {
+// importOutput is one output of dag/import.
+type importOutput struct {
 	Root  *importedRoot  `json:",omitempty"`
 	Stats *importedStats `json:",omitempty"`
 
@@ -31,19 +34,18 @@ type importedStats struct {
 	BlockBytesCount uint64
 }
 
-func (v imported) text() string { return v.line }
+func (v importOutput) text() string { return v.line }
 
-// dagImport gives CARs to the cluster's adder, which checks every block and
-// that nothing is missing which is not in the cluster already, writes them to the
-// peers that shall hold them, and pins their roots.
-func (p *proxy) dagImport(ctx context.Context, c *call, a *answer) error {
-	if c.on("local-only", false) {
+// dagImport passes CAR files to the cluster's adder. The adder verifies each block, checks that any
+// missing block is already in the cluster, writes the blocks to the allocated peers and pins the roots.
+func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
+	if c.flag("local-only", false) {
 		return errors.New("--local-only implies --pin-roots=false and cannot be combined with --pin-roots=true; please drop one of them")
 	}
-	if c.on("allow-big-block", false) {
-		return unsupported("allow-big-block", "peers cannot exchange such blocks")
+	if c.flag("allow-big-block", false) {
+		return unsupported("allow-big-block", "peers cannot exchange blocks over 2MiB")
 	}
-	write, err := c.writer()
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
@@ -51,20 +53,20 @@ func (p *proxy) dagImport(ctx context.Context, c *call, a *answer) error {
 	if params.PinOptions, err = c.pinOptions(time.Now()); err != nil {
 		return err
 	}
-	params.Format, params.ManyRoots, params.Near = "car", true, true // near: as with add
+	params.Format, params.ManyRoots, params.Near = "car", true, true // Near: see addParams
 	var stats importedStats
-	silent := a.text && c.on("silent", false)
+	silent := a.text && c.flag("silent", false)
 	err = p.deps.Adder.Add(ctx, c.upload, params, func(out api.AddedOutput) error {
 		stats.BlockCount += out.Blocks
 		stats.BlockBytesCount += out.Bytes
 		if !out.Cid.Defined() || silent {
 			return nil
 		}
-		return a.emit(imported{Root: &importedRoot{Cid: out.Cid.Cid},
-			line: fmt.Sprintf("Pinned root\t%s\tsuccess\n", write.write(out.Cid.Cid))})
+		return a.emit(importOutput{Root: &importedRoot{Cid: out.Cid.Cid},
+			line: fmt.Sprintf("Pinned root\t%s\tsuccess\n", enc.encode(out.Cid.Cid))})
 	})
-	if err != nil || silent || !c.on("stats", false) {
+	if err != nil || silent || !c.flag("stats", false) {
 		return err
 	}
-	return a.emit(imported{Stats: &stats, line: fmt.Sprintf("Imported %d blocks (%d bytes)\n", stats.BlockCount, stats.BlockBytesCount)})
+	return a.emit(importOutput{Stats: &stats, line: fmt.Sprintf("Imported %d blocks (%d bytes)\n", stats.BlockCount, stats.BlockBytesCount)})
 }

@@ -3,13 +3,12 @@ package ipfsproxy
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 
 	"github.com/dustin/go-humanize"
 )
 
-// importSettings are the section Import of the node's own config, which an
-// adopted repository may bring along. What is not set is Kubo's default.
+// importSettings is the Import section of the node's config, which an adopted repository may have.
+// Zero values mean Kubo's defaults.
 type importSettings struct {
 	CidVersion                        *int
 	HashFunction                      string
@@ -19,26 +18,23 @@ type importSettings struct {
 	UnixFSFileMaxLinks                int
 	UnixFSDirectoryMaxLinks           int
 	UnixFSHAMTDirectoryMaxFanout      int
-	UnixFSHAMTDirectorySizeThreshold  json.RawMessage // a number, or a text such as 256KiB
+	UnixFSHAMTDirectorySizeThreshold  json.RawMessage // a number, or a string such as 256KiB
 	UnixFSHAMTDirectorySizeEstimation string
 }
 
-// shardAbove is how many bytes a folder takes at most before it becomes a HAMT;
-// 0: Kubo's default.
-func (s importSettings) shardAbove() int {
+// hamtThreshold returns the size in bytes above which a directory becomes a HAMT, or 0 for Kubo's default.
+func (s importSettings) hamtThreshold() int {
 	text := string(s.UnixFSHAMTDirectorySizeThreshold)
-	if err := json.Unmarshal(s.UnixFSHAMTDirectorySizeThreshold, &text); err != nil && text == "" {
-		return 0
-	}
+	_ = json.Unmarshal(s.UnixFSHAMTDirectorySizeThreshold, &text) // unquotes a string; leaves a number as it is
 	size, err := humanize.ParseBytes(text)
 	if err != nil {
-		return 0 // Kubo has checked it when it started
+		return 0 // not set; Kubo rejects invalid values at startup
 	}
 	return int(size)
 }
 
-// importSettings asks the node for them, once: its config does not change while
-// it runs. A node without that section has no answer, and no settings.
+// importSettings reads the node's Import section and caches it: the config does not change while
+// the node runs. If the node returns an error, as it does without that section, the defaults apply.
 func (p *proxy) importSettings(ctx context.Context) importSettings {
 	p.mu.Lock()
 	known := p.imports
@@ -47,31 +43,19 @@ func (p *proxy) importSettings(ctx context.Context) importSettings {
 		return *known
 	}
 	var set struct{ Value importSettings }
-	body, err := p.askNode(ctx, "config", "Import")
+	body, err := p.callNode(ctx, "config", "Import")
 	if err == nil {
 		err = json.Unmarshal(body, &set)
 	}
 	if ctx.Err() != nil {
-		return importSettings{} // the request ends anyway
+		return importSettings{} // the request is about to fail anyway
 	}
 	if err != nil {
-		p.deps.Logger.Debug("the node has no settings for imports", "error", err)
+		p.deps.Logger.Debug("IPFS node has no Import config; using defaults", "error", err)
 		set.Value = importSettings{}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.imports = &set.Value
 	return set.Value
-}
-
-// askNode has the node run one of its own commands.
-func (p *proxy) askNode(ctx context.Context, command string, args ...string) ([]byte, error) {
-	r, err := nodeRequest(ctx, command, args)
-	if err != nil {
-		return nil, err
-	}
-	kept := newCapture(64 << 10)
-	p.deps.Node.ServeHTTP(kept, r)
-	kept.WriteHeader(http.StatusOK) // what a handler means that says nothing
-	return kept.body.Bytes(), kept.failure()
 }

@@ -15,17 +15,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestIndirect asks Kubo and a proxy for what is pinned through a folder.
+// TestIndirect compares Kubo's and the proxy's lists of indirect pins.
 func TestIndirect(t *testing.T) {
-	alone, behind, cluster := newKubo(t), newKubo(t), newCluster()
+	alone, behind, cluster := newKubo(t), newKubo(t), newFakeCluster()
 	kubo := httptest.NewServer(alone.handler)
 	defer kubo.Close()
 	proxy := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler, HoldOff: cluster.lease}, Config{}))
 	defer proxy.Close()
-	folder := func() files.Directory {
+	isDir := func() files.Directory {
 		return files.NewMapDirectory(map[string]files.Node{"d": files.NewMapDirectory(map[string]files.Node{"empty": files.NewBytesFile(nil)})})
 	}
-	added := ask(t, kubo, http.MethodPost, "/api/v0/add?quieter=true", nil, folder)
+	added := send(t, kubo, http.MethodPost, "/api/v0/add?quieter=true", nil, isDir)
 	events := strings.Split(strings.TrimSpace(added.body), "\n")
 	_, rest, _ := strings.Cut(events[len(events)-1], `"Hash":"`)
 	text, _, _ := strings.Cut(rest, `"`)
@@ -38,16 +38,16 @@ func TestIndirect(t *testing.T) {
 		"arg=" + emptyFile + "&type=recursive", "arg=" + emptyFile + "&type=direct", "arg=" + top.String() + "&type=indirect", "arg=" + emptyDir,
 		"type=indirect", "type=indirect&stream=true", "type=indirect&encoding=text", "type=indirect&name=x", "type=recursive", "encoding=text", "stream=true", "name=x",
 	} {
-		want := ask(t, kubo, http.MethodPost, "/api/v0/pin/ls?"+target, nil, nil)
-		got := ask(t, proxy, http.MethodPost, "/api/v0/pin/ls?"+target, nil, nil)
-		if lines(got) != lines(want) {
+		want := send(t, kubo, http.MethodPost, "/api/v0/pin/ls?"+target, nil, nil)
+		got := send(t, proxy, http.MethodPost, "/api/v0/pin/ls?"+target, nil, nil)
+		if sortedLines(got) != sortedLines(want) {
 			t.Errorf("%s: got\n%s\nwant\n%s", target, got, want)
 		}
 	}
 }
 
-// lines are those of an answer in order: Kubo lists pins in any.
-func lines(r reply) string {
+// sortedLines sorts a response's lines, because Kubo lists pins in any order.
+func sortedLines(r reply) string {
 	return strings.Join(slices.Sorted(strings.SplitSeq(r.String(), "\n")), "\n")
 }
 
@@ -60,18 +60,18 @@ func decode(t *testing.T, text string) api.Cid {
 	return c
 }
 
-// TestLongSearch: a search ends, and says how to go on, though its client would wait.
+// Without a client timeout, a search still times out and explains how to search longer.
 func TestLongSearch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := newCluster()
+		cluster := newFakeCluster()
 		cluster.stuck = true
 		p := &proxy{deps: Deps{Service: cluster}}
-		if _, err := p.above(t.Context(), []api.Cid{decode(t, emptyFile)}); err == nil || !strings.Contains(err.Error(), "--timeout") {
+		if _, err := p.findRoots(t.Context(), []api.Cid{decode(t, emptyFile)}); err == nil || !strings.Contains(err.Error(), "--timeout") {
 			t.Errorf("the search ended with %v", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := p.above(ctx, []api.Cid{decode(t, emptyFile)}); err == nil || strings.Contains(err.Error(), "--timeout") {
+		if _, err := p.findRoots(ctx, []api.Cid{decode(t, emptyFile)}); err == nil || strings.Contains(err.Error(), "--timeout") {
 			t.Errorf("the search of a client that is gone ended with %v", err)
 		}
 	})

@@ -28,7 +28,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// kuboNode is an IPFS node in memory with its own handler.
+// kuboNode is an in-memory IPFS node and its RPC handler.
 type kuboNode struct {
 	api     coreiface.CoreAPI
 	handler http.Handler
@@ -58,7 +58,7 @@ func newKubo(t *testing.T) kuboNode {
 	return kuboNode{kubo, handler}
 }
 
-// kuboAdder adds with a node of Kubo, so that answers can be compared.
+// kuboAdder adds through a Kubo node, so that responses can be compared.
 type kuboAdder struct{ kubo coreiface.CoreAPI }
 
 func (k kuboAdder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
@@ -82,7 +82,7 @@ func (k kuboAdder) Add(ctx context.Context, upload *multipart.Reader, params api
 		for event := range events {
 			e := event.(*coreiface.AddEvent)
 			out := api.AddedOutput{Name: entries.Name(), Bytes: uint64(e.Bytes), Mode: entries.Node().Mode(), Mtime: entries.Node().ModTime()}
-			if _, folder := entries.Node().(files.Directory); folder {
+			if _, isDir := entries.Node().(files.Directory); isDir {
 				out.Name = strings.Trim(entries.Name()+"/"+e.Name, "/")
 			}
 			if e.Path != (path.ImmutablePath{}) {
@@ -97,7 +97,7 @@ func (k kuboAdder) Add(ctx context.Context, upload *multipart.Reader, params api
 	return entries.Err()
 }
 
-// kuboUnixfs gives Kubo what the proxy has read of a request.
+// kuboUnixfs converts the parsed parameters to Kubo's options.
 func kuboUnixfs(u api.UnixfsParams) options.UnixfsAddOption {
 	return func(settings *options.UnixfsAddSettings) error {
 		settings.Inline, settings.InlineLimit = u.Inline, u.InlineLimit
@@ -110,7 +110,7 @@ func kuboUnixfs(u api.UnixfsParams) options.UnixfsAddOption {
 	}
 }
 
-// reply is what a client sees of an answer.
+// reply is a response as the client sees it.
 type reply struct {
 	status  int
 	header  http.Header
@@ -128,10 +128,10 @@ func (r reply) String() string {
 	return out.String()
 }
 
-// brokenOff is what ask puts behind an answer whose connection ended too early.
-const brokenOff = "\n(broken off)"
+// truncatedMark is appended by send to a body whose connection ended early.
+const truncatedMark = "\n(broken off)"
 
-func ask(t *testing.T, server *httptest.Server, method, target string, header http.Header, tree func() files.Directory) reply {
+func send(t *testing.T, server *httptest.Server, method, target string, header http.Header, tree func() files.Directory) reply {
 	t.Helper()
 	var body io.Reader
 	if tree != nil {
@@ -161,16 +161,16 @@ func ask(t *testing.T, server *httptest.Server, method, target string, header ht
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
-		text = append(text, brokenOff...)
+		text = append(text, truncatedMark...)
 	}
 	resp.Header.Del("Date")
-	// When a refusal closes the connection, and whether it tells its length,
-	// depends on how much of the upload the server has read by then.
+	// Whether an error response closes the connection or has a Content-Length depends on how much of
+	// the upload the server has read.
 	if resp.StatusCode >= 400 {
 		resp.Header.Del("Content-Length")
 	}
 	if resp.Close && resp.StatusCode < 400 {
-		resp.Header.Set("Connection", "close") // where the client hides it
+		resp.Header.Set("Connection", "close") // net/http's client strips this header
 	}
 	return reply{resp.StatusCode, resp.Header, string(text), resp.Trailer}
 }
@@ -180,11 +180,11 @@ const (
 	emptyFile = "QmbFMke1KXqnYyBBWxB74N4c5SBnJMVAiMNRcGu6x1AwQH"
 )
 
-// TestSameAsKubo sends the same requests, in order, to a node of Kubo and to a
-// proxy in front of another, and compares the whole answers.
+// TestSameAsKubo sends the same sequence of requests to a Kubo node and to a proxy, and compares
+// the complete responses.
 func TestSameAsKubo(t *testing.T) {
 	alone, behind := newKubo(t), newKubo(t)
-	cluster := newCluster()
+	cluster := newFakeCluster()
 	cluster.resolve = func(ctx context.Context, text api.Path) (api.Cid, error) {
 		p, err := path.NewPath(string(text))
 		if err != nil {
@@ -204,12 +204,12 @@ func TestSameAsKubo(t *testing.T) {
 		return files.NewMapDirectory(map[string]files.Node{"d": files.NewMapDirectory(map[string]files.Node{
 			"empty": files.NewBytesFile(nil), "f": files.NewBytesFile([]byte("hello\n"))})})
 	}
-	lines := one(emptyDir + "\n" + emptyFile + "\r\n")
+	lines := oneFile(emptyDir + "\n" + emptyFile + "\r\n")
 	for _, c := range []struct {
 		method, target string
 		header         http.Header
 		tree           func() files.Directory
-		late           bool // Kubo tells of an error in the trailer, the proxy by the status, or among the outputs
+		late           bool // Kubo reports the error in the trailer; the proxy uses the status or an output
 	}{
 		{target: "/api/v0/add?progress=true", tree: tree},
 		{target: "/api/v0/add?wrap-with-directory=true&cid-version=1", tree: tree},
@@ -234,8 +234,8 @@ func TestSameAsKubo(t *testing.T) {
 		{target: "/api/v0/add?empty-dirs=false", tree: tree},
 		{target: "/api/v0/add?fscache=true", tree: tree},
 		{target: "/api/v0/add?to-files=/", tree: tree},
-		{target: "/api/v0/add?to-files", tree: one("named")},
-		{target: "/api/v0/add?to-files=/new", tree: one("renamed")},
+		{target: "/api/v0/add?to-files", tree: oneFile("named")},
+		{target: "/api/v0/add?to-files=/new", tree: oneFile("renamed")},
 		{target: "/api/v0/add?to-files=new", tree: tree, late: true},
 		{target: "/api/v0/add?to-files=/missing/", tree: tree, late: true},
 		{target: "/api/v0/add?to-files=/new/", tree: tree, late: true},
@@ -301,23 +301,23 @@ func TestSameAsKubo(t *testing.T) {
 		{target: "/api/v0/pin/ls?type=direct", header: http.Header{"Origin": {"chrome-extension://nibjojkomfdiaoajekhjakgkdhaomnch"}}},
 		{method: http.MethodGet, target: "/api/v0/pin/ls"},
 		{method: http.MethodOptions, target: "/api/v0/pin/ls"},
-		{target: "/api/v0/block/put?pin=true", tree: one("any bytes")},
+		{target: "/api/v0/block/put?pin=true", tree: oneFile("any bytes")},
 		{target: "/api/v0/block/put?pin=true&mhtype=nonsense", tree: lines},
-		{target: "/api/v0/block/put?pin=true&encoding=text", tree: one("any bytes")},
-		{target: "/api/v0/block/put?pin=true&enc=xml", tree: one("any bytes")},
-		{target: "/api/v0/dag/put?pin=true&encoding=text&cid-base=base36", tree: one(`{"a":1}`)},
-		{target: "/api/v0/dag/put?pin=true&encoding=xml", tree: one(`{"a":1}`)},
-		{target: "/api/v0/dag/put?pin=true&encoding=text", tree: one(`{"a":`)},
+		{target: "/api/v0/block/put?pin=true&encoding=text", tree: oneFile("any bytes")},
+		{target: "/api/v0/block/put?pin=true&enc=xml", tree: oneFile("any bytes")},
+		{target: "/api/v0/dag/put?pin=true&encoding=text&cid-base=base36", tree: oneFile(`{"a":1}`)},
+		{target: "/api/v0/dag/put?pin=true&encoding=xml", tree: oneFile(`{"a":1}`)},
+		{target: "/api/v0/dag/put?pin=true&encoding=text", tree: oneFile(`{"a":`)},
 		{target: "/api/v0/add?encoding=xml", tree: tree},
 		{target: "/api/v0/pin/add?encoding=xml&arg=" + emptyFile},
 		{target: "/api/v0/pin/update?encoding=xml&arg=" + emptyFile + "&arg=" + emptyFile},
 		{target: "/api/v0/pin/rm?encoding=xml&arg=" + emptyFile},
 		{target: "/api/v0/pin/rm?encoding=xml&arg=" + emptyFile},
 		{target: "/api/v0/ping?count=1&arg=nobody"},
-		{target: "/api/v0/dag/put?pin=true", tree: one(`{"a":[1,2]}`)},
-		{target: "/api/v0/dag/put?pin=true", tree: one(`{"a":`)},
+		{target: "/api/v0/dag/put?pin=true", tree: oneFile(`{"a":[1,2]}`)},
+		{target: "/api/v0/dag/put?pin=true", tree: oneFile(`{"a":`)},
 		{target: "/api/v0/block/put?pin=perhaps", tree: lines},
-		{target: "/api/v0/dag/put?pin=true&pin=false", tree: one("{}")},
+		{target: "/api/v0/dag/put?pin=true&pin=false", tree: oneFile("{}")},
 		{target: "/api/v0/dag/import?local-only=true&pin-roots=true", tree: lines},
 		{target: "/api/v0/cat/" + emptyFile},
 		{target: "/api/v0/cat/"},
@@ -325,7 +325,7 @@ func TestSameAsKubo(t *testing.T) {
 		{target: "/api/v0/Pin/ls"},
 		{method: http.MethodHead, target: "/api/v0/nonsense"},
 		{method: http.MethodPut, target: "/api/v0/shutdown"},
-		{target: "/api/v0/dag/put?pin=false", tree: one(`{"b":[1,2]}`)},
+		{target: "/api/v0/dag/put?pin=false", tree: oneFile(`{"b":[1,2]}`)},
 		{target: "/api/v0/dag/import"},
 		{target: "/api/v0/version"},
 		{target: "/api/v0/cat?arg=/ipfs/" + emptyFile},
@@ -337,12 +337,12 @@ func TestSameAsKubo(t *testing.T) {
 			c.method = http.MethodPost
 		}
 		t.Run(c.method+" "+c.target, func(t *testing.T) {
-			want := ask(t, kubo, c.method, c.target, c.header, c.tree)
-			got := ask(t, proxy, c.method, c.target, c.header, c.tree)
+			want := send(t, kubo, c.method, c.target, c.header, c.tree)
+			got := send(t, proxy, c.method, c.target, c.header, c.tree)
 			if c.late {
-				text := want.trailer.Get(streamError)
-				told := strings.HasPrefix(got.body, want.body) && strings.HasSuffix(got.body, brokenOff) // what was done, then the error
-				if text == "" || got.status != 500 && !told || !strings.Contains(got.body, strings.Trim(strconv.Quote(text), `"`)) {
+				text := want.trailer.Get(streamErrorTrailer)
+				body := strings.HasPrefix(got.body, want.body) && strings.HasSuffix(got.body, truncatedMark) // the completed outputs, then the error
+				if text == "" || got.status != 500 && !body || !strings.Contains(got.body, strings.Trim(strconv.Quote(text), `"`)) {
 					t.Errorf("got\n%s\nwant the error of\n%s", got, want)
 				}
 				return
@@ -354,17 +354,16 @@ func TestSameAsKubo(t *testing.T) {
 	}
 }
 
-// one is an upload of one file.
-func one(text string) func() files.Directory {
+// oneFile returns an upload of one file.
+func oneFile(text string) func() files.Directory {
 	return func() files.Directory {
 		return files.NewMapDirectory(map[string]files.Node{"x": files.NewBytesFile([]byte(text))})
 	}
 }
 
-// TestBigBlocks: a block that peers do not exchange would have one replica for
-// ever, so it is not stored.
+// A block that is too large to exchange could never be replicated, so it is not stored.
 func TestBigBlocks(t *testing.T) {
-	behind, cluster := newKubo(t), newCluster()
+	behind, cluster := newKubo(t), newFakeCluster()
 	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler, HoldOff: cluster.lease}, Config{}))
 	defer server.Close()
 	big := strings.Repeat("b", 2<<20+1)
@@ -378,16 +377,16 @@ func TestBigBlocks(t *testing.T) {
 		{"dag/put?pin=true&allow-big-block=true", `"` + big + `"`, 400, 1},
 		{"block/put?pin=false&allow-big-block=true", big, 400, 1},
 	} {
-		got := ask(t, server, http.MethodPost, "/api/v0/"+c.target, nil, one(c.text))
+		got := send(t, server, http.MethodPost, "/api/v0/"+c.target, nil, oneFile(c.text))
 		if got.status != c.status || len(cluster.pins) != c.pins || c.status == 400 && !strings.Contains(got.body, "peers cannot exchange") {
 			t.Errorf("%s: %d pins, %s", c.target, len(cluster.pins), got)
 		}
 	}
 }
 
-// TestClientOfKubo uses Kubo's own Go client against the proxy.
-func TestClientOfKubo(t *testing.T) {
-	behind, cluster := newKubo(t), newCluster()
+// TestKuboGoClient uses Kubo's own Go client against the proxy.
+func TestKuboGoClient(t *testing.T) {
+	behind, cluster := newKubo(t), newFakeCluster()
 	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler, HoldOff: cluster.lease}, Config{}))
 	defer server.Close()
 	client, err := rpc.NewURLApiWithClient(server.URL, server.Client())

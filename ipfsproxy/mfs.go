@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// mfsCommands is middleware before the node's RPC handler, for the MFS commands that need more
-// than Kubo does. Requests reach it in canonical form.
-type mfsCommands struct {
+// mfsMiddleware wraps the node's RPC handler to register MFS copies with the cluster and to enforce
+// timeouts on MFS reads. It expects canonical requests.
+type mfsMiddleware struct {
 	node     http.Handler
 	register func(context.Context) error // see Deps.RegisterMFS
 }
 
-// ServeHTTP passes every request to the node.
-func (m mfsCommands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP implements http.Handler.
+func (m mfsMiddleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	command := strings.TrimPrefix(r.URL.Path, kuborpc.Root+"/")
 	switch {
 	case r.Method != http.MethodPost:
@@ -37,37 +37,37 @@ func (m mfsCommands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.node.ServeHTTP(w, r)
 }
 
-// isMFSPath reports whether Kubo certainly takes the source of a copy from MFS.
+// isMFSPath reports whether Kubo is certain to resolve the source of a copy in MFS.
 func isMFSPath(source string) bool {
 	namespace, _, _ := strings.Cut(strings.TrimPrefix(path.Clean(source), "/"), "/")
 	return strings.HasPrefix(source, "/") && namespace != "ipfs" && namespace != "ipns" && namespace != "ipld"
 }
 
-// copy answers 'files cp' once the cluster has accepted a pin of the new tree (INV-LINKED). Kubo
-// fetches only the root of the source, so nothing else tells the peers that have the rest to keep it.
-// No other command links content into MFS that is neither on this node nor in an earlier tree.
-func (m mfsCommands) copy(w http.ResponseWriter, r *http.Request) {
-	answer := newCapture(64 << 10)
-	m.node.ServeHTTP(answer, r)
-	if answer.WriteHeader(http.StatusOK); answer.failure() == nil {
+// copy responds to 'files cp' only after the cluster has accepted a pin of the new tree
+// (INV-LINKED). Kubo fetches only the source's root block, so only that pin protects the other
+// blocks on their holders. No other command links content into MFS that is neither on this node nor
+// in an earlier tree.
+func (m mfsMiddleware) copy(w http.ResponseWriter, r *http.Request) {
+	rec := record(m.node, r, maxNodeResponse)
+	if rec.err() == nil {
 		if err := m.register(r.Context()); err != nil {
-			maps.Copy(w.Header(), answer.header) // for CORS
+			maps.Copy(w.Header(), rec.header) // for CORS
 			w.Header().Del("Content-Length")
-			writeFailure(w, http.StatusInternalServerError, fmt.Sprintf("cp: the copy is in MFS, but the cluster has not pinned it yet: %v. "+
+			writeError(w, http.StatusInternalServerError, fmt.Sprintf("cp: the copy is in MFS, but the cluster has not pinned it yet: %v. "+
 				"The peer keeps trying; do not unpin the source before 'cluster-ctl pin ls' shows the new tree", err))
 			return
 		}
 	}
-	answer.relay(w)
+	rec.relay(w)
 }
 
 // read enforces the timeout of a command that only reads. Kubo ignores it while it resolves an MFS
 // path, and waits minutes for a missing block; such a call is left to finish in the background.
-func (m mfsCommands) read(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
+func (m mfsMiddleware) read(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
 	r = r.Clone(r.Context())
 	r.Body, r.ContentLength = http.NoBody, 0 // it must not be read after this handler returns
 	r.Header.Del("Content-Type")
-	out := &detachable{to: w, header: w.Header().Clone()}
+	out := &detachableWriter{to: w, header: w.Header().Clone()}
 	done := make(chan any, 1)
 	go func() {
 		defer func() { done <- recover() }()
@@ -80,7 +80,7 @@ func (m mfsCommands) read(w http.ResponseWriter, r *http.Request, timeout time.D
 	case panicked = <-done:
 	case <-timer.C:
 		if out.detach() {
-			writeFailure(w, http.StatusInternalServerError, context.DeadlineExceeded.Error())
+			writeError(w, http.StatusInternalServerError, context.DeadlineExceeded.Error())
 			return
 		}
 		panicked = <-done // Kubo respects the timeout once it sends data
@@ -91,8 +91,8 @@ func (m mfsCommands) read(w http.ResponseWriter, r *http.Request, timeout time.D
 	maps.Copy(w.Header(), out.header) // trailers
 }
 
-// detachable is a ResponseWriter that can be cut off from its client until the response begins.
-type detachable struct {
+// detachableWriter is a ResponseWriter that can be detached from its client until the response begins.
+type detachableWriter struct {
 	to     http.ResponseWriter
 	header http.Header
 
@@ -100,30 +100,30 @@ type detachable struct {
 	detached bool
 }
 
-// detach reports whether the response had not begun. It is then discarded.
-func (d *detachable) detach() bool {
+// detach discards the response if it has not begun, and reports whether it did.
+func (d *detachableWriter) detach() bool {
 	d.decide.Do(func() { d.detached = true })
 	return d.detached
 }
 
 // begin reports whether the response goes to the client.
-func (d *detachable) begin() bool {
+func (d *detachableWriter) begin() bool {
 	d.decide.Do(func() { maps.Copy(d.to.Header(), d.header) })
 	return !d.detached
 }
 
 // Header implements http.ResponseWriter.
-func (d *detachable) Header() http.Header { return d.header }
+func (d *detachableWriter) Header() http.Header { return d.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (d *detachable) WriteHeader(status int) {
+func (d *detachableWriter) WriteHeader(status int) {
 	if d.begin() {
 		d.to.WriteHeader(status)
 	}
 }
 
 // Write implements http.ResponseWriter.
-func (d *detachable) Write(p []byte) (int, error) {
+func (d *detachableWriter) Write(p []byte) (int, error) {
 	if !d.begin() {
 		return 0, http.ErrHandlerTimeout
 	}

@@ -20,31 +20,30 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// kind is the type of an option, by Kubo's name of it.
-type kind string
+// optionType is Kubo's name for the type of an option.
+type optionType string
 
 const (
-	isBool   kind = "bool"
-	isInt    kind = "int"
-	isUint   kind = "uint"
-	isInt64  kind = "int64"
-	isString kind = "string"
+	boolOpt   optionType = "bool"
+	intOpt    optionType = "int"
+	uintOpt   optionType = "uint"
+	int64Opt  optionType = "int64"
+	stringOpt optionType = "string"
 )
 
-// option is one that Kubo knows: its name, and another for short.
+// option describes a Kubo option and its short alias.
 type option struct {
 	name, short string
-	kind        kind
+	kind        optionType
 }
 
-// globalOptions go with every command. Those that only a command line knows
-// are accepted and mean nothing here, as in Kubo.
+// globalOptions apply to every command. Command-line-only options are accepted and ignored, as in Kubo.
 var globalOptions = []option{
-	{"encoding", "enc", isString}, {"timeout", "", isString}, {"stream-channels", "", isBool},
-	{"cid-base", "", isString}, {"upgrade-cidv0-in-output", "", isBool},
+	{"encoding", "enc", stringOpt}, {"timeout", "", stringOpt}, {"stream-channels", "", boolOpt},
+	{"cid-base", "", stringOpt}, {"upgrade-cidv0-in-output", "", boolOpt},
 }
 
-// Lines of a body that carries arguments.
+// Limits on arguments sent in the body, one per line.
 const (
 	maxLine     = 64 << 10
 	maxBodyArgs = 1_000_000 // the command's body limit bounds their bytes
@@ -54,16 +53,16 @@ const (
 type call struct {
 	request *http.Request
 	values  url.Values
-	options map[string]string // by full name; those of Kubo have the right type
+	options map[string]string // by full name; known options are type-checked
 	args    []string
-	upload  *multipart.Reader // nil: the body is no form
+	upload  *multipart.Reader // nil unless the body is a multipart form
 }
 
-// parse reads options and arguments as Kubo does, with its messages.
+// parse reads options and arguments as Kubo does, with Kubo's error texts.
 func parse(r *http.Request, route route) (*call, error) {
-	values, err := url.ParseQuery(r.URL.RawQuery) // an argument in the path may be one too many
+	values, err := url.ParseQuery(r.URL.RawQuery) // may exceed the parameter limit now that the path argument is included
 	if err != nil {
-		return nil, fmt.Errorf("the query string cannot be read: %w", err)
+		return nil, fmt.Errorf("invalid query string: %w", err)
 	}
 	c := &call{request: r, values: values, options: make(map[string]string)}
 	known := make(map[string]option)
@@ -74,7 +73,7 @@ func parse(r *http.Request, route route) (*call, error) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.values)) {
-		if err := c.take(name, known); err != nil {
+		if err := c.setOption(name, known); err != nil {
 			return nil, err
 		}
 	}
@@ -87,8 +86,8 @@ func parse(r *http.Request, route route) (*call, error) {
 	return c, c.readBody(route)
 }
 
-// take checks one query parameter against the options.
-func (c *call) take(name string, known map[string]option) error {
+// setOption records a query parameter, checking its type if it is a known option.
+func (c *call) setOption(name string, known map[string]option) error {
 	values := c.values[name]
 	o, ok := known[name]
 	if !ok {
@@ -98,7 +97,7 @@ func (c *call) take(name string, known map[string]option) error {
 	if len(values) > 1 {
 		return fmt.Errorf("expected key %s to have only a single value, received %v", o.name, values)
 	}
-	if !o.fits(values[0]) {
+	if !o.accepts(values[0]) {
 		shown := fmt.Sprintf("value %q", values[0])
 		if values[0] == "" {
 			shown = "empty value"
@@ -109,23 +108,23 @@ func (c *call) take(name string, known map[string]option) error {
 	return nil
 }
 
-func (o option) fits(text string) bool {
+func (o option) accepts(text string) bool {
 	var err error
 	switch o.kind {
-	case isBool:
+	case boolOpt:
 		_, err = kuborpc.ParseBool(text)
-	case isInt:
+	case intOpt:
 		_, err = strconv.ParseInt(text, 0, 32)
-	case isUint:
+	case uintOpt:
 		_, err = strconv.ParseUint(text, 0, 32)
-	case isInt64:
+	case int64Opt:
 		_, err = strconv.ParseInt(text, 0, 64)
 	}
 	return err == nil
 }
 
-// readBody opens the form of a command that takes a file, or reads the
-// arguments of one that takes lines, and checks that nothing is missing.
+// readBody opens the multipart body, reads arguments from it if the command allows that, and checks
+// that the required arguments are present.
 func (c *call) readBody(route route) error {
 	media, params, _ := mime.ParseMediaType(c.request.Header.Get("Content-Type"))
 	if media == "multipart/form-data" {
@@ -148,7 +147,7 @@ func (c *call) readBody(route route) error {
 	return nil
 }
 
-// readArgs takes every line of the first file of the body as an argument.
+// readArgs appends each line of the body's first file to the arguments.
 func (c *call) readArgs() error {
 	part, err := c.upload.NextPart()
 	if errors.Is(err, io.EOF) {
@@ -173,19 +172,19 @@ func (c *call) readArgs() error {
 	return lines.Err()
 }
 
-// deadline bounds the command by its timeout option.
-func (c *call) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
+// withTimeout applies the timeout option to ctx.
+func (c *call) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if timeout, err := time.ParseDuration(c.text("timeout")); err == nil {
 		return context.WithTimeout(ctx, timeout)
 	}
 	return context.WithCancel(ctx)
 }
 
-// explainTimeout says so if a command failed because the request's timeout passed. The text
-// includes Kubo's "context deadline exceeded", by which its clients recognize a timeout.
+// explainTimeout annotates err if the request's timeout caused it. The text includes "context
+// deadline exceeded", which Kubo's clients match.
 func (c *call) explainTimeout(ctx context.Context, err error) error {
 	switch {
-	case !c.given("timeout"):
+	case !c.has("timeout"):
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w (timed out after %s)", err, c.text("timeout"))
@@ -195,29 +194,45 @@ func (c *call) explainTimeout(ctx context.Context, err error) error {
 	return err
 }
 
-func (c *call) given(name string) bool { _, ok := c.options[name]; return ok }
+func (c *call) has(name string) bool { _, ok := c.options[name]; return ok }
 
 func (c *call) text(name string) string { return c.options[name] }
 
-// on reads a switch; parse has checked it.
-func (c *call) on(name string, absent bool) bool {
-	if !c.given(name) {
-		return absent
+// flag returns a boolean option, or fallback if it is not set. parse has validated it.
+func (c *call) flag(name string, fallback bool) bool {
+	if !c.has(name) {
+		return fallback
 	}
 	value, err := kuborpc.ParseBool(c.text(name))
 	return err == nil && value
 }
 
-// integer reads a number; parse has checked it.
-func (c *call) integer(name string, absent int) int {
+// integer returns a numeric option, or fallback if it is not set. parse has validated it.
+func (c *call) integer(name string, fallback int) int {
 	value, err := strconv.ParseInt(c.text(name), 0, 64)
 	if err != nil {
-		return absent
+		return fallback
 	}
 	return int(value)
 }
 
-// unsupported refuses an option that a cluster cannot honour.
+// unsupported returns the error for an option that a cluster cannot honour.
 func unsupported(name, instead string) error {
-	return api.Errorf(api.CodeUnsupported, "option %q is not offered by a cluster: %s", name, instead)
+	return api.Errorf(api.CodeUnsupported, "option %q is not supported by a cluster: %s", name, instead)
+}
+
+// kuboOverrides are cluster pin options that are ignored here because Kubo's commands express them
+// differently.
+var kuboOverrides = []string{"mode", "pin-update", "shard-size"}
+
+// pinOptions parses the cluster's pin options, which clients of IPFS Cluster's proxy may send along
+// with Kubo's. All errors have api.CodeInvalid.
+func (c *call) pinOptions(now time.Time) (api.PinOptions, error) {
+	values := url.Values{}
+	for name, text := range c.options {
+		if !slices.Contains(kuboOverrides, name) {
+			values.Set(name, text)
+		}
+	}
+	return api.ReadPinOptions(values, now)
 }

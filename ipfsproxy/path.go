@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// resolve finds the CID of an argument.
+// resolve returns the CID that a CID or path argument refers to.
 func (p *proxy) resolve(ctx context.Context, arg string) (api.Cid, error) {
 	c, path, err := api.ParsePath(arg)
 	if err != nil || path == "" {
@@ -18,29 +18,29 @@ func (p *proxy) resolve(ctx context.Context, arg string) (api.Cid, error) {
 	return p.deps.Service.Resolve(ctx, path) // the error names the path
 }
 
-// writer writes CIDs in the base that a request asks for.
-type writer struct {
+// cidEncoder formats CIDs in the requested multibase.
+type cidEncoder struct {
 	base    multibase.Encoder
-	upgrade bool // version 0 to 1
+	upgrade bool // convert CIDv0 to CIDv1
 }
 
-func (c *call) writer() (writer, error) {
-	out := writer{base: multibase.MustNewEncoder(multibase.Base32)}
+func (c *call) cidEncoder() (cidEncoder, error) {
+	out := cidEncoder{base: multibase.MustNewEncoder(multibase.Base32)}
 	if name := c.text("cid-base"); name != "" {
 		base, err := multibase.EncoderByName(name)
 		if err != nil {
-			return writer{}, err
+			return cidEncoder{}, err
 		}
-		// Version 0 is written in base58btc only.
-		out = writer{base: base, upgrade: base.Encoding() != multibase.Base58BTC}
+		// CIDv0 exists only in base58btc.
+		out = cidEncoder{base: base, upgrade: base.Encoding() != multibase.Base58BTC}
 	}
-	if c.given("upgrade-cidv0-in-output") {
-		out.upgrade = c.on("upgrade-cidv0-in-output", false)
+	if c.has("upgrade-cidv0-in-output") {
+		out.upgrade = c.flag("upgrade-cidv0-in-output", false)
 	}
 	return out, nil
 }
 
-func (w writer) write(c cid.Cid) string {
+func (w cidEncoder) encode(c cid.Cid) string {
 	if w.upgrade && c.Version() == 0 {
 		c = cid.NewCidV1(c.Type(), c.Hash())
 	}

@@ -11,10 +11,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var pinLsOptions = []option{{"type", "t", isString}, {"quiet", "q", isBool}, {"name", "n", isString}, {"stream", "s", isBool}, {"names", "", isBool}}
+var pinLsOptions = []option{
+	{"type", "t", stringOpt}, {"quiet", "q", boolOpt}, {"name", "n", stringOpt}, {"stream", "s", boolOpt}, {"names", "", boolOpt},
+}
 
-// listed is one pin of a stream of pins.
-type listed struct {
+// pinLsOutput is one pin in the output of pin/ls.
+type pinLsOutput struct {
 	Cid  string `json:",omitempty"`
 	Name string `json:",omitempty"`
 	Type string `json:",omitempty"`
@@ -22,7 +24,7 @@ type listed struct {
 	quiet bool
 }
 
-func (v listed) text() string {
+func (v pinLsOutput) text() string {
 	switch {
 	case v.quiet:
 		return v.Cid + "\n"
@@ -32,22 +34,21 @@ func (v listed) text() string {
 	return v.Cid + " " + v.Type + " " + v.Name + "\n"
 }
 
-// listing is a request for pins.
-type listing struct {
+// pinLsQuery holds the options of pin/ls.
+type pinLsQuery struct {
 	kind  string // all, recursive, direct or indirect
-	name  string // part of the names to show; "": all
+	name  string // substring filter; "" matches all
 	names bool
 	quiet bool
-	write writer
+	enc   cidEncoder
 }
 
-// pinLs lists the pins of the cluster, and what is pinned indirectly, through a pin
-// above it, as the holders of the pins find it.
-func (p *proxy) pinLs(ctx context.Context, c *call, a *answer) error {
-	l := listing{kind: c.text("type"), name: c.text("name"), quiet: c.on("quiet", false)}
-	l.names = c.on("names", false) || l.name != ""
-	if len(l.name) > maxPinName {
-		return fmt.Errorf("pin name is %d bytes (max %d bytes)", len(l.name), maxPinName)
+// pinLs lists the cluster's pins. Indirect pins are found by the holders of the recursive pins.
+func (p *proxy) pinLs(ctx context.Context, c *call, a *response) error {
+	l := pinLsQuery{kind: c.text("type"), name: c.text("name"), quiet: c.flag("quiet", false)}
+	l.names = c.flag("names", false) || l.name != ""
+	if err := checkPinName(l.name); err != nil {
+		return err
 	}
 	switch l.kind {
 	case "":
@@ -57,53 +58,53 @@ func (p *proxy) pinLs(ctx context.Context, c *call, a *answer) error {
 		return fmt.Errorf("invalid type '%s', must be one of {direct, indirect, recursive, all}", l.kind)
 	}
 	var err error
-	if l.write, err = c.writer(); err != nil {
+	if l.enc, err = c.cidEncoder(); err != nil {
 		return err
 	}
 	if err := p.catchUp(ctx); err != nil {
 		return err
 	}
-	keys := &keyed{answer: a}
+	keys := &keysWriter{resp: a}
 	emit := keys.add
-	if c.on("stream", false) {
-		emit = func(v listed) error { return a.add(v) }
+	if c.flag("stream", false) {
+		emit = func(v pinLsOutput) error { return a.emit(v) }
 	}
 	if len(c.args) > 0 {
 		err = p.listArgs(ctx, c.args, l, emit)
 	} else {
 		err = p.listAll(ctx, l, emit)
 	}
-	if err != nil || c.on("stream", false) {
+	if err != nil || c.flag("stream", false) {
 		return err
 	}
 	return keys.end()
 }
 
-// listAll emits every pin that is asked for. Trees of files are kept by pins of
-// their peers' own, which Kubo has none of.
-func (p *proxy) listAll(ctx context.Context, l listing, emit func(listed) error) error {
+// listAll emits every pin that matches l. It omits the pins of the peers' MFS trees, which Kubo
+// does not list either.
+func (p *proxy) listAll(ctx context.Context, l pinLsQuery, emit func(pinLsOutput) error) error {
 	if l.kind == "indirect" {
-		return p.listBelow(ctx, l, emit)
+		return p.listIndirect(ctx, l, emit)
 	}
 	for pin, err := range p.deps.Service.Allocations(ctx, api.PinFilter{Types: []api.PinType{api.TypeData}}) {
 		if err != nil {
 			return err
 		}
-		if !l.wants(pin) || pin.IsFiles() || !strings.Contains(pin.Name, l.name) {
+		if !l.matchesType(pin) || pin.IsFiles() || !strings.Contains(pin.Name, l.name) {
 			continue
 		}
-		if err := emit(l.show(pin)); err != nil {
+		if err := emit(l.output(pin)); err != nil {
 			return err
 		}
 	}
 	if l.kind == "all" {
-		return p.listBelow(ctx, l, emit)
+		return p.listIndirect(ctx, l, emit)
 	}
 	return nil
 }
 
-// listBelow emits what is pinned through a pin above it. None of it has a name.
-func (p *proxy) listBelow(ctx context.Context, l listing, emit func(listed) error) error {
+// listIndirect emits the indirectly pinned blocks. They have no names, so a name filter matches none.
+func (p *proxy) listIndirect(ctx context.Context, l pinLsQuery, emit func(pinLsOutput) error) error {
 	if l.name != "" {
 		return nil
 	}
@@ -111,20 +112,20 @@ func (p *proxy) listBelow(ctx context.Context, l listing, emit func(listed) erro
 		if err != nil {
 			return err
 		}
-		if err := emit(listed{Cid: l.write.write(c.Cid), Type: "indirect", quiet: l.quiet}); err != nil {
+		if err := emit(pinLsOutput{Cid: l.enc.encode(c.Cid), Type: "indirect", quiet: l.quiet}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// searchTime is how long is looked for a block below pins where the client does not
-// say: it may be in the last of a million.
-const searchTime = time.Minute
+// indirectSearchTimeout bounds the search for an indirect pin if the client set no timeout. The
+// search may have to walk every pin.
+const indirectSearchTimeout = time.Minute
 
-// listArgs emits the pins of some CIDs, and fails at one that is not pinned.
-func (p *proxy) listArgs(ctx context.Context, args []string, l listing, emit func(listed) error) error {
-	shown, below := make([]listed, len(args)), []int{} // below: to be looked for
+// listArgs emits the pins of the given paths. It fails if any of them is not pinned.
+func (p *proxy) listArgs(ctx context.Context, args []string, l pinLsQuery, emit func(pinLsOutput) error) error {
+	shown, indirect := make([]pinLsOutput, len(args)), []int{} // indirect: indexes of the args to search for
 	var sought []api.Cid
 	for i, arg := range args {
 		c, err := p.resolve(ctx, arg)
@@ -136,23 +137,23 @@ func (p *proxy) listArgs(ctx context.Context, args []string, l listing, emit fun
 		switch {
 		case err != nil && !errors.Is(err, api.ErrNotFound):
 			return err
-		case pinned && l.wants(pin):
-			shown[i] = l.show(pin)
-		case (l.kind == "all" || l.kind == "indirect") && !(pinned && modeOf(pin) == "recursive"):
-			below, sought = append(below, i), append(sought, c)
+		case pinned && l.matchesType(pin):
+			shown[i] = l.output(pin)
+		case (l.kind == "all" || l.kind == "indirect") && !(pinned && kuboPinType(pin) == "recursive"):
+			indirect, sought = append(indirect, i), append(sought, c)
 		default:
 			return notPinned(arg)
 		}
 	}
-	through, err := p.above(ctx, sought)
+	roots, err := p.findRoots(ctx, sought)
 	if err != nil {
 		return err
 	}
-	for i, root := range through {
+	for i, root := range roots {
 		if !root.Defined() {
-			return notPinned(args[below[i]])
+			return notPinned(args[indirect[i]])
 		}
-		shown[below[i]] = listed{Cid: l.write.write(sought[i].Cid), Type: "indirect through " + l.write.write(root.Cid), quiet: l.quiet}
+		shown[indirect[i]] = pinLsOutput{Cid: l.enc.encode(sought[i].Cid), Type: "indirect through " + l.enc.encode(root.Cid), quiet: l.quiet}
 	}
 	for _, one := range shown {
 		if err := emit(one); err != nil {
@@ -164,57 +165,60 @@ func (p *proxy) listArgs(ctx context.Context, args []string, l listing, emit fun
 
 func notPinned(arg string) error { return fmt.Errorf("path '%s' is not pinned", arg) }
 
-// above finds the pins above some blocks, within the client's time or searchTime.
-func (p *proxy) above(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
+// findRoots returns the recursive pin that contains each block, within the client's timeout or
+// indirectSearchTimeout.
+func (p *proxy) findRoots(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
 	if len(sought) == 0 {
 		return nil, nil
 	}
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, searchTime,
-			fmt.Errorf("not found below the pins that could be searched in %s; 'ipfs --timeout=1h' searches longer", searchTime))
+		ctx, cancel = context.WithTimeoutCause(ctx, indirectSearchTimeout,
+			fmt.Errorf("search for an indirect pin timed out after %s; use 'ipfs --timeout=1h' to search longer", indirectSearchTimeout))
 		defer cancel()
 	}
-	through, err := p.deps.Service.Above(ctx, sought)
+	roots, err := p.deps.Service.Above(ctx, sought)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return through, err
+	return roots, err
 }
 
-func (l listing) wants(pin api.Pin) bool { return l.kind == "all" || l.kind == modeOf(pin) }
+func (l pinLsQuery) matchesType(pin api.Pin) bool {
+	return l.kind == "all" || l.kind == kuboPinType(pin)
+}
 
-// modeOf is how Kubo calls a pin. It has no word for one of some levels: its clients take what
-// is recursive for whole, so that is direct, and what is below its root indirect.
-func modeOf(pin api.Pin) string {
-	if isWhole(pin) {
+// kuboPinType returns Kubo's type for a pin. Kubo has no depth-limited pins, and its clients assume
+// that a recursive pin is complete, so such a pin is reported as direct and its other blocks as indirect.
+func kuboPinType(pin api.Pin) string {
+	if isRecursive(pin) {
 		return "recursive"
 	}
 	return "direct"
 }
 
-// isWhole says whether a pin keeps all that is below its root.
-func isWhole(pin api.Pin) bool { return pin.Mode.MaxDepth() < 0 }
+// isRecursive reports whether a pin has unlimited depth.
+func isRecursive(pin api.Pin) bool { return pin.Mode.MaxDepth() < 0 }
 
-func (l listing) show(pin api.Pin) listed {
-	out := listed{Cid: l.write.write(pin.Cid.Cid), Type: modeOf(pin), quiet: l.quiet}
+func (l pinLsQuery) output(pin api.Pin) pinLsOutput {
+	out := pinLsOutput{Cid: l.enc.encode(pin.Cid.Cid), Type: kuboPinType(pin), quiet: l.quiet}
 	if l.names {
 		out.Name = pin.Name
 	}
 	return out
 }
 
-// keyed writes pins as one JSON object by CID, piece by piece, so that a long
-// list takes no memory.
-type keyed struct {
-	answer *answer
-	count  int
+// keysWriter writes pins as one JSON object keyed by CID, incrementally, so that a long list is not
+// held in memory.
+type keysWriter struct {
+	resp  *response
+	count int
 }
 
-func (k *keyed) add(pin listed) error {
-	k.answer.begin(false)
-	if k.answer.encoding != asJSON {
-		return k.answer.encode(pin)
+func (k *keysWriter) add(pin pinLsOutput) error {
+	k.resp.begin(false)
+	if k.resp.encoding != encodingJSON {
+		return k.resp.encode(pin)
 	}
 	entry, err := json.Marshal(struct{ Type, Name string }{pin.Type, pin.Name})
 	if err != nil {
@@ -225,17 +229,17 @@ func (k *keyed) add(pin listed) error {
 		before = `{"Keys":{`
 	}
 	k.count++
-	return k.answer.piece(fmt.Sprintf(`%s%q:%s`, before, pin.Cid, entry))
+	return k.resp.writeFragment(fmt.Sprintf(`%s%q:%s`, before, pin.Cid, entry))
 }
 
-func (k *keyed) end() error {
-	k.answer.begin(false)
-	if k.answer.encoding != asJSON {
+func (k *keysWriter) end() error {
+	k.resp.begin(false)
+	if k.resp.encoding != encodingJSON {
 		return nil
 	}
 	end := "}}\n"
 	if k.count == 0 {
 		end = "{}\n"
 	}
-	return k.answer.piece(end)
+	return k.resp.writeFragment(end)
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 )
 
-// Every option can be sent along with Kubo's, but for those that Kubo's commands
-// say themselves.
-func TestEveryOptionOfAPin(t *testing.T) {
+// Every cluster pin option is accepted alongside Kubo's, except kuboOverrides.
+func TestAllPinOptions(t *testing.T) {
 	want := apitest.EveryOption(t)
 	c := call{options: map[string]string{}}
 	for name, values := range want.Query() {

@@ -10,24 +10,31 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// maxPinName is how long Kubo lets a pin's name be, in bytes.
+// maxPinName is Kubo's limit on a pin name, in bytes.
 const maxPinName = 255
 
-var fastProvide = []option{{"fast-provide-root", "", isBool}, {"fast-provide-dag", "", isBool}, {"fast-provide-wait", "", isBool}}
-
-var pinAddOptions = append([]option{{"recursive", "r", isBool}, {"name", "n", isString}, {"progress", "", isBool}}, fastProvide...)
-
-var pinRmOptions = []option{{"recursive", "r", isBool}}
-
-var pinUpdateOptions = append([]option{{"unpin", "", isBool}}, fastProvide...)
-
-// pinned is the answer of commands that pin or unpin.
-type pinned struct {
-	Pins []string
-	line string // of text: "pinned %s recursively"
+func checkPinName(name string) error {
+	if len(name) > maxPinName {
+		return fmt.Errorf("pin name is %d bytes (max %d bytes)", len(name), maxPinName)
+	}
+	return nil
 }
 
-func (v pinned) text() string {
+var fastProvide = []option{{"fast-provide-root", "", boolOpt}, {"fast-provide-dag", "", boolOpt}, {"fast-provide-wait", "", boolOpt}}
+
+var pinAddOptions = append([]option{{"recursive", "r", boolOpt}, {"name", "n", stringOpt}, {"progress", "", boolOpt}}, fastProvide...)
+
+var pinRmOptions = []option{{"recursive", "r", boolOpt}}
+
+var pinUpdateOptions = append([]option{{"unpin", "", boolOpt}}, fastProvide...)
+
+// pinOutput is the output of pin/add and pin/rm.
+type pinOutput struct {
+	Pins []string
+	line string // text format for one pin, such as "pinned %s recursively"
+}
+
+func (v pinOutput) text() string {
 	var out strings.Builder
 	for _, pin := range v.Pins {
 		fmt.Fprintf(&out, v.line+"\n", pin)
@@ -35,25 +42,23 @@ func (v pinned) text() string {
 	return out.String()
 }
 
-// catchUp waits until this peer shows all that was acknowledged before, by any
-// peer (INV-MINE): a client may have written through another, behind one load
-// balancer.
+// catchUp waits until this peer has applied every write that any peer has acknowledged (INV-MINE).
+// A client behind a load balancer may have written through another peer.
 func (p *proxy) catchUp(ctx context.Context) error {
 	_, err := p.deps.Service.ReadAt(ctx, api.ReadPoint{Consistent: true})
 	return err
 }
 
-// checkOnline refuses what would be asked of one peer's store alone: the peers
-// that shall hold a pin fetch it.
+// checkOnline rejects the offline option, because the allocated peers must fetch the blocks.
 func (c *call) checkOnline() error {
-	if c.on("offline", false) {
-		return unsupported("offline", "the peers that shall hold a pin fetch its blocks from others; 'ipfs --timeout' bounds how long that is waited for")
+	if c.flag("offline", false) {
+		return unsupported("offline", "the allocated peers fetch a pin's blocks over the network; use 'ipfs --timeout' to limit the wait")
 	}
 	return nil
 }
 
-// pinAdd answers when the pins are committed and have enough complete copies.
-func (p *proxy) pinAdd(ctx context.Context, c *call, a *answer) error {
+// pinAdd responds once the pins are committed and have enough complete copies.
+func (p *proxy) pinAdd(ctx context.Context, c *call, a *response) error {
 	if err := c.checkOnline(); err != nil {
 		return err
 	}
@@ -61,89 +66,88 @@ func (p *proxy) pinAdd(ctx context.Context, c *call, a *answer) error {
 	if err != nil {
 		return err
 	}
-	if len(options.Name) > maxPinName {
-		return fmt.Errorf("pin name is %d bytes (max %d bytes)", len(options.Name), maxPinName)
+	if err := checkPinName(options.Name); err != nil {
+		return err
 	}
-	write, err := c.writer()
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
-	out := pinned{line: "pinned %s recursively"}
-	if !c.on("recursive", true) || c.text("type") == "direct" {
-		// type is what clients of the incumbent know, recursive is Kubo's.
+	out := pinOutput{line: "pinned %s recursively"}
+	if !c.flag("recursive", true) || c.text("type") == "direct" {
+		// "recursive" is Kubo's option, "type" is IPFS Cluster's.
 		options.Mode, out.line = api.ModeDirect, "pinned %s directly"
 	}
 	if err := p.catchUp(ctx); err != nil {
 		return err
 	}
-	var changes []change
+	var changes []pinChange
 	for _, arg := range c.args {
 		found, err := p.resolve(ctx, arg)
 		if err != nil {
 			return err
 		}
-		made, err := p.pin(ctx, found, options)
+		change, err := p.pin(ctx, found, options)
 		if err != nil {
 			return err
 		}
-		changes = append(changes, made)
-		out.Pins = append(out.Pins, write.write(found.Cid))
+		changes = append(changes, change)
+		out.Pins = append(out.Pins, enc.encode(found.Cid))
 	}
-	if !c.on("progress", false) {
+	if !c.flag("progress", false) {
 		if err := p.await(ctx, changes, true, nil); err != nil {
 			return err
 		}
-		return a.once(out)
+		return a.emitOnce(out)
 	}
-	if err := p.await(ctx, changes, true, func(now fetched) error { return a.emit(now) }); err != nil {
+	if err := p.await(ctx, changes, true, func(now pinProgress) error { return a.emit(now) }); err != nil {
 		return err
 	}
 	return a.emit(out)
 }
 
-// pin proposes one pin. Kubo does not let a direct pin replace a recursive one,
-// which would give up what is below it, nor an update end at what is pinned
-// already, which would give up the old pin for nothing.
-func (p *proxy) pin(ctx context.Context, c api.Cid, options api.PinOptions) (change, error) {
+// pin proposes one pin. Like Kubo, it refuses to replace a recursive pin with a direct one, which
+// would release its blocks, or to update to a CID that is already pinned recursively.
+func (p *proxy) pin(ctx context.Context, c api.Cid, options api.PinOptions) (pinChange, error) {
 	before, err := p.deps.Service.Allocation(ctx, c)
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
-		return change{}, err
+		return pinChange{}, err
 	}
 	if err == nil && options.Mode == api.ModeDirect {
-		if isWhole(before) {
-			return change{}, fmt.Errorf("pin: %s already pinned recursively", c)
+		if isRecursive(before) {
+			return pinChange{}, fmt.Errorf("pin: %s already pinned recursively", c)
 		}
-		options.Mode = before.Mode // it may keep some levels, and has the one block anyway
+		options.Mode = before.Mode // keep an existing depth limit, which covers the root too
 	}
-	if err == nil && options.PinUpdate.Defined() && isWhole(before) {
-		return change{}, errors.New("'to' cid was already recursively pinned")
+	if err == nil && options.PinUpdate.Defined() && isRecursive(before) {
+		return pinChange{}, errors.New("'to' cid was already recursively pinned")
 	}
 	result, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: c, Options: options, Keep: true})
-	return change{pin: result.Pin, before: before}, err
+	return pinChange{pin: result.Pin, before: before}, err
 }
 
-// errNotPinned is worded as Kubo's, because clients look at the text.
+// errNotPinned has Kubo's text, which clients match.
 var errNotPinned = errors.New("not pinned or pinned indirectly")
 
-func (p *proxy) pinRm(ctx context.Context, c *call, a *answer) error {
-	write, err := c.writer()
+func (p *proxy) pinRm(ctx context.Context, c *call, a *response) error {
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
-	if !c.on("recursive", true) {
+	if !c.flag("recursive", true) {
 		if err := p.catchUp(ctx); err != nil {
 			return err
 		}
 	}
-	out := pinned{line: "unpinned %s"}
+	out := pinOutput{line: "unpinned %s"}
 	for _, arg := range c.args {
 		found, err := p.resolve(ctx, arg)
 		if err != nil {
 			return err
 		}
-		if !c.on("recursive", true) {
+		if !c.flag("recursive", true) {
 			pin, err := p.deps.Service.Allocation(ctx, found)
-			if err == nil && isWhole(pin) {
+			if err == nil && isRecursive(pin) {
 				return fmt.Errorf("%s is pinned recursively", found)
 			}
 		}
@@ -154,20 +158,22 @@ func (p *proxy) pinRm(ctx context.Context, c *call, a *answer) error {
 		if err != nil {
 			return err
 		}
-		out.Pins = append(out.Pins, write.write(found.Cid))
+		out.Pins = append(out.Pins, enc.encode(found.Cid))
 	}
-	return a.once(out)
+	return a.emitOnce(out)
 }
 
-type updated struct{ Pins []string }
+type pinUpdateOutput struct{ Pins []string }
 
-func (v updated) text() string { return fmt.Sprintf("updated %s to %s\n", v.Pins[0], v.Pins[1]) }
+func (v pinUpdateOutput) text() string {
+	return fmt.Sprintf("updated %s to %s\n", v.Pins[0], v.Pins[1])
+}
 
-func (p *proxy) pinUpdate(ctx context.Context, c *call, a *answer) error {
+func (p *proxy) pinUpdate(ctx context.Context, c *call, a *response) error {
 	if err := c.checkOnline(); err != nil {
 		return err
 	}
-	write, err := c.writer()
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
@@ -183,48 +189,47 @@ func (p *proxy) pinUpdate(ctx context.Context, c *call, a *answer) error {
 		return err
 	}
 	pin, err := p.deps.Service.Allocation(ctx, from)
-	if errors.Is(err, api.ErrNotFound) || err == nil && !isWhole(pin) {
+	if errors.Is(err, api.ErrNotFound) || err == nil && !isRecursive(pin) {
 		return errors.New("'from' cid was not recursively pinned already")
 	}
 	if err != nil {
 		return err
 	}
 	if !from.Equals(to.Cid) {
-		if err := p.replace(ctx, pin, to, c.on("unpin", true)); err != nil {
+		if err := p.replace(ctx, pin, to, c.flag("unpin", true)); err != nil {
 			return err
 		}
 	}
-	return a.once(updated{Pins: []string{write.write(from.Cid), write.write(to.Cid)}})
+	return a.emitOnce(pinUpdateOutput{Pins: []string{enc.encode(from.Cid), enc.encode(to.Cid)}})
 }
 
-// safeWait is how long the client of an update waits, once there is a copy of the new
-// pin, for as many as the old one has. Then the old one goes later.
-const safeWait = 10 * time.Second
+// replaceTimeout is how long pin/update waits, after the first copy of the new pin, for as many
+// copies as the old pin has. After that the old pin is removed in the background.
+const replaceTimeout = 10 * time.Second
 
-// replace pins to with the options of old, and lets go of old when that is to be. Until
-// the new one is there, the old one is all that there is.
+// replace pins to with the options of old and, if unpin is set, removes old once the new pin is stored.
 func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool) error {
-	if old.Protect && unpin { // before anything is changed
-		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; with unpin=false it stays beside the new pin", old.Cid)
+	if old.Protect && unpin { // checked before anything changes
+		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; use unpin=false to keep both pins", old.Cid)
 	}
-	made, err := p.pin(ctx, to, api.PinOptions{PinUpdate: old.Cid})
+	change, err := p.pin(ctx, to, api.PinOptions{PinUpdate: old.Cid})
 	if err != nil {
 		return err
 	}
 	if !unpin {
-		return p.await(ctx, []change{made}, true, nil)
+		return p.await(ctx, []pinChange{change}, true, nil)
 	}
 	old = p.deps.Replacements.Begin(ctx, old, to)
-	if err := p.await(ctx, []change{made}, true, nil); err != nil {
+	if err := p.await(ctx, []pinChange{change}, true, nil); err != nil {
 		p.deps.Replacements.Cancel(ctx, old)
 		return err
 	}
-	patience := safeWait
-	if p.quick {
-		patience = 0
+	timeout := replaceTimeout
+	if p.quickPins {
+		timeout = 0
 	}
-	if stays := p.deps.Replacements.Finish(ctx, old, to, patience); stays != "" {
-		p.deps.Logger.Info("an update has not unpinned yet", "old", old.Cid, "new", to, "reason", stays)
+	if reason := p.deps.Replacements.Finish(ctx, old, to, timeout); reason != "" {
+		p.deps.Logger.Info("pin update: old pin not removed yet", "old", old.Cid, "new", to, "reason", reason)
 	}
 	return nil
 }

@@ -19,56 +19,56 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// Pinset is what the proxy asks of the cluster's pins.
+// Pinset reads and changes the cluster's pins.
 type Pinset interface {
 	Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error)
 	Unpin(ctx context.Context, request api.UnpinRequest) (api.PinResult, error)
-	// Resolve finds the CID that a path leads to now.
+	// Resolve returns the CID that a path currently refers to.
 	Resolve(ctx context.Context, path api.Path) (api.Cid, error)
 	Allocation(ctx context.Context, c api.Cid) (api.Pin, error)
-	// Status asks the peers how far they are with a pin.
+	// Status returns the status of a pin on each peer.
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error]
-	// StatusAll asks them how far they are with many pins.
+	// StatusAll streams the status of the pins that match q.
 	StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 }
 
-// Reads is how the proxy sees to it that this peer has caught up.
+// Reads provides consistent reads.
 type Reads interface {
-	// ReadAt returns once reads show what is asked for.
+	// ReadAt waits until local reads reflect at, and returns the revision reached.
 	ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error)
 }
 
-// Repos is what the proxy asks of the peers' repositories.
+// Repos gives access to the peers' repositories.
 type Repos interface {
 	RepoStat(ctx context.Context) (api.RepoStat, error) // summed over the peers
-	// RepoSizes is that without the number of blocks, as the peers last told. It costs
-	// nothing.
+	// RepoSizes is like RepoStat without the block count. It uses the sizes that the peers last
+	// reported and makes no calls.
 	RepoSizes(ctx context.Context) api.RepoStat
 	RepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGCStep, error]
 }
 
-// Lineage finds what pins keep besides their roots.
+// Lineage finds indirectly pinned blocks.
 type Lineage interface {
-	// Above tells for each CID the recursive pin that keeps it; undefined: none does.
+	// Above returns, for each CID, a recursive pin that contains it, or an undefined CID if none does.
 	Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error)
-	// Below streams all of it, without what is pinned itself.
+	// Below streams all indirectly pinned blocks, except those that are pins themselves.
 	Below(ctx context.Context) iter.Seq2[api.Cid, error]
 }
 
-// Replacements let go of pins that others replace.
+// Replacements removes pins that 'pin update' has replaced.
 type Replacements interface {
-	// Begin marks old as what next replaces, and returns it so.
+	// Begin marks old as being replaced by next, and returns the marked pin.
 	Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin
-	// Cancel takes the mark off: old stays.
+	// Cancel removes the mark, so old stays pinned.
 	Cancel(ctx context.Context, old api.Pin)
-	// Finish lets go of old, as Begin returned it, once next is as safe. What takes
-	// longer than patience is done later, over restarts, too. It returns why old is
-	// pinned still; "": it is not.
-	Finish(ctx context.Context, old api.Pin, next api.Cid, patience time.Duration) string
+	// Finish unpins old, as returned by Begin, once next has as many copies. If that takes longer than
+	// timeout, it continues in the background, across restarts. It returns the reason why old is still
+	// pinned, or "" if it was unpinned.
+	Finish(ctx context.Context, old api.Pin, next api.Cid, timeout time.Duration) string
 }
 
-// Service is what the proxy asks of the cluster.
+// Service is the part of the cluster that the proxy uses.
 type Service interface {
 	Pinset
 	Lineage
@@ -76,52 +76,50 @@ type Service interface {
 	Repos
 }
 
-// Adder turns an upload into a pinned DAG. It calls emit from one goroutine at
-// a time; an error of emit ends the add.
+// Adder turns an upload into a pinned DAG. It never calls emit concurrently, and stops if emit
+// returns an error.
 type Adder interface {
 	Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error
 }
 
-// Deps are what a proxy works with.
+// Deps are the proxy's dependencies.
 type Deps struct {
 	Service Service
 	Adder   Adder
-	// Replacements are for 'pin update'.
+	// Replacements is used by 'pin update'.
 	Replacements Replacements
 	Node         http.Handler // the RPC API of this peer's IPFS node, under /api/v0
-	WebUI        http.Handler // what is not under /api/v0; nil: nothing
-	// HoldOff holds garbage collection off on this peer until release is called;
-	// nil: nothing is collected.
+	WebUI        http.Handler // serves paths outside /api/v0; nil means 404
+	// HoldOff blocks GC on this peer until release is called. It may be nil if GC never runs.
 	HoldOff func(ctx context.Context) (release func(), err error)
-	// RegisterMFS returns once the cluster has accepted a pin of the node's MFS tree as it is
-	// now; nil: MFS is not pinned.
+	// RegisterMFS returns once the cluster has accepted a pin of the node's current MFS tree. If it is
+	// nil, MFS is not pinned.
 	RegisterMFS func(ctx context.Context) error
-	// Spools keep answers that cannot go to their clients yet. nil: some of them,
-	// in memory.
+	// Spools buffers responses that cannot be sent yet. If it is nil, a bounded in-memory store is used.
 	Spools *spool.Store
-	Logger *slog.Logger // nil: silent
+	Logger *slog.Logger // nil discards logs
 }
 
-// Config of a proxy.
+// Config configures the proxy.
 type Config struct {
-	Self peer.ID // this peer: preferred for what clients put into its node
-	// QuickPins answers pin commands when the pins are written, though Kubo waits
-	// for the blocks.
+	Self peer.ID // this peer, preferred when allocating blocks put into its node
+	// QuickPins makes pin commands return once the pins are committed. By default they wait for the
+	// blocks, as Kubo does.
 	QuickPins bool
 }
 
-// proxy answers what concerns pins and hands the rest to the node.
+// proxy handles pin-related commands and forwards the rest to the node.
 type proxy struct {
-	deps    Deps
-	self    peer.ID
-	quick   bool
-	mu      sync.Mutex
-	verdict map[visitor]verdict
-	imports *importSettings // of the node; nil: not read yet
+	deps       Deps
+	self       peer.ID
+	quickPins  bool
+	mu         sync.Mutex
+	admissions map[clientKey]admission
+	imports    *importSettings // cached node settings; nil until read
 }
 
-// New returns the handler of the whole API. Only POST requests are answered
-// here: the node refuses GET, which any web page could send.
+// New returns the handler for the RPC API. Only POST requests run commands: the node refuses GET,
+// which any web page could send.
 func New(deps Deps, config Config) http.Handler {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -132,26 +130,25 @@ func New(deps Deps, config Config) http.Handler {
 	if deps.Spools == nil {
 		deps.Spools = spool.InMemory()
 	}
-	deps.Node = mfsCommands{node: deps.Node, register: deps.RegisterMFS}
+	deps.Node = mfsMiddleware{node: deps.Node, register: deps.RegisterMFS}
 	if deps.HoldOff == nil {
 		deps.HoldOff = func(context.Context) (func(), error) { return func() {}, nil }
 	}
 	deps.Node = limitBlocks(deps.Node)
-	return bodydrain.Handler(&proxy{deps: deps, self: config.Self, quick: config.QuickPins, verdict: make(map[visitor]verdict)})
+	return bodydrain.Handler(&proxy{deps: deps, self: config.Self, quickPins: config.QuickPins, admissions: make(map[clientKey]admission)})
 }
 
-// route is one command that the cluster answers.
+// route describes a command that the cluster handles.
 type route struct {
 	options []option
 	args    []string // names of the required arguments
-	stdin   bool     // arguments may come in the body too, one per line
+	stdin   bool     // arguments may also come in the body, one per line
 	file    string   // name of the required file argument
-	element string   // the XML name of an output
-	run     func(p *proxy, ctx context.Context, c *call, a *answer) error
+	element string   // XML element name of an output
+	run     func(p *proxy, ctx context.Context, c *call, a *response) error
 }
 
-// routes are the commands that are the cluster's by kuborpc's table, some of
-// them in some forms only.
+// routes implements the commands that kuborpc assigns to the cluster, some only with certain options.
 var routes = map[string]route{
 	"pin/add":    {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, element: pinAddElement, run: (*proxy).pinAdd},
 	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, element: "PinOutput", run: (*proxy).pinRm},
@@ -167,14 +164,14 @@ var routes = map[string]route{
 	"dag/import": {options: importOptions, file: "path", element: "CarImportOutput", run: (*proxy).dagImport},
 }
 
-// ServeHTTP answers one request, or hands its canonical form to the node.
+// ServeHTTP handles a request, or forwards its canonical form to the node.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !strings.HasPrefix(r.URL.Path, kuborpc.Root+"/") {
 		p.deps.WebUI.ServeHTTP(w, r)
 		return
 	}
-	r = ownPage(r)
-	out := newOutlet(w, r, p.deps.Spools)
+	r = stripSameOrigin(r)
+	out := newResponseWriter(w, r, p.deps.Spools)
 	defer out.close()
 	call, ok := kuborpc.Resolve(r)
 	found, routed := routes[call.Name]
@@ -186,47 +183,47 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.deps.Node.ServeHTTP(out, kuborpc.Harmless(r))
 	case ok && call.By != kuborpc.Refused && tooLarge != nil:
 		if _, admitted := p.admit(out, r); admitted {
-			writeFailure(out, http.StatusRequestEntityTooLarge, tooLarge.Error())
+			writeError(out, http.StatusRequestEntityTooLarge, tooLarge.Error())
 		}
 	case ok && call.By == kuborpc.Node:
 		out.expect(call, p.deps.Spools)
 		p.deps.Node.ServeHTTP(out, call.Request(r))
 	case ok && call.By == kuborpc.Cluster && routed:
-		p.answer(out, call.Request(r), call.Name, found)
+		p.serveCommand(out, call.Request(r), call.Name, found)
 	default:
 		out.refuse(call, ok)
 	}
 	out.end()
 }
 
-// answer runs a command of the cluster's.
-func (p *proxy) answer(w *outlet, r *http.Request, command string, found route) {
-	later, admitted := p.admit(w, r)
+// serveCommand runs a command that the cluster handles.
+func (p *proxy) serveCommand(w *responseWriter, r *http.Request, command string, found route) {
+	extraHeader, admitted := p.admit(w, r)
 	if !admitted {
 		return
 	}
 	c, err := parse(r, found)
 	if err != nil {
-		// Kubo answers in plain text until it knows which command it runs.
+		// Kubo reports parse errors in plain text.
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	copyHeader(w.Header(), later)
+	copyHeader(w.Header(), extraHeader)
 	encoding, err := c.encoding()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := c.deadline(r.Context())
+	ctx, cancel := c.withTimeout(r.Context())
 	defer cancel()
-	a := &answer{w: w, spools: p.deps.Spools, encoding: encoding, element: found.element, text: encoding == asText,
-		stream: c.on("stream", false) || c.on("progress", false) || c.on("stream-errors", false)}
+	a := &response{w: w, spools: p.deps.Spools, encoding: encoding, element: found.element, text: encoding == encodingText,
+		stream: c.flag("stream", false) || c.flag("progress", false) || c.flag("stream-errors", false)}
 	defer a.close()
 	if err = ctx.Err(); err == nil {
 		err = found.run(p, ctx, c, a)
 	}
 	if err != nil {
-		p.deps.Logger.Debug("a proxied command failed", "command", command, "error", err)
+		p.deps.Logger.Debug("proxy command failed", "command", command, "error", err)
 		a.fail(c.explainTimeout(ctx, err))
 		return
 	}

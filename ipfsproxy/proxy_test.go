@@ -19,21 +19,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// node is the handler behind a proxy: it notes what reaches it.
-type node struct {
-	imports string // its settings for them, in the form of Kubo's config command
+// fakeNode is the handler behind a proxy. It records the requests it receives.
+type fakeNode struct {
+	imports string // response to 'config Import'
 	seen    []string
 	answer  func(w http.ResponseWriter, r *http.Request)
 }
 
-func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Vary", "Origin")
 	w.Header().Set("Server", "node")
 	if (r.URL.Path == "/api/v0/version" || r.URL.Path == "/api/v0/config") && r.Header.Get("Test") == "" {
-		_, _ = io.WriteString(w, cmp.Or(n.imports, "{}")) // asked by the proxy itself
+		_, _ = io.WriteString(w, cmp.Or(n.imports, "{}")) // the proxy's own request
 		return
 	}
-	if r.URL.Path == "/api/v0/repo/version" && r.Body == nil { // asked by the proxy itself
+	if r.URL.Path == "/api/v0/repo/version" && r.Body == nil { // the proxy's own request
 		_, _ = io.WriteString(w, `{"Version":"18"}`)
 		return
 	}
@@ -44,14 +44,14 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// scripted is an Adder that says what a test wants.
-type scripted struct {
+// scriptedAdder is an Adder with preset outputs.
+type scriptedAdder struct {
 	params api.AddParams
 	out    []api.AddedOutput
 	err    error
 }
 
-func (s *scripted) Add(_ context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
+func (s *scriptedAdder) Add(_ context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	s.params = params
 	for {
 		part, err := upload.NextPart()
@@ -74,14 +74,14 @@ func (s *scripted) Add(_ context.Context, upload *multipart.Reader, params api.A
 }
 
 type setup struct {
-	node    *node
-	adder   *scripted
-	cluster *cluster
+	node    *fakeNode
+	adder   *scriptedAdder
+	cluster *fakeCluster
 	server  *httptest.Server
 }
 
 func newSetup(t *testing.T) setup {
-	s := setup{node: &node{}, adder: &scripted{}, cluster: newCluster()}
+	s := setup{node: &fakeNode{}, adder: &scriptedAdder{}, cluster: newFakeCluster()}
 	s.server = httptest.NewServer(New(Deps{Service: s.cluster, Replacements: s.cluster, Adder: s.adder, Node: s.node, HoldOff: s.cluster.lease}, Config{Self: "self"}))
 	t.Cleanup(s.server.Close)
 	return s
@@ -89,16 +89,15 @@ func newSetup(t *testing.T) setup {
 
 func (s setup) post(t *testing.T, target string) reply {
 	t.Helper()
-	return ask(t, s.server, http.MethodPost, target, nil, nil)
+	return send(t, s.server, http.MethodPost, target, nil, nil)
 }
 
 func (s setup) upload(t *testing.T, target string) reply {
 	t.Helper()
-	return ask(t, s.server, http.MethodPost, target, nil, one("text"))
+	return send(t, s.server, http.MethodPost, target, nil, oneFile("text"))
 }
 
-// TestPassThrough checks that what is the node's reaches it in canonical form,
-// and that its answer comes back as it is.
+// Node commands reach the node in canonical form, and its response is relayed unchanged.
 func TestPassThrough(t *testing.T) {
 	for _, c := range []struct{ method, target, seen string }{
 		{"POST", "/api/v0/cat?arg=a&arg=b&x=%20y", "/api/v0/cat?arg=a&arg=b&x=+y"},
@@ -133,7 +132,7 @@ func TestPassThrough(t *testing.T) {
 				_, _ = io.WriteString(w, "short and stout")
 				w.Header().Set("X-Late", "tea")
 			}
-			got := ask(t, s.server, c.method, c.target, http.Header{"Test": {"1", "2"}}, one("body"))
+			got := send(t, s.server, c.method, c.target, http.Header{"Test": {"1", "2"}}, oneFile("body"))
 			if len(s.cluster.requests) != 0 || s.adder.params.Format != "" {
 				t.Error("the cluster did something")
 			}
@@ -156,14 +155,13 @@ func TestPassThrough(t *testing.T) {
 	}
 }
 
-// TestOnlyTheNodesOwn sends each command of Kubo's in many spellings. Those of
-// the cluster and those that are refused never reach the node, not even with
-// an argument in the path.
-func TestOnlyTheNodesOwn(t *testing.T) {
-	cluster := newCluster()
+// TestOnlyNodeCommandsAreForwarded sends every Kubo command in many spellings. Cluster commands and
+// refused commands must never reach the node, even with an argument in the path.
+func TestOnlyNodeCommandsAreForwarded(t *testing.T) {
+	cluster := newFakeCluster()
 	var reached []string
-	p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scripted{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Test") != "" { // not the proxy's own question
+	p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scriptedAdder{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Test") != "" { // not the proxy's own request
 			reached = append(reached, r.URL.String())
 		}
 	})}, Config{})
@@ -211,8 +209,8 @@ func TestOnlyTheNodesOwn(t *testing.T) {
 	}
 }
 
-// TestRoutesAreTheClusters compares the routes with the table of commands.
-func TestRoutesAreTheClusters(t *testing.T) {
+// TestRoutesMatchCommandTable compares routes with kuborpc's table.
+func TestRoutesMatchCommandTable(t *testing.T) {
 	for _, name := range kuborpc.Names() {
 		r := httptest.NewRequest(http.MethodPost, "/api/v0/"+name+"?pin=true", nil)
 		call, ok := kuborpc.Resolve(r)
@@ -222,8 +220,7 @@ func TestRoutesAreTheClusters(t *testing.T) {
 	}
 }
 
-// TestBodiesStream checks that a body reaches the node while it is still sent,
-// and an answer the client while it is still written.
+// Request and response bodies are streamed, not buffered.
 func TestBodiesStream(t *testing.T) {
 	s := newSetup(t)
 	first := make(chan struct{})
@@ -297,8 +294,7 @@ func TestPinOptions(t *testing.T) {
 	}
 }
 
-// TestOffline: a pin is a matter of several peers, so it cannot be made of what
-// one of them has. It is refused before anything is pinned.
+// The offline option is refused before anything is pinned, because pinning involves several peers.
 func TestOffline(t *testing.T) {
 	s := newSetup(t)
 	if got := s.post(t, "/api/v0/pin/add?offline=false&arg="+emptyDir); got.status != 200 {
@@ -350,8 +346,7 @@ func TestAddParams(t *testing.T) {
 	}
 }
 
-// TestImportSettings: what the node's own config says of imports is Kubo's
-// default for add, and options come before it.
+// The node's Import config supplies the defaults for add, and options override it.
 func TestImportSettings(t *testing.T) {
 	const set = `{"Key":"Import","Value":{"CidVersion":1,"UnixFSRawLeaves":false,"UnixFSChunker":"size-1000","HashFunction":"blake3","UnixFSFileMaxLinks":7,
 		"UnixFSDirectoryMaxLinks":8,"UnixFSHAMTDirectoryMaxFanout":16,"UnixFSHAMTDirectorySizeThreshold":"1KiB","UnixFSHAMTDirectorySizeEstimation":"block",
@@ -362,12 +357,12 @@ func TestImportSettings(t *testing.T) {
 	} {
 		s := newSetup(t)
 		s.node.imports = set
-		answer := s.upload(t, "/api/v0/add?"+query)
+		rec := s.upload(t, "/api/v0/add?"+query)
 		p := s.adder.params
 		got := fmt.Sprintf("%d %v %s %s %s {FileLinks:%d DirectoryLinks:%d HAMTFanout:%d ShardAbove:%d ShardBy:%s}", p.CidVersion, p.RawLeaves, p.Chunker, p.HashFun, p.Layout,
 			p.Unixfs.FileLinks, p.Unixfs.DirectoryLinks, p.Unixfs.HAMTFanout, p.Unixfs.ShardAbove, p.Unixfs.ShardBy)
-		if answer.status != 200 || got != want {
-			t.Errorf("%q: got %s\nwant %s\n%s", query, got, want, answer)
+		if rec.status != 200 || got != want {
+			t.Errorf("%q: got %s\nwant %s\n%s", query, got, want, rec)
 		}
 	}
 }
@@ -408,14 +403,14 @@ func TestAddFails(t *testing.T) {
 }
 
 func TestPut(t *testing.T) {
-	answer := func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Trailer", streamError)
+	rec := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Trailer", streamErrorTrailer)
 		w.Header().Set("X-Chunked-Output", "1")
 		fmt.Fprintf(w, "{\"Key\":%q,\"Size\":1}\n{\"Key\":%q,\"Size\":2}\n", emptyDir, emptyFile)
 	}
 	t.Run("pins in the cluster, not in the node", func(t *testing.T) {
 		s := newSetup(t)
-		s.node.answer = answer
+		s.node.answer = rec
 		got := s.upload(t, "/api/v0/block/put?pin=true&mhtype=sha2-256")
 		if got.status != 200 || strings.Count(got.body, "\n") != 2 || got.header.Get("X-Chunked-Output") != "1" {
 			t.Errorf("%s", got)
@@ -429,7 +424,7 @@ func TestPut(t *testing.T) {
 	})
 	t.Run("tells when the pin fails", func(t *testing.T) {
 		s := newSetup(t)
-		s.node.answer, s.cluster.fail = answer, api.Errorf(api.CodeNoLeader, "no leader")
+		s.node.answer, s.cluster.fail = rec, api.Errorf(api.CodeNoLeader, "no leader")
 		if got := s.upload(t, "/api/v0/block/put?pin=true"); got.status != 500 || !strings.Contains(got.body, "no leader") {
 			t.Errorf("%s", got)
 		}
@@ -437,8 +432,8 @@ func TestPut(t *testing.T) {
 	t.Run("passes a failure of the node on", func(t *testing.T) {
 		s := newSetup(t)
 		s.node.answer = func(w http.ResponseWriter, r *http.Request) {
-			answer(w, r)
-			w.Header().Set(streamError, "it broke")
+			rec(w, r)
+			w.Header().Set(streamErrorTrailer, "it broke")
 		}
 		if got := s.upload(t, "/api/v0/dag/put?pin"); got.status != 500 || !strings.Contains(got.body, "it broke") || len(s.cluster.requests) != 0 {
 			t.Errorf("%s", got)
@@ -479,7 +474,7 @@ func TestRepo(t *testing.T) {
 	}
 	s.cluster.gc = api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{"a": {Peer: "a", Keys: []api.RepoGCKey{{Key: c}, {Error: "bad block"}}}, "b": {Peer: "b", Error: "down"}}}
 	key := `{"Key":{"/":"` + emptyDir + `"}}` + "\n"
-	if got := s.post(t, "/api/v0/repo/gc"); !strings.HasPrefix(got.body, key) || !strings.Contains(got.body, "bad block") || !strings.Contains(got.body, "down") || !strings.HasSuffix(got.body, brokenOff) {
+	if got := s.post(t, "/api/v0/repo/gc"); !strings.HasPrefix(got.body, key) || !strings.Contains(got.body, "bad block") || !strings.Contains(got.body, "down") || !strings.HasSuffix(got.body, truncatedMark) {
 		t.Errorf("%s", got)
 	}
 	got, err := raw(t, s.server, "POST /api/v0/repo/gc?stream-errors=true HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -504,7 +499,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-func TestListingBreaks(t *testing.T) {
+func TestPinLsFailsMidway(t *testing.T) {
 	s := newSetup(t)
 	s.post(t, "/api/v0/pin/add?arg="+emptyDir)
 	s.cluster.broken = api.Errorf(api.CodeUnavailable, "lost")
@@ -517,8 +512,7 @@ func TestListingBreaks(t *testing.T) {
 	}
 }
 
-// TestReadsOwnWrites checks that a pin that was made through another peer is
-// there for every command (INV-LINEAR).
+// Every command sees a pin that was made through another peer (INV-LINEAR).
 func TestReadsOwnWrites(t *testing.T) {
 	for _, c := range []struct {
 		target, want string
@@ -551,8 +545,9 @@ func TestTimeout(t *testing.T) {
 	}
 }
 
-// Kubo's clients take a recursive pin for whole, so one of some levels is none to them.
-func TestPinOfSomeLevels(t *testing.T) {
+// A depth-limited pin is not reported as recursive, because Kubo's clients would assume that it is
+// complete.
+func TestDepthLimitedPin(t *testing.T) {
 	s := newSetup(t)
 	c := decode(t, emptyDir)
 	s.cluster.pins[c.Cid] = api.Pin{Cid: c, Type: api.TypeData, PinOptions: api.PinOptions{Mode: "recursive-2"}}
@@ -565,7 +560,7 @@ func TestPinOfSomeLevels(t *testing.T) {
 	if got := s.post(t, "/api/v0/pin/update?arg="+emptyDir+"&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "not recursively pinned") {
 		t.Errorf("an update: %s", got)
 	}
-	for query, want := range map[string]api.PinMode{"&recursive=false": "recursive-2", "": api.ModeRecursive} { // nothing of it is given up
+	for query, want := range map[string]api.PinMode{"&recursive=false": "recursive-2", "": api.ModeRecursive} { // the depth is never reduced
 		s.cluster.requests = nil
 		if got := s.post(t, "/api/v0/pin/add?arg="+emptyDir+query); got.status != 200 || len(s.cluster.requests) != 1 || s.cluster.requests[0].Options.Mode != want {
 			t.Errorf("pinned again with %q: %s, %+v", query, got, s.cluster.requests)
@@ -574,7 +569,7 @@ func TestPinOfSomeLevels(t *testing.T) {
 	}
 }
 
-// Who asks for a pin that is larger than it may be does not wait for it.
+// pin/add fails without waiting when the pin exceeds its max-size.
 func TestPinThatIsTooLarge(t *testing.T) {
 	s := newSetup(t)
 	if got := s.post(t, "/api/v0/pin/add?timeout=10s&max-size=5&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "more than it may have") {

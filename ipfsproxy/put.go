@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 
 	"github.com/ipfs/go-cid"
@@ -16,36 +17,50 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// maxPutAnswer bounds what the node may answer to a put, about 100 bytes for
-// each block.
-const maxPutAnswer = 64 << 20
+// maxPutResponse bounds the node's response to a put, which takes about 100 bytes per block.
+const maxPutResponse = 64 << 20
 
-// pinsAtOnce is how many pins of one request are proposed together.
-const pinsAtOnce = 64
+// maxConcurrentPins is how many pins of one request are proposed concurrently.
+const maxConcurrentPins = 64
 
-var putOptions = []option{{"pin", "", isBool}}
+var putOptions = []option{{"pin", "", boolOpt}}
 
-// put lets the node store blocks without pinning them, pins them in the
-// cluster, with this peer preferred because it has them, and passes the node's
-// answer on when they have enough complete copies.
-func (p *proxy) put(ctx context.Context, c *call, a *answer) error {
-	kept := newCapture(maxPutAnswer)
-	changes, err := p.storeAndPin(ctx, c, kept)
+// blockPutOutput is one output of block/put.
+type blockPutOutput struct {
+	Key  string
+	Size int
+}
+
+func (v blockPutOutput) text() string { return v.Key + "\n" }
+
+// dagPutOutput is one output of dag/put.
+type dagPutOutput struct {
+	Cid cid.Cid
+
+	enc cidEncoder
+}
+
+func (v dagPutOutput) text() string { return v.enc.encode(v.Cid) + "\n" }
+
+// put stores blocks unpinned in the node and pins them in the cluster, preferring this peer because
+// it has them. It relays the node's response once they have enough complete copies.
+func (p *proxy) put(ctx context.Context, c *call, a *response) error {
+	rec, changes, err := p.storeAndPin(ctx, c)
 	if err != nil {
 		return err
 	}
 	if err := p.await(ctx, changes, false, nil); err != nil {
 		return err
 	}
-	return a.relayPut(c, kept)
+	return a.relayPut(c, rec)
 }
 
-// storeAndPin holds garbage collection off until the pins protect the blocks. It
-// pins nothing if the node's answer, which it leaves in kept, is a failure.
-func (p *proxy) storeAndPin(ctx context.Context, c *call, kept *capture) ([]change, error) {
+// storeAndPin blocks GC until the pins protect the stored blocks. It returns the node's response,
+// and pins nothing if that has an error status.
+func (p *proxy) storeAndPin(ctx context.Context, c *call) (*recorder, []pinChange, error) {
 	release, err := p.deps.HoldOff(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer release()
 	r := c.request.Clone(ctx)
@@ -54,60 +69,87 @@ func (p *proxy) storeAndPin(ctx context.Context, c *call, kept *capture) ([]chan
 	c.values.Del("enc")
 	r.URL.RawQuery = c.values.Encode()
 	r.RequestURI = r.URL.RequestURI()
-	p.deps.Node.ServeHTTP(kept, r)
-	kept.WriteHeader(http.StatusOK) // what a handler means that says nothing
-	if text := kept.header.Get(streamError); text != "" {
-		return nil, errors.New(text)
+	rec := record(p.deps.Node, r, maxPutResponse)
+	if text := rec.header.Get(streamErrorTrailer); text != "" {
+		return nil, nil, errors.New(text)
 	}
-	if kept.status != http.StatusOK {
-		return nil, nil
+	if rec.status != http.StatusOK {
+		return rec, nil, nil
 	}
-	roots, err := putCids(kept.body.Bytes())
+	var roots []cid.Cid
+	err = eachPut(rec, func(_ blockPutOutput, root cid.Cid) error {
+		if root.Defined() {
+			roots = append(roots, root)
+		}
+		return nil
+	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return p.pinAll(ctx, roots)
+	changes, err := p.pinAll(ctx, roots)
+	return rec, changes, err
 }
 
-// putCids reads the CIDs of a node's answer to block/put or dag/put.
-func putCids(body []byte) ([]cid.Cid, error) {
-	var out []cid.Cid
-	lines := json.NewDecoder(bytes.NewReader(body))
-	for {
+// eachPut calls fn for each line of the node's response to block/put or dag/put. block is zero for dag/put.
+func eachPut(rec *recorder, fn func(block blockPutOutput, root cid.Cid) error) error {
+	for lines := json.NewDecoder(bytes.NewReader(rec.body.Bytes())); ; {
 		var line struct {
-			Key string
+			blockPutOutput
 			Cid cid.Cid
 		}
 		err := lines.Decode(&line)
 		if errors.Is(err, io.EOF) {
-			return out, nil
+			return nil
 		}
 		if err == nil && line.Key != "" {
 			line.Cid, err = cid.Decode(line.Key)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the node's answer: %w", err)
+			return fmt.Errorf("decode IPFS node response: %w", err)
 		}
-		if line.Cid.Defined() {
-			out = append(out, line.Cid)
+		if err := fn(line.blockPutOutput, line.Cid); err != nil {
+			return err
 		}
 	}
 }
 
-// pinAll pins what is in this peer's node.
-func (p *proxy) pinAll(ctx context.Context, roots []cid.Cid) ([]change, error) {
+// relayPut sends the node's JSON response to block/put or dag/put in the requested encoding.
+func (a *response) relayPut(c *call, rec *recorder) error {
+	if a.encoding == encodingJSON {
+		a.started = true
+		rec.relay(a.w)
+		return nil
+	}
+	if err := rec.err(); err != nil {
+		return err
+	}
+	enc, err := c.cidEncoder()
+	if err != nil {
+		return err
+	}
+	maps.Copy(a.w.Header(), rec.header)
+	return eachPut(rec, func(block blockPutOutput, root cid.Cid) error {
+		if block.Key != "" {
+			return a.emit(block)
+		}
+		return a.emit(dagPutOutput{Cid: root, enc: enc})
+	})
+}
+
+// pinAll pins roots, which are stored in this peer's node.
+func (p *proxy) pinAll(ctx context.Context, roots []cid.Cid) ([]pinChange, error) {
 	options := api.PinOptions{Mode: api.ModeRecursive}
 	if p.self != "" {
 		options.UserAllocations = []peer.ID{p.self}
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(pinsAtOnce)
-	changes := make([]change, len(roots))
+	group.SetLimit(maxConcurrentPins)
+	changes := make([]pinChange, len(roots))
 	for i, root := range roots {
 		group.Go(func() error {
 			result, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: api.NewCid(root), Options: options, Keep: true})
 			if err != nil {
-				return fmt.Errorf("the block %s is stored on one peer and not pinned: %w", root, err)
+				return fmt.Errorf("block %s was stored on one peer but could not be pinned: %w", root, err)
 			}
 			changes[i].pin = result.Pin
 			return nil

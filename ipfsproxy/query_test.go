@@ -13,8 +13,8 @@ func FuzzQuery(f *testing.F) {
 	f.Add("pin/ls/x", "type=&cid-base=z&encoding=text", "")
 	f.Add("dag/import", "pin-roots", "x")
 	f.Fuzz(func(t *testing.T, command, query, body string) {
-		cluster := newCluster()
-		p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scripted{}, Node: &node{}, HoldOff: cluster.lease}, Config{})
+		cluster := newFakeCluster()
+		p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scriptedAdder{}, Node: &fakeNode{}, HoldOff: cluster.lease}, Config{})
 		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("--b\r\nContent-Disposition: form-data; filename=x\r\n\r\n"+body+"\r\n--b--\r\n"))
 		r.URL.Path, r.URL.RawQuery = "/api/v0/"+command, query
 		r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
@@ -26,13 +26,13 @@ func FuzzQuery(f *testing.F) {
 	})
 }
 
-// A query string of which only a part can be read is not taken for that part: 'pin ls' of
-// more CIDs than Go reads parameters listed all pins, as if these were pinned.
-func TestQueryThatCannotBeRead(t *testing.T) {
+// A query string that parses only partly is rejected. Otherwise 'pin ls' with more CIDs than Go's
+// parameter limit would list all pins.
+func TestInvalidQuery(t *testing.T) {
 	for _, query := range []string{strings.Repeat("arg=x&", 10_001), "arg=%zz", "type=direct;arg=x"} {
 		for _, command := range []string{"pin/ls", "pin/ls/x", "pin/rm", "repo/gc", "refs", "config"} {
-			cluster := newCluster()
-			p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scripted{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			cluster := newFakeCluster()
+			p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scriptedAdder{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 				t.Errorf("%s: it reaches the node", command)
 			})}, Config{})
 			r := httptest.NewRequest(http.MethodPost, "/", nil)

@@ -12,12 +12,12 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-var repoStatOptions = []option{{"size-only", "s", isBool}, {"human", "H", isBool}}
+var repoStatOptions = []option{{"size-only", "s", boolOpt}, {"human", "H", boolOpt}}
 
-var repoGCOptions = []option{{"stream-errors", "", isBool}, {"quiet", "q", isBool}, {"silent", "", isBool}}
+var repoGCOptions = []option{{"stream-errors", "", boolOpt}, {"quiet", "q", boolOpt}, {"silent", "", boolOpt}}
 
-// repoStats is the size of a repository; the cluster has no single path, and the
-// version is that of the asked peer's repository.
+// repoStats is the output of repo/stat. RepoPath is empty for a cluster, and Version is that of
+// this peer's repository.
 type repoStats struct {
 	RepoSize   uint64
 	StorageMax uint64
@@ -40,46 +40,46 @@ func (v repoStats) text() string {
 	return fmt.Sprintf("NumObjects: %d\n%sRepoPath:   %s\nVersion:    %s\n", v.NumObjects, sizes, v.RepoPath, v.Version)
 }
 
-// repoStat sums over the peers. A peer of another cluster that keeps its blocks here must
-// know that no single node answers.
-func (p *proxy) repoStat(ctx context.Context, c *call, a *answer) error {
+// repoStat reports totals over all peers. The Server header lets a peer of another cluster detect
+// that its external node is really a cluster.
+func (p *proxy) repoStat(ctx context.Context, c *call, a *response) error {
 	a.w.Header().Set("Server", "holdfast/ipfsproxy")
-	if c.on("size-only", false) {
+	if c.flag("size-only", false) {
 		stat := p.deps.Service.RepoSizes(ctx)
-		return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, sizeOnly: true, human: c.on("human", false)})
+		return a.emitOnce(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, sizeOnly: true, human: c.flag("human", false)})
 	}
 	stat, err := p.deps.Service.RepoStat(ctx)
 	if err != nil {
 		return err
 	}
-	return a.once(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, NumObjects: stat.NumObjects,
-		Version: p.repoVersion(ctx), human: c.on("human", false)})
+	return a.emitOnce(repoStats{RepoSize: stat.RepoSize, StorageMax: stat.StorageMax, NumObjects: stat.NumObjects,
+		Version: p.repoVersion(ctx), human: c.flag("human", false)})
 }
 
-// repoVersion returns the version of this peer's repository as repo/stat shows it, or "" if the
-// node does not answer: the sums are still useful then.
+// repoVersion returns this peer's repository version in repo/stat format, or "" on error: the
+// totals are useful without it.
 func (p *proxy) repoVersion(ctx context.Context) string {
 	var repo struct{ Version string }
-	body, err := p.askNode(ctx, "repo/version")
+	body, err := p.callNode(ctx, "repo/version")
 	if err == nil {
 		err = json.Unmarshal(body, &repo)
 	}
 	if err != nil {
-		p.deps.Logger.Debug("repository version not read", "error", err)
+		p.deps.Logger.Debug("cannot read repository version", "error", err)
 		return ""
 	}
 	return "fs-repo@" + repo.Version
 }
 
-// collected is one block that is gone, or an error.
-type collected struct {
+// gcOutput is one output of repo/gc: a removed block or an error.
+type gcOutput struct {
 	Key   cid.Cid
 	Error string `json:",omitempty"`
 
 	quiet bool
 }
 
-func (v collected) text() string {
+func (v gcOutput) text() string {
 	switch {
 	case v.Error != "":
 		return "Error: " + v.Error + "\n"
@@ -89,11 +89,11 @@ func (v collected) text() string {
 	return "removed " + v.Key.String() + "\n"
 }
 
-// repoGC collects garbage on every peer, and tells of blocks as they go.
-func (p *proxy) repoGC(ctx context.Context, c *call, a *answer) error {
+// repoGC runs GC on every peer and reports the removed blocks.
+func (p *proxy) repoGC(ctx context.Context, c *call, a *response) error {
 	var failed []error
-	stream, silent, quiet := c.on("stream-errors", false), c.on("silent", false), c.on("quiet", false)
-	tell := func(peer, text string) error {
+	stream, silent, quiet := c.flag("stream-errors", false), c.flag("silent", false), c.flag("quiet", false)
+	report := func(peer, text string) error {
 		if !strings.HasPrefix(text, "peer "+peer) {
 			text = "peer " + peer + ": " + text
 		}
@@ -102,19 +102,19 @@ func (p *proxy) repoGC(ctx context.Context, c *call, a *answer) error {
 		if !stream {
 			return nil
 		}
-		return a.add(collected{Error: err.Error()})
+		return a.emit(gcOutput{Error: err.Error()})
 	}
 	for step, err := range p.deps.Service.RepoGC(ctx, false) {
 		if err == nil && step.Error != "" {
-			err = tell(step.Peer.String(), step.Error)
+			err = report(step.Peer.String(), step.Error)
 		}
 		for _, key := range step.Keys {
 			switch {
 			case err != nil:
 			case key.Error != "":
-				err = tell(step.Peer.String(), key.Error)
+				err = report(step.Peer.String(), key.Error)
 			case !silent:
-				err = a.add(collected{Key: key.Key.Cid, quiet: quiet})
+				err = a.emit(gcOutput{Key: key.Key.Cid, quiet: quiet})
 			}
 		}
 		if err != nil {
@@ -124,7 +124,7 @@ func (p *proxy) repoGC(ctx context.Context, c *call, a *answer) error {
 	if len(failed) == 0 {
 		return nil
 	}
-	if err := a.tellDone(); err != nil { // the others' blocks are gone
+	if err := a.sendCompleted(); err != nil { // the other blocks were removed
 		return err
 	}
 	if stream {

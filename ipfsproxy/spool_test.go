@@ -18,13 +18,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 )
 
-// wordy emits so many outputs, before it has read the upload, and does then what after says.
-type wordy struct {
+// verboseAdder emits a number of outputs before reading the upload, and then calls after.
+type verboseAdder struct {
 	outputs int
 	after   func() error
 }
 
-func (a wordy) Add(_ context.Context, _ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
+func (a verboseAdder) Add(_ context.Context, _ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 	for range a.outputs {
 		if err := emit(api.AddedOutput{Name: strings.Repeat("n", 1000), Bytes: 1}); err != nil {
 			return err
@@ -35,13 +35,13 @@ func (a wordy) Add(_ context.Context, _ *multipart.Reader, _ api.AddParams, emit
 
 func nothing() error { return nil }
 
-// spoolServer waits at its close for what handles requests.
+// spoolServer returns a server and a WaitGroup that tracks its running handlers.
 func spoolServer(t *testing.T, deps Deps) (*httptest.Server, *sync.WaitGroup) {
 	t.Helper()
-	cluster := newCluster()
+	cluster := newFakeCluster()
 	deps.Service, deps.HoldOff = cluster, cluster.lease
 	if deps.Node == nil {
-		deps.Node = &node{}
+		deps.Node = &fakeNode{}
 	}
 	handler := New(deps, Config{})
 	var handling sync.WaitGroup
@@ -63,7 +63,7 @@ func spoolServer(t *testing.T, deps Deps) (*httptest.Server, *sync.WaitGroup) {
 	return server, &handling
 }
 
-func folder(t *testing.T) *spool.Store {
+func diskSpools(t *testing.T) *spool.Store {
 	t.Helper()
 	s, err := spool.Open(t.TempDir(), spool.Limits{Memory: 1})
 	if err != nil {
@@ -72,14 +72,14 @@ func folder(t *testing.T) *spool.Store {
 	return s
 }
 
-func free(t *testing.T, name string, spools *spool.Store) {
+func checkSpoolsEmpty(t *testing.T, name string, spools *spool.Store) {
 	t.Helper()
 	if memory, files := spools.Used(); memory != 0 || files != 0 {
 		t.Errorf("%s: %d bytes of memory and %d of files were not given back", name, memory, files)
 	}
 }
 
-// memFile is a file in memory that may fail.
+// memFile is an in-memory file that can be made to fail.
 type memFile struct {
 	data    []byte
 	reading error
@@ -100,9 +100,8 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *memFile) Truncate(int64) error { return nil }
 func (f *memFile) Close() error         { return nil }
 
-// An add whose outputs find no room fails with its reason, and is never a
-// success that is cut short.
-func TestNoRoomForOutputs(t *testing.T) {
+// An add whose outputs overflow the spool fails with that reason, never as a truncated success.
+func TestSpoolFullDuringAdd(t *testing.T) {
 	for name, spools := range map[string]*spool.Store{
 		"disk of this peer is full": spool.New(func() (spool.File, error) { return nil, syscall.ENOSPC }, spool.Limits{Memory: 1}),
 		"read while you send":       spool.New(nil, spool.Limits{Memory: 1}),
@@ -110,7 +109,7 @@ func TestNoRoomForOutputs(t *testing.T) {
 	} {
 		for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 			for _, query := range []string{"", "?progress=true"} {
-				server, _ := spoolServer(t, Deps{Adder: wordy{3000, nothing}, Spools: spools})
+				server, _ := spoolServer(t, Deps{Adder: verboseAdder{3000, nothing}, Spools: spools})
 				status, body, err := rawStatus(t, server, uploadOf("/api/v0/add"+query, version, 1, "x"))
 				if whole := err == nil && status == http.StatusOK; whole {
 					t.Errorf("%s, %s, %q: %d with %d bytes, %v", name, version, query, status, len(body), err)
@@ -118,14 +117,14 @@ func TestNoRoomForOutputs(t *testing.T) {
 				if status != http.StatusOK && !strings.Contains(body, name) {
 					t.Errorf("%s, %s, %q: %d %.300q", name, version, query, status, body)
 				}
-				free(t, name, spools)
+				checkSpoolsEmpty(t, name, spools)
 			}
 		}
 	}
 }
 
-// An answer of the node that finds no room goes to an old client as it comes.
-func TestNoRoomForOldClient(t *testing.T) {
+// A node response that overflows the spool is streamed to an HTTP/1.0 client.
+func TestSpoolFullForHTTP10Client(t *testing.T) {
 	text := strings.Repeat("0123456789abcdef", 1<<16)
 	spools := spool.New(nil, spool.Limits{Memory: 100_000})
 	server, _ := spoolServer(t, Deps{Spools: spools, Node: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -137,11 +136,11 @@ func TestNoRoomForOldClient(t *testing.T) {
 	if err != nil || status != http.StatusOK || got != text {
 		t.Errorf("%d with %d bytes, %v", status, len(got), err)
 	}
-	free(t, "an old client", spools)
+	checkSpoolsEmpty(t, "an old client", spools)
 }
 
-// However an add ends, nothing of the budget is left behind.
-func TestShareIsGivenBack(t *testing.T) {
+// An add releases its spool space however it ends.
+func TestSpoolSpaceIsReleased(t *testing.T) {
 	for name, end := range map[string]func() error{
 		"the client goes": nil,
 		"success":         nothing,
@@ -150,9 +149,9 @@ func TestShareIsGivenBack(t *testing.T) {
 	} {
 		for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 			for _, query := range []string{"", "?progress=true"} {
-				spools := folder(t)
+				spools := diskSpools(t)
 				written, gone := make(chan struct{}), make(chan struct{})
-				server, handling := spoolServer(t, Deps{Spools: spools, Adder: wordy{12_000, func() error {
+				server, handling := spoolServer(t, Deps{Spools: spools, Adder: verboseAdder{12_000, func() error {
 					close(written)
 					<-gone
 					if end == nil {
@@ -178,7 +177,7 @@ func TestShareIsGivenBack(t *testing.T) {
 				}
 				close(gone)
 				handling.Wait()
-				free(t, name+", "+version+", "+query, spools)
+				checkSpoolsEmpty(t, name+", "+version+", "+query, spools)
 				_ = conn.Close()
 			}
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var pinVerifyOptions = []option{{"verbose", "", isBool}, {"quiet", "q", isBool}}
+var pinVerifyOptions = []option{{"verbose", "", boolOpt}, {"quiet", "q", boolOpt}}
 
-// verified tells of one pin whether it is complete.
-type verified struct {
+// verifyOutput is the result of pin/verify for one pin.
+type verifyOutput struct {
 	Cid      string    `json:",omitempty"`
 	Err      string    `json:",omitempty"` // Kubo's field; always empty
 	Ok       bool      `json:",omitempty"`
@@ -23,10 +23,10 @@ type verified struct {
 	quiet bool
 }
 
-// badNode is what a pin lacks: here a holder that does not have it.
+// badNode is Kubo's record of a missing block. Here it describes a holder with an incomplete copy.
 type badNode struct{ Cid, Err string }
 
-func (v verified) text() string {
+func (v verifyOutput) text() string {
 	switch {
 	case v.quiet:
 		return v.Cid + "\n"
@@ -41,14 +41,14 @@ func (v verified) text() string {
 	return out.String()
 }
 
-// pinVerify asks the holders of all recursive pins: one is complete when as many have
-// it whole as it must have replicas.
-func (p *proxy) pinVerify(ctx context.Context, c *call, a *answer) error {
-	verbose, quiet := c.on("verbose", false), c.on("quiet", false)
+// pinVerify checks the status of all recursive pins. A pin is ok if it has its minimum number of
+// complete copies.
+func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
+	verbose, quiet := c.flag("verbose", false), c.flag("quiet", false)
 	if verbose && quiet {
 		return errors.New("the --verbose and --quiet options can not be used at the same time")
 	}
-	write, err := c.writer()
+	enc, err := c.cidEncoder()
 	if err != nil {
 		return err
 	}
@@ -63,18 +63,18 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *answer) error {
 			return err
 		}
 		pin, err := p.deps.Service.Allocation(ctx, info.Cid)
-		if errors.Is(err, api.ErrNotFound) || err == nil && (!isWhole(pin) || pin.IsFiles()) {
+		if errors.Is(err, api.ErrNotFound) || err == nil && (!isRecursive(pin) || pin.IsFiles()) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		out := verified{Cid: write.write(info.Cid.Cid), Ok: countPinned(info) >= pin.Needed(), quiet: quiet}
+		out := verifyOutput{Cid: enc.encode(info.Cid.Cid), Ok: countPinned(info) >= pin.Needed(), quiet: quiet}
 		if out.Ok && !verbose {
 			continue
 		}
 		if !out.Ok && !quiet {
-			out.BadNodes = lacking(out.Cid, info)
+			out.BadNodes = incompleteCopies(out.Cid, info)
 		}
 		if err := a.emit(out); err != nil {
 			return err
@@ -92,8 +92,8 @@ func countPinned(info api.GlobalPinInfo) (pinned int) {
 	return pinned
 }
 
-// lacking says of each peer that shall hold a pin and has not all of it why.
-func lacking(c string, info api.GlobalPinInfo) []badNode {
+// incompleteCopies describes each allocated peer that lacks a complete copy of c.
+func incompleteCopies(c string, info api.GlobalPinInfo) []badNode {
 	var out []badNode
 	for _, id := range slices.Sorted(maps.Keys(info.PeerMap)) {
 		peer := info.PeerMap[id]

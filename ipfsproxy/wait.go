@@ -10,79 +10,78 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
-// lastWord is how long before its time is over a wait ends, or a tenth of it: the
-// client counts the same time, and would not hear why it was in vain.
-const lastWord = 500 * time.Millisecond
+// deadlineMargin is how long before the client's deadline a wait ends (at most a tenth of the time
+// left), so that the error reaches the client before its own timer fires.
+const deadlineMargin = 500 * time.Millisecond
 
-// undoTime bounds taking back a change after its client has gone.
-const undoTime = 10 * time.Second
+// undoTimeout bounds undo, which may run after the client has disconnected.
+const undoTimeout = 10 * time.Second
 
-// fetched tells how much of all pins of a request there is.
-type fetched struct {
+// pinProgress is the total progress of a request's pins.
+type pinProgress struct {
 	Progress int    `json:",omitempty"` // blocks
 	Bytes    uint64 `json:",omitempty"`
 }
 
-func (fetched) text() string { return "" }
+func (pinProgress) text() string { return "" }
 
-func (f fetched) plus(blocks, bytes uint64) fetched {
-	return fetched{Progress: f.Progress + int(blocks), Bytes: f.Bytes + bytes}
+func (f pinProgress) plus(blocks, bytes uint64) pinProgress {
+	return pinProgress{Progress: f.Progress + int(blocks), Bytes: f.Bytes + bytes}
 }
 
-// change is a pin that a request has made, and the one that it has replaced;
-// undefined: there was none.
-type change struct{ pin, before api.Pin }
+// pinChange is a pin that a request wrote and the pin it replaced, whose Cid is undefined if there was
+// none.
+type pinChange struct{ pin, before api.Pin }
 
-// await returns when each pin has enough complete copies (INV-COPIES): Kubo, too,
-// answers when the blocks are there. Unless patient, it gives up when no block
-// arrives for copies.StallTimeout. tell is nil or receives progress. A wait that
-// fails leaves the pins, and the error says so.
-func (p *proxy) await(ctx context.Context, changes []change, patient bool, tell func(fetched) error) error {
-	if p.quick {
+// await waits until each pin has enough complete copies (INV-COPIES), just as Kubo waits for the
+// blocks. Unless patient is set, it gives up when no block arrives for a while (see
+// writeack.Write). report, if not nil, receives progress. If the wait fails the pins remain, and
+// the error says so.
+func (p *proxy) await(ctx context.Context, changes []pinChange, patient bool, report func(pinProgress) error) error {
+	if p.quickPins {
 		return nil
 	}
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/10, lastWord)))
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/10, deadlineMargin)))
 		defer cancel()
 	}
-	var all fetched
-	for _, made := range changes {
-		write := writeack.Write{Pin: made.pin, Patient: patient}
-		if tell != nil {
-			write.Progress = func(blocks, bytes uint64) error { return tell(all.plus(blocks, bytes)) }
+	var all pinProgress
+	for _, change := range changes {
+		write := writeack.Write{Pin: change.pin, Patient: patient}
+		if report != nil {
+			write.Progress = func(blocks, bytes uint64) error { return report(all.plus(blocks, bytes)) }
 		}
 		result, err := writeack.Await(ctx, p.deps.Service, write)
-		made.pin.Revision = result.Revision
+		change.pin.Revision = result.Revision
 		switch {
 		case err == nil:
 			all = all.plus(result.Blocks, result.Bytes)
 		case errors.Is(err, writeack.ErrUnpinned):
 			return err
-		case p.undo(ctx, made):
-			return fmt.Errorf("%w: %s is pinned directly, as before, for the blocks below it did not come", err, made.pin.Cid)
+		case p.undo(ctx, change):
+			return fmt.Errorf("%w: %s is still pinned directly because its child blocks could not be fetched", err, change.pin.Cid)
 		default:
-			return fmt.Errorf("%w: the cluster still wants %s and pins it when it can; 'ipfs pin rm' takes it out of the pinset", err, made.pin.Cid)
+			return fmt.Errorf("%w: %s stays in the pinset and the cluster keeps trying to fetch it; use 'ipfs pin rm' to cancel", err, change.pin.Cid)
 		}
 	}
-	if tell != nil && all.Progress > 0 {
-		return tell(all)
+	if report != nil && all.Progress > 0 {
+		return report(all)
 	}
 	return nil
 }
 
-// undo gives a direct pin its mode back when the blocks below it did not come: a
-// change that failed leaves what there was. It says whether it did, which is not
-// when somebody else has changed the pin since.
-func (p *proxy) undo(ctx context.Context, made change) bool {
-	if !made.before.Cid.Defined() || made.before.Mode.Covers(made.pin.Mode) {
+// undo restores the previous pin after a failed attempt to deepen it, and reports whether it did.
+// It fails if the pin has been changed since.
+func (p *proxy) undo(ctx context.Context, change pinChange) bool {
+	if !change.before.Cid.Defined() || change.before.Mode.Covers(change.pin.Mode) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	_, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: made.pin.Cid, Options: made.before.PinOptions, Revision: made.pin.Revision})
+	_, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: change.pin.Cid, Options: change.before.PinOptions, Revision: change.pin.Revision})
 	if err != nil {
-		p.deps.Logger.Debug("a direct pin stays recursive", "cid", made.pin.Cid, "error", err)
+		p.deps.Logger.Debug("cannot restore direct pin; it stays recursive", "cid", change.pin.Cid, "error", err)
 	}
 	return err == nil
 }

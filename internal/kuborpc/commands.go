@@ -7,184 +7,188 @@ import (
 	"strings"
 )
 
-// By says who answers a command.
+// By identifies the handler of a command.
 type By int
 
-// Who answers. The zero value is nobody: what is not in the table, or was
-// forgotten there, is refused.
+// The handlers. The zero value is Refused, so a command is refused unless the table allows it.
 const (
-	Refused By = iota // nobody, and Why says what to do instead
+	Refused By = iota // no handler; Call.Why names an alternative
 	Cluster           // the cluster; never Kubo's own implementation
 	Node              // Kubo
-	local             // Kubo's command line alone: there is no such command here
+	byCLI             // exists only in Kubo's CLI, not over RPC
 )
 
-// command is a line of the table.
+// command is an entry in the command table.
 type command struct {
 	by    By
 	why   string
-	group bool // it has subcommands only; Kubo answers it with nothing
-	locks bool // it takes Kubo's pin lock
-	// form looks at a command of which only some forms are for whom by says.
-	form func(Call) (By, string)
+	group bool // has only subcommands; Kubo sends an empty response
+	locks bool // takes Kubo's pin lock
+	// classify, if set, overrides by and why depending on the options and arguments.
+	classify func(Call) (By, string)
 }
 
-// Names of all commands of the table.
+// Names returns the sorted names of all commands in the table.
 func Names() []string { return slices.Sorted(maps.Keys(commands)) }
 
-// Reasons, each with what to do instead.
+// Reasons for refusing a command. Each names an alternative.
 const (
-	noConfig    = "the peer writes its node's config from its own settings; 'cluster-service config show' lists them"
-	noBootstrap = "the bootstrap list is the setting ipfs.bootstrap in service.json; 'ipfs swarm connect' connects until the next restart"
-	noSwarm     = "the nodes to stay connected to are the setting ipfs.peering in service.json; 'ipfs swarm connect' connects until the next restart"
-	noFilters   = "a filter could cut this node off from its cluster; use a firewall, or the settings ipfs.public and ipfs.admit"
-	noP2P       = "a tunnel would let any node of the swarm reach this machine's ports; use a reverse proxy or a VPN, or the setting ipfs.gateway_listen to serve content"
+	noConfig    = "the peer generates the node's config from its settings; 'cluster-service config show' lists them"
+	noBootstrap = "set ipfs.bootstrap in service.json to change the bootstrap list; " +
+		"'ipfs swarm connect' connects until the next restart"
+	noPeering = "set ipfs.peering in service.json for permanent connections; 'ipfs swarm connect' connects until the next restart"
+	noFilters = "a filter could cut this node off from its cluster; use a firewall, or the settings ipfs.public and ipfs.admit"
+	noP2P     = "a tunnel would expose this machine's ports to any node in the swarm; " +
+		"use a reverse proxy or a VPN, or set ipfs.gateway_listen to serve content"
 	noUpdate    = "the node is part of this program; install a newer release instead ('cluster-service version' shows this one)"
-	noDebug     = "a profile shows this process's memory, keys and passwords included; 'ipfs diag sys' and 'cluster-service health' work"
-	noLog       = "the node logs through the peer; change the setting log.level and read the peer's log"
-	noClearing  = "it would forget which pins are still to be announced; the setting ipfs.provide selects what is announced"
-	noDatastore = "the repository is open in this peer; stop the peer and use 'ipfs diag datastore' there"
+	noProfile   = "a profile exposes process memory, including keys and passwords; use 'ipfs diag sys' or 'cluster-service health'"
+	noLog       = "the node writes to the peer's log; change the setting log.level and read that log"
+	noClearing  = "it would drop pending announcements of pins; the setting ipfs.provide selects what is announced"
+	noDatastore = "the running peer has the repository open; stop the peer and run 'ipfs diag datastore' on its repository"
 )
 
 var (
-	passed   = command{by: Node}
-	writing  = command{by: Node, locks: true}
-	group    = command{by: Node, group: true}
-	answered = command{by: Cluster}
-	hidden   = command{by: local}
-	nowhere  = command{by: local, group: true}
+	toNode       = command{by: Node}
+	toNodeLocked = command{by: Node, locks: true}
+	group        = command{by: Node, group: true}
+	toCluster    = command{by: Cluster}
+	cliOnly      = command{by: byCLI}
+	cliOnlyGroup = command{by: byCLI, group: true}
 )
 
 func refused(why string) command { return command{by: Refused, why: why} }
 
-func some(form func(Call) (By, string)) command { return command{by: Node, form: form} }
+func conditional(classify func(Call) (By, string)) command {
+	return command{by: Node, classify: classify}
+}
 
-// commands is Kubo's whole command tree. A test of node compares it with the
-// tree itself, so a new version of Kubo must be looked at before it is used.
+// commands is Kubo's complete command tree. A test in package node compares it with the real tree,
+// so every command in a new Kubo version must be classified here.
 var commands = map[string]command{
-	// What is kept, and where, is the cluster's.
-	"add":        answered,
+	// Pinning and GC, which the cluster handles.
+	"add":        toCluster,
 	"pin":        group,
-	"pin/add":    answered,
-	"pin/ls":     answered,
-	"pin/rm":     answered,
-	"pin/update": answered,
-	"pin/verify": answered,
-	"repo/gc":    answered,
-	"repo/stat":  answered,
-	"block/put":  {by: Node, locks: true, form: unlessPinned},
-	"dag/put":    {by: Node, locks: true, form: unlessPinned},
-	"dag/import": {by: Node, locks: true, form: unlessRootsPinned},
+	"pin/add":    toCluster,
+	"pin/ls":     toCluster,
+	"pin/rm":     toCluster,
+	"pin/update": toCluster,
+	"pin/verify": toCluster,
+	"repo/gc":    toCluster,
+	"repo/stat":  toCluster,
+	"block/put":  {by: Node, locks: true, classify: classifyPut},
+	"dag/put":    {by: Node, locks: true, classify: classifyPut},
+	"dag/import": {by: Node, locks: true, classify: classifyImport},
 
 	// Content.
 	"block":                    group,
-	"block/get":                passed,
-	"block/rm":                 writing,
-	"block/stat":               passed,
-	"cat":                      passed,
+	"block/get":                toNode,
+	"block/rm":                 toNodeLocked,
+	"block/stat":               toNode,
+	"cat":                      toNode,
 	"dag":                      group,
-	"dag/export":               passed,
-	"dag/get":                  passed,
-	"dag/resolve":              passed,
-	"dag/stat":                 passed,
+	"dag/export":               toNode,
+	"dag/get":                  toNode,
+	"dag/resolve":              toNode,
+	"dag/stat":                 toNode,
 	"files":                    group,
-	"files/chcid":              writing,
-	"files/chmod":              writing,
-	"files/chroot":             refused("it replaces the whole tree of files under the running node; use 'ipfs files cp' and 'ipfs files rm'"),
-	"files/cp":                 writing,
-	"files/flush":              writing,
-	"files/ls":                 passed,
-	"files/mkdir":              writing,
-	"files/mv":                 writing,
-	"files/read":               passed,
-	"files/rm":                 writing,
-	"files/stat":               passed,
-	"files/touch":              writing,
-	"files/write":              writing,
-	"get":                      passed,
-	"ls":                       passed,
+	"files/chcid":              toNodeLocked,
+	"files/chmod":              toNodeLocked,
+	"files/chroot":             refused("it would replace the MFS root of a running node; use 'ipfs files cp' and 'ipfs files rm'"),
+	"files/cp":                 toNodeLocked,
+	"files/flush":              toNodeLocked,
+	"files/ls":                 toNode,
+	"files/mkdir":              toNodeLocked,
+	"files/mv":                 toNodeLocked,
+	"files/read":               toNode,
+	"files/rm":                 toNodeLocked,
+	"files/stat":               toNode,
+	"files/touch":              toNodeLocked,
+	"files/write":              toNodeLocked,
+	"get":                      toNode,
+	"ls":                       toNode,
 	"object":                   group,
-	"object/data":              passed,
-	"object/diff":              passed,
-	"object/get":               passed,
-	"object/links":             passed,
-	"object/new":               passed,
+	"object/data":              toNode,
+	"object/diff":              toNode,
+	"object/get":               toNode,
+	"object/links":             toNode,
+	"object/new":               toNode,
 	"object/patch":             group,
-	"object/patch/add-link":    writing,
-	"object/patch/append-data": passed,
-	"object/patch/rm-link":     writing,
-	"object/patch/set-data":    passed,
-	"object/put":               passed,
-	"object/stat":              passed,
-	"refs":                     passed,
-	"refs/local":               passed,
-	"resolve":                  passed,
+	"object/patch/add-link":    toNodeLocked,
+	"object/patch/append-data": toNode,
+	"object/patch/rm-link":     toNodeLocked,
+	"object/patch/set-data":    toNode,
+	"object/put":               toNode,
+	"object/stat":              toNode,
+	"refs":                     toNode,
+	"refs/local":               toNode,
+	"resolve":                  toNode,
 
-	// Text.
+	// Encoding utilities.
 	"cid":                 group,
-	"cid/base32":          passed,
-	"cid/bases":           passed,
-	"cid/codecs":          passed,
-	"cid/format":          passed,
-	"cid/hashes":          passed,
-	"cid/inspect":         passed,
+	"cid/base32":          toNode,
+	"cid/bases":           toNode,
+	"cid/codecs":          toNode,
+	"cid/format":          toNode,
+	"cid/hashes":          toNode,
+	"cid/inspect":         toNode,
 	"multibase":           group,
-	"multibase/decode":    passed,
-	"multibase/encode":    passed,
-	"multibase/list":      passed,
-	"multibase/transcode": passed,
+	"multibase/decode":    toNode,
+	"multibase/encode":    toNode,
+	"multibase/list":      toNode,
+	"multibase/transcode": toNode,
 
-	// Names, and the keys that sign them. None leaves the node.
-	"key":                group,
-	"key/export":         refused("a key does not leave its node; stop the peer and use 'ipfs key export' on its repository"),
-	"key/gen":            passed,
-	"key/import":         passed,
-	"key/list":           passed,
-	"key/ls":             passed,
-	"key/rename":         passed,
-	"key/rm":             passed,
-	"key/rotate":         refused("the cluster knows this node by its key; for a new key, add a peer with 'cluster-service join' and retire this one with 'cluster-ctl peers drain'"),
-	"key/sign":           passed,
-	"key/verify":         passed,
+	// IPNS names and their keys. Private keys never leave the node.
+	"key":        group,
+	"key/export": refused("keys cannot be exported over RPC; stop the peer and run 'ipfs key export' on its repository"),
+	"key/gen":    toNode,
+	"key/import": toNode,
+	"key/list":   toNode,
+	"key/ls":     toNode,
+	"key/rename": toNode,
+	"key/rm":     toNode,
+	"key/rotate": refused("the key identifies this node in the cluster; to change it, add a peer with 'cluster-service join' " +
+		"and retire this one with 'cluster-ctl peers drain'"),
+	"key/sign":           toNode,
+	"key/verify":         toNode,
 	"name":               group,
-	"name/get":           passed,
-	"name/inspect":       passed,
-	"name/publish":       passed,
+	"name/get":           toNode,
+	"name/inspect":       toNode,
+	"name/publish":       toNode,
 	"name/pubsub":        group,
-	"name/pubsub/cancel": passed,
-	"name/pubsub/state":  passed,
-	"name/pubsub/subs":   passed,
-	"name/put":           passed,
-	"name/resolve":       passed,
+	"name/pubsub/cancel": toNode,
+	"name/pubsub/state":  toNode,
+	"name/pubsub/subs":   toNode,
+	"name/put":           toNode,
+	"name/resolve":       toNode,
 
-	// Pinning services that the user names: requests go to them alone.
+	// Remote pinning services. Requests go only to services that the user configured.
 	"pin/remote":             group,
-	"pin/remote/add":         passed,
-	"pin/remote/ls":          passed,
-	"pin/remote/rm":          passed,
+	"pin/remote/add":         toNode,
+	"pin/remote/ls":          toNode,
+	"pin/remote/rm":          toNode,
 	"pin/remote/service":     group,
-	"pin/remote/service/add": passed,
-	"pin/remote/service/ls":  passed,
-	"pin/remote/service/rm":  passed,
+	"pin/remote/service/add": toNode,
+	"pin/remote/service/ls":  toNode,
+	"pin/remote/service/rm":  toNode,
 
 	// The network.
 	"bitswap":             group,
-	"bitswap/ledger":      passed,
-	"bitswap/reprovide":   passed,
-	"bitswap/stat":        passed,
-	"bitswap/wantlist":    passed,
-	"bootstrap":           passed,
+	"bitswap/ledger":      toNode,
+	"bitswap/reprovide":   toNode,
+	"bitswap/stat":        toNode,
+	"bitswap/wantlist":    toNode,
+	"bootstrap":           toNode,
 	"bootstrap/add":       refused(noBootstrap),
-	"bootstrap/list":      passed,
+	"bootstrap/list":      toNode,
 	"bootstrap/rm":        refused(noBootstrap),
 	"bootstrap/rm/all":    refused(noBootstrap),
 	"dht":                 group,
-	"dht/findpeer":        passed,
-	"dht/findprovs":       passed,
-	"dht/get":             passed,
-	"dht/provide":         passed,
-	"dht/put":             passed,
-	"dht/query":           passed,
+	"dht/findpeer":        toNode,
+	"dht/findprovs":       toNode,
+	"dht/get":             toNode,
+	"dht/provide":         toNode,
+	"dht/put":             toNode,
+	"dht/query":           toNode,
 	"p2p":                 group,
 	"p2p/close":           refused(noP2P),
 	"p2p/forward":         refused(noP2P),
@@ -193,153 +197,153 @@ var commands = map[string]command{
 	"p2p/stream":          group,
 	"p2p/stream/close":    refused(noP2P),
 	"p2p/stream/ls":       refused(noP2P),
-	"ping":                passed,
+	"ping":                toNode,
 	"provide":             group,
 	"provide/clear":       refused(noClearing),
-	"provide/once":        passed,
-	"provide/stat":        passed,
+	"provide/once":        toNode,
+	"provide/stat":        toNode,
 	"pubsub":              group,
-	"pubsub/ls":           passed,
-	"pubsub/peers":        passed,
-	"pubsub/pub":          passed,
-	"pubsub/reset":        passed,
-	"pubsub/sub":          passed,
+	"pubsub/ls":           toNode,
+	"pubsub/peers":        toNode,
+	"pubsub/pub":          toNode,
+	"pubsub/reset":        toNode,
+	"pubsub/sub":          toNode,
 	"routing":             group,
-	"routing/findpeer":    passed,
-	"routing/findprovs":   passed,
-	"routing/get":         passed,
-	"routing/provide":     passed,
-	"routing/put":         passed,
-	"routing/reprovide":   passed,
+	"routing/findpeer":    toNode,
+	"routing/findprovs":   toNode,
+	"routing/get":         toNode,
+	"routing/provide":     toNode,
+	"routing/put":         toNode,
+	"routing/reprovide":   toNode,
 	"swarm":               group,
-	"swarm/addrs":         passed,
-	"swarm/addrs/autonat": passed,
-	"swarm/addrs/listen":  passed,
-	"swarm/addrs/local":   passed,
-	"swarm/connect":       passed,
-	"swarm/disconnect":    passed, // the cluster's nodes connect again
-	"swarm/filters":       passed,
+	"swarm/addrs":         toNode,
+	"swarm/addrs/autonat": toNode,
+	"swarm/addrs/listen":  toNode,
+	"swarm/addrs/local":   toNode,
+	"swarm/connect":       toNode,
+	"swarm/disconnect":    toNode, // cluster nodes reconnect automatically
+	"swarm/filters":       toNode,
 	"swarm/filters/add":   refused(noFilters),
 	"swarm/filters/rm":    refused(noFilters),
 	"swarm/peering":       group,
-	"swarm/peering/add":   refused(noSwarm),
-	"swarm/peering/ls":    passed,
-	"swarm/peering/rm":    refused(noSwarm),
-	"swarm/peers":         passed,
-	"swarm/resources":     passed,
+	"swarm/peering/add":   refused(noPeering),
+	"swarm/peering/ls":    toNode,
+	"swarm/peering/rm":    refused(noPeering),
+	"swarm/peers":         toNode,
+	"swarm/resources":     toNode,
 
 	// The node itself.
-	"commands":                 passed,
-	"commands/completion":      nowhere,
-	"commands/completion/bash": hidden,
-	"commands/completion/fish": hidden,
-	"commands/completion/zsh":  hidden,
-	"config":                   some(readConfig),
+	"commands":                 toNode,
+	"commands/completion":      cliOnlyGroup,
+	"commands/completion/bash": cliOnly,
+	"commands/completion/fish": cliOnly,
+	"commands/completion/zsh":  cliOnly,
+	"config":                   conditional(classifyConfig),
 	"config/edit":              refused(noConfig),
 	"config/profile":           group,
 	"config/profile/apply":     refused(noConfig),
 	"config/replace":           refused(noConfig),
-	"config/show":              passed,
+	"config/show":              toNode,
 	"diag":                     group,
-	"diag/cmds":                passed,
-	"diag/cmds/clear":          passed,
-	"diag/cmds/set-time":       passed,
+	"diag/cmds":                toNode,
+	"diag/cmds/clear":          toNode,
+	"diag/cmds/set-time":       toNode,
 	"diag/datastore":           group,
 	"diag/datastore/count":     refused(noDatastore),
 	"diag/datastore/get":       refused(noDatastore),
 	"diag/datastore/put":       refused(noDatastore),
-	"diag/healthy":             passed,
-	"diag/profile":             refused(noDebug),
-	"diag/sys":                 passed,
+	"diag/healthy":             toNode,
+	"diag/profile":             refused(noProfile),
+	"diag/sys":                 toNode,
 	"filestore":                group,
-	"filestore/dups":           passed,
-	"filestore/ls":             passed,
-	"filestore/verify":         some(without("remove-bad-blocks", noDropping)),
-	"id":                       passed,
+	"filestore/dups":           toNode,
+	"filestore/ls":             toNode,
+	"filestore/verify":         conditional(refuseOptions(noDropping, "remove-bad-blocks")),
+	"id":                       toNode,
 	"log":                      group,
-	"log/level":                some(readLevel),
-	"log/ls":                   passed,
+	"log/level":                conditional(classifyLogLevel),
+	"log/ls":                   toNode,
 	"log/tail":                 refused(noLog),
-	"mount":                    refused("who asks here has no say in the file system of the peer's machine; there, 'cluster-service mount' mounts ipfs, ipns and mfs"),
+	"mount":                    refused("RPC clients cannot mount file systems on the peer's machine; run 'cluster-service mount' there"),
 	"repo":                     group,
-	"repo/ls":                  passed,
-	"repo/migrate":             refused("the node is part of this program, which keeps its repository's version; 'ipfs repo version' shows it"),
-	"repo/verify":              some(without("drop", noDropping, "heal", noDropping)),
-	"repo/version":             passed,
-	"shutdown":                 refused("the node is part of this cluster peer; stop the peer's process instead ('cluster-ctl maintenance' keeps its pins in place meanwhile)"),
-	"stats":                    group,
-	"stats/bitswap":            passed,
-	"stats/bw":                 passed,
-	"stats/dht":                passed,
-	"stats/provide":            passed,
-	"stats/repo":               answered,
-	"stats/reprovide":          passed,
-	"update":                   refused(noUpdate),
-	"update/check":             refused(noUpdate),
-	"update/clean":             refused(noUpdate),
-	"update/install":           refused(noUpdate),
-	"update/revert":            refused(noUpdate),
-	"update/versions":          refused(noUpdate),
-	"version":                  passed,
-	"version/check":            passed,
-	"version/deps":             passed,
+	"repo/ls":                  toNode,
+	"repo/migrate":             refused("the node is part of this program, which manages the repository version; 'ipfs repo version' shows it"),
+	"repo/verify":              conditional(refuseOptions(noDropping, "drop", "heal")),
+	"repo/version":             toNode,
+	"shutdown": refused("the node is part of this cluster peer; stop the peer's process instead " +
+		"('cluster-ctl maintenance' keeps its pins in place meanwhile)"),
+	"stats":           group,
+	"stats/bitswap":   toNode,
+	"stats/bw":        toNode,
+	"stats/dht":       toNode,
+	"stats/provide":   toNode,
+	"stats/repo":      toCluster,
+	"stats/reprovide": toNode,
+	"update":          refused(noUpdate),
+	"update/check":    refused(noUpdate),
+	"update/clean":    refused(noUpdate),
+	"update/install":  refused(noUpdate),
+	"update/revert":   refused(noUpdate),
+	"update/versions": refused(noUpdate),
+	"version":         toNode,
+	"version/check":   toNode,
+	"version/deps":    toNode,
 }
 
-const noDropping = "it would take blocks from pins behind the cluster's back; 'cluster-ctl recover' looks at them and fetches what is bad"
+const noDropping = "it would remove pinned blocks without the cluster knowing; 'cluster-ctl recover' checks pins and refetches corrupt blocks"
 
-// unlessPinned leaves a put to the node when it pins nothing for sure.
-func unlessPinned(c Call) (By, string) {
-	if c.has("pin") && !c.is("pin", false) {
+// classifyPut assigns a put to the node only if it certainly pins nothing.
+func classifyPut(c Call) (By, string) {
+	if c.Options.Has("pin") && !c.is("pin", false) {
 		return Cluster, ""
 	}
 	return Node, ""
 }
 
-// unlessRootsPinned leaves an import to the node when it pins nothing for sure.
-// Unlike puts, imports pin unless they are told not to.
-func unlessRootsPinned(c Call) (By, string) {
-	if c.is("pin-roots", false) || c.is("local-only", true) && !c.has("pin-roots") {
+// classifyImport assigns an import to the node only if it certainly pins nothing. Unlike puts,
+// imports pin by default.
+func classifyImport(c Call) (By, string) {
+	if c.is("pin-roots", false) || c.is("local-only", true) && !c.Options.Has("pin-roots") {
 		return Node, ""
 	}
 	return Cluster, ""
 }
 
-// without lets a command through unless it has one of some options; they come
-// in pairs with the reasons. A switch that is off is none.
-func without(pairs ...string) func(Call) (By, string) {
+// refuseOptions refuses a command if any of the named options is set and not false.
+func refuseOptions(why string, names ...string) func(Call) (By, string) {
 	return func(c Call) (By, string) {
-		for i := 0; i+1 < len(pairs); i += 2 {
-			if c.has(pairs[i]) && !c.is(pairs[i], false) {
-				return Refused, "option " + strconv.Quote(pairs[i]) + ": " + pairs[i+1]
+		for _, name := range names {
+			if c.Options.Has(name) && !c.is(name, false) {
+				return Refused, "option " + strconv.Quote(name) + ": " + why
 			}
 		}
 		return Node, ""
 	}
 }
 
-// shown are the sections of Kubo's config that hold no secret. Kubo itself
-// conceals the credentials in Pinning.
-var shown = []string{"Addresses", "AutoConf", "AutoNAT", "Bitswap", "Bootstrap", "DNS", "Datastore", "Discovery", "Experimental", "Gateway", "HTTPRetrieval",
-	"Import", "Internal", "Ipns", "Migration", "Mounts", "Peering", "Pinning", "Provide", "Provider", "Pubsub", "Reprovider", "Routing", "Swarm", "Version"}
+// publicSections are the sections of Kubo's config that hold no secrets. Kubo itself hides the
+// credentials in Pinning.
+var publicSections = []string{"Addresses", "AutoConf", "AutoNAT", "Bitswap", "Bootstrap", "DNS", "Datastore", "Discovery",
+	"Experimental", "Gateway", "HTTPRetrieval", "Import", "Internal", "Ipns", "Migration", "Mounts", "Peering", "Pinning",
+	"Provide", "Provider", "Pubsub", "Reprovider", "Routing", "Swarm", "Version"}
 
-// readConfig lets a value of the config be read. None is set: those that are
-// the cluster's would be ignored, and others can keep the peer from starting,
-// or open it, at its next start.
-func readConfig(c Call) (By, string) {
+// classifyConfig allows reading public config values and refuses all writes. A value that the peer
+// manages would be ignored, and others could break or expose the peer at its next start.
+func classifyConfig(c Call) (By, string) {
 	if len(c.Args) > 1 {
 		return Refused, howToSet(c.Args[0])
 	}
 	if len(c.Args) == 1 {
 		section, _, _ := strings.Cut(c.Args[0], ".")
-		if c.Args[0] != "Identity.PeerID" && !slices.Contains(shown, section) {
-			return Refused, strconv.Quote(c.Args[0]) + " is not shown: it may hold secrets; 'ipfs config show' shows the config without them"
+		if c.Args[0] != "Identity.PeerID" && !slices.Contains(publicSections, section) {
+			return Refused, strconv.Quote(c.Args[0]) + " may contain secrets and is not shown; 'ipfs config show' prints the config without them"
 		}
 	}
 	return Node, ""
 }
 
-// readLevel lets levels of the log be read.
-func readLevel(c Call) (By, string) {
+// classifyLogLevel allows reading log levels but not changing them.
+func classifyLogLevel(c Call) (By, string) {
 	if len(c.Args) > 1 {
 		return Refused, noLog
 	}

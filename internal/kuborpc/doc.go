@@ -1,2 +1,3 @@
-// Package kuborpc says which of Kubo's commands a request is, and whose it is to answer.
+// Package kuborpc maps an HTTP request to a Kubo RPC command and decides whether the cluster
+// handles it, the IPFS node handles it, or it is refused.
 package kuborpc

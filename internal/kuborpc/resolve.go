@@ -10,28 +10,26 @@ import (
 	"strings"
 )
 
-// Root is where Kubo's RPC API is.
+// Root is the path prefix of Kubo's RPC API.
 const Root = "/api/v0"
 
-// A Call is a request that was found to be a command of Kubo's.
+// A Call is a request resolved to a Kubo command.
 type Call struct {
-	Name    string // canonical: "pin/ls"
+	Name    string // canonical name, such as "pin/ls"
 	By      By
-	Why     string // of Refused
-	Locks   bool   // it takes Kubo's pin lock
+	Why     string // the reason, if By is Refused
+	Locks   bool   // takes Kubo's pin lock
 	Args    []string
-	Options url.Values // all but the arguments
+	Options url.Values // query parameters other than "arg"
 }
 
-// Resolve finds the command of a request as Kubo does: all elements of the
-// path but the last name a command exactly, and the last one a subcommand of
-// it, or else its first argument. No element is decoded twice or folded to
-// lower case, and a path that is not clean as it was sent is no command. The method is not looked at: Kubo runs a command for
-// POST alone, which is for the caller to check. It is not ok when Kubo has no
-// such command.
+// Resolve finds the command of a request as Kubo does, and reports whether there is one. All path
+// elements but the last must name a command exactly; the last is a subcommand or else the first
+// argument. Elements are not decoded twice or lowercased, and a path that was not sent in clean
+// form matches nothing. The caller must check the method: Kubo runs commands only for POST.
 func Resolve(r *http.Request) (Call, bool) {
 	name, ok := strings.CutPrefix(r.URL.Path, Root+"/")
-	if !ok || !sentAs(r.URL) {
+	if !ok || !isAPIPath(r.URL) {
 		return Call{}, false
 	}
 	c := Call{Name: name}
@@ -46,32 +44,30 @@ func Resolve(r *http.Request) (Call, bool) {
 		}
 		c.Name, c.Args = name[:cut], []string{name[cut+1:]}
 	}
-	if command.by == local {
+	if command.by == byCLI {
 		return Call{}, false
 	}
-	var unread error
-	c.Options, unread = url.ParseQuery(r.URL.RawQuery)
+	var queryErr error
+	c.Options, queryErr = url.ParseQuery(r.URL.RawQuery)
 	c.Args = append(c.Args, c.Options["arg"]...)
 	c.Options.Del("arg")
-	for _, name := range ofTheCommandLine {
+	for _, name := range cliOnlyOptions {
 		c.Options.Del(name)
 	}
 	c.By, c.Why, c.Locks = command.by, command.why, command.locks
-	if command.form != nil {
-		c.By, c.Why = command.form(c)
+	if command.classify != nil {
+		c.By, c.Why = command.classify(c)
 	}
-	if unread != nil && c.By != Refused {
-		// What is left without the rest may be another question: 'pin ls' of too many
-		// CIDs would be one for all pins.
-		c.By, c.Why = Refused, "the query string cannot be read, so nothing was done: "+unread.Error()
+	if queryErr != nil && c.By != Refused {
+		// A partly parsed query could mean something else: 'pin ls' with too many CIDs would list all pins.
+		c.By, c.Why = Refused, "invalid query string, nothing was done: "+queryErr.Error()
 	}
 	return c, true
 }
 
-// sentAs says whether Kubo's server takes a path as it was sent for one of the
-// API: it sends clients with another than a clean path elsewhere, and an
-// encoded slash does not end an element of Root.
-func sentAs(u *url.URL) bool {
+// isAPIPath reports whether Kubo's server would route the path, as sent, to the API. It redirects
+// unclean paths, and an encoded slash does not separate the elements of Root.
+func isAPIPath(u *url.URL) bool {
 	sent := u.EscapedPath()
 	if strings.TrimSuffix(sent, "/") != path.Clean(sent) {
 		return false
@@ -86,13 +82,12 @@ func sentAs(u *url.URL) bool {
 	return true
 }
 
-// ofTheCommandLine are options that name files and folders of the machine that
-// the command line runs on. Kubo would look for them here, and show any file
-// of JSON as its config.
-var ofTheCommandLine = []string{"repo-dir", "config-file", "config", "c", "api", "api-auth"}
+// cliOnlyOptions name files and addresses on the client's machine. They are dropped, because Kubo
+// would open the files on this machine and show any JSON file as its config.
+var cliOnlyOptions = []string{"repo-dir", "config-file", "config", "c", "api", "api-auth"}
 
-// Request is r in canonical form: the name of the command is its whole path,
-// and every argument a parameter. It shares body and headers with r.
+// Request returns r in canonical form: the path is the command name, and all arguments are query
+// parameters. The result shares its body and headers with r.
 func (c Call) Request(r *http.Request) *http.Request {
 	query := make(url.Values, len(c.Options)+1)
 	for name, values := range c.Options {
@@ -101,27 +96,27 @@ func (c Call) Request(r *http.Request) *http.Request {
 	if len(c.Args) > 0 {
 		query["arg"] = slices.Clone(c.Args)
 	}
-	return at(r, Root+"/"+c.Name, query.Encode())
+	return withURL(r, Root+"/"+c.Name, query.Encode())
 }
 
-// Harmless is r, which is not a POST, as a request that says nothing but its
-// method: Kubo answers those of one method alike and runs nothing.
-func Harmless(r *http.Request) *http.Request { return at(r, Root+"/version", "") }
+// Harmless replaces the URL of a non-POST request with that of the version command. Kubo responds
+// to such requests by method alone and runs nothing.
+func Harmless(r *http.Request) *http.Request { return withURL(r, Root+"/version", "") }
 
-func at(r *http.Request, path, query string) *http.Request {
-	out := r.WithContext(r.Context()) // a copy
+func withURL(r *http.Request, path, query string) *http.Request {
+	out := r.WithContext(r.Context()) // shallow copy
 	out.URL = &url.URL{Path: path, RawQuery: query}
 	out.RequestURI = out.URL.RequestURI()
 	return out
 }
 
-// NotFound answers as Kubo does when it has no such command.
+// NotFound sends Kubo's response for an unknown command.
 func NotFound(w http.ResponseWriter) {
 	w.Header().Set("Vary", "Origin")
 	http.Error(w, "404 page not found", http.StatusNotFound)
 }
 
-// Refuse tells why nobody answers a command, in the form of Kubo's errors.
+// Refuse sends the reason for refusing c in Kubo's error format.
 func (c Call) Refuse(w http.ResponseWriter) {
 	why := c.Name + ": " + c.Why
 	w.Header().Set("Vary", "Origin")
@@ -131,14 +126,14 @@ func (c Call) Refuse(w http.ResponseWriter) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusForbidden)
-	_ = json.NewEncoder(w).Encode(struct { // nobody is left to tell
+	_ = json.NewEncoder(w).Encode(struct { // the client may have disconnected
 		Message string
 		Code    int
 		Type    string
 	}{why, 0, "error"})
 }
 
-// ParseBool reads a switch as Kubo does; one without a value is on.
+// ParseBool parses a boolean option as Kubo does: an empty value is true.
 func ParseBool(text string) (bool, error) {
 	if text == "" {
 		return true, nil
@@ -146,7 +141,7 @@ func ParseBool(text string) (bool, error) {
 	return strconv.ParseBool(strings.ToLower(text))
 }
 
-// is says whether a switch is given once, and has that very value.
+// is reports whether a boolean option is given exactly once and equals value.
 func (c Call) is(name string, value bool) bool {
 	if len(c.Options[name]) != 1 {
 		return false
@@ -154,6 +149,3 @@ func (c Call) is(name string, value bool) bool {
 	on, err := ParseBool(c.Options.Get(name))
 	return err == nil && on == value
 }
-
-// has says whether an option is given, in whatever way.
-func (c Call) has(name string) bool { return c.Options.Has(name) }

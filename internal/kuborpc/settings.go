@@ -35,13 +35,13 @@ var settings = []struct{ key, setting string }{
 	{"Swarm.RelayClient", "ipfs.public"},
 }
 
-// fromFile are keys that have no peer setting and that the node reads from its repository's config file.
-var fromFile = []string{"Import", "Swarm.AddrFilters", "Swarm.ConnMgr"}
+// fileSections have no peer setting; the node reads them from its repository's config file.
+var fileSections = []string{"Import", "Swarm.AddrFilters", "Swarm.ConnMgr"}
 
 // within reports whether key is section or a key below it.
 func within(key, section string) bool { return key == section || strings.HasPrefix(key, section+".") }
 
-// howToSet says what to do instead of setting a key of Kubo's config.
+// howToSet returns the refusal for setting a key of Kubo's config, naming the alternative.
 func howToSet(key string) string {
 	refusal := strconv.Quote(key) + " cannot be set through a cluster peer; "
 	for _, s := range settings {
@@ -49,7 +49,7 @@ func howToSet(key string) string {
 			return refusal + "change the setting " + s.setting + " in service.json and restart the peer"
 		}
 	}
-	for _, section := range fromFile {
+	for _, section := range fileSections {
 		if within(key, section) {
 			return refusal + "stop the peer and set it in the file named config in its IPFS repository" +
 				" (ipfs/ in the data directory, or the setting ipfs.repo)"

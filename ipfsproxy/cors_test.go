@@ -6,10 +6,9 @@ import (
 	"testing"
 )
 
-// TestOwnPages: a page of the address that the client calls may do what programs
-// may, and no other, whatever it claims besides.
-func TestOwnPages(t *testing.T) {
-	behind, cluster := newKubo(t), newCluster()
+// Same-origin requests are treated like requests from programs; cross-origin requests are not.
+func TestSameOriginRequests(t *testing.T) {
+	behind, cluster := newKubo(t), newFakeCluster()
 	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler}, Config{}))
 	defer server.Close()
 	const browser = "Mozilla/5.0"
@@ -26,7 +25,7 @@ func TestOwnPages(t *testing.T) {
 			{http.Header{"Origin": {"null"}}, 403},
 			{http.Header{"User-Agent": {browser}}, 403},
 		} {
-			if got := ask(t, server, http.MethodPost, target, test.header, nil); got.status != test.want {
+			if got := send(t, server, http.MethodPost, target, test.header, nil); got.status != test.want {
 				t.Errorf("%s %v: got %d, want %d", target, test.header, got.status, test.want)
 			}
 		}

@@ -18,8 +18,8 @@ func (c Call) MaxBody() (int64, bool) {
 	return maxBody, true
 }
 
-// Output says how a client uses a command's response, which decides how an error after the first
-// output can reach it.
+// Output describes how a client consumes a command's response, which determines how to report an
+// error after the first output.
 type Output int
 
 // The kinds of output.
@@ -36,7 +36,8 @@ const (
 // Output returns the kind of the command's output.
 func (c Call) Output() Output {
 	switch c.Name {
-	case "block/get", "block/put", "cat", "cid/base32", "cid/format", "dag/export", "dag/get", "dag/import", "dag/put", "files/read", "files/rm", "get":
+	case "block/get", "block/put", "cat", "cid/base32", "cid/format", "dag/export", "dag/get", "dag/import", "dag/put",
+		"files/read", "files/rm", "get":
 		return Result
 	case "dht/query", "ping", "repo/verify", "routing/findpeer", "routing/findprovs", "routing/provide":
 		return Progress

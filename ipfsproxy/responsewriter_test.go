@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// raw sends a request as it is, all of it before it reads, and returns the
-// body as a client that knows no trailers sees it. The error is not nil when
-// the answer was cut off.
+// raw sends the entire request before reading, and returns the body as a client without trailer
+// support sees it. It returns an error if the response was aborted.
 func raw(t *testing.T, server *httptest.Server, request string) (string, error) {
 	t.Helper()
 	_, body, err := rawStatus(t, server, request)
@@ -56,10 +55,10 @@ func uploadOf(target, version string, files int, content string) string {
 	return fmt.Sprintf("POST %s %s\r\nHost: x\r\n%sContent-Length: %d\r\n\r\n%s", target, version, form, body.Len(), body.String())
 }
 
-// eager emits an output for each file as it comes, and fails when it wants to.
-type eager struct{ failAfter int }
+// eagerAdder emits an output for each file as it arrives, and fails after failAfter files.
+type eagerAdder struct{ failAfter int }
 
-func (e eager) Add(_ context.Context, upload *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
+func (e eagerAdder) Add(_ context.Context, upload *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 	for n := 0; ; n++ {
 		if e.failAfter == n {
 			return errors.New("it broke")
@@ -81,14 +80,13 @@ func (e eager) Add(_ context.Context, upload *multipart.Reader, _ api.AddParams,
 }
 
 func eagerServer(t *testing.T, failAfter int) *httptest.Server {
-	cluster := newCluster()
-	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: eager{failAfter}, Node: &node{}, HoldOff: cluster.lease}, Config{}))
+	cluster := newFakeCluster()
+	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: eagerAdder{failAfter}, Node: &fakeNode{}, HoldOff: cluster.lease}, Config{}))
 	t.Cleanup(server.Close)
 	return server
 }
 
-// TestErrorsArrive checks that no client takes a failed add for a success,
-// whatever it knows of trailers, and that it sees the message.
+// Every client sees the error of a failed add, whether or not it supports trailers.
 func TestErrorsArrive(t *testing.T) {
 	for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 		for _, query := range []string{"", "?progress=true", "?progress=true&encoding=text"} {
@@ -107,10 +105,9 @@ func TestErrorsArrive(t *testing.T) {
 	}
 }
 
-// TestSendsBeforeItReads checks that a client that sends everything before it
-// reads gets every output.
+// A client that sends its entire body before reading gets every output.
 func TestSendsBeforeItReads(t *testing.T) {
-	const files = 20_000 // 6 MB of outputs, more than the connection holds
+	const files = 20_000 // 6 MB of outputs, more than the socket buffers hold
 	for _, query := range []string{"", "?progress=true"} {
 		body, err := raw(t, eagerServer(t, -1), uploadOf("/api/v0/add"+query, "HTTP/1.1", files, "x"))
 		if n := strings.Count(body, "\n"); n != files || err != nil {
@@ -119,18 +116,17 @@ func TestSendsBeforeItReads(t *testing.T) {
 	}
 }
 
-// TestNodeBreaks checks that an answer of the node that breaks off is no whole
-// one to a client without trailers.
-func TestNodeBreaks(t *testing.T) {
+// A client without trailer support can detect that the node's response failed midway.
+func TestNodeFailsMidResponse(t *testing.T) {
 	for _, kind := range []string{"application/json", "text/plain"} {
 		s := newSetup(t)
 		s.node.answer = func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", kind)
-			w.Header().Set("Trailer", streamError)
+			w.Header().Set("Trailer", streamErrorTrailer)
 			w.Header().Set("X-Chunked-Output", "1")
 			_, _ = io.WriteString(w, "{}\n")
 			w.(http.Flusher).Flush()
-			w.Header().Set(streamError, "a block is missing")
+			w.Header().Set(streamErrorTrailer, "a block is missing")
 		}
 		if got, err := raw(t, s.server, "POST /api/v0/refs?arg=x HTTP/1.1\r\nHost: x\r\n\r\n"); err == nil || kind == "application/json" && !strings.Contains(got, "a block is missing") {
 			t.Errorf("%s: %q, %v", kind, got, err)
@@ -141,9 +137,8 @@ func TestNodeBreaks(t *testing.T) {
 	}
 }
 
-// TestLongAnswerToOldClient checks that a client with HTTP/1.0 gets an answer
-// of any length, and in order.
-func TestLongAnswerToOldClient(t *testing.T) {
+// An HTTP/1.0 client receives a response of any length, in order.
+func TestLongResponseToHTTP10Client(t *testing.T) {
 	s := newSetup(t)
 	line := strings.Repeat("x", 999)
 	s.node.answer = func(w http.ResponseWriter, _ *http.Request) {

@@ -1,0 +1,211 @@
+package ipfsproxy
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+)
+
+// responseWriter carries every RPC response, the cluster's or the node's, and ensures that a client
+// cannot mistake a truncated response for a complete one. Many clients ignore trailers, and
+// HTTP/1.0 has none and ends a body by closing the connection.
+type responseWriter struct {
+	http.ResponseWriter
+	r      *http.Request
+	body   *trackedBody
+	buffer *spool.Spool // the response so far; nil if not buffering
+	limit  int64        // max bytes in buffer
+	call   kuborpc.Call // the forwarded command; zero if the cluster handles it
+	status int
+}
+
+// maxHTTP10Buffer is how much of a response is buffered for an HTTP/1.0 client. A longer response
+// is streamed, and an error resets the connection.
+const maxHTTP10Buffer = 64 << 20
+
+// maxResultBuffer is how much of a kuborpc.Result is buffered for any client, so that a command
+// that fails early gets an error status instead of a broken connection.
+const maxResultBuffer = 64 << 10
+
+func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Store) *responseWriter {
+	o := &responseWriter{ResponseWriter: w, r: r, body: trackBody(r)}
+	if r.ProtoMajor == 1 && r.ProtoMinor == 0 {
+		o.buffer, o.limit = spools.New(), maxHTTP10Buffer
+	}
+	return o
+}
+
+// expect prepares for the node's response to a command.
+func (o *responseWriter) expect(call kuborpc.Call, spools *spool.Store) {
+	o.call = call
+	if o.buffer == nil && call.Output() == kuborpc.Result {
+		o.buffer, o.limit = spools.New(), maxResultBuffer
+	}
+}
+
+// Unwrap supports http.ResponseController.
+func (o *responseWriter) Unwrap() http.ResponseWriter { return o.ResponseWriter }
+
+// WriteHeader records the status, and sends it unless the response is buffered.
+func (o *responseWriter) WriteHeader(status int) {
+	if o.status != 0 {
+		return
+	}
+	o.status = status
+	if o.buffer == nil {
+		o.ResponseWriter.WriteHeader(o.status)
+	}
+}
+
+func (o *responseWriter) Write(p []byte) (int, error) {
+	o.WriteHeader(http.StatusOK)
+	if o.buffer != nil {
+		if o.buffer.Len()+int64(len(p)) <= o.limit {
+			if n, err := o.buffer.Write(p); err == nil {
+				return n, nil
+			}
+		}
+		// The response is too long or the spool is full: stream it.
+		if err := o.release(); err != nil {
+			return 0, err
+		}
+	}
+	return o.ResponseWriter.Write(p)
+}
+
+// release sends the buffered response and stops buffering.
+func (o *responseWriter) release() error {
+	buffer := o.buffer
+	o.buffer = nil
+	defer buffer.Close()
+	o.ResponseWriter.WriteHeader(o.status)
+	buffer.End()
+	_, err := io.Copy(o.ResponseWriter, buffer)
+	return err
+}
+
+// Flush implements http.Flusher, which Kubo requires. It does nothing while the response is buffered.
+func (o *responseWriter) Flush() {
+	if o.buffer == nil {
+		o.WriteHeader(http.StatusOK)
+		_ = http.NewResponseController(o.ResponseWriter).Flush() // not every writer can flush
+	}
+}
+
+// end finishes the response. If the error trailer is set, a response that is still buffered becomes
+// an error response, and one that has begun is aborted. A progress report ends as it does in Kubo.
+func (o *responseWriter) end() {
+	failed := o.Header().Get(streamErrorTrailer)
+	switch {
+	case o.buffer == nil && o.call.Output() == kuborpc.Progress:
+		return
+	case o.buffer == nil:
+	case failed == "":
+		if o.status != 0 && o.release() != nil {
+			o.abort() // the client must notice the truncation (INV-END)
+		}
+	default: // nothing has been sent, so the error can set the status
+		if o.call.Name == "files/rm" {
+			failed = removalErrors(o.buffer, o.Header().Get("Content-Type")) + failed
+		}
+		o.close()
+		o.buffer = nil
+		for _, name := range []string{streamErrorTrailer, "Trailer", "X-Chunked-Output", "X-Stream-Output", "X-Content-Length"} {
+			o.Header().Del(name)
+		}
+		o.status = http.StatusInternalServerError
+		writeError(o.ResponseWriter, o.status, failed)
+		failed = ""
+	}
+	if failed != "" && strings.HasPrefix(o.Header().Get("Content-Type"), "application/json") && o.Header().Get("X-Chunked-Output") != "" {
+		// Kubo's clients recognize an error among the outputs; others fail to decode it.
+		_ = json.NewEncoder(o.ResponseWriter).Encode(errorBody{Message: failed, Code: codeNormal, Type: "error"})
+	}
+	if failed != "" {
+		o.Flush()
+		o.abort()
+	}
+}
+
+// writeError sends an error in Kubo's format.
+func writeError(w http.ResponseWriter, status int, message string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(errorBody{Message: message, Code: codeNormal, Type: "error"}) // the client may have disconnected
+}
+
+// removalErrors returns the outputs of files/rm as lines. Each says why one path was not removed.
+func removalErrors(buffer *spool.Spool, contentType string) string {
+	buffer.End()
+	outputs := io.LimitReader(buffer, maxResultBuffer)
+	var lines strings.Builder
+	if !strings.HasPrefix(contentType, "application/json") {
+		_, _ = io.Copy(&lines, outputs) // the command's own error follows in any case
+		return lines.String() + "\n"
+	}
+	decoder := json.NewDecoder(outputs)
+	for line := ""; decoder.Decode(&line) == nil; {
+		lines.WriteString(line + "\n")
+	}
+	return lines.String()
+}
+
+// close discards the buffer.
+func (o *responseWriter) close() { o.buffer.Close() }
+
+// abort breaks the connection so that the client does not see a normal end of the response.
+func (o *responseWriter) abort() {
+	if o.r.ProtoMajor == 1 && o.r.ProtoMinor == 0 {
+		if conn, _, err := http.NewResponseController(o.ResponseWriter).Hijack(); err == nil {
+			if inner, ok := conn.(interface{ NetConn() net.Conn }); ok {
+				conn = inner.NetConn()
+			}
+			if lingering, ok := conn.(interface{ SetLinger(sec int) error }); ok {
+				_ = lingering.SetLinger(0) // send RST instead of FIN
+			}
+			_ = conn.Close()
+		}
+	}
+	// Panic even after a hijack, so that no outer handler uses the closed connection.
+	panic(http.ErrAbortHandler)
+}
+
+// refuse responds to an unknown or refused command.
+func (o *responseWriter) refuse(call kuborpc.Call, known bool) {
+	if !known {
+		kuborpc.NotFound(o)
+		return
+	}
+	call.Refuse(o)
+}
+
+// trackedBody is a request body that records whether it has reached EOF.
+type trackedBody struct {
+	io.ReadCloser
+	ended atomic.Bool
+}
+
+// trackBody wraps the body of r. It returns nil if r has no body.
+func trackBody(r *http.Request) *trackedBody {
+	if r.Body == nil || r.Body == http.NoBody {
+		return nil
+	}
+	body := &trackedBody{ReadCloser: r.Body}
+	r.Body = body
+	return body
+}
+
+func (b *trackedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if errors.Is(err, io.EOF) {
+		b.ended.Store(true)
+	}
+	return n, err
+}
