@@ -7,7 +7,7 @@ import (
 )
 
 // Same-origin requests are treated like requests from programs; cross-origin requests are not.
-func TestSameOriginRequests(t *testing.T) {
+func TestOwnPages(t *testing.T) {
 	behind, cluster := newKubo(t), newFakeCluster()
 	server := httptest.NewServer(New(Deps{Service: cluster, Replacements: cluster, Adder: kuboAdder{behind.api}, Node: behind.handler}, Config{}))
 	defer server.Close()

@@ -20,13 +20,12 @@ func checkPinName(name string) error {
 	return nil
 }
 
-var fastProvide = []option{{"fast-provide-root", "", boolOpt}, {"fast-provide-dag", "", boolOpt}, {"fast-provide-wait", "", boolOpt}}
-
-var pinAddOptions = append([]option{{"recursive", "r", boolOpt}, {"name", "n", stringOpt}, {"progress", "", boolOpt}}, fastProvide...)
-
-var pinRmOptions = []option{{"recursive", "r", boolOpt}}
-
-var pinUpdateOptions = append([]option{{"unpin", "", boolOpt}}, fastProvide...)
+var (
+	fastProvide      = []option{{"fast-provide-root", "", boolOpt}, {"fast-provide-dag", "", boolOpt}, {"fast-provide-wait", "", boolOpt}}
+	pinAddOptions    = append([]option{{"recursive", "r", boolOpt}, {"name", "n", stringOpt}, {"progress", "", boolOpt}}, fastProvide...)
+	pinRmOptions     = []option{{"recursive", "r", boolOpt}}
+	pinUpdateOptions = append([]option{{"unpin", "", boolOpt}}, fastProvide...)
+)
 
 // pinOutput is the output of pin/add and pin/rm.
 type pinOutput struct {

@@ -155,9 +155,9 @@ func TestPassThrough(t *testing.T) {
 	}
 }
 
-// TestOnlyNodeCommandsAreForwarded sends every Kubo command in many spellings. Cluster commands and
+// TestOnlyTheNodesOwn sends every Kubo command in many spellings. Cluster commands and
 // refused commands must never reach the node, even with an argument in the path.
-func TestOnlyNodeCommandsAreForwarded(t *testing.T) {
+func TestOnlyTheNodesOwn(t *testing.T) {
 	cluster := newFakeCluster()
 	var reached []string
 	p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scriptedAdder{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -547,7 +547,7 @@ func TestTimeout(t *testing.T) {
 
 // A depth-limited pin is not reported as recursive, because Kubo's clients would assume that it is
 // complete.
-func TestDepthLimitedPin(t *testing.T) {
+func TestPinOfSomeLevels(t *testing.T) {
 	s := newSetup(t)
 	c := decode(t, emptyDir)
 	s.cluster.pins[c.Cid] = api.Pin{Cid: c, Type: api.TypeData, PinOptions: api.PinOptions{Mode: "recursive-2"}}
