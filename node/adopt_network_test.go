@@ -9,7 +9,7 @@ import (
 	kubo "github.com/ipfs/kubo/config"
 )
 
-// networkOf is the network of Kubo's default config with some JSON laid over it.
+// networkOf returns the network settings of Kubo's default config with JSON changes applied.
 func networkOf(t *testing.T, changes string, hasSwarmKey bool) ExistingNetwork {
 	t.Helper()
 	k, err := kubo.InitWithIdentity(kubo.Identity{})
@@ -26,7 +26,7 @@ func TestAdoptedPrivacy(t *testing.T) {
 	for changes, reason := range map[string]string{
 		`{}`:                                       "",
 		`{"Routing": {"Type": "dhtclient"}}`:       "",
-		`{"Bootstrap": ["` + nobody + `"]}`:        "",
+		`{"Bootstrap": ["` + deadAddr + `"]}`:      "",
 		`{"Routing": {"Type": "none"}}`:            "Routing.Type is none",
 		`{"Routing": {"Type": "delegated"}}`:       "Routing.Type is delegated",
 		`{"Routing": {"Type": "custom"}}`:          "Routing.Type is custom",
@@ -49,11 +49,11 @@ func TestAdoptedPrivacy(t *testing.T) {
 }
 
 func TestAdoptedNetwork(t *testing.T) {
-	address, id, _ := strings.Cut(nobody, "/p2p/")
-	got := networkOf(t, `{"Bootstrap": ["auto", "`+nobody+`"], "Peering": {"Peers": [{"ID": "`+id+`", "Addrs": ["`+address+`"]}, {"ID": "`+id+`"}]},
+	address, id, _ := strings.Cut(deadAddr, "/p2p/")
+	got := networkOf(t, `{"Bootstrap": ["auto", "`+deadAddr+`"], "Peering": {"Peers": [{"ID": "`+id+`", "Addrs": ["`+address+`"]}, {"ID": "`+id+`"}]},
 		"Routing": {"DelegatedRouters": ["auto", "https://router.example"]}, "DNS": {"Resolvers": {"eth.": "https://dns.example"}},
 		"API": {"Authorizations": {"me": {"AuthSecret": "bearer:x"}}}}`, false)
-	want := ExistingNetwork{DefaultBootstrap: true, Bootstrap: []string{nobody}, Peering: []string{nobody, "/p2p/" + id}, DelegatedRouters: []string{"https://router.example"},
+	want := ExistingNetwork{DefaultBootstrap: true, Bootstrap: []string{deadAddr}, Peering: []string{deadAddr, "/p2p/" + id}, DelegatedRouters: []string{"https://router.example"},
 		HTTPRetrieval: true, DNSResolvers: map[string]string{"eth.": "https://dns.example"}, Ignored: got.Ignored}
 	if !reflect.DeepEqual(got, want) || len(got.Ignored) != 2 {
 		t.Errorf("got  %+v\nwant %+v", got, want)

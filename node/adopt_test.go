@@ -29,7 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// kuboRepo makes a repository as 'ipfs init' does, with a profile of Kubo's.
+// kuboRepo creates a repository as 'ipfs init' does, with a Kubo profile.
 func kuboRepo(t *testing.T, profile string) string {
 	t.Helper()
 	if err := registerDatastores(); err != nil {
@@ -54,7 +54,7 @@ func kuboRepo(t *testing.T, profile string) string {
 	return dir
 }
 
-// withKubo opens a repository as Kubo alone does.
+// withKubo opens a repository with plain Kubo.
 func withKubo(t *testing.T, dir string, do func(ctx context.Context, node *core.IpfsNode)) {
 	t.Helper()
 	repo, err := fsrepo.Open(dir)
@@ -105,7 +105,7 @@ func pinsOfKubo(t *testing.T, dir string) map[string]cid.Cid {
 // failToStart starts a node that can listen nowhere.
 func failToStart(t *testing.T, c Config) {
 	t.Helper()
-	c.SwarmListen = []string{"/ip4/192.0.2.1/tcp/1"} // no address of this machine
+	c.SwarmListen = []string{"/ip4/192.0.2.1/tcp/1"} // not a local address
 	n, err := New(c, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -115,8 +115,8 @@ func failToStart(t *testing.T, c Config) {
 	}
 }
 
-// TestAdoptRepository checks that a repository of Kubo's is used in place with its key
-// and its pins, also after a start that failed, and that Kubo can open it again.
+// A Kubo repository is used in place with its key and pins, even after a failed start, and Kubo can
+// open it again.
 func TestAdoptRepository(t *testing.T) {
 	for _, profile := range []string{"", "flatfs-measure", "pebbleds", "pebbleds-measure"} {
 		t.Run(profile, func(t *testing.T) {
@@ -160,7 +160,7 @@ func TestAdoptRepository(t *testing.T) {
 			if one := n.ops.open.store.SharedLog(); one != strings.HasPrefix(profile, "pebbleds") {
 				t.Errorf("blocks and pins are in one log: %v", one)
 			}
-			// One of them is taken over by the cluster.
+			// The cluster takes over one of the pins.
 			if err := n.Pin(t.Context(), []api.Pin{dataPin(pins["whole"])}); err != nil {
 				t.Fatal(err)
 			}
@@ -177,7 +177,7 @@ func TestAdoptRepository(t *testing.T) {
 	}
 }
 
-// TestCannotAdopt checks what is said of repositories that cannot be used.
+// TestCannotAdopt checks the errors for unusable repositories.
 func TestCannotAdopt(t *testing.T) {
 	write := func(t *testing.T, dir, name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -226,9 +226,9 @@ func TestCannotAdopt(t *testing.T) {
 	}
 }
 
-// Where a table of LevelDB cannot be read the list of pins does not just end: those behind the
-// damage would be garbage. (INV-PINNED)
-func TestCollectionOfDamagedLevelDB(t *testing.T) {
+// An unreadable LevelDB table must fail the pin listing, or GC would treat the remaining pins as
+// garbage. (INV-PINNED)
+func TestGCFailsOnCorruptLevelDB(t *testing.T) {
 	dir := kuboRepo(t, "")
 	var pinned []cid.Cid
 	withKubo(t, dir, func(ctx context.Context, node *core.IpfsNode) {
@@ -247,7 +247,7 @@ func TestCollectionOfDamagedLevelDB(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables, _ := filepath.Glob(filepath.Join(dir, "datastore", "*.ldb")) // the pattern is good
+	tables, _ := filepath.Glob(filepath.Join(dir, "datastore", "*.ldb")) // the pattern is valid
 	for _, table := range tables {
 		data, err := os.ReadFile(table)
 		if at := bytes.Index(data, []byte("cidRindex")); at >= 0 {

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// nobody is an address where no node is.
-const nobody = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe"
+// deadAddr is an address at which no node listens.
+const deadAddr = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe"
 
-// inDHT is a node in a DHT of its own, which has no way to the public one.
+// inDHT starts a node in an isolated DHT.
 func inDHT(t *testing.T, bootstrap string, provide Provide) *Node {
 	t.Helper()
 	c := testConfig(t)
@@ -26,8 +26,8 @@ func inDHT(t *testing.T, bootstrap string, provide Provide) *Node {
 	return start(t, c)
 }
 
-// knows says whether a node in the DHT can tell who has a block.
-func knows(t *testing.T, n *Node, c cid.Cid) bool {
+// findsProvider reports whether n finds a provider of c in the DHT.
+func findsProvider(t *testing.T, n *Node, c cid.Cid) bool {
 	t.Helper()
 	all, err := n.ops.current().api.Routing().FindProviders(testContext(t), path.FromCid(c), options.Routing.NumProviders(1))
 	if err != nil {
@@ -40,16 +40,15 @@ func knows(t *testing.T, n *Node, c cid.Cid) bool {
 	return found
 }
 
-// What is pinned is found at once by a node that knows nothing of the one that has it,
-// whatever else is announced.
+// A new pin is found at once by a node that does not know its holder, with every provide strategy.
 func TestNewRootIsFound(t *testing.T) {
 	ctx := testContext(t)
-	between := inDHT(t, nobody, "")
+	between := inDHT(t, deadAddr, "")
 	at := info(between).Addrs[0].String() + "/p2p/" + between.ID().String()
 	other := inDHT(t, at, "")
 	for _, provide := range []Provide{ProvideRoots, ProvidePinned, ProvideAll} {
 		holder := inDHT(t, at, provide)
-		if holder.Announcing(ctx) == nil { // this network is none of the public ones, which it is about
+		if holder.Announcing(ctx) == nil { // the figures cover only the public DHT, so only their presence is checked
 			t.Error("it does not say how far it is with announcing")
 		}
 		for _, mode := range []api.PinMode{api.ModeRecursive, api.ModeDirect, "recursive-1"} {
@@ -59,7 +58,7 @@ func TestNewRootIsFound(t *testing.T) {
 			if err := errors.Join(holder.PutBlocks(ctx, []blocks.Block{blk}), holder.Pin(ctx, []api.Pin{pin})); err != nil {
 				t.Fatal(err)
 			}
-			for !knows(t, between, blk.Cid()) { // the holder has told the network
+			for !findsProvider(t, between, blk.Cid()) { // wait for the announcement
 				if !backoff.Sleep(ctx, 20*time.Millisecond) {
 					t.Fatalf("nobody was told of %s; the holder says %+v", text, holder.Announcing(t.Context()))
 				}
@@ -74,8 +73,8 @@ func TestNewRootIsFound(t *testing.T) {
 	}
 }
 
-// Each round announces all roots, also those that Kubo has no pin of. Here nobody was told of
-// them when they were pinned, as the node was in a private cluster.
+// Each reprovide cycle announces all roots, including those without a Kubo pin. These were not
+// announced when pinned, because the node was private then.
 func TestRootsAreAnnouncedAgain(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
@@ -98,11 +97,11 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 	}
 	stop()
 
-	between := inDHT(t, nobody, "")
+	between := inDHT(t, deadAddr, "")
 	c.Public, c.Routing, c.ProvideInterval = true, RoutingDHT, time.Second
 	c.Bootstrap = []string{info(between).Addrs[0].String() + "/p2p/" + between.ID().String()}
 	again := start(t, c)
-	ctx = testContext(t) // three nodes have started with the other one
+	ctx = testContext(t) // starting three nodes used part of the first timeout
 	list, err := again.ops.current().core.ProvidingKeyChanFunc(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -113,7 +112,7 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 		}
 	}
 	for _, pin := range pins[:3] {
-		for !knows(t, between, pin.Cid.Cid) {
+		for !findsProvider(t, between, pin.Cid.Cid) {
 			if !backoff.Sleep(ctx, 20*time.Millisecond) {
 				t.Fatalf("nobody was told of the %s pin", pin.Mode)
 			}

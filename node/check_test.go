@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// dyingDisk takes its time for each block that it reads.
+// dyingDisk delays every block read.
 type dyingDisk struct {
 	repo.Datastore
 	takes time.Duration
@@ -31,8 +31,8 @@ func (d dyingDisk) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	return d.Datastore.Get(ctx, key)
 }
 
-// A look that has found a block missing says so soon, also where each further read takes seconds.
-func TestMissingIsToldSoon(t *testing.T) {
+// Check reports a missing block promptly even if each further read takes seconds.
+func TestCheckReportsMissingPromptly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := dyingDisk{dssync.MutexWrap(ds.NewMapDatastore()), 3 * time.Second}
 		top := merkledag.NodeWithData(nil)

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// tree calls visit with every command of Kubo below one, by its path.
+// tree calls visit for c and every Kubo command below it.
 func tree(at string, c *cmds.Command, remote bool, visit func(name string, c *cmds.Command, remote bool)) {
 	for name, sub := range c.Subcommands {
 		remote := remote && !sub.NoRemote
@@ -32,8 +32,8 @@ func resolve(name string) (kuborpc.Call, bool) {
 	return kuborpc.Resolve(&http.Request{Method: http.MethodPost, URL: &url.URL{Path: kuborpc.Root + "/" + name}})
 }
 
-// TestCommandTable compares the table with Kubo's command tree, in both
-// directions: no command of a new version is let through, or lost, in silence.
+// TestCommandTable compares the table with Kubo's command tree in both directions, so that a Kubo
+// upgrade cannot silently add or remove a command.
 func TestCommandTable(t *testing.T) {
 	inTree := map[string]bool{}
 	tree("", commands.Root, true, func(name string, c *cmds.Command, remote bool) {
@@ -65,12 +65,12 @@ func TestCommandTable(t *testing.T) {
 	}
 }
 
-// TestPinningOptions checks that every option of Kubo's that may pin is known.
+// TestPinningOptions checks that every Kubo option that may pin is known.
 func TestPinningOptions(t *testing.T) {
 	known := map[string]string{
-		"add --pin": "", "add --pin-name": "", // the cluster's
+		"add --pin": "", "add --pin-name": "", // handled by the cluster
 		"block/put --pin": "pin=true", "dag/put --pin": "pin=true", "dag/import --pin-roots": "pin-roots=true",
-		"pin/update --unpin": "", // the cluster's
+		"pin/update --unpin": "", // handled by the cluster
 	}
 	found := map[string]bool{}
 	tree("", commands.Root, true, func(name string, c *cmds.Command, _ bool) {
@@ -101,14 +101,14 @@ func TestPinningOptions(t *testing.T) {
 	}
 }
 
-// ran is what a command of Kubo's was run with; nil: none was.
+// ran records the invocation of a Kubo command.
 type ran struct {
 	name string
 	args []string
 }
 
-// mock is Kubo's whole tree behind Kubo's own HTTP handler. Instead of doing
-// anything, a command notes that it was run.
+// mock serves Kubo's command tree through Kubo's HTTP handler, with commands that only record their
+// invocation.
 func mock() (h http.Handler, last func() *ran) {
 	var seen *ran
 	var copied func(c *cmds.Command) *cmds.Command
@@ -133,7 +133,7 @@ func mock() (h http.Handler, last func() *ran) {
 	return mux, func() *ran { out := seen; seen = nil; return out }
 }
 
-// spellings are ways to write a command's path, right and wrong ones.
+// spellings returns valid and invalid ways to write a command's path.
 func spellings(name string) []string {
 	first, rest, _ := strings.Cut(name, "/")
 	return []string{
@@ -145,9 +145,8 @@ func spellings(name string) []string {
 	}
 }
 
-// TestResolvesAsKubo compares which command a path means, and with which
-// arguments, with what Kubo's own handler runs, for each command in each
-// spelling; and what the canonical form of the request makes Kubo run.
+// For every spelling of every command, Resolve finds the command and arguments that Kubo's handler
+// runs, and the canonical request runs the same.
 func TestResolvesAsKubo(t *testing.T) {
 	kubo, last := mock()
 	for _, name := range kuborpc.Names() {
@@ -165,7 +164,7 @@ func sameAsKubo(t *testing.T, kubo http.Handler, last func() *ran, target string
 	request := func() *http.Request { return httptest.NewRequest(http.MethodPost, "http://peer"+target, nil) }
 	call, ok := kuborpc.Resolve(request())
 	if command, err := commands.Root.Get(strings.Split(call.Name, "/")); ok && err == nil && command.Run == nil {
-		// Kubo has nothing to run, logs that, and says 200.
+		// Kubo has nothing to run, logs that, and returns 200.
 		if path, _ := strings.CutPrefix(request().URL.Path, kuborpc.Root+"/"); path != call.Name {
 			if call.By != kuborpc.Refused {
 				t.Errorf("%q is a group of commands that takes an argument", target)
@@ -215,9 +214,8 @@ func FuzzResolve(f *testing.F) {
 	})
 }
 
-// TestNothingElseReachesKubo sends each command in each spelling by each
-// method. What comes to Kubo is a command of the node in canonical form, or of
-// another method than POST and thus nothing.
+// For every command, spelling and method, Kubo receives only a node command in canonical form, or a
+// harmless non-POST request.
 func TestNothingElseReachesKubo(t *testing.T) {
 	n, err := New(testConfig(t), nil)
 	if err != nil {
@@ -232,7 +230,7 @@ func TestNothingElseReachesKubo(t *testing.T) {
 				reached = nil
 				w := httptest.NewRecorder()
 				if name == "repo/gc" && method == "POST" {
-					continue // ours: TestRPCCollects
+					continue // served by the node itself; see TestRPCCollects
 				}
 				n.RPC().ServeHTTP(w, httptest.NewRequest(method, "http://peer/api/v0/"+spelling, nil))
 				if len(reached) == 0 {
@@ -258,7 +256,7 @@ func TestNothingElseReachesKubo(t *testing.T) {
 	}
 }
 
-// TestConfigIsRead checks what of Kubo's config is shown and what is set.
+// Kubo's config can be read over RPC but not changed.
 func TestConfigIsRead(t *testing.T) {
 	for query, want := range map[string]kuborpc.By{
 		"arg=Datastore.StorageMax": kuborpc.Node, "arg=Identity.PeerID": kuborpc.Node, "": kuborpc.Node,

@@ -15,13 +15,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// folder is the repository of one embedded node.
-type folder struct {
+// testRepo is the repository of one embedded node.
+type testRepo struct {
 	dir    string
 	blocks BlockStore
 }
 
-func (f folder) New(t *testing.T, o conformance.Options) conformance.Node {
+func (f testRepo) New(t *testing.T, o conformance.Options) conformance.Node {
 	c := testConfig(t)
 	c.Dir, c.BlockStore, c.StorageMax = f.dir, f.blocks, o.StorageMax
 	c.StallTimeout, c.StallLimit, c.LeaseLinger, c.Wanted = o.StallTimeout, o.StallLimit, o.LeaseLinger, always(o.Wanted)
@@ -32,9 +32,9 @@ func (f folder) New(t *testing.T, o conformance.Options) conformance.Node {
 	return n
 }
 
-func (f folder) Info(n conformance.Node) peer.AddrInfo { return info(n.(*Node)) }
+func (f testRepo) Info(n conformance.Node) peer.AddrInfo { return info(n.(*Node)) }
 
-func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.PinMode) {
+func (f testRepo) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.PinMode) {
 	t.Helper()
 	command := "pin/add?arg=" + c.String() + "&name=user&recursive=true"
 	switch mode {
@@ -48,7 +48,7 @@ func (f folder) PinByUser(t *testing.T, n conformance.Node, c cid.Cid, mode api.
 	}
 }
 
-func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
+func (f testRepo) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.PinMode {
 	t.Helper()
 	present, err := lookupKuboPins(t.Context(), n.(*Node).ops.open.core.Pinning, c)
 	if err != nil {
@@ -63,8 +63,8 @@ func (f folder) PinnedByUser(t *testing.T, n conformance.Node, c cid.Cid) api.Pi
 	return ""
 }
 
-// Damage writes other bytes in the block's place, past all that checks, and reads.
-func (f folder) Damage(t *testing.T, n conformance.Node, c cid.Cid) {
+// Damage overwrites a block below the verifying store, and then reads it.
+func (f testRepo) Damage(t *testing.T, n conformance.Node, c cid.Cid) {
 	t.Helper()
 	o := n.(*Node).ops.open
 	bare := o.core.Repo.Datastore().(*blockrepo.Store).Datastore
@@ -76,20 +76,20 @@ func (f folder) Damage(t *testing.T, n conformance.Node, c cid.Cid) {
 	}
 }
 
-func (f folder) Wipe(t *testing.T) {
+func (f testRepo) Wipe(t *testing.T) {
 	t.Helper()
 	if err := os.RemoveAll(f.dir); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// flatfsMatters are the tests to repeat on flatfs, which syncs every block.
+// flatfsMatters selects the tests to repeat on flatfs, which syncs every block.
 var flatfsMatters = regexp.MustCompile("a_tree|full|survive|collection|damaged|repository")
 
 func TestConformance(t *testing.T) {
 	for _, kind := range []BlockStore{BlocksPebble, BlocksFlatfs} {
 		t.Run(string(kind), func(t *testing.T) {
-			conformance.Suite(t, func(t *testing.T) conformance.Store { return folder{t.TempDir(), kind} },
+			conformance.Suite(t, func(t *testing.T) conformance.Store { return testRepo{t.TempDir(), kind} },
 				func(t *testing.T, test func(*testing.T)) {
 					if kind == BlocksFlatfs && !flatfsMatters.MatchString(t.Name()) {
 						t.Skip("the block store makes no difference")
@@ -100,7 +100,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// always gives every collection the same list, which may be nil.
+// always returns the same list, which may be nil, for every GC run.
 func always(wanted contract.Wanted) func() contract.Wanted {
 	return func() contract.Wanted { return wanted }
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-// lopsided is a host to which one peer answers at once and all others never.
+// lopsided is a host whose dials succeed at once for one peer and hang for all others.
 type lopsided struct {
 	host.Host
 	answers peer.ID
@@ -61,8 +61,8 @@ func (l *lopsided) Connect(ctx context.Context, info peer.AddrInfo) error {
 	return nil
 }
 
-// A fetch of what two have waits for the one that answers, and not for the one that is gone.
-func TestHolderThatIsGoneHoldsUpNobody(t *testing.T) {
+// A fetch with two holders does not wait for the unreachable one.
+func TestUnreachableHolderDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: &lopsided{answers: "here"}}}
 		n := &peerManager{logger: slog.New(slog.DiscardHandler)}
@@ -75,8 +75,8 @@ func TestHolderThatIsGoneHoldsUpNobody(t *testing.T) {
 	})
 }
 
-// All origins of a pin have their turns, and seldom when a fetch lasts. In a closed cluster
-// strangers are left alone, and nowhere do they open a network that is filtered.
+// All origins of a pin are dialled in turn, with backoff. A members-only node does not dial
+// non-members, and origins never bypass the address filters.
 func TestOriginsAreDialled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var origins []peer.AddrInfo
@@ -110,29 +110,29 @@ func TestOriginsAreDialled(t *testing.T) {
 	})
 }
 
-// A node that could not be reached for long is connected as soon as it is there again.
-func TestDialsInVainAreForgotten(t *testing.T) {
+// A member that was unreachable for a long time is reconnected as soon as it returns.
+func TestRedialIgnoresBackoff(t *testing.T) {
 	lower, higher := start(t, testConfig(t)), start(t, testConfig(t))
 	if higher.ID() < lower.ID() {
 		lower, higher = higher, lower
 	}
-	for range 20 { // from now on the swarm refuses to dial for five minutes
+	for range 20 { // raise the swarm's backoff to five minutes
 		lower.ops.open.core.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(higher.ID(), info(higher).Addrs[0])
 	}
-	acquaint(higher, lower)
+	joinCluster(higher, lower)
 	waitConnected(t, testContext(t), lower, higher.ID())
 }
 
-// Of a new pin its holders have nothing, though they are connected: it comes from its origin.
-func TestOriginIsAskedBesideHolders(t *testing.T) {
+// A new pin is fetched from its origin when the connected holders do not have it yet.
+func TestFetchFromOrigin(t *testing.T) {
 	ctx := testContext(t)
 	node := func() *Node {
 		c := testConfig(t)
-		c.Private, c.SwarmKey = true, []byte(swarmKey) // who has the key is admitted
+		c.Private, c.SwarmKey = true, []byte(swarmKey) // the key admits the origin
 		return start(t, c)
 	}
 	origin, holder, n := node(), node(), node()
-	acquaint(n, holder)
+	joinCluster(n, holder)
 	waitConnected(t, ctx, n, holder.ID())
 	block := rawBlock(t, []byte("of the origin"))
 	if err := origin.PutBlocks(ctx, []blocks.Block{block}); err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// edit changes the first file of the repository of this kind that holds some
-// bytes; at is where they are.
+// edit calls change for the first repository file of the given kind that contains the bytes with,
+// at offset at.
 func edit(t *testing.T, dir, kind string, with []byte, change func(path string, data []byte, at int)) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "pebbleds*", "*."+kind))
@@ -63,12 +63,11 @@ func truncate(t *testing.T, dir, kind string, with []byte) {
 	})
 }
 
-// chunk is the size of a leaf: large enough to be kept apart, and small, as
-// Pebble tries out which flipped bit would explain a wrong checksum.
+// chunk is the leaf size: large enough for a blob file, but small because Pebble searches for the
+// flipped bit after a checksum error.
 const chunk = 8 << 10
 
-// stored makes a repository with one pinned file, and a block that nothing
-// needs; nothing runs on it.
+// stored creates a closed repository with one pinned file and one unreferenced block.
 func stored(t *testing.T, c Config) (data []byte, pin api.Pin, leaf cid.Cid) {
 	t.Helper()
 	n, stop := startStoppable(t, c)
@@ -84,11 +83,11 @@ func stored(t *testing.T, c Config) (data []byte, pin api.Pin, leaf cid.Cid) {
 	return data, pin, rawBlock(t, leafOf(data)).Cid()
 }
 
-// leafOf is the content of a leaf in the middle of a stored file.
+// leafOf returns the content of a leaf in the middle of a stored file.
 func leafOf(data []byte) []byte { return data[3*chunk : 4*chunk] }
 
-// damages are ways in which a stored file can be spoilt: a leaf, or what links to it.
-var damages = []struct {
+// corruptions are ways to corrupt a leaf or an inner block of a stored file.
+var corruptions = []struct {
 	name  string
 	inner bool
 	spoil func(t *testing.T, dir string, data []byte)
@@ -100,19 +99,17 @@ var damages = []struct {
 	}},
 }
 
-// linkTo is what the file of an inner block holds of a link to this leaf, word by
-// word: the store compresses, and takes the first and last bytes of some digests
-// together with what all links have in common.
+// linkTo returns the bytes of a link to leaf that appear verbatim on disk. Compression may alter
+// the first and last bytes of a digest.
 func linkTo(t *testing.T, leaf []byte) []byte {
 	t.Helper()
 	hash := rawBlock(t, leaf).Cid().Hash()
 	return hash[2+8 : len(hash)-8]
 }
 
-// TestDamageIsAnError reads a spoilt file in every way that there is: none
-// may end well, and none may take anything away. (INV-PINNED)
-func TestDamageIsAnError(t *testing.T) {
-	for _, damage := range damages {
+// Every way of reading a corrupt file fails, and none removes blocks. (INV-PINNED)
+func TestCorruptionIsAnError(t *testing.T) {
+	for _, damage := range corruptions {
 		t.Run(damage.name, func(t *testing.T) {
 			ctx := testContext(t)
 			c := testConfig(t)
@@ -127,7 +124,7 @@ func TestDamageIsAnError(t *testing.T) {
 				n.Gateway(nil).ServeHTTP(w, r)
 			}))
 			defer server.Close()
-			// The collection first: it is to find an inner block by itself.
+			// Run GC first, so that it has to detect a corrupt inner block itself.
 			collect := func() {
 				t.Helper()
 				removed := 0
@@ -162,7 +159,7 @@ func TestDamageIsAnError(t *testing.T) {
 	}
 }
 
-// mustFail makes a request that must not look as if it had succeeded.
+// mustFail makes a request that must not appear to succeed.
 func mustFail(t *testing.T, base, request string) {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -181,9 +178,9 @@ func mustFail(t *testing.T, base, request string) {
 	}
 }
 
-// TestDamageWhileOpen spoils a leaf that an open node has read before: whatever
-// caches have of it, it is read as it was written, or not at all. (INV-BYTES)
-func TestDamageWhileOpen(t *testing.T) {
+// A leaf that is corrupted after an open node has read it is never served with wrong bytes,
+// regardless of caches. (INV-BYTES)
+func TestCorruptionWhileOpen(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	data, pin, leaf := stored(t, c)
@@ -191,21 +188,20 @@ func TestDamageWhileOpen(t *testing.T) {
 	if _, err := n.ops.open.read(ctx, leaf); err != nil {
 		t.Fatal(err)
 	}
-	damages[0].spoil(t, c.Dir, data)
+	corruptions[0].spoil(t, c.Dir, data)
 	for range 3 {
 		if got, err := n.ops.open.read(ctx, leaf); err == nil && !bytes.Equal(got.RawData(), leafOf(data)) {
 			t.Fatal("a leaf is read as another")
 		}
-		if _, _, err := n.Complete(ctx, pin); err != nil { // reads all others
+		if _, _, err := n.Complete(ctx, pin); err != nil { // reads all other blocks
 			t.Fatal(err)
 		}
 	}
 }
 
-// TestDamageIsMended has another node with the same file: whoever reads gets all
-// of it, and the disk is whole again.
-func TestDamageIsMended(t *testing.T) {
-	for _, damage := range damages {
+// If another node has the file, a read returns all of it and repairs the local copy.
+func TestCorruptionIsRepaired(t *testing.T) {
+	for _, damage := range corruptions {
 		t.Run(damage.name, func(t *testing.T) {
 			ctx := testContext(t)
 			c := testConfig(t)
@@ -216,7 +212,7 @@ func TestDamageIsMended(t *testing.T) {
 			}
 			damage.spoil(t, c.Dir, data)
 			n := start(t, c)
-			acquaint(n, other)
+			joinCluster(n, other)
 			n.peers.connectHolder(ctx, n.ops.open, info(other))
 			if code, body := rpc(t, n, "cat?arg="+pin.Cid.String()); code != http.StatusOK || body != string(data) {
 				t.Errorf("cat: %d with %d bytes of %d", code, len(body), len(data))
@@ -237,21 +233,21 @@ func TestDamageIsMended(t *testing.T) {
 	}
 }
 
-// A node that has just started is not connected with the others yet: who reads waits for them.
-func TestDamageBeforeTheFirstConnection(t *testing.T) {
+// Right after start, a read of a corrupt block waits for the members to connect.
+func TestCorruptionBeforeFirstConnection(t *testing.T) {
 	c := testConfig(t)
 	data, pin, _ := stored(t, c)
 	other := start(t, testConfig(t))
 	add(t, other, data, "pin=false&chunker=size-8192")
-	damages[0].spoil(t, c.Dir, data)
+	corruptions[0].spoil(t, c.Dir, data)
 	n := start(t, c)
-	n.Peer([]peer.AddrInfo{{ID: other.ID()}}) // at no address
+	n.Peer([]peer.AddrInfo{{ID: other.ID()}}) // no address, so bitswap cannot connect
 	var meeting sync.WaitGroup
 	t.Cleanup(meeting.Wait)
 	meeting.Go(func() {
 		select {
 		case <-n.DamageFound():
-			acquaint(n, other)
+			joinCluster(n, other)
 		case <-t.Context().Done():
 		}
 	})
@@ -260,9 +256,8 @@ func TestDamageBeforeTheFirstConnection(t *testing.T) {
 	}
 }
 
-// TestDamageInPacks spoils a block of those that are in the packs: it is found, fetched
-// and collected as any other. (INV-BYTES)
-func TestDamageInPacks(t *testing.T) {
+// A corrupt block in a pack is detected, fetched and collected like any other. (INV-BYTES)
+func TestCorruptionInPacks(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
@@ -286,7 +281,7 @@ func TestDamageInPacks(t *testing.T) {
 	}
 	other := start(t, testConfig(t))
 	add(t, other, data, "pin=false&raw-leaves=true&chunker=size-65536")
-	acquaint(n, other)
+	joinCluster(n, other)
 	if err := n.Fetch(ctx, pin, []peer.AddrInfo{info(other)}, nil, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -301,9 +296,8 @@ func TestDamageInPacks(t *testing.T) {
 	}
 }
 
-// TestDamageIsFoundTogether spoils several leaves of a pin: one look finds them, so that one fetch
-// mends them all.
-func TestDamageIsFoundTogether(t *testing.T) {
+// One check finds several corrupt leaves of a pin, so that one fetch repairs them all.
+func TestCheckFindsSeveralCorruptBlocks(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
@@ -322,8 +316,8 @@ func TestDamageIsFoundTogether(t *testing.T) {
 	}
 }
 
-// TestUnreadableTable: a table that cannot be read keeps garbage from being collected, also when
-// its blocks were mended. That is told with what to do, until a collection succeeds.
+// An unreadable table blocks GC even after its blocks are repaired. An alert names the fix until a
+// GC run succeeds.
 func TestUnreadableTable(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
@@ -336,7 +330,7 @@ func TestUnreadableTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	// In the middle of the table nothing but garbage is near.
+	// The middle of the table holds only garbage.
 	slices.SortFunc(garbage, func(a, b blocks.Block) int { return bytes.Compare(a.Cid().Hash(), b.Cid().Hash()) })
 	bad := bytes.Clone(garbage[len(garbage)/2].RawData())
 	flip(t, c.Dir, "sst", bad)
@@ -353,7 +347,7 @@ func TestUnreadableTable(t *testing.T) {
 		t.Error("a collection ended well")
 	}
 	expectAlert(true)
-	n.gc.setLastErr(nil) // by the clock nothing is due
+	n.gc.setLastErr(nil) // as the scheduler does below the watermark
 	expectAlert(true)
 	bad[len(bad)/2] ^= 4
 	flip(t, c.Dir, "sst", bad)
@@ -363,9 +357,9 @@ func TestUnreadableTable(t *testing.T) {
 	expectAlert(false)
 }
 
-// TestDamageDoesNotServe has a node with damage asked by another, over bitswap alone and as
-// members ask: what it sends is not taken for the block, and it notices.
-func TestDamageDoesNotServe(t *testing.T) {
+// A corrupt block requested over bitswap or block transfer is not accepted, and its holder detects
+// the corruption.
+func TestCorruptBlockIsNotServed(t *testing.T) {
 	for _, lends := range []bool{false, true} {
 		ctx := testContext(t)
 		c := testConfig(t)
@@ -384,7 +378,7 @@ func TestDamageDoesNotServe(t *testing.T) {
 			asking.Lend, _ = lending(n, -1)
 		}
 		other := start(t, asking)
-		acquaint(n, other)
+		joinCluster(n, other)
 		if err := other.Fetch(ctx, pin, []peer.AddrInfo{info(n)}, nil, nil); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("a fetch of what is damaged, lent %v: %v", lends, err)
 		}

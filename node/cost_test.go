@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// leafBlock is a piece of a file as it is added by default: dag-pb with data alone.
+// leafBlock returns a default file chunk: dag-pb without links.
 func leafBlock(b testing.TB, r *rand.Rand, size int) blocks.Block {
 	b.Helper()
 	data := append(binary.AppendUvarint([]byte{1<<3 | 2}, uint64(size)), make([]byte, size)...)
@@ -44,9 +44,9 @@ func sizeFrom(name string, otherwise int) int {
 	return otherwise
 }
 
-// BenchmarkCollect collects a quarter of many small files (GC_PINS, 100,000 of them) that
-// lie beside a large one (GC_BYTES, 1 GiB), while somebody writes a block now and then. It tells
-// for how long that waited at most, and how much memory the collection held. Run with -benchtime=1x.
+// BenchmarkCollect collects a quarter of many small files (GC_PINS, default 100,000) next to a
+// large one (GC_BYTES, default 1 GiB), with a concurrent writer. It reports the writer's longest
+// wait and the memory used by GC. Run with -benchtime=1x.
 func BenchmarkCollect(b *testing.B) {
 	pins, bytes := sizeFrom("GC_PINS", 100_000), sizeFrom("GC_BYTES", 1<<30)
 	r := rand.New(rand.NewPCG(1, 2))
@@ -121,7 +121,7 @@ func BenchmarkCollect(b *testing.B) {
 	}
 }
 
-// heapInUse is how many bytes Go's collector has found to be in use the last time.
+// heapInUse returns the live heap size after Go's last garbage collection.
 func heapInUse() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(sample)

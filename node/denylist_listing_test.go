@@ -10,7 +10,7 @@ import (
 func TestGatewayListsDirectoryOfDeniedFiles(t *testing.T) {
 	holder := start(t, testConfig(t))
 	root := site(t, holder, []byte("denied"))
-	sub := folderOf(t, holder, "/site/sub")
+	sub := dirCid(t, holder, "/site/sub")
 	root, sub = "/ipfs/"+root, "/ipfs/"+sub
 	config := testConfig(t)
 	config.GatewayFetch = false

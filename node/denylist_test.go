@@ -61,7 +61,7 @@ func TestRPCDenies(t *testing.T) {
 	c := testConfig(t)
 	c.Denied = denying(t, "/ipfs/"+secret, "/ipfs/"+rawBlock(t, hidden).Cid().String(), "/ipfs/"+root+"/index.html", "/ipns/bad.test")
 	n := start(t, c)
-	acquaint(n, holder)
+	joinCluster(n, holder)
 	waitConnected(t, ctx, n, holder.ID())
 	server := httptest.NewServer(n.RPC())
 	defer server.Close()
@@ -134,7 +134,7 @@ func TestBitswapDenies(t *testing.T) {
 		t.Error("a node outside the cluster got a denied block")
 	}
 	member := start(t, testConfig(t))
-	acquaint(n, member)
+	joinCluster(n, member)
 	waitConnected(t, ctx, member, n.ID())
 	fetchBlock(t, member, secret)
 }

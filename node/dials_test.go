@@ -10,18 +10,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// patient is the config of a node that asks often, for when its dials fail.
-func patient(t *testing.T) Config {
+// quickRetryConfig returns the config of a node that retries stalled fetches often.
+func quickRetryConfig(t *testing.T) Config {
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 2*time.Second, 20
 	return c
 }
 
-// TestSimultaneousDials: two nodes that dial one another at the same moment, 200 times, can
-// fetch from one another each time. Now and then both dials fail, and the nodes dial again.
+// Two nodes that dial each other simultaneously can always fetch from each other, even when both dials
+// fail.
 func TestSimultaneousDials(t *testing.T) {
-	a, b := start(t, patient(t)), start(t, patient(t))
-	acquaint(a, b)
+	a, b := start(t, quickRetryConfig(t)), start(t, quickRetryConfig(t))
+	joinCluster(a, b)
 	for round := range 200 {
 		var both sync.WaitGroup
 		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
@@ -43,10 +43,9 @@ func TestSimultaneousDials(t *testing.T) {
 	}
 }
 
-// TestFetchesDialAtOnce: 200 fetches begin at one moment, half of them on each of two nodes
-// that are not connected, and all end.
+// All of 200 simultaneous fetches between two disconnected nodes complete.
 func TestFetchesDialAtOnce(t *testing.T) {
-	a, b := start(t, patient(t)), start(t, patient(t))
+	a, b := start(t, quickRetryConfig(t)), start(t, quickRetryConfig(t))
 	for _, pair := range [][2]*Node{{a, b}, {b, a}} {
 		var files []blocks.Block
 		for i := range 100 {
@@ -56,7 +55,7 @@ func TestFetchesDialAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	acquaint(a, b)
+	joinCluster(a, b)
 	var all sync.WaitGroup
 	for _, pair := range [][2]*Node{{a, b}, {b, a}} {
 		_ = pair[0].ops.open.core.PeerHost.Network().ClosePeer(pair[1].ID()) // it may not have dialled yet

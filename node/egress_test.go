@@ -17,8 +17,8 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// TestConfigSpeaksToNobody looks at every way out that Kubo's config has.
-func TestConfigSpeaksToNobody(t *testing.T) {
+// TestConfigHasNoEgress checks every setting by which Kubo could contact outside services.
+func TestConfigHasNoEgress(t *testing.T) {
 	identity, err := config.CreateIdentity(&strings.Builder{}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestConfigSpeaksToNobody(t *testing.T) {
 	}
 }
 
-// TestExistingRepositoryIsOverruled gives the node a config as Kubo makes it.
+// The node overrides a default Kubo config.
 func TestExistingRepositoryIsOverruled(t *testing.T) {
 	identity, err := config.CreateIdentity(&strings.Builder{}, nil)
 	if err != nil {
@@ -85,8 +85,8 @@ func TestExistingRepositoryIsOverruled(t *testing.T) {
 	}
 }
 
-// The web UI makes its links with the gateway that it finds in the config, and those of a
-// public one where it finds none. The settings may have changed since the first start.
+// The config shows the current addresses, not those of the first start. The web UI builds its links
+// from them and otherwise uses a public gateway.
 func TestConfigShowsWhereItIsServed(t *testing.T) {
 	c := testConfig(t)
 	_, stop := startStoppable(t, c)
@@ -107,8 +107,7 @@ func TestConfigShowsWhereItIsServed(t *testing.T) {
 	}
 }
 
-// TestDialsOnlyPeers watches the connections of two nodes that are peers, and
-// of which one once knew a third.
+// Two members connect only to each other, although one used to know a third node.
 func TestDialsOnlyPeers(t *testing.T) {
 	ctx := testContext(t)
 	ca := testConfig(t)
@@ -126,7 +125,7 @@ func TestDialsOnlyPeers(t *testing.T) {
 		}
 		return out
 	}
-	acquaint(a, c)
+	joinCluster(a, c)
 	waitConnected(t, ctx, a, c.ID())
 	stopA()
 	a = start(t, ca)

@@ -29,19 +29,19 @@ func BenchmarkAddAndFetch(b *testing.B) {
 					return c
 				}
 				source, sink := start(b, config()), start(b, config())
-				acquaint(source, sink)
+				joinCluster(source, sink)
 				const size = 512 << 20
 				data := random(b, size)
-				at, used := time.Now(), processorTime(b)
+				at, used := time.Now(), cpuTime(b)
 				root := add(b, source, data, "pin=false")
 				b.ReportMetric(size/1e6/time.Since(at).Seconds(), "add-MB/s")
-				b.ReportMetric((processorTime(b) - used).Seconds(), "add-cpu-s")
-				at, used = time.Now(), processorTime(b)
+				b.ReportMetric((cpuTime(b) - used).Seconds(), "add-cpu-s")
+				at, used = time.Now(), cpuTime(b)
 				if err := sink.Fetch(b.Context(), dataPin(root), []peer.AddrInfo{info(source)}, nil, nil); err != nil {
 					b.Fatal(err)
 				}
 				b.ReportMetric(size/1e6/time.Since(at).Seconds(), "fetch-MB/s")
-				b.ReportMetric((processorTime(b) - used).Seconds(), "fetch-cpu-s")
+				b.ReportMetric((cpuTime(b) - used).Seconds(), "fetch-cpu-s")
 			}
 		})
 	}
@@ -60,7 +60,7 @@ func BenchmarkFetch(b *testing.B) {
 	root := added.RootCid()
 	for b.Loop() {
 		sink := start(b, testConfig(b))
-		acquaint(source, sink)
+		joinCluster(source, sink)
 		const copying = "/copying"
 		source.ops.current().core.PeerHost.SetStreamHandler(copying, func(s network.Stream) {
 			data := make([]byte, 1<<20)
@@ -78,7 +78,7 @@ func BenchmarkFetch(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		at, used := time.Now(), processorTime(b)
+		at, used := time.Now(), cpuTime(b)
 		s, err := host.NewStream(b.Context(), source.ID(), copying)
 		if err != nil {
 			b.Fatal(err)
@@ -88,19 +88,19 @@ func BenchmarkFetch(b *testing.B) {
 		}
 		copied := time.Since(at)
 		b.ReportMetric(size/1e6/copied.Seconds(), "stream-MB/s")
-		b.ReportMetric((processorTime(b) - used).Seconds(), "stream-cpu-s")
+		b.ReportMetric((cpuTime(b) - used).Seconds(), "stream-cpu-s")
 
-		at, used = time.Now(), processorTime(b)
+		at, used = time.Now(), cpuTime(b)
 		if err := sink.Fetch(b.Context(), dataPin(root), []peer.AddrInfo{info(source)}, nil, nil); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(size/1e6/time.Since(at).Seconds(), "fetch-MB/s")
-		b.ReportMetric((processorTime(b) - used).Seconds(), "fetch-cpu-s")
+		b.ReportMetric((cpuTime(b) - used).Seconds(), "fetch-cpu-s")
 		b.ReportMetric(copied.Seconds()/time.Since(at).Seconds(), "of-stream")
 	}
 }
 
-// BenchmarkIdle tells the memory of three nodes in one process at rest.
+// BenchmarkIdle reports the memory of three idle nodes in one process.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		var infos []peer.AddrInfo

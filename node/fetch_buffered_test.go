@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// sender is a fetcher that has all blocks at once.
+// sender is a fetcher that delivers the blocks in its channel.
 type sender chan blocks.Block
 
 func (s sender) GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error) { return s, nil }
 
-// What has come and waits counts as held, until its session ends.
-func TestArrivalsAreHeld(t *testing.T) {
+// Received blocks count as buffered until they are written or the session ends.
+func TestArrivalsCountAsBuffered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c counters
 		buffered, received := c.newBufferGauge(), make(sender, 5)
@@ -31,7 +31,7 @@ func TestArrivalsAreHeld(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if got := c.buffered.Load(); got != 3003 { // two wait, and one for room
+		if got := c.buffered.Load(); got != 3003 { // two are queued, and one is blocked on the channel
 			t.Errorf("%d bytes are held, want 3003", got)
 		}
 		cancel()
@@ -42,22 +42,22 @@ func TestArrivalsAreHeld(t *testing.T) {
 	})
 }
 
-// However a fetch ends, nothing of it counts as held any more.
-func TestNothingIsHeldAfterFetches(t *testing.T) {
+// However a fetch ends, none of its bytes stay counted as buffered.
+func TestNothingBufferedAfterFetches(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.PinMost = 6 << 20
 	a, b := start(t, testConfig(t)), start(t, c)
-	acquaint(a, b)
+	joinCluster(a, b)
 	for _, end := range []struct {
 		name  string
 		size  int
-		after uint64 // bytes, when it is called off
+		after uint64 // cancel after this many bytes
 		fails bool
 	}{{"done", 4 << 20, 0, false}, {"too large", 16 << 20, 0, true}, {"called off", 5 << 20, 1 << 20, true}} {
 		data := random(t, end.size)
 		pin := dataPin(add(t, a, data, "pin=false"))
-		if end.after > 0 { // it never comes to its end
+		if end.after > 0 { // make sure that it cannot complete
 			if err := a.ops.open.store.Delete(ctx, blockrepo.Key(rawBlock(t, data[:256<<10]).Cid())); err != nil {
 				t.Fatal(err)
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// everyBlock is what a node has in its store.
+// everyBlock returns all blocks in a node's store.
 func everyBlock(t *testing.T, n *Node) (all []blocks.Block) {
 	t.Helper()
 	for c, err := range n.ops.open.blocks(t.Context()) {
@@ -30,8 +30,8 @@ func everyBlock(t *testing.T, n *Node) (all []blocks.Block) {
 	return all
 }
 
-// lacks are the blocks that a node does not have.
-func lacks(t *testing.T, n *Node, all []blocks.Block) (missing []blocks.Block) {
+// missingBlocks returns the blocks that a node does not have.
+func missingBlocks(t *testing.T, n *Node, all []blocks.Block) (missing []blocks.Block) {
 	t.Helper()
 	for _, b := range all {
 		if _, err := n.LocalBlock(t.Context(), b.Cid()); api.CodeOf(err) == api.CodeNotFound {
@@ -43,17 +43,17 @@ func lacks(t *testing.T, n *Node, all []blocks.Block) (missing []blocks.Block) {
 	return missing
 }
 
-// TestHolderDies: the only holder ends when half of a pin has come. The fetch goes on with a
-// node that comes up later, and has only the blocks that are still missing.
+// If the only holder stops halfway, the fetch continues from a node that starts later and has only
+// the missing blocks.
 func TestHolderDies(t *testing.T) {
 	first, die := startStoppable(t, testConfig(t))
-	const leaves = 1000 // more than are written at a time
+	const leaves = 1000 // more than one write batch
 	pin := dataPin(add(t, first, random(t, leaves<<10), "pin=false&chunker=size-1024"))
 	all := everyBlock(t, first)
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 300*time.Millisecond, 1000
 	sink, second := start(t, c), start(t, testConfig(t))
-	acquaint(first, sink)
+	joinCluster(first, sink)
 
 	var rest []blocks.Block
 	var total uint64
@@ -62,11 +62,11 @@ func TestHolderDies(t *testing.T) {
 			return
 		}
 		die()
-		rest = lacks(t, sink, all)
+		rest = missingBlocks(t, sink, all)
 		if err := second.PutBlocks(t.Context(), rest); err != nil {
 			t.Error(err)
 		}
-		acquaint(sink, second)
+		joinCluster(sink, second)
 	}, nil); err != nil {
 		t.Fatal(err)
 	}

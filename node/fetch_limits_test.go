@@ -11,14 +11,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// A pin that turns out to be larger than is fetched for one stops there, says so, and costs
-// nothing when it is tried again. What is here as a whole is never too large.
-func TestLargestPin(t *testing.T) {
+// A fetch stops with too_large at the size limit, and a retry downloads nothing. A pin that is
+// already complete is never too large.
+func TestPinSizeLimit(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.PinMost = 2 << 20
 	a, b := start(t, testConfig(t)), start(t, c)
-	acquaint(a, b)
+	joinCluster(a, b)
 	const size = 8 << 20
 	root := add(t, a, random(t, size), "pin=false")
 	for range 2 {
@@ -37,14 +37,14 @@ func TestLargestPin(t *testing.T) {
 	}
 }
 
-// What is pinned here was whole: it is mended whatever its size. Where only its root was
-// pinned, the rest is new, and has the limit.
-func TestLargePinsAreMended(t *testing.T) {
+// An existing pin is repaired regardless of its size. If only its root was pinned, the rest is
+// subject to the limit.
+func TestLargePinsAreRepaired(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.PinMost = 2 << 20
 	a, b := start(t, testConfig(t)), start(t, c)
-	acquaint(a, b)
+	joinCluster(a, b)
 	data := random(t, 8<<20)
 	pin := dataPin(add(t, a, data, "pin=false"))
 	add(t, b, data, "pin=false")
@@ -70,13 +70,13 @@ func TestLargePinsAreMended(t *testing.T) {
 	}
 }
 
-// What is fetched within a budget is whole, and takes the time that it must.
-func TestFetchWithinBudget(t *testing.T) {
+// A rate-limited fetch completes and takes as long as the limit implies.
+func TestFetchRateLimit(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.FetchRate = 4 << 20
 	a, b := start(t, testConfig(t)), start(t, c)
-	acquaint(a, b)
+	joinCluster(a, b)
 	large := add(t, a, random(t, 3<<20), "pin=false")
 	small := add(t, a, random(t, 1000), "pin=false")
 	for _, root := range []api.Pin{dataPin(large), dataPin(small)} {
@@ -95,12 +95,12 @@ func TestFetchWithinBudget(t *testing.T) {
 	}
 }
 
-// A fetch that waits for its turn says so, and ends when it is called off.
-func TestFetchWaitsNoLongerThanWanted(t *testing.T) {
+// A fetch that waits for the rate limit reports progress and can be cancelled.
+func TestRateLimitedFetchCanBeCancelled(t *testing.T) {
 	c := testConfig(t)
 	c.FetchRate = 64 << 10
 	a, b := start(t, testConfig(t)), start(t, c)
-	acquaint(a, b)
+	joinCluster(a, b)
 	root := add(t, a, random(t, 8<<20), "pin=false")
 	ctx, cancel := context.WithCancel(testContext(t))
 	defer cancel()

@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// lending is a way to ask a node that this one has no other connection with. It breaks off after
-// so many blocks; below 0 never.
+// lending returns a Config.Lend that reads directly from a node. It fails after limit blocks, or
+// never if limit is negative.
 func lending(from *Node, limit int64) (func(context.Context, peer.ID, []cid.Cid) iter.Seq2[blocks.Block, error], *atomic.Int64) {
 	var given atomic.Int64
 	return func(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
@@ -57,7 +57,7 @@ func lending(from *Node, limit int64) (func(context.Context, peer.ID, []cid.Cid)
 	}, &given
 }
 
-// A pin comes whole from a member, without any connection of the nodes.
+// A pin is fetched completely from a member without a swarm connection.
 func TestFetchFromMember(t *testing.T) {
 	source := start(t, testConfig(t))
 	root := add(t, source, random(t, 20<<20), "pin=false")
@@ -65,7 +65,7 @@ func TestFetchFromMember(t *testing.T) {
 	var given *atomic.Int64
 	c.Lend, given = lending(source, -1)
 	sink := start(t, c)
-	sink.Peer([]peer.AddrInfo{{ID: source.ID()}}) // at no address
+	sink.Peer([]peer.AddrInfo{{ID: source.ID()}}) // no address, so bitswap cannot connect
 	if err := sink.Fetch(testContext(t), dataPin(root), []peer.AddrInfo{{ID: source.ID()}}, nil, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestFetchFromMember(t *testing.T) {
 	}
 }
 
-// A slow member is left to bitswap, and asked again where that brings nothing.
+// A slow member is left to bitswap, and used again if bitswap stalls.
 func TestFetchFromSlowMember(t *testing.T) {
 	source := start(t, testConfig(t))
 	root := add(t, source, random(t, 16<<20), "pin=false")
@@ -91,14 +91,14 @@ func TestFetchFromSlowMember(t *testing.T) {
 		}
 	}
 	sink := start(t, c)
-	sink.Peer([]peer.AddrInfo{{ID: source.ID()}}) // at no address
+	sink.Peer([]peer.AddrInfo{{ID: source.ID()}}) // no address, so bitswap cannot connect
 	if err := sink.Fetch(testContext(t), dataPin(root), []peer.AddrInfo{{ID: source.ID()}}, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// What a member does not give, because it breaks off or has only a part, comes over bitswap.
-func TestFetchFromMemberThatBreaksOff(t *testing.T) {
+// Blocks that a member fails to send, or does not have, are fetched over bitswap.
+func TestFetchFromFailingMember(t *testing.T) {
 	source, part := start(t, testConfig(t)), start(t, testConfig(t))
 	root := add(t, source, random(t, 20<<20), "pin=false")
 	top, err := source.LocalBlock(t.Context(), root)
@@ -131,10 +131,10 @@ func TestFetchFromMemberThatBreaksOff(t *testing.T) {
 	}
 }
 
-// member is a holder without a node, which notes what it is asked for.
+// member is a fake holder that records its requests.
 type member struct {
 	blocks []blocks.Block
-	// before, unless nil, is called before a block is given, and may wait; false ends the answer.
+	// before, if set, is called before each block is sent. It may block; false ends the response.
 	before func(context.Context, blocks.Block) bool
 
 	mu       sync.Mutex
@@ -143,7 +143,7 @@ type member struct {
 
 func (*member) infos() []peer.AddrInfo { return []peer.AddrInfo{{ID: "member"}} }
 
-// lendTo starts a node that knows of this member and nobody else.
+// lendTo starts a node whose only member is m.
 func (m *member) lendTo(t *testing.T, c Config) (n *Node, stop func()) {
 	t.Helper()
 	c.Lend, c.StallTimeout = m.lend, time.Minute
@@ -175,7 +175,7 @@ func (m *member) asked() [][]cid.Cid {
 	return slices.Clone(m.requests)
 }
 
-// parent is a block that links to others, in their order.
+// parent returns a block that links to children, in order.
 func parent(t *testing.T, children ...blocks.Block) blocks.Block {
 	t.Helper()
 	links := make([]cid.Cid, len(children))
@@ -185,9 +185,8 @@ func parent(t *testing.T, children ...blocks.Block) blocks.Block {
 	return protobufBlock(t, links...)
 }
 
-// A node that is stopped in the middle of a fetch asks, after its next start, for what it
-// lacks and for nothing else; also when it has collected garbage in between.
-func TestFetchGoesOnAfterRestart(t *testing.T) {
+// After a restart, an interrupted fetch requests only the missing blocks, even if GC ran in between.
+func TestFetchResumesAfterRestart(t *testing.T) {
 	var all, inner []blocks.Block
 	for i := range 4 {
 		var leaves []blocks.Block
@@ -242,14 +241,14 @@ func TestFetchGoesOnAfterRestart(t *testing.T) {
 	if requested := slices.Concat(second.asked()...); len(requested) != len(all)-before || total != uint64(len(all)) {
 		t.Errorf("with %d blocks of %d it asked for %d more, and counts %d", before, len(all), len(requested), total)
 	}
-	if missing := lacks(t, again, all); len(missing) > 0 {
+	if missing := missingBlocks(t, again, all); len(missing) > 0 {
 		t.Errorf("%d blocks are missing", len(missing))
 	}
 }
 
-// That blocks are read in a series gets to the packs, through all that Kubo puts between: one is
-// open from block to block, and none when the borrower has had enough.
-func TestLendingKeepsThePackOpen(t *testing.T) {
+// The prefetcher reaches the packs through Kubo's wrappers: a pack stays open between blocks and is
+// closed when the reader stops.
+func TestLentBlocksKeepsPackOpen(t *testing.T) {
 	c := testConfig(t)
 	source := start(t, c)
 	var wanted []api.Cid
@@ -269,7 +268,7 @@ func TestLendingKeepsThePackOpen(t *testing.T) {
 		during = openPacks(t, c.Dir)
 		break
 	}
-	if after := openPacks(t, c.Dir); during <= after || after > 2 { // the one that is written has two
+	if after := openPacks(t, c.Dir); during <= after || after > 2 { // the active pack has two descriptors
 		t.Errorf("packs are open %d times while it lends, and %d times afterwards", during, after)
 	}
 }

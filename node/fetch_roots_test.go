@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// Roots that are waited for at the same time are one batch, as far as it has room.
-func TestRootsAreGathered(t *testing.T) {
+// Concurrent root requests form one batch, up to its size limit.
+func TestRootsAreBatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRootBatcher()
 		const beyond = 100
@@ -27,8 +27,8 @@ func TestRootsAreGathered(t *testing.T) {
 	})
 }
 
-// The small pins of a batch cost their holder one request. What a batch has depends on the clock,
-// so the test gathers it: TestRootsAreGathered has that part.
+// A batch of small pins costs its holder one request. Batching depends on timing, so this test
+// builds the batch itself; see TestRootsAreBatched.
 func TestSmallPinsShareRequest(t *testing.T) {
 	const count = 100
 	var all []blocks.Block
@@ -43,7 +43,7 @@ func TestSmallPinsShareRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	batcher := sink.roots
-	for range maxRootBatches { // so that the node gathers no batch itself
+	for range maxRootBatches { // keep the node from starting batches
 		batcher.slots <- struct{}{}
 	}
 	defer runNode(t, sink)()

@@ -17,19 +17,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// BenchmarkUpdate pins a DAG of a million small blocks (DAG_BLOCKS), and then one of which a
-// single leaf is another: as any new pin, and as an update of the first. Run with -benchtime=1x.
+// BenchmarkUpdate pins a DAG of a million small blocks (DAG_BLOCKS), and then one that differs in a
+// single leaf, both as a new pin and as an update. Run with -benchtime=1x.
 func BenchmarkUpdate(b *testing.B) {
 	leaves := sizeFrom("DAG_BLOCKS", 1_000_000)
 	n := start(b, testConfig(b))
 	before, after := wideDAG(b, n, leaves, -1), wideDAG(b, n, leaves, leaves/2)
 	fetch := func(pin api.Pin, unit string) {
-		at, used := time.Now(), processorTime(b)
+		at, used := time.Now(), cpuTime(b)
 		if err := n.Fetch(b.Context(), pin, nil, nil, nil); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(time.Since(at).Seconds(), unit+"-s")
-		b.ReportMetric((processorTime(b) - used).Seconds(), unit+"-cpu-s")
+		b.ReportMetric((cpuTime(b) - used).Seconds(), unit+"-cpu-s")
 	}
 	for b.Loop() {
 		fetch(dataPin(before), "first")
@@ -37,12 +37,12 @@ func BenchmarkUpdate(b *testing.B) {
 			b.Fatal(err)
 		}
 		fetch(dataPin(after), "anew")
-		at, used := time.Now(), processorTime(b)
+		at, used := time.Now(), cpuTime(b)
 		if err := n.FetchUpdate(b.Context(), updatePin(before, after), api.Amount{}, nil, nil, nil); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(time.Since(at).Seconds(), "update-s")
-		b.ReportMetric((processorTime(b) - used).Seconds(), "update-cpu-s")
+		b.ReportMetric((cpuTime(b) - used).Seconds(), "update-cpu-s")
 	}
 }
 
@@ -52,7 +52,7 @@ func updatePin(from, to cid.Cid) api.Pin {
 	return pin
 }
 
-// fetched is how much a fetch says that a pin has.
+// fetched returns the pin size that a fetch reports.
 func fetched(t *testing.T, fetch func(progress func(blocks, bytes uint64)) error) (out api.Amount) {
 	t.Helper()
 	if err := fetch(func(blocks, bytes uint64) { out.Blocks, out.Bytes = blocks, bytes }); err != nil {
@@ -61,11 +61,11 @@ func fetched(t *testing.T, fetch func(progress func(blocks, bytes uint64)) error
 	return out
 }
 
-// TestUpdate: what an updated pin has in common with the one that it was made from stays,
-// whoever lets go of that one meanwhile, and is counted.
+// The blocks that an update shares with its base pin are counted, and are kept even if the base is
+// unpinned meanwhile.
 func TestUpdate(t *testing.T) {
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
+	joinCluster(a, b)
 	ctx, holders := testContext(t), []peer.AddrInfo{info(a)}
 	const leaves = 174 * 20
 	before, after := wideDAG(t, a, leaves, -1), wideDAG(t, a, leaves, leaves/2)
@@ -78,14 +78,14 @@ func TestUpdate(t *testing.T) {
 	received := b.Stats().FetchedCount
 	is := fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return b.FetchUpdate(ctx, updatePin(before, after), was, holders, progress, func(ctx context.Context) error {
-			// The root alone is here.
+			// Only the root is local.
 			if err := b.Unpin(ctx, []cid.Cid{before}); err != nil {
 				return err
 			}
 			return b.GC(ctx, func(key api.RepoGCKey) { t.Error("collected", key.Key) })
 		})
 	})
-	if is != was { // one leaf is another, as large
+	if is != was { // the changed leaf has the same size
 		t.Errorf("%+v became %+v", was, is)
 	}
 	if received = b.Stats().FetchedCount - received; received != 3 {
@@ -96,10 +96,10 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// TestUpdateOfHurt: a pin that is not whole, or is none, is no ground to leave anything out.
-func TestUpdateOfHurt(t *testing.T) {
+// An update skips nothing if its base pin is incomplete or not pinned.
+func TestUpdateOfIncompleteBase(t *testing.T) {
 	const leaves = 174 * 3
-	leaf := merkledag.NewRawNode(make([]byte, 64)).Cid() // both have it
+	leaf := merkledag.NewRawNode(make([]byte, 64)).Cid() // shared by both
 	remove := func(n *Node) error { return n.ops.current().core.Blockstore.DeleteBlock(t.Context(), leaf) }
 	lose := func(n *Node, pinned cid.Cid) error {
 		if err := remove(n); err != nil {
@@ -139,9 +139,9 @@ func TestUpdateOfHurt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := start(t, testConfig(t)), start(t, testConfig(t))
-			acquaint(a, b)
+			joinCluster(a, b)
 			ctx, holders := testContext(t), []peer.AddrInfo{info(a)}
-			before, after := wideDAG(t, a, leaves, -1), wideDAG(t, a, leaves+174, -1) // nothing went
+			before, after := wideDAG(t, a, leaves, -1), wideDAG(t, a, leaves+174, -1) // no block is dropped
 			if err := errors.Join(b.Fetch(ctx, dataPin(before), holders, nil, nil), b.Pin(ctx, []api.Pin{dataPin(before)})); err != nil {
 				t.Fatal(err)
 			}
@@ -158,9 +158,9 @@ func TestUpdateOfHurt(t *testing.T) {
 	}
 }
 
-// TestUpdateToLess: where nearly all is gone, no more of that is looked at than a bound, and
-// like any long work it waits for its turn and can be ended.
-func TestUpdateToLess(t *testing.T) {
+// An update that drops nearly everything visits a bounded number of dropped blocks, waits for its
+// permit, and can be cancelled.
+func TestUpdateDroppingMostBlocks(t *testing.T) {
 	ctx, n := testContext(t), start(t, testConfig(t))
 	folder := func(entries ...ipld.Node) ipld.Node {
 		node := merkledag.NodeWithData(nil)
@@ -177,7 +177,7 @@ func TestUpdateToLess(t *testing.T) {
 		}
 		return node
 	}
-	// Leaves are looked at each time, so few do for many.
+	// Leaves are visited once per link, so two are enough.
 	x, y := merkledag.NewRawNode([]byte("x")), merkledag.NewRawNode([]byte("y"))
 	if err := n.PutBlocks(ctx, []blocks.Block{x, y}); err != nil {
 		t.Fatal(err)
@@ -204,7 +204,7 @@ func TestUpdateToLess(t *testing.T) {
 	reports, turns := 0, 0
 	is := fetched(t, func(progress func(blocks, bytes uint64)) error {
 		return n.FetchUpdate(ctx, updatePin(before, after), was, nil, func(blocks, bytes uint64) {
-			reports++ // each 256 blocks
+			reports++ // every 256 blocks
 			progress(blocks, bytes)
 		}, func(context.Context) error {
 			turns++
@@ -225,8 +225,8 @@ func TestUpdateToLess(t *testing.T) {
 	}
 }
 
-// wideDAG writes so many leaves below nodes of 174 links each, as a file has them. The
-// leaf of the number changed is unlike that of every other DAG.
+// wideDAG writes a file-like DAG with 174 links per inner block. The leaf at index changed differs
+// from that of every other DAG.
 func wideDAG(t testing.TB, n *Node, leaves, changed int) cid.Cid {
 	t.Helper()
 	var batch []blocks.Block

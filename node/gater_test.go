@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-var doors = map[string]string{
+var transports = map[string]string{
 	"tcp":       "/ip4/127.0.0.1/tcp/0",
 	"websocket": "/ip4/127.0.0.1/tcp/0/ws",
 	"quic":      "/ip4/127.0.0.1/udp/0/quic-v1",
 }
 
-// foreign is a node that would gladly connect with whomever it is given.
+// foreign starts a node that accepts connections with others.
 func foreign(t *testing.T, listen string, others ...*Node) *Node {
 	c := testConfig(t)
 	c.SwarmListen, c.StallTimeout, c.StallLimit = []string{listen}, 300*time.Millisecond, 2
@@ -33,12 +33,10 @@ func foreign(t *testing.T, listen string, others ...*Node) *Node {
 	return start(t, c)
 }
 
-// TestForeignNodeIsRefused has a node that is no member's dial a private node,
-// with every transport: no connection comes to be, and no block leaves. As soon
-// as it is a member's, both are as between any members; and when it is no more,
-// it is turned out.
+// On every transport, a non-member cannot connect to a private node or fetch from it. It can once
+// it is a member, and is disconnected when it is removed.
 func TestForeignNodeIsRefused(t *testing.T) {
-	for name, listen := range doors {
+	for name, listen := range transports {
 		t.Run(name, func(t *testing.T) {
 			ctx := testContext(t)
 			c := testConfig(t)
@@ -51,7 +49,7 @@ func TestForeignNodeIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 3 {
-				// The one that dials may take itself to be connected for a moment.
+				// The dialler may briefly consider itself connected.
 				_ = other.ops.open.core.PeerHost.Connect(ctx, info(n))
 			}
 			if err := other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil); !errors.Is(err, api.ErrUnavailable) {
@@ -64,7 +62,7 @@ func TestForeignNodeIsRefused(t *testing.T) {
 				t.Errorf("%d connections came to be", got)
 			}
 
-			acquaint(n, other)
+			joinCluster(n, other)
 			waitConnected(t, ctx, n, other.ID())
 			waitConnected(t, ctx, other, n.ID())
 			if err := other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil); err != nil {
@@ -84,25 +82,25 @@ func TestForeignNodeIsRefused(t *testing.T) {
 	}
 }
 
-// TestNewMemberComesInSoon has a member dial one that has not heard of it yet.
-func TestNewMemberComesInSoon(t *testing.T) {
+// A new member connects promptly although its first dials were refused.
+func TestNewMemberConnectsPromptly(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	lower, higher := a, b
 	if b.ID() < a.ID() {
 		lower, higher = b, a
 	}
-	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused on this side
+	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused by the dialler
 	lower.Peer([]peer.AddrInfo{info(higher)})
-	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused on the other
+	_ = lower.ops.open.core.PeerHost.Connect(ctx, info(higher)) // refused by the listener
 	higher.Peer([]peer.AddrInfo{info(lower)})
 	waitConnected(t, ctx, higher, lower.ID())
 }
 
-// TestAdmittedNodes lets in who is named in the config, and none else.
+// Only the nodes named in the config are admitted.
 func TestAdmittedNodes(t *testing.T) {
 	ctx := testContext(t)
-	friend := foreign(t, doors["tcp"])
+	friend := foreign(t, transports["tcp"])
 	c := testConfig(t)
 	c.Admit = []peer.ID{friend.ID()}
 	n := start(t, c)
@@ -111,7 +109,7 @@ func TestAdmittedNodes(t *testing.T) {
 	if err := friend.PutBlocks(ctx, []blocks.Block{blk}); err != nil {
 		t.Fatal(err)
 	}
-	n.Peer(nil) // members or not
+	n.Peer(nil) // independent of membership
 	if err := n.Fetch(ctx, dataPin(blk.Cid()), []peer.AddrInfo{info(friend)}, nil, nil); err != nil {
 		t.Errorf("from a node that is admitted: %v", err)
 	}
@@ -126,13 +124,13 @@ func TestAdmittedNodes(t *testing.T) {
 	}
 }
 
-// TestRefusalsSayWhy asks a private node to connect with a foreign one.
-func TestRefusalsSayWhy(t *testing.T) {
+// The errors for connecting to a non-member give the reason.
+func TestRefusalsGiveReason(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 200*time.Millisecond, 1
 	n := start(t, c)
-	other := foreign(t, doors["tcp"], n)
+	other := foreign(t, transports["tcp"], n)
 	address := other.Addresses()[0].String()
 	code, body := rpc(t, n, "swarm/connect?arg="+url.QueryEscape(address))
 	if code != http.StatusForbidden || !strings.Contains(body, "ipfs.public is false") || !strings.Contains(body, other.ID().String()) {
@@ -154,7 +152,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 	}
 }
 
-// connections are the events of a node's swarm.
+// connections records the events of a node's swarm.
 type connections struct {
 	network network.Network
 	opened  chan peer.ID
@@ -166,7 +164,7 @@ func watchConnections(n *Node) *connections {
 	return c
 }
 
-// seen is how many connections with a peer have been opened since it was asked.
+// seen returns how many connections with a peer were opened since watching began.
 func (c *connections) seen(id peer.ID) int {
 	var all []peer.ID
 	for len(c.opened) > 0 {
@@ -175,7 +173,7 @@ func (c *connections) seen(id peer.ID) int {
 	return len(slices.DeleteFunc(all, func(p peer.ID) bool { return p != id }))
 }
 
-// gone is closed when the last connection with a peer has ended.
+// gone returns a channel that is closed when the last connection with a peer ends.
 func (c *connections) gone(id peer.ID) <-chan struct{} {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.network.Notify(&network.NotifyBundle{DisconnectedF: func(nw network.Network, conn network.Conn) {

@@ -27,8 +27,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// TestGatewayDenies: what a denylist names is refused in every form, also beneath
-// other content, and what has begun is broken off.
+// Denied content is refused in every format and below other content, and a response that has begun is
+// aborted.
 func TestGatewayDenies(t *testing.T) {
 	holder := start(t, testConfig(t))
 	large := random(t, 300_000)
@@ -83,7 +83,7 @@ func TestGatewayDenies(t *testing.T) {
 				t.Errorf("fetch %t, %s: %s, %v, %v %.100s", fetch, test.path, response.Status, err, response.Header, body)
 			}
 		}
-		// A whole DAG with something denied in it.
+		// A CAR export that contains a denied block.
 		response, err := http.Get(server.URL + "/ipfs/" + root + "?format=car")
 		if err == nil {
 			_, err = io.Copy(io.Discard, response.Body)
@@ -95,8 +95,8 @@ func TestGatewayDenies(t *testing.T) {
 	}
 }
 
-// TestGatewayReadsFoldersOnce: what leads to a file is read from other peers once.
-func TestGatewayReadsFoldersOnce(t *testing.T) {
+// The directories on a path are read from other peers only once.
+func TestGatewayReadsDirectoriesOnce(t *testing.T) {
 	holder, config := start(t, testConfig(t)), testConfig(t)
 	config.GatewayFetch = false
 	n := start(t, config)
@@ -104,7 +104,7 @@ func TestGatewayReadsFoldersOnce(t *testing.T) {
 	if code, body := rpc(t, holder, "files/cp?parents=true&arg=/ipfs/"+file.String()+"&arg=/1/2/3/4/5/6/7/8/file"); code != http.StatusOK {
 		t.Fatal(body)
 	}
-	root := folderOf(t, holder, "/1")
+	root := dirCid(t, holder, "/1")
 	var mu sync.Mutex
 	requested := map[cid.Cid]int{}
 	read := readingFrom(holder)()
@@ -138,8 +138,7 @@ func TestGatewayReadsFoldersOnce(t *testing.T) {
 	}
 }
 
-// TestGatewayAsProxy: a client that has the gateway as its HTTP proxy reaches
-// subdomains that no DNS knows, whether it asks for a tunnel or not.
+// A client that uses the gateway as its HTTP proxy reaches subdomains without DNS, with or without CONNECT.
 func TestGatewayAsProxy(t *testing.T) {
 	n := start(t, testConfig(t))
 	host := add(t, n, []byte("hello"), "raw-leaves=true").String() + ".ipfs.localhost"
@@ -176,9 +175,8 @@ func TestGatewayAsProxy(t *testing.T) {
 	}
 }
 
-// TestGatewayRangeBesideAHole: a range of a file can be had while another part of it
-// cannot, and the whole file is not passed off as complete.
-func TestGatewayRangeBesideAHole(t *testing.T) {
+// A range of a file is served although another part is missing, and the full file does not appear complete.
+func TestGatewayRangeOfIncompleteFile(t *testing.T) {
 	holder, config := start(t, testConfig(t)), testConfig(t)
 	config.GatewayFetch = false
 	n := start(t, config)
@@ -204,7 +202,7 @@ func TestGatewayRangeBesideAHole(t *testing.T) {
 	defer server.Close()
 	for _, test := range []struct {
 		part     string
-		from, to int // bytes; to 0: it cannot be had
+		from, to int // byte offsets; to is 0 if the range is unavailable
 	}{{"bytes=10-19", 10, 20}, {"bytes=131072-131081", 131072, 131082}, {"bytes=65530-65540", 0, 0}, {"bytes=70000-70010", 0, 0}, {"", 0, 0}} {
 		r, err := http.NewRequest(http.MethodGet, server.URL+"/ipfs/"+file, nil)
 		if err != nil {
@@ -226,7 +224,7 @@ func TestGatewayRangeBesideAHole(t *testing.T) {
 	}
 }
 
-// TestGatewayPathInOneBlock: a path through maps in a large block is cheap, or refused.
+// A path through nested maps in a large block is either cheap or refused.
 func TestGatewayPathInOneBlock(t *testing.T) {
 	n := start(t, testConfig(t))
 	const depth = 300

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// readingFrom reads blocks of another node, as a peer does of the others.
+// readingFrom returns a Reading of another node's blocks.
 func readingFrom(n *Node) func() contract.Reading {
 	return func() contract.Reading {
 		return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
@@ -41,7 +41,7 @@ func readingFrom(n *Node) func() contract.Reading {
 	}
 }
 
-// site puts a folder with index.html, a large file and a folder into a node.
+// site adds a directory with index.html, a large file and a subdirectory.
 func site(t *testing.T, n *Node, large []byte) (root string) {
 	t.Helper()
 	call := func(command string) string {
@@ -56,11 +56,11 @@ func site(t *testing.T, n *Node, large []byte) (root string) {
 	call("files/mkdir?parents=true&cid-version=1&arg=/site/sub")
 	call("files/cp?arg=/ipfs/" + page + "&arg=/site/index.html")
 	call("files/cp?arg=/ipfs/" + file + "&arg=/site/sub/large.bin")
-	return folderOf(t, n, "/site")
+	return dirCid(t, n, "/site")
 }
 
-// folderOf is the CID of a folder in the node's tree of files.
-func folderOf(t *testing.T, n *Node, path string) string {
+// dirCid returns the CID of an MFS directory.
+func dirCid(t *testing.T, n *Node, path string) string {
 	t.Helper()
 	code, body := rpc(t, n, "files/stat?arg="+path)
 	var stat struct{ Hash string }
@@ -74,8 +74,7 @@ func folderOf(t *testing.T, n *Node, path string) string {
 	return cid.NewCidV1(c.Type(), c.Hash()).String()
 }
 
-// TestGatewayForms asks a node that has nothing in each way that the
-// specifications of gateways have.
+// TestGatewayForms requests remote content in every form of the gateway specifications.
 func TestGatewayForms(t *testing.T) {
 	holder, config := start(t, testConfig(t)), testConfig(t)
 	config.GatewayFetch, config.GatewayDomains = false, []string{"dweb.example"}
@@ -111,7 +110,7 @@ func TestGatewayForms(t *testing.T) {
 		name, method, host, path string
 		headers                  []string
 		status                   int
-		header, value            string // of the answer
+		header, value            string // response header
 		body                     []byte // nil: any
 	}{
 		{"path", "GET", ip, file, nil, 200, "Cache-Control", "public, max-age=29030400, immutable", large},
@@ -138,7 +137,7 @@ func TestGatewayForms(t *testing.T) {
 		}
 	}
 
-	// What is asked for without trust is compared with its CID by whoever asks.
+	// Trustless responses must verify against their CIDs.
 	raw, data := ask("GET", ip, "/ipfs/"+root+"?format=raw")
 	c, err := cid.Decode(root)
 	if err != nil {
@@ -155,7 +154,7 @@ func TestGatewayForms(t *testing.T) {
 		}
 		got := 0
 		for {
-			b, err := reader.Next() // compares
+			b, err := reader.Next() // verifies the block
 			if err == io.EOF {
 				break
 			}
@@ -171,13 +170,13 @@ func TestGatewayForms(t *testing.T) {
 			t.Errorf("CAR%s: %d blocks, want %d", query, got, want)
 		}
 	}
-	// Visitors fill no disk.
+	// Gateway requests store nothing.
 	if _, err := n.LocalBlock(t.Context(), c); err == nil {
 		t.Error("what was asked for stays")
 	}
 }
 
-// indexOf is the CID of a folder's index.html.
+// indexOf returns the CID of a directory's index.html.
 func indexOf(t *testing.T, n *Node, root string) string {
 	t.Helper()
 	c, err := n.Resolve(t.Context(), api.Path("/ipfs/"+root+"/index.html"))
@@ -187,7 +186,7 @@ func indexOf(t *testing.T, n *Node, root string) string {
 	return c.String()
 }
 
-// TestGatewayEndsWhatItCannotComplete: an answer that lacks its end is broken off.
+// An incomplete response is aborted.
 func TestGatewayEndsWhatItCannotComplete(t *testing.T) {
 	holder, config := start(t, testConfig(t)), testConfig(t)
 	config.GatewayFetch = false

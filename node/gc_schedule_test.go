@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestWhenGarbageIsDue(t *testing.T) {
+func TestGCDue(t *testing.T) {
 	const gib = 1 << 30
 	half, nearlyFull, whole := repoUsage{50 * gib, 50 * gib}, repoUsage{91 * gib, 9 * gib}, repoUsage{100 * gib, 0}
 	before := lastGC{sizeAfter: 99*gib + gib/2}
@@ -43,8 +43,8 @@ func TestWhenGarbageIsDue(t *testing.T) {
 	}
 }
 
-// A full disk of which all is needed is left alone for longer and longer.
-func TestRestAfterVainCollections(t *testing.T) {
+// GC backs off on a full disk that has no garbage.
+func TestGCBackoff(t *testing.T) {
 	full := repoUsage{1000, 0}
 	var last lastGC
 	var rests []time.Duration
@@ -63,8 +63,8 @@ func TestRestAfterVainCollections(t *testing.T) {
 	}
 }
 
-// TestTurn: garbage that is due waits for the node's turn, which ends when it is gone.
-func TestTurn(t *testing.T) {
+// Scheduled GC waits for Config.Turn, and ends its turn when it is done.
+func TestGCWaitsForTurn(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.GCPeriod, c.GCWatermark, c.StorageMax = time.Millisecond, 1, 64<<20
@@ -104,10 +104,10 @@ func TestTurn(t *testing.T) {
 	}
 }
 
-// A disk that has come to its reserve is collected at once, and not again while all is needed.
+// A disk at its reserve is collected at once, and not again until there may be garbage.
 func TestFullDiskIsUrgent(t *testing.T) {
 	c := testConfig(t)
-	c.Reserve = 1 << 60 // nothing is left
+	c.Reserve = 1 << 60 // no free space
 	n := start(t, c)
 	now, err := n.gc.usage(testContext(t))
 	if err != nil || !now.full() || now.used == 0 {

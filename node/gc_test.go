@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// codedBlock is a block of some codec.
+// codedBlock returns a block with the given codec.
 func codedBlock(t *testing.T, codec multicodec.Code, hash uint64, data []byte) blocks.Block {
 	t.Helper()
 	c, err := cid.V1Builder{Codec: uint64(codec), MhType: hash}.Sum(data)
@@ -33,9 +33,8 @@ func codedBlock(t *testing.T, codec multicodec.Code, hash uint64, data []byte) b
 	return b
 }
 
-// TestCollectionFollowsCodecs has pins of the user's own, in every codec that
-// Kubo decodes: what they link to is kept. (INV-PINNED)
-func TestCollectionFollowsCodecs(t *testing.T) {
+// GC follows the links of user pins in every codec that Kubo decodes. (INV-PINNED)
+func TestGCFollowsCodecs(t *testing.T) {
 	leaf := rawBlock(t, []byte("leaf"))
 	blob := codedBlock(t, multicodec.GitRaw, multihash.SHA1, []byte("blob 4\x00leaf"))
 	entry := append([]byte("100644 file\x00"), blob.Cid().Hash()[2:]...)
@@ -75,10 +74,9 @@ func TestCollectionFollowsCodecs(t *testing.T) {
 	}
 }
 
-// TestCollectionOfUnknownCodec: below a block that nobody here can decode may be
-// anything. Where the user has pinned it nothing is removed; where the cluster
-// wants it, which can never be fulfilled, it holds nobody up. (INV-PINNED)
-func TestCollectionOfUnknownCodec(t *testing.T) {
+// A block with an unknown codec may link to anything. GC removes nothing if a user pinned it, but
+// proceeds if it is only wanted by the cluster. (INV-PINNED)
+func TestGCWithUnknownCodec(t *testing.T) {
 	unknown := codedBlock(t, multicodec.EthBlock, multihash.SHA2_256, []byte("of another world"))
 	top := protobufBlock(t, unknown.Cid())
 	below := rawBlock(t, []byte("may be what it links to"))
@@ -121,9 +119,8 @@ func TestCollectionOfUnknownCodec(t *testing.T) {
 	}
 }
 
-// TestStrictRootsFirst: a block that a pin needs, and something less does too, is
-// looked at for the pin. Ours rests on a pin of the user's that is gone, and is
-// fetched again, with a hole: what the hole hides is not known. (INV-PINNED)
+// A block reachable from both a pin and a fetch is marked with the pin's strictness, so a missing
+// block below it stops GC. (INV-PINNED)
 func TestStrictRootsFirst(t *testing.T) {
 	ctx := testContext(t)
 	leaf := rawBlock(t, []byte("leaf"))
@@ -149,9 +146,8 @@ func TestStrictRootsFirst(t *testing.T) {
 	}
 }
 
-// TestCollectionReadsStartsOfLeaves: of large pieces of files a collection reads the first
-// bytes alone, also through what Kubo puts around the datastore.
-func TestCollectionReadsStartsOfLeaves(t *testing.T) {
+// GC reads only the first bytes of large leaves, even through Kubo's datastore wrappers.
+func TestGCReadsOnlyLeafHeaders(t *testing.T) {
 	const leaves = 16
 	ctx, r := testContext(t), rand.New(rand.NewPCG(1, 2))
 	n := start(t, testConfig(t))
@@ -179,22 +175,21 @@ func TestCollectionReadsStartsOfLeaves(t *testing.T) {
 	}
 }
 
-// TestPinArrivesDuringCollection: what an add has written is there when its pin comes late,
-// also when the add is forgotten while a collection is at work.
-func TestPinArrivesDuringCollection(t *testing.T) {
+// The blocks of an add survive if its pin arrives late, even if the add expires during a GC run.
+func TestPinArrivesDuringGC(t *testing.T) {
 	ctx, added := testContext(t), rawBlock(t, []byte("added"))
 	var n *Node
 	var end func()
 	requested := 0
 	c := testConfig(t)
 	c.Wanted = always(func(context.Context, func(api.Pin) bool) error {
-		if requested++; requested == 2 { // everybody waits
+		if requested++; requested == 2 { // under the GC lock
 			end()
 			if err := n.recentWrites.AwaitExpiry(ctx); err != nil || n.recentWrites.Has(dag.Key(added.Cid())) {
 				t.Errorf("what was added is not forgotten yet, %v", err)
 			}
 		}
-		return nil // the pin comes a moment later
+		return nil // the pin arrives just after this
 	})
 	n = start(t, c)
 	if err := n.PutBlocks(ctx, []blocks.Block{added, rawBlock(t, []byte("garbage"))}); err != nil {
@@ -216,9 +211,9 @@ func TestPinArrivesDuringCollection(t *testing.T) {
 	}
 }
 
-// While writers wait for a collection it looks at what is new, and not at every pin again. What
-// was pinned or wanted after the first look is kept all the same. (INV-PINNED)
-func TestCollectionLooksAtWhatIsNew(t *testing.T) {
+// Under its lock, GC lists only new pins. Pins made or wanted after the first listing are still
+// kept. (INV-PINNED)
+func TestGCListsOnlyNewPinsUnderLock(t *testing.T) {
 	ctx := testContext(t)
 	leaves := map[string]blocks.Block{}
 	var all []blocks.Block
@@ -238,7 +233,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 				keep(dataPin(root("wanted")))
 				return nil
 			}
-			first = false // the pins were marked by now
+			first = false // the pins are marked by now
 			return errors.Join(n.Pin(ctx, []api.Pin{dataPin(root("ours"))}), n.ops.open.core.Pinning.PinWithMode(ctx, root("the user's"), pinner.Recursive, ""))
 		}
 	}
@@ -251,7 +246,7 @@ func TestCollectionLooksAtWhatIsNew(t *testing.T) {
 		t.Fatalf("all that is wanted was listed %d times, %v", watches, err)
 	}
 	for name, leaf := range leaves {
-		// A block in some hundreds is kept by chance, so only one of the others has to be gone.
+		// The Bloom filter keeps a few blocks by chance, so only one of these has to be removed.
 		if _, err := n.ops.open.read(ctx, leaf.Cid()); err != nil && !strings.Contains(name, "garbage") {
 			t.Errorf("%s: %v", name, err)
 		} else if err != nil {

@@ -12,8 +12,7 @@ import (
 	"testing"
 )
 
-// TestOwnNames: a node without a DHT finds the names that it has published, after
-// a restart, too.
+// A node without a DHT resolves the names it has published, also after a restart.
 func TestOwnNames(t *testing.T) {
 	config := testConfig(t)
 	n, stop := startStoppable(t, config)
@@ -36,7 +35,7 @@ func TestOwnNames(t *testing.T) {
 	stop()
 }
 
-// publish says what a name of this node leads to.
+// publish points one of the node's IPNS names at root.
 func publish(t *testing.T, n *Node, key, root string) (name string) {
 	t.Helper()
 	code, body := rpc(t, n, "name/publish?resolve=false&key="+key+"&arg=/ipfs/"+root)
@@ -54,10 +53,10 @@ func resolves(t *testing.T, when string, n *Node, name, root string) {
 	}
 }
 
-// meet waits until each of some nodes is connected with the others.
-func meet(t *testing.T, nodes ...*Node) {
+// awaitConnected waits until the nodes are connected to one another.
+func awaitConnected(t *testing.T, nodes ...*Node) {
 	t.Helper()
-	acquaint(nodes...)
+	joinCluster(nodes...)
 	for _, n := range nodes {
 		for _, other := range nodes {
 			if n != other {
@@ -72,13 +71,13 @@ const (
 	secondRoot = "bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e"
 )
 
-// TestNamesOfOthers: a name that one node of a cluster has published is found by the
-// others, also when that node is gone, and by one that was not there.
+// Members resolve a name published by another, even after it has stopped and even if they were
+// offline when it was published.
 func TestNamesOfOthers(t *testing.T) {
 	a, stopA := startStoppable(t, testConfig(t))
 	b, stopB := startStoppable(t, testConfig(t))
 	late := start(t, testConfig(t))
-	meet(t, a, b)
+	awaitConnected(t, a, b)
 	name := publish(t, a, "self", firstRoot)
 	resolves(t, "at the other", b, name, firstRoot)
 	publish(t, a, "self", secondRoot)
@@ -88,13 +87,13 @@ func TestNamesOfOthers(t *testing.T) {
 	if code, body := rpc(t, late, "name/resolve?nocache=true&arg="+name); code == http.StatusOK {
 		t.Errorf("a node of no cluster knows it: %s", body)
 	}
-	meet(t, b, late)
+	awaitConnected(t, b, late)
 	resolves(t, "at one that came later", late, name, secondRoot)
 	stopB()
 	resolves(t, "when it alone is left", late, name, secondRoot)
 }
 
-// TestSharedKey: a key that several nodes were given goes on where any of them stopped.
+// A key shared by several nodes continues from the newest record of any of them.
 func TestSharedKey(t *testing.T) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -107,7 +106,7 @@ func TestSharedKey(t *testing.T) {
 	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	a, stopA := startStoppable(t, testConfig(t))
 	b, c := start(t, testConfig(t)), start(t, testConfig(t))
-	meet(t, a, b, c)
+	awaitConnected(t, a, b, c)
 	for _, n := range []*Node{a, b} {
 		body, kind := upload(t, text)
 		r := httptest.NewRequest(http.MethodPost, "/api/v0/key/import?format=pem-pkcs8-cleartext&arg=site", body)

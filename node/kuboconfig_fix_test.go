@@ -31,8 +31,7 @@ func editConfig(t *testing.T, dir string, edit func(k map[string]any)) {
 	}
 }
 
-// TestBrokenConfigStarts checks that a repository opens with its blocks
-// whatever profile was applied to it.
+// A repository opens with its blocks whatever profile was applied to it.
 func TestBrokenConfigStarts(t *testing.T) {
 	section := func(k map[string]any, name string) map[string]any {
 		s, ok := k[name].(map[string]any)
@@ -75,8 +74,7 @@ func TestBrokenConfigStarts(t *testing.T) {
 	}
 }
 
-// TestPublicAfterPrivate checks that a repository can be taken from one kind
-// of network to the other and back.
+// A repository can switch between private and public and back.
 func TestPublicAfterPrivate(t *testing.T) {
 	c := testConfig(t)
 	for _, public := range []bool{false, true, false} {
@@ -86,9 +84,7 @@ func TestPublicAfterPrivate(t *testing.T) {
 	}
 }
 
-// TestAddressFilters checks that nodes of a cluster reach one another though
-// the profile "server", which filters private networks and the loopback, was
-// applied to each.
+// Members connect although the "server" profile filters private and loopback addresses.
 func TestAddressFilters(t *testing.T) {
 	var nodes []*Node
 	for range 2 {
@@ -102,7 +98,7 @@ func TestAddressFilters(t *testing.T) {
 	}
 	nodes[0].Peer([]peer.AddrInfo{info(nodes[1])})
 	nodes[1].Peer([]peer.AddrInfo{info(nodes[0])})
-	for range 20 { // each waits for a connection, for a while
+	for range 20 { // each attempt waits briefly
 		if nodes[0].peers.awaitConnection(t.Context(), nodes[0].ops.open, nodes[1].ID()) {
 			return
 		}

@@ -23,7 +23,7 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 		stop()
 		return settle()
 	}
-	goroutines() // what Kubo starts once for the process
+	goroutines() // start Kubo's process-wide goroutines
 	first := goroutines()
 	const more = 18
 	for range more {
@@ -33,7 +33,7 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	const kubos = 3
 	limit, last := first+more*kubos+5, settle()
 	for end := time.Now().Add(20 * time.Second); last > limit && time.Now().Before(end); {
-		last = settle() // a busy machine takes its time to end them
+		last = settle() // they end slowly on a busy machine
 	}
 	if last > limit {
 		buf := make([]byte, 1<<20)
@@ -41,7 +41,7 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	}
 }
 
-// settle waits until goroutines that were told to end have, and counts the rest.
+// settle waits for stopping goroutines to exit and returns the number left.
 func settle() int {
 	last := runtime.NumGoroutine()
 	for range 50 {
@@ -56,8 +56,7 @@ func settle() int {
 	return last
 }
 
-// TestCloseUnderLoad closes a node in the middle of everything: nothing may
-// panic, hang, or say that it succeeded when it did not.
+// Closing a busy node causes no panic, hang or false success.
 func TestCloseUnderLoad(t *testing.T) {
 	ctx := testContext(t)
 	a := start(t, testConfig(t))
@@ -71,7 +70,7 @@ func TestCloseUnderLoad(t *testing.T) {
 	for round := range 5 {
 		c := testConfig(t)
 		b, stop := startStoppable(t, c)
-		acquaint(a, b)
+		joinCluster(a, b)
 		fetched := make(chan api.Pin, len(bs))
 		pinned := make(chan error, 1)
 		go func() { pinned <- pinAll(ctx, b, fetched) }()
@@ -98,7 +97,7 @@ func TestCloseUnderLoad(t *testing.T) {
 			}
 		}
 		again, stop := startStoppable(t, c)
-		for _, blk := range bs { // what is pinned is there
+		for _, blk := range bs { // pinned blocks must be present
 			if is, err := again.Pinned(ctx, blk.Cid()); err != nil {
 				t.Fatal(err)
 			} else if !is {
@@ -132,12 +131,12 @@ func TestCloseNamesWhatHangs(t *testing.T) {
 		t.Errorf("closing ended with %v", err)
 	}
 	done()
-	if err := errors.Join(o.core.Bootstrapper.Close(), o.core.Close()); err != nil { // what the process's end would do
+	if err := errors.Join(o.core.Bootstrapper.Close(), o.core.Close()); err != nil { // clean up, as exiting would
 		t.Error(err)
 	}
 }
 
-func TestFolderInUse(t *testing.T) {
+func TestRepoInUse(t *testing.T) {
 	c := testConfig(t)
 	start(t, c)
 	second, err := New(c, nil)
@@ -168,7 +167,7 @@ func TestInitRefuses(t *testing.T) {
 	if err := Init(Config{Dir: dir}); err != nil {
 		t.Fatal(err)
 	}
-	if err := Init(Config{Dir: dir}); err != nil { // it stays as it is
+	if err := Init(Config{Dir: dir}); err != nil { // an existing repository is left unchanged
 		t.Fatal(err)
 	}
 	for name, want := range map[string]os.FileMode{"": 0o700, "config": 0o600} {
@@ -211,7 +210,7 @@ func TestPrivateSwarm(t *testing.T) {
 	}
 }
 
-// TestNodesOpenTogether, as those of 'cluster-service dev' do, is for the race detector.
+// TestNodesOpenTogether opens nodes concurrently, as 'cluster-service dev' does, for the race detector.
 func TestNodesOpenTogether(t *testing.T) {
 	for range 6 {
 		t.Run("", func(t *testing.T) {

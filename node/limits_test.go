@@ -16,14 +16,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestHostileBlocks: blocks that are no good by their codec, or nest without end,
-// cannot be pinned, which is said with the reason; they hold up no collection,
-// and every way to read them ends.
+// Invalid or deeply nested blocks cannot be pinned, and the error gives the reason. They do not
+// block GC, and every read of them terminates.
 func TestHostileBlocks(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
-	const size = 2<<20 - 100 // what bitswap sends
+	joinCluster(a, b)
+	const size = 2<<20 - 100 // near bitswap's limit
 	nested := func(begin, end string) []byte {
 		n := size / (len(begin) + len(end))
 		return []byte(strings.Repeat(begin, n) + "0" + strings.Repeat(end, n))
@@ -56,7 +55,7 @@ func TestHostileBlocks(t *testing.T) {
 			if err := a.PutBlocks(ctx, []blocks.Block{blk}); err != nil {
 				t.Fatal(err)
 			}
-			for _, n := range []*Node{b, b, a} { // from afar, from afar again or its disk, its own
+			for _, n := range []*Node{b, b, a} { // remote, remote or cached, local
 				err := n.Fetch(ctx, dataPin(c), []peer.AddrInfo{info(a)}, nil, nil)
 				if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "decode") {
 					t.Errorf("fetch: %.300v", err)

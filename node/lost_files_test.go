@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestFilesGone takes files of the database away while nothing runs. The node
-// opens or says what is wrong; what it opens on, it does not serve.
-func TestFilesGone(t *testing.T) {
+// After database files are deleted, the node either explains why it cannot open or does not serve
+// the lost blocks.
+func TestDatabaseFilesMissing(t *testing.T) {
 	for _, kind := range []string{"blob", "sst", "MANIFEST", "OPTIONS"} {
 		t.Run(kind, func(t *testing.T) {
 			ctx := testContext(t)
@@ -73,9 +73,8 @@ func TestFilesGone(t *testing.T) {
 	}
 }
 
-// TestSpoiltTable flips bits all over the tables that hold small blocks: each
-// block is read as it was written, or not at all. (INV-BYTES)
-func TestSpoiltTable(t *testing.T) {
+// Bit flips in the tables never make a small block read with wrong bytes. (INV-BYTES)
+func TestCorruptTable(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
@@ -87,7 +86,7 @@ func TestSpoiltTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	_, stop = startStoppable(t, c) // writes tables of the log
+	_, stop = startStoppable(t, c) // flushes the log to tables
 	stop()
 	files, err := filepath.Glob(filepath.Join(c.Dir, "pebbleds", "*.sst"))
 	if err != nil {
@@ -100,9 +99,9 @@ func TestSpoiltTable(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(data) < 500_000 {
-			continue // not one of blocks
+			continue // holds no blocks
 		}
-		for at := len(data) / 4; at < len(data)/2; at += 100_000 { // in the blocks of data
+		for at := len(data) / 4; at < len(data)/2; at += 100_000 { // in the data blocks
 			data[at] ^= 4
 			flipped++
 		}
@@ -135,9 +134,8 @@ func TestSpoiltTable(t *testing.T) {
 	}
 }
 
-// TestSpoiltLog flips a bit of what is in the write-ahead log alone when a
-// process dies: blocks are read as they were written, or not at all. (INV-BYTES)
-func TestSpoiltLog(t *testing.T) {
+// A bit flip in the write-ahead log after a crash never makes a block read with wrong bytes. (INV-BYTES)
+func TestCorruptLog(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	n := start(t, c)
@@ -177,8 +175,7 @@ func TestSpoiltLog(t *testing.T) {
 	}
 }
 
-// inOnePiece is a part of some data that the write-ahead log has not cut in two: it
-// consists of pieces of 32 KiB.
+// inOnePiece returns a part of data that is contiguous in the write-ahead log, which has 32 KiB chunks.
 func inOnePiece(t *testing.T, dir string, data []byte) []byte {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "pebbleds", "*.log"))
@@ -198,9 +195,9 @@ func inOnePiece(t *testing.T, dir string, data []byte) []byte {
 	return nil
 }
 
-// A pack that is lost while the node is stopped is noticed when it starts, though nobody has
-// read a block, and what a pin needs of it is fetched again. (INV-PINNED)
-func TestPackGone(t *testing.T) {
+// A pack lost while the node is stopped is detected at start, before any read, and its pinned
+// blocks are fetched again. (INV-PINNED)
+func TestPackMissing(t *testing.T) {
 	const leaf = 64 << 10
 	ctx := testContext(t)
 	c := testConfig(t)
@@ -209,7 +206,7 @@ func TestPackGone(t *testing.T) {
 	n, stop := startStoppable(t, c)
 	add(t, n, data[:8*leaf], how)
 	stop()
-	n, stop = startStoppable(t, c) // which begins a second pack
+	n, stop = startStoppable(t, c) // starts a second pack
 	pin := dataPin(add(t, n, data, how))
 	if err := n.Pin(ctx, []api.Pin{pin}); err != nil {
 		t.Fatal(err)
@@ -234,7 +231,7 @@ func TestPackGone(t *testing.T) {
 	}
 	other := start(t, testConfig(t))
 	add(t, other, data, how)
-	acquaint(n, other)
+	joinCluster(n, other)
 	if err := n.Fetch(ctx, pin, []peer.AddrInfo{info(other)}, nil, nil); err != nil {
 		t.Fatal(err)
 	}

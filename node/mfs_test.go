@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestFiles: the root of a node's files is one that another node can fetch and pin,
-// though it is no block, and is none when there are no files.
+// Another node can fetch and pin the root from Files although it has no stored block. The root is
+// undefined if MFS is empty.
 func TestFiles(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	from, stop := startStoppable(t, c)
 	to := start(t, testConfig(t))
-	acquaint(from, to)
+	joinCluster(from, to)
 	files := func() cid.Cid {
 		t.Helper()
 		root, err := from.Files(ctx)

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
-// publicConfig is a public node that knows no node of the public network.
+// publicConfig returns the config of a public node without bootstrap peers.
 func publicConfig(t *testing.T) Config {
 	c := testConfig(t)
 	c.Public, c.NoDefaultBootstrap = true, true
@@ -53,8 +53,8 @@ func TestBootstrapList(t *testing.T) {
 	}{
 		"default":      {Config{Public: true}, autoconf.FallbackBootstrapPeers},
 		"none":         {Config{Public: true, NoDefaultBootstrap: true}, nil},
-		"own":          {Config{Public: true, Bootstrap: []string{nobody}}, []string{nobody}},
-		"own and auto": {Config{Public: true, NoDefaultBootstrap: true, Bootstrap: []string{nobody, "auto"}}, append([]string{nobody}, autoconf.FallbackBootstrapPeers...)},
+		"own":          {Config{Public: true, Bootstrap: []string{deadAddr}}, []string{deadAddr}},
+		"own and auto": {Config{Public: true, NoDefaultBootstrap: true, Bootstrap: []string{deadAddr, "auto"}}, append([]string{deadAddr}, autoconf.FallbackBootstrapPeers...)},
 		"private":      {Config{Bootstrap: []string{"auto"}}, nil},
 	} {
 		if got := overlaid(t, test.config).BootstrapWithAutoConf(); !slices.Equal(got, test.want) {
@@ -63,7 +63,7 @@ func TestBootstrapList(t *testing.T) {
 	}
 }
 
-// Also a public node uses no service that its settings do not name.
+// Even a public node uses only the services that its settings name.
 func TestPublicNodeUsesNoDefaultService(t *testing.T) {
 	k := overlaid(t, Config{Public: true})
 	if k.AutoConf.Enabled.WithDefault(true) || k.AutoTLS.Enabled.WithDefault(true) || k.HTTPRetrieval.Enabled.WithDefault(true) || len(k.Plugins.Plugins) > 0 {
@@ -149,7 +149,7 @@ func TestHTTPRetrieval(t *testing.T) {
 		}
 	}))
 	t.Cleanup(provider.Close)
-	id, err := peer.AddrInfoFromString(nobody)
+	id, err := peer.AddrInfoFromString(deadAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,7 +206,7 @@ func TestNoPublicPeersAlert(t *testing.T) {
 	})
 }
 
-// recordingProvider is Kubo's provider, as far as announce uses it.
+// recordingProvider records the keys passed to Kubo's provider.
 type recordingProvider struct {
 	kubonode.DHTProvider
 	keys []multihash.Multihash

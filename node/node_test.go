@@ -55,7 +55,7 @@ func startStoppable(t testing.TB, c Config) (*Node, func()) {
 	return n, runNode(t, n)
 }
 
-// runNode returns when a node is open.
+// runNode runs n and returns once it is open.
 func runNode(t testing.TB, n *Node) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -86,8 +86,8 @@ func info(n *Node) peer.AddrInfo {
 	return ai
 }
 
-// acquaint makes nodes those of one cluster.
-func acquaint(nodes ...*Node) {
+// joinCluster makes the nodes members of one cluster.
+func joinCluster(nodes ...*Node) {
 	var infos []peer.AddrInfo
 	for _, n := range nodes {
 		infos = append(infos, info(n))
@@ -120,7 +120,7 @@ func dataPin(c cid.Cid) api.Pin {
 	return api.Pin{Cid: api.NewCid(c), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 }
 
-// upload is the body of a request that sends one file, and its type.
+// upload returns the body and content type of a request that sends one file.
 func upload(t testing.TB, data []byte) (body *bytes.Buffer, kind string) {
 	t.Helper()
 	body = &bytes.Buffer{}
@@ -168,8 +168,7 @@ func rpc(t testing.TB, n *Node, path string) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-// kuboRPC asks Kubo itself, as its own command line does in a repository that is
-// the cluster's from then on.
+// kuboRPC passes a command directly to Kubo, bypassing the command table.
 func kuboRPC(t testing.TB, n *Node, path string) (int, string) {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -186,12 +185,11 @@ func random(t testing.TB, size int) []byte {
 	return data
 }
 
-// A pin that is one block, and one that is all here and not large, never ask whether they may
-// get more.
-func TestSmallFetchAsksForNothing(t *testing.T) {
+// A single-block pin, or a small one that is already local, never waits for a permit.
+func TestSmallFetchNeedsNoPermit(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
+	joinCluster(a, b)
 	refuse := func(context.Context) error { return errors.New("it is small") }
 	if err := b.Fetch(ctx, dataPin(add(t, a, []byte("one block"), "pin=false")), []peer.AddrInfo{info(a)}, nil, refuse); err != nil {
 		t.Error(err)
@@ -204,7 +202,7 @@ func TestSmallFetchAsksForNothing(t *testing.T) {
 func TestTwoNodes(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
+	joinCluster(a, b)
 	data := random(t, 20<<20)
 	root := add(t, a, data, "pin=false")
 	pin := dataPin(root)
@@ -252,12 +250,11 @@ func TestTwoNodes(t *testing.T) {
 	}
 }
 
-// TestLeavesAreReadOnce: what was just written is not read again to find out that
-// it links to nothing, and is looked for all the same.
+// Newly written leaves are not read again to look for links, but their presence is still checked.
 func TestLeavesAreReadOnce(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
+	joinCluster(a, b)
 	data := random(t, 20*chunk)
 	pin := dataPin(add(t, a, data, "pin=false&raw-leaves=false&chunker=size-8192"))
 	fetch := func() (blockCount uint64, read uint64) {
@@ -295,7 +292,7 @@ func TestLeavesAreReadOnce(t *testing.T) {
 func TestSmallPins(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
-	acquaint(a, b)
+	joinCluster(a, b)
 	const count, workers = 5_000, 256
 	var bs []blocks.Block
 	for i := range count {
@@ -331,7 +328,7 @@ func TestSmallPins(t *testing.T) {
 	t.Logf("%.0f pins/s", count/time.Since(begin).Seconds())
 }
 
-// pinAll pins what is fetched, in batches of what waits.
+// pinAll pins the fetched pins in batches.
 func pinAll(ctx context.Context, n *Node, fetched <-chan api.Pin) error {
 	for p := range fetched {
 		batch := []api.Pin{p}

@@ -82,7 +82,7 @@ func TestPackTruncated(t *testing.T) {
 	}
 	n, other := start(t, c), start(t, testConfig(t))
 	add(t, other, data, inPacks)
-	acquaint(n, other)
+	joinCluster(n, other)
 	if err := errors.Join(n.Fetch(ctx, pin, []peer.AddrInfo{info(other)}, nil, nil), n.GC(ctx, nil)); err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestFilesRootMissing(t *testing.T) {
 	c.Dir, c.StallTimeout = kuboRepo(t, ""), 100*time.Millisecond
 	n, stop := startStoppable(t, c)
 	other := start(t, testConfig(t))
-	acquaint(n, other)
+	joinCluster(n, other)
 	must := func(command string) string {
 		t.Helper()
 		code, body := rpc(t, n, command)
@@ -146,7 +146,7 @@ func TestFilesRootMissing(t *testing.T) {
 	stop()
 
 	n, stop = startStoppable(t, c)
-	acquaint(n, other)
+	joinCluster(n, other)
 	select {
 	case <-n.FilesChanged():
 	case <-ctx.Done():

@@ -14,7 +14,7 @@ func TestFetchFromDroppedPeer(t *testing.T) {
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 100*time.Millisecond, 100
 	holder, n := start(t, testConfig(t)), start(t, c)
-	acquaint(holder, n)
+	joinCluster(holder, n)
 	fetch := func(name string, holders ...peer.AddrInfo) {
 		t.Helper()
 		block := rawBlock(t, []byte(name))

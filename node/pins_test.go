@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A pin of some levels that is made a direct one keeps a single block, also when the process
-// ended after Kubo had the new pin and before our records were written.
+// A depth-limited pin changed to a direct one keeps a single block, even after a crash between
+// Kubo's pin and the record.
 func TestFewerLevelsAfterACrash(t *testing.T) {
 	ctx := testContext(t)
 	leaf := rawBlock(t, []byte("below the root"))
@@ -47,7 +47,7 @@ func TestFewerLevelsAfterACrash(t *testing.T) {
 	}
 }
 
-// A CID that is twice in one call has one pin, of the mode that was asked for last.
+// A CID that occurs twice in one call gets one pin, with the last mode.
 func TestPinnedTwiceAtOnce(t *testing.T) {
 	ctx := testContext(t)
 	n := start(t, testConfig(t))

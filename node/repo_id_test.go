@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// markerFile is where a repository with blocks in files has that of its name.
+// markerFile returns the path of the marker block in a flatfs repository.
 func markerFile(t *testing.T, dir, id string) string {
 	t.Helper()
 	mark, err := repoMarker(id)
@@ -30,9 +30,9 @@ func markerFile(t *testing.T, dir, id string) string {
 	return found[0]
 }
 
-// TestRepoIDOfDamage: only what is gone makes another repository, since all that
-// was pinned in it is fetched again then.
-func TestRepoIDOfDamage(t *testing.T) {
+// Only a missing marker block changes the repository ID, because a new ID makes the peer fetch all pins
+// again.
+func TestRepoIDWithCorruptMarker(t *testing.T) {
 	other := func(data []byte) func(string) error {
 		return func(path string) error { return os.WriteFile(path, data, 0o600) }
 	}
@@ -80,9 +80,8 @@ func TestRepoIDOfDamage(t *testing.T) {
 	}
 }
 
-// TestRepoIDGoneAfterDamage: blocks that were emptied after the damage was found
-// are not those of the ID.
-func TestRepoIDGoneAfterDamage(t *testing.T) {
+// The ID changes if the blocks are deleted after the marker was found corrupt.
+func TestRepoIDWithCorruptThenMissingMarker(t *testing.T) {
 	c := testConfig(t)
 	c.BlockStore = BlocksFlatfs
 	n, stop := startStoppable(t, c)
@@ -98,8 +97,8 @@ func TestRepoIDGoneAfterDamage(t *testing.T) {
 	}
 }
 
-// TestRepoIDOfOtherBytes has a record that holds no ID.
-func TestRepoIDOfOtherBytes(t *testing.T) {
+// A malformed ID keeps the repository from opening.
+func TestMalformedRepoID(t *testing.T) {
 	for _, data := range []string{"", "nonsense", strings.Repeat("A", 25) + "\x41\x41"} {
 		c := testConfig(t)
 		_, stop := startStoppable(t, c)
@@ -126,9 +125,8 @@ func mustNotOpen(t *testing.T, c Config, why string) {
 	}
 }
 
-// TestRepoIDOfDamagedList: what a damaged list of tables leaves is a repository of an
-// earlier time with the latest writes, and so another one.
-func TestRepoIDOfDamagedList(t *testing.T) {
+// A corrupt manifest may lose earlier writes, so the repository gets a new ID.
+func TestRepoIDWithCorruptManifest(t *testing.T) {
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
 	was := n.ops.open.repoID
@@ -157,9 +155,8 @@ func TestRepoIDOfDamagedList(t *testing.T) {
 	}
 }
 
-// TestRepositoryTakenAway: files that are open outlive their folder, so a node goes on for long
-// without its disk, and says that it cannot be used.
-func TestRepositoryTakenAway(t *testing.T) {
+// A node whose directory was removed reports that it is unusable, although its open files still work.
+func TestRepoDirRemoved(t *testing.T) {
 	ctx, c := testContext(t), testConfig(t)
 	n := start(t, c)
 	expect := func(when string, away bool) {
@@ -200,7 +197,7 @@ func TestRepositoryTakenAway(t *testing.T) {
 	}
 	expect("it is whole again", false)
 	o := n.ops.current()
-	o.dir.statMu.Lock() // one look gets no answer
+	o.dir.statMu.Lock() // simulate a hanging stat
 	expect("the disk hangs", false)
 	o.dir.statMu.Unlock()
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 )
 
-// What Kubo reads as a path is the same path to us, or a CID if it has nothing
-// below one.
+// Every path that Kubo accepts parses to the same path here, or to a CID if it has no further segments.
 func TestPathsMeanWhatTheyMeanToKubo(t *testing.T) {
 	read := 0
 	for _, name := range apitest.Names() {

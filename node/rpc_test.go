@@ -145,7 +145,7 @@ func TestGateway(t *testing.T) {
 	}
 }
 
-// counted is a response that counts how often something is written.
+// counted is a response that counts its writes.
 type counted struct {
 	*httptest.ResponseRecorder
 	writes int
@@ -156,9 +156,8 @@ func (c *counted) Write(p []byte) (int, error) {
 	return c.ResponseRecorder.Write(p)
 }
 
-// TestFilesLeaveInLargePieces: what sending a file costs is the number of its
-// pieces, each of which goes through the whole way to the network.
-func TestFilesLeaveInLargePieces(t *testing.T) {
+// Files are sent in large writes, because the cost of sending depends on their number.
+func TestFilesAreSentInLargeWrites(t *testing.T) {
 	n := start(t, testConfig(t))
 	data := random(t, 4<<20)
 	root := add(t, n, data, "pin=false&raw-leaves=true&chunker=size-262144&to-files=/file")

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// BenchmarkServe reads a file of 64 MiB over HTTP, as clients of the RPC API and
-// of the gateway do. Where others use the machine too, look at cpu-ns/op.
+// BenchmarkServe reads a 64 MiB file through the RPC API and the gateway. On a shared machine,
+// compare cpu-ns/op.
 func BenchmarkServe(b *testing.B) {
 	n := start(b, testConfig(b))
 	const size = 64 << 20
@@ -23,7 +23,7 @@ func BenchmarkServe(b *testing.B) {
 			server := httptest.NewServer(way.handler)
 			defer server.Close()
 			b.SetBytes(size)
-			before := processorTime(b)
+			before := cpuTime(b)
 			for b.Loop() {
 				r, err := http.NewRequestWithContext(b.Context(), way.method, server.URL+way.path+root, nil)
 				if err != nil {
@@ -38,13 +38,13 @@ func BenchmarkServe(b *testing.B) {
 				}
 				response.Body.Close()
 			}
-			b.ReportMetric(float64((processorTime(b)-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((cpuTime(b)-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
 }
 
-// processorTime is what the process has used so far.
-func processorTime(b *testing.B) time.Duration {
+// cpuTime returns the CPU time that the process has used.
+func cpuTime(b *testing.B) time.Duration {
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
 		b.Fatal(err)

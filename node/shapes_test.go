@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// shapes are DAGs that are hard to go through: the last block is the root.
+// shapes returns DAGs that are hard to traverse. The last block of each is its root.
 func shapes(t *testing.T, size int) map[string][]blocks.Block {
 	chain := []blocks.Block{rawBlock(t, []byte("the end of a chain"))}
 	for range size / 10 {
@@ -47,7 +47,7 @@ func shapes(t *testing.T, size int) map[string][]blocks.Block {
 	return map[string][]blocks.Block{"a chain": chain, "many small blocks": wide, "a billion paths": paths, "sharded folders": sharded(t, 10, size/400)}
 }
 
-// written notes what is added, in this order. Nothing is read back.
+// written records added blocks in order. It does not support reads.
 type written struct {
 	format.DAGService
 	all []blocks.Block
@@ -58,8 +58,8 @@ func (w *written) Add(_ context.Context, n format.Node) error {
 	return nil
 }
 
-// sharded are folders within one another, so many levels of them. Each has so many files,
-// and is cut into a tree of its own, with eight branches at each node.
+// sharded returns nested directories, levels deep. Each has the given number of files and is
+// sharded with a fanout of eight.
 func sharded(t *testing.T, levels, files int) []blocks.Block {
 	w := &written{}
 	var inner format.Node
@@ -87,16 +87,15 @@ func sharded(t *testing.T, levels, files int) []blocks.Block {
 	return w.all
 }
 
-// TestShapes: DAGs that are deep, wide, or have more paths than anybody can follow are
-// fetched, pinned, checked, kept by a collection, and removed by the next. DAG_BLOCKS is how
-// many blocks the wide one has; the deep one has a tenth.
+// Deep, wide and exponentially branching DAGs are fetched, pinned, checked, kept by GC and removed
+// once unpinned. DAG_BLOCKS is the size of the wide one; the deep one has a tenth of that.
 func TestShapes(t *testing.T) {
 	for name, all := range shapes(t, sizeFrom("DAG_BLOCKS", 20_000)) {
 		t.Run(name, func(t *testing.T) {
 			a, c := start(t, testConfig(t)), testConfig(t)
 			c.Lend, _ = lending(a, -1) // bitswap takes 20 ms for each level
 			b := start(t, c)
-			acquaint(a, b)
+			joinCluster(a, b)
 			ctx, root := t.Context(), dataPin(all[len(all)-1].Cid())
 			for rest := all; len(rest) > 0; rest = rest[min(len(rest), 1000):] {
 				if err := a.PutBlocks(ctx, rest[:min(len(rest), 1000)]); err != nil {

@@ -8,14 +8,14 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 )
 
-// A raw leaf counts for each link to it, links side by side as one, and any other block once
-// (api.UsageNote). That is the same for a holder that fetches the pin and one that had it.
+// A raw leaf counts once per link, adjacent equal links count as one, and any other block counts
+// once (api.UsageNote). The size is the same whether the pin is fetched or already local.
 func TestRepeatedBlocksCountAlike(t *testing.T) {
 	a, b, plain := rawBlock(t, []byte("a")), rawBlock(t, []byte("leaf b")), parent(t)
 	inner := parent(t, a, b)
 	root := parent(t, a, a, a, b, a, inner, plain, b, inner, plain)
 	counted := []blocks.Block{root, a, b, a, inner, a, b, plain, b}
-	// The leaves are still under way when the inner block turns out to link to them, too.
+	// The leaves are still pending when the inner block that also links to them arrives.
 	innerCame := make(chan struct{})
 	received := sync.OnceFunc(func() { close(innerCame) })
 	holder := &member{blocks: []blocks.Block{root, inner, plain, a, b}, before: func(ctx context.Context, next blocks.Block) bool {

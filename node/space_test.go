@@ -21,8 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// TestFullDisk has a reserve larger than the disk: nothing can be written by
-// any way, and all else works.
+// With a reserve larger than the disk, all block writes fail and everything else works.
 func TestFullDisk(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
@@ -54,7 +53,7 @@ func TestFullDisk(t *testing.T) {
 	if w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "no space") {
 		t.Errorf("block put by RPC: %d %s", w.Code, w.Body)
 	}
-	// What is there can be pinned, unpinned and collected.
+	// Existing blocks can be pinned, unpinned and collected.
 	if err := n.Pin(ctx, []api.Pin{dataPin(kept.Cid())}); err != nil {
 		t.Error(err)
 	}
@@ -69,8 +68,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestFilesAreRemovedFromAFullDisk: taking a file out of a folder writes the
-// folder anew, which must not need the space that only this can free.
+// Removing a file from MFS rewrites its directory, which must work on a full disk.
 func TestFilesAreRemovedFromAFullDisk(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
@@ -100,8 +98,7 @@ func TestFilesAreRemovedFromAFullDisk(t *testing.T) {
 	}
 }
 
-// TestStats looks at what a node counts: blocks that come from another, reads,
-// and collections.
+// TestStats checks the counters for fetches, reads and GC.
 func TestStats(t *testing.T) {
 	ctx := testContext(t)
 	from, to := start(t, testConfig(t)), start(t, testConfig(t))
@@ -130,9 +127,8 @@ func TestStats(t *testing.T) {
 	}
 }
 
-// TestCollectionFreesSpace looks at the size of the repository, for which the
-// store has to let go of files, not only of keys.
-func TestCollectionFreesSpace(t *testing.T) {
+// GC shrinks the repository on disk.
+func TestGCFreesSpace(t *testing.T) {
 	ctx := testContext(t)
 	n := start(t, testConfig(t))
 	for range 8 {
@@ -164,9 +160,8 @@ func TestCollectionFreesSpace(t *testing.T) {
 	t.Errorf("%d bytes before collection, %d after", full, size)
 }
 
-// TestCollectionLeavesTablesAlone: the first collection after a start does not write the
-// whole database anew when there is nothing to gain.
-func TestCollectionLeavesTablesAlone(t *testing.T) {
+// The first GC run after a start does not compact the database if there is no garbage.
+func TestGCSkipsNeedlessCompaction(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	for range 2 { // the second start writes tables beside those of the first
@@ -196,9 +191,8 @@ func TestCollectionLeavesTablesAlone(t *testing.T) {
 	}
 }
 
-// TestNothing: the block of no bytes is everywhere, under whatever hash and codec,
-// since no bitswap sends it.
-func TestNothing(t *testing.T) {
+// The empty block is always present, under every hash and codec, because bitswap does not send it.
+func TestEmptyBlock(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 200*time.Millisecond, 1
@@ -226,9 +220,8 @@ func TestNothing(t *testing.T) {
 	}
 }
 
-// TestFullDiskIsMended: what replaces damaged blocks is written though there is
-// no space for others, since nothing is collected as long as a pin has a hole.
-func TestFullDiskIsMended(t *testing.T) {
+// Repairs are written on a full disk, because GC cannot run while a pin is incomplete.
+func TestRepairOnFullDisk(t *testing.T) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(t.TempDir(), &st); err != nil {
 		t.Fatal(err)
@@ -242,7 +235,7 @@ func TestFullDiskIsMended(t *testing.T) {
 			name  string
 			spoil func(t *testing.T, dir string, root cid.Cid, data []byte)
 		}{
-			{"an inner block is damaged", func(t *testing.T, dir string, _ cid.Cid, data []byte) { damages[2].spoil(t, dir, data) }},
+			{"an inner block is damaged", func(t *testing.T, dir string, _ cid.Cid, data []byte) { corruptions[2].spoil(t, dir, data) }},
 			{"an inner block is missing", func(t *testing.T, dir string, root cid.Cid, _ []byte) { drop(t, dir, root) }},
 		} {
 			t.Run(full.name+", "+hole.name, func(t *testing.T) {
@@ -260,7 +253,7 @@ func TestFullDiskIsMended(t *testing.T) {
 				if got := n.Damaged(); len(got) != 1 || string(got[0].Hash()) != string(pin.Cid.Hash()) {
 					t.Fatalf("damaged are %v", got)
 				}
-				acquaint(n, other)
+				joinCluster(n, other)
 				if err := n.Fetch(ctx, pin, []peer.AddrInfo{info(other)}, nil, nil); err != nil {
 					t.Fatalf("the hole is not mended: %v", err)
 				}
@@ -275,7 +268,7 @@ func TestFullDiskIsMended(t *testing.T) {
 				if err := n.PutBlocks(ctx, []blocks.Block{rawBlock(t, []byte("new"))}); api.CodeOf(err) != api.CodeNoSpace {
 					t.Errorf("a new block: %v", err)
 				}
-				// Among new blocks, and one by one.
+				// In a batch with new blocks, and individually.
 				for name, put := range map[string]func(blocks.Block) error{
 					"batch": func(b blocks.Block) error {
 						err := n.PutBlocks(ctx, []blocks.Block{rawBlock(t, []byte("new")), b})
@@ -296,9 +289,8 @@ func TestFullDiskIsMended(t *testing.T) {
 	}
 }
 
-// TestMendingKeepsTheReserve: a disk that is full to the last is not filled
-// further by what replaces damaged blocks.
-func TestMendingKeepsTheReserve(t *testing.T) {
+// Repairs do not use the entire reserve.
+func TestRepairKeepsReserve(t *testing.T) {
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.Reserve = 1 << 60
@@ -310,7 +302,7 @@ func TestMendingKeepsTheReserve(t *testing.T) {
 	}
 }
 
-// drop takes a block out of a repository that nobody has open.
+// drop deletes a block from a closed repository.
 func drop(t *testing.T, dir string, c cid.Cid) {
 	t.Helper()
 	store, err := blockrepo.OpenPebble(filepath.Join(dir, "pebbleds"), 0, new(atomic.Bool))

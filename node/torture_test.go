@@ -22,9 +22,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// TestTorture lets adds, fetches, pins, unpins and collections of two nodes run
-// into one another: what is pinned must be whole whenever nobody is unpinning
-// it. TORTURE is for how long (default 3s), SEED repeats a run.
+// TestTorture runs adds, fetches, pins, unpins and GC concurrently on two nodes, and checks that
+// pins stay complete. TORTURE sets the duration (default 3s), and SEED repeats a run.
 func TestTorture(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	if s, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {
@@ -39,7 +38,7 @@ func TestTorture(t *testing.T) {
 	defer cancel()
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	source := start(t, testConfig(t))
-	acquaint(a, b, source)
+	joinCluster(a, b, source)
 	a.gc.batchSize = 3
 	end := time.Now().Add(length)
 	group, ctx := errgroup.WithContext(ctx)
@@ -85,9 +84,9 @@ func TestTorture(t *testing.T) {
 	t.Logf("rounds of four workers, two collectors and two writers of files: %v", rounds)
 }
 
-// tortureRound has two nodes fetch a file from a third, or gives it to one of
-// them under a lease, pins, checks, and unpins. Every other file is a former one, whose
-// blocks may be garbage by now.
+// tortureRound has two nodes fetch a file from a third, or writes it to one of them under a lease,
+// and then pins, checks and unpins it. Every second file repeats an earlier one, whose blocks may be
+// garbage.
 func tortureRound(ctx context.Context, t *testing.T, source, a, b *Node, r *rand.Rand, former *[][]byte) error {
 	content := func(size int) []byte {
 		if len(*former) > 0 && r.IntN(2) == 0 {
@@ -135,8 +134,7 @@ func tortureRound(ctx context.Context, t *testing.T, source, a, b *Node, r *rand
 	return nil
 }
 
-// tortureFiles writes, copies or removes a file in the node's tree of files, and reads
-// another one.
+// tortureFiles writes, copies or removes an MFS file, and reads another.
 func tortureFiles(t *testing.T, n *Node, r *rand.Rand, files map[string][]byte) error {
 	name := fmt.Sprintf("/%d/%d", r.IntN(3), r.IntN(10))
 	other := fmt.Sprintf("/%d/%d", r.IntN(3), r.IntN(10))
@@ -168,7 +166,7 @@ func tortureFiles(t *testing.T, n *Node, r *rand.Rand, files map[string][]byte) 
 	return nil
 }
 
-// filesCommand calls one of Kubo's commands for its tree of files.
+// filesCommand runs an 'ipfs files' command.
 func filesCommand(t *testing.T, n *Node, name, query string, data []byte) ([]byte, error) {
 	body, kind := upload(t, data)
 	r := httptest.NewRequest(http.MethodPost, "/api/v0/files/"+name+"?"+query, body)

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// file is the CID of a made-up file.
+// file returns the CID of a made-up file.
 func file(codec uint64, text string) cid.Cid {
 	hash, err := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
 	if err != nil {
@@ -47,7 +47,7 @@ func open(t *testing.T, text string) (l *Lists, log *strings.Builder) {
 	return l, log
 }
 
-// status is what a denial asks for; 0: it is served.
+// status returns a denial's HTTP status, or 0 if the content is allowed.
 func status(err error) int {
 	if denial := (*Denial)(nil); errors.As(err, &denial) {
 		return denial.Status
@@ -55,7 +55,7 @@ func status(err error) int {
 	return 0
 }
 
-// Each form of a line denies what it names, however that is asked for, and no more.
+// Each form of rule denies exactly what it names, however that is requested.
 func TestForms(t *testing.T) {
 	bad, folder, key, other := file(cid.DagProtobuf, "bad"), file(cid.DagProtobuf, "folder"), file(cid.Libp2pKey, "key"), file(cid.DagProtobuf, "other")
 	secret, hidden, old := file(cid.DagProtobuf, "secret"), file(cid.DagProtobuf, "hidden"), file(cid.Raw, "old")
@@ -79,7 +79,7 @@ func TestForms(t *testing.T) {
 		fmt.Sprintf("//%x", sha256.Sum256([]byte("old.example/"))),
 		"/ipfs/bafkqaaa", "/mime/image/png", "//nothing",
 		"/ipfs/" + other.String(), "+/ipfs/" + other.String(),
-		"/ipns/last.example", // without an end of line
+		"/ipns/last.example", // no trailing newline
 	}, "\n"))
 	v0 := cid.NewCidV0(bad.Hash()).String()
 	base36, err := key.StringOfBase('k')
@@ -135,8 +135,8 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// Files of a folder count in their order; a change is taken over within a minute, and
-// what cannot be read changes nothing and is an alert.
+// The files of a directory apply in order. Changes take effect within a minute, and an unreadable
+// file keeps the old rules and raises an alert.
 func TestFilesChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-func TestPicture(t *testing.T) {
+func TestFromStats(t *testing.T) {
 	now := stats.Stats{
 		Connectivity: stats.Connectivity{Status: "online"},
 		Queues:       stats.Queues{PendingKeyProvides: 7, PendingRegionReprovides: 5},
@@ -21,7 +21,7 @@ func TestPicture(t *testing.T) {
 	if got := fromStats(now); *got != want {
 		t.Errorf("got %+v, want %+v", *got, want)
 	}
-	// Regions may be cut anew while some wait, and Kubo says -1 when it does not know.
+	// Regions may be split while some are queued, and Kubo reports -1 for unknown values.
 	now.Queues.PendingRegionReprovides, now.Schedule.Keys, now.Connectivity.Status = 50, -1, "offline"
 	if got := fromStats(now); got.Late != 20*time.Hour || got.Scheduled != 0 || got.Online {
 		t.Errorf("got %+v", *got)
@@ -31,7 +31,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-func TestWhoDoesNotAnnounce(t *testing.T) {
+func TestStatusWithoutProvider(t *testing.T) {
 	if got := Status(t.Context(), nil); got != nil {
 		t.Errorf("got %+v", *got)
 	}

@@ -149,8 +149,8 @@ func benchBlocks(b *testing.B, open func(string) (ds.Batching, error), size, cou
 	})
 }
 
-// BenchmarkVerify reads blocks in the order of a file, with and without comparing
-// their bytes with their CIDs, in turn; it tells the medians and their ratio.
+// BenchmarkVerify reads blocks in file order, alternately with and without verification, and
+// reports the medians and their ratio.
 func BenchmarkVerify(b *testing.B) {
 	for _, load := range []struct {
 		name        string
@@ -181,7 +181,7 @@ func BenchmarkVerify(b *testing.B) {
 				return time.Since(begin).Seconds()
 			}
 			with, without := blockstore.NewBlockstore(verified), blockstore.NewBlockstore(plain)
-			read(with) // the page cache is warm then
+			read(with) // warm the page cache
 			var withs, withouts []float64
 			for b.Loop() {
 				withs, withouts = append(withs, read(with)), append(withouts, read(without))

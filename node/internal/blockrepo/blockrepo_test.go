@@ -41,9 +41,8 @@ func random(size int) []byte {
 	return data
 }
 
-// TestReadErrors puts a file system below the store that cannot open, or cannot
-// read, files for a while. What is read then is an error, and no damage unless
-// the disk says so.
+// While the file system cannot open or read files, reads fail. Blocks are recorded as corrupt only
+// for I/O errors.
 func TestReadErrors(t *testing.T) {
 	for _, test := range []struct {
 		err    error
@@ -96,7 +95,7 @@ func TestReadErrors(t *testing.T) {
 			}
 			store = open()
 			fault.On()
-			// What is cached may be read; nothing may be read wrong.
+			// Cached values may still be read, but never with wrong bytes.
 			want := map[ds.Key][]byte{record: []byte("r"), Key(blk.Cid()): blk.RawData()}
 			failed := 0
 			wrong := func(what string, key ds.Key, err error, right bool) {
@@ -148,7 +147,7 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-// quiet is a log that nobody reads.
+// quiet discards Pebble's log.
 type quiet struct{}
 
 func (quiet) Infof(string, ...any)           {}

@@ -9,13 +9,12 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// While much is written, a look for a block reads the indexes and filters of the
-// tables from memory. (What is written takes its memory from the cache.)
+// Indexes and filters stay cached during heavy writes, although memtables are charged to the cache.
 func TestIndexesStayInMemory(t *testing.T) {
-	s := openTestPair(t, vfs.NewMem())
+	s := openTestHybrid(t, vfs.NewMem())
 	defer s.Close()
 	ctx := t.Context()
-	const writes = 150 // each of both fills its memory more than once
+	const writes = 150 // enough to fill the memtables more than once
 	for i := range writes {
 		b, err := s.Batch(ctx)
 		if err != nil {
@@ -41,7 +40,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 	}
 	look := func() {
 		for i := range writes {
-			for _, size := range []int{4 * largeBlockSize, 1 << 10} { // between the keys that are there
+			for _, size := range []int{4 * largeBlockSize, 1 << 10} { // keys between the existing ones
 				if has, err := s.Has(ctx, ds.NewKey(fmt.Sprint("/blocks/", size, "-", i, "-none"))); has || err != nil {
 					t.Fatal(has, err)
 				}
@@ -49,7 +48,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 		}
 	}
 	fewest := int64(math.MaxInt64)
-	for range 10 { // a compaction may read, and make new tables, beside some of them
+	for range 10 { // retry, because a concurrent compaction may read and create tables
 		before := read()
 		look()
 		fewest = min(fewest, read()-before)

@@ -8,10 +8,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Who looks for a block after the end gets an error; the process goes on to close the rest.
-func TestBlocksAfterTheEnd(t *testing.T) {
+// Reading a block after Close returns an error instead of panicking.
+func TestReadAfterClose(t *testing.T) {
 	ctx := t.Context()
-	s := openTestPair(t, vfs.NewMem())
+	s := openTestHybrid(t, vfs.NewMem())
 	d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

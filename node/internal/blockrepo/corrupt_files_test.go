@@ -11,8 +11,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 )
 
-// spoil changes a bit in the middle of the only table of a closed database.
-func spoil(t *testing.T, fs vfs.FS, dir string) {
+// corruptTable flips a bit in the middle of a closed database's only table.
+func corruptTable(t *testing.T, fs vfs.FS, dir string) {
 	t.Helper()
 	names, err := fs.List(dir)
 	if err != nil {
@@ -42,11 +42,10 @@ func spoil(t *testing.T, fs vfs.FS, dir string) {
 	t.Fatal("there is no table")
 }
 
-// Where a part of a table cannot be read, what is written anew is there, and so is what comes
-// for the first time: the table stays, with the old keys. (INV-PINNED)
-func TestWrittenAnewOverASpoiltTable(t *testing.T) {
+// Rewritten and new blocks are readable although an older table is corrupt. (INV-PINNED)
+func TestRewriteOverCorruptTable(t *testing.T) {
 	ctx, fs := t.Context(), vfs.NewMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	var old, later []blocks.Block
 	for i := range 4000 {
 		b := rawBlock(t, append(random(1000), fmt.Sprint(i)...))
@@ -65,8 +64,8 @@ func TestWrittenAnewOverASpoiltTable(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	spoil(t, fs, pairPath)
-	s = openTestPair(t, fs)
+	corruptTable(t, fs, dbPath)
+	s = openTestHybrid(t, fs)
 	defer s.Close()
 	d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {

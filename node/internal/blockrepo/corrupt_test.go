@@ -12,11 +12,11 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// A block that was gone while the packs were, counts as there when they are back.
-func TestGoneBlocksComeBack(t *testing.T) {
+// Blocks recorded as lost are present again once their packs return.
+func TestLostBlocksReappear(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
-	lost, back := pairPath+packsSuffix, pairPath+".away"
+	lost, back := dbPath+packsSuffix, dbPath+".away"
 	key := Key(rawBlock(t, bytes.Repeat([]byte("x"), largeBlockSize)).Cid())
 	for _, step := range []struct {
 		from, to string
@@ -27,7 +27,7 @@ func TestGoneBlocksComeBack(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s := openTestPair(t, fs)
+		s := openTestHybrid(t, fs)
 		if step.from == "" {
 			putMany(t, s, 0, 4)
 			if err := s.Put(ctx, key, bytes.Repeat([]byte("x"), largeBlockSize)); err != nil {
@@ -52,7 +52,7 @@ func TestGoneBlocksComeBack(t *testing.T) {
 	}
 }
 
-// watchedStore is one whose calls a test answers, or looks on at.
+// watchedStore lets a test answer or observe calls.
 type watchedStore struct {
 	ds.Datastore
 	has  func() (bool, error)
@@ -65,9 +65,9 @@ func (s watchedStore) Sync(ctx context.Context, key ds.Key) error {
 	return s.Datastore.Sync(ctx, key)
 }
 
-// A block is gone only where the disk says so: it may have come meanwhile, and a disk that
-// cannot answer has said nothing.
-func TestHoleIsSure(t *testing.T) {
+// A block is recorded as missing only if the disk confirms it. It may have arrived meanwhile, and a
+// read error proves nothing.
+func TestRecordMissingNeedsCertainty(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		has  bool
@@ -75,7 +75,7 @@ func TestHoleIsSure(t *testing.T) {
 		gone int
 	}{{"gone", false, nil, 1}, {"came meanwhile", true, nil, 0}, {"cannot tell", false, syscall.EMFILE, 0}} {
 		t.Run(test.name, func(t *testing.T) {
-			inner := openTestPair(t, vfs.NewMem())
+			inner := openTestHybrid(t, vfs.NewMem())
 			defer inner.Close()
 			store := watchedStore{inner, func() (bool, error) { return test.has, test.err }, func() {}}
 			key, _ := blockOf("x", 20)
@@ -97,10 +97,10 @@ func TestHoleIsSure(t *testing.T) {
 	}
 }
 
-// A block that counts as gone and is there is had again as soon as the disk says so, though it
-// could not say so at the start. One that it cannot tell of stays gone.
-func TestHoleIsAskedAgain(t *testing.T) {
-	inner := openTestPair(t, vfs.NewMem())
+// A block recorded as lost is cleared once the disk shows it, even if the lookup failed at start.
+// It stays lost while lookups fail.
+func TestRecordMissingRechecks(t *testing.T) {
+	inner := openTestHybrid(t, vfs.NewMem())
 	defer inner.Close()
 	key, _ := blockOf("x", 20)
 	has, cannot := false, error(nil)
@@ -127,10 +127,9 @@ func TestHoleIsAskedAgain(t *testing.T) {
 	}
 }
 
-// Who reads other blocks does not wait until the disk knows of a damaged one, nor does who
-// finds more damage.
-func TestDamageHoldsNobodyUp(t *testing.T) {
-	inner := openTestPair(t, vfs.NewMem())
+// Recording a corrupt block does not block readers or other recorders.
+func TestRecordingDoesNotBlockReaders(t *testing.T) {
+	inner := openTestHybrid(t, vfs.NewMem())
 	defer inner.Close()
 	var d *CorruptBlocks
 	synced := 0

@@ -10,12 +10,12 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// A crash takes the last seconds of a large fetch and no more, also while small records are
-// written, each of which has the blocks before it in the index.
+// A crash loses only the last seconds of a large fetch, even while metadata writes keep indexing
+// the earlier blocks.
 func TestCrashAmongRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, fs := t.Context(), vfs.NewCrashableMem()
-		s := openTestPair(t, fs)
+		s := openTestHybrid(t, fs)
 		if err := WriteSynced(ctx, s, RepoIDKey, []byte("its name")); err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +36,7 @@ func TestCrashAmongRecords(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		s = openTestPair(t, crashed)
+		s = openTestHybrid(t, crashed)
 		defer s.Close()
 		for i := range blocks - lost {
 			key, _ := blockOf(fmt.Sprint(i), largeBlockSize)

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// On a disk that is full to the last byte the space of removed blocks cannot be given
-// back, which is said and not waited for; with some room it is. Nor does closing wait.
+// On a completely full disk, compaction fails instead of hanging, and works once there is some
+// space. Close does not hang either.
 func TestCollectOnFullDisk(t *testing.T) {
 	full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") {
@@ -25,7 +25,7 @@ func TestCollectOnFullDisk(t *testing.T) {
 		return nil
 	})}
 	ctx := WithFullCompaction(t.Context())
-	s := openTestPair(t, errorfs.Wrap(vfs.NewMem(), full))
+	s := openTestHybrid(t, errorfs.Wrap(vfs.NewMem(), full))
 	for n := range 40 {
 		key, value := blockOf(fmt.Sprint(n), 100+n%2*largeBlockSize)
 		if err := errors.Join(s.Put(ctx, key, value), s.Delete(ctx, key)); err != nil {
@@ -49,9 +49,8 @@ func TestCollectOnFullDisk(t *testing.T) {
 	<-s.db.done
 }
 
-// A table that does not fit is told of at once, and not again when it is closed: by then there
-// may be room, and a collection that has begun would be called off.
-func TestFullIsToldOnce(t *testing.T) {
+// A table that does not fit signals once, and not again on Close, which could cancel a later compaction.
+func TestDiskFullIsSignalledOnce(t *testing.T) {
 	full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite {
 			return syscall.ENOSPC
@@ -79,8 +78,8 @@ func TestFullIsToldOnce(t *testing.T) {
 	}
 }
 
-// Where the disk takes no new file Pebble's next log waits for room, which is told.
-func TestLogWaitsForRoom(t *testing.T) {
+// If the disk refuses new files, creating a write-ahead log signals the failure and retries.
+func TestLogWaitsForSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind == errorfs.OpCreate {

@@ -8,19 +8,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What a process deleted that ended before it gave the space back is known to the next one.
+// Garbage left by a process that exited before compacting is known after a restart.
 func TestGarbageIsKnownAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const blocks, size, deleted = 5000, 2 * minBlobValueSize, 500 // of more Pebble takes care itself
+		const blocks, size, deleted = 5000, 2 * minBlobValueSize, 500 // with more deletions Pebble would compact automatically
 		ctx, fs := t.Context(), vfs.NewMem()
-		s := openTestPair(t, fs)
+		s := openTestHybrid(t, fs)
 		restart := func(wasteful bool) {
 			t.Helper()
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			s = openTestPair(t, fs)
-			synctest.Wait() // Pebble has looked at its tables
+			s = openTestHybrid(t, fs)
+			synctest.Wait() // let Pebble load its table statistics
 			if got := s.db.needsCompaction(); got != wasteful {
 				t.Errorf("there is much garbage: %v", got)
 			}

@@ -13,8 +13,7 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// faulty is a pair whose packs meet an error at some operations,
-// while fault is on.
+// faulty returns a store whose packs fail the given operations while fault is on.
 func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s *hybridStore, fault *errorfs.Toggle) {
 	t.Helper()
 	fault = &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -25,7 +24,7 @@ func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s 
 		}
 		return nil
 	})}
-	s = openTestPair(t, errorfs.Wrap(vfs.NewMem(), fault))
+	s = openTestHybrid(t, errorfs.Wrap(vfs.NewMem(), fault))
 	t.Cleanup(func() {
 		fault.Off()
 		if err := s.Close(); err != nil {
@@ -35,7 +34,7 @@ func faulty(t *testing.T, err error, suffix string, kinds ...errorfs.OpKind) (s 
 	return s, fault
 }
 
-// putMany writes large blocks whose keys are all over the place.
+// putMany writes large blocks with scattered keys.
 func putMany(t *testing.T, s *hybridStore, from, count int) {
 	t.Helper()
 	for i := from; i < from+count; i++ {
@@ -46,9 +45,8 @@ func putMany(t *testing.T, s *hybridStore, from, count int) {
 	}
 }
 
-// Packs that cannot be read keep nobody from writing, nor from reading what is in the
-// database, however often a collection of them fails.
-func TestPairWithDamagedPacks(t *testing.T) {
+// Unreadable packs block neither writes nor database reads, however often their compaction fails.
+func TestHybridWithUnreadablePacks(t *testing.T) {
 	ctx := t.Context()
 	s, damaged := faulty(t, syscall.EIO, ".car", errorfs.OpFileReadAt, errorfs.OpFileRead)
 	small, value := blockOf("500-small", 100)
@@ -71,8 +69,8 @@ func TestPairWithDamagedPacks(t *testing.T) {
 	}
 }
 
-// However often a sync fails on a full disk, the next one says so, and holds up nobody.
-func TestPairOnADiskThatStaysFull(t *testing.T) {
+// On a disk that stays full, every sync fails promptly.
+func TestHybridOnDiskThatStaysFull(t *testing.T) {
 	ctx := t.Context()
 	s, full := faulty(t, syscall.ENOSPC, "", errorfs.OpFileSync, errorfs.OpFileSyncData)
 	putMany(t, s, 0, 4)

@@ -24,12 +24,12 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-const pairPath = "/repo"
+const dbPath = "/repo"
 
-// openTestPair opens a pair whose packs have a few blocks each.
-func openTestPair(t *testing.T, fs vfs.FS) *hybridStore {
+// openTestHybrid opens a store whose packs hold a few blocks each.
+func openTestHybrid(t *testing.T, fs vfs.FS) *hybridStore {
 	t.Helper()
-	s, err := openHybrid(fs, pairPath, 0, 4*largeBlockSize)
+	s, err := openHybrid(fs, dbPath, 0, 4*largeBlockSize)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,9 +46,9 @@ func seeded(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// blockOf is a block whose content follows from its key.
+// blockOf returns a block whose content is derived from its name.
 func blockOf(name string, size int) (ds.Key, []byte) {
-	const unknown = 0x300001 // for private use: no bytes can be compared with such a hash
+	const unknown = 0x300001 // a private-use hash function, which cannot be verified
 	hash, err := multihash.Encode([]byte(name), unknown)
 	if err != nil {
 		panic(err)
@@ -56,13 +56,13 @@ func blockOf(name string, size int) (ds.Key, []byte) {
 	return Key(cid.NewCidV1(cid.Raw, hash)), bytes.Repeat([]byte(name+" "), size/(len(name)+1)+1)
 }
 
-// A crash at any instant, of the process or of the machine, leaves what was
-// synced, and no record without the blocks that were written before it. (INV-PINNED)
-func TestPairAfterCrashes(t *testing.T) {
+// A process or machine crash at any point preserves synced data, and leaves no record without its
+// blocks. (INV-PINNED)
+func TestHybridAfterCrashes(t *testing.T) {
 	ctx := t.Context()
 	r := seeded(t)
 	fs := vfs.NewCrashableMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	const writers, records = 2, 25
 	var synced [writers]atomic.Int64
 	record := func(w, i int) ds.Key { return ds.NewKey(fmt.Sprintf("/holdfast/pins/%d-%03d", w, i)) }
@@ -101,7 +101,7 @@ func TestPairAfterCrashes(t *testing.T) {
 					}
 					synced[w].Store(int64(i + 1))
 				}
-				if err := s.Delete(ctx, last); err != nil { // of no record: it leaves garbage
+				if err := s.Delete(ctx, last); err != nil { // no record refers to it, so it leaves garbage
 					return err
 				}
 				last, _ = blockOf(fmt.Sprint("garbage", w, i), 1)
@@ -134,7 +134,7 @@ func TestPairAfterCrashes(t *testing.T) {
 			sure[w] = synced[w].Load()
 		}
 		after := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: []int{0, 50, 100}[r.IntN(3)], RNG: r})
-		crashed := openTestPair(t, after)
+		crashed := openTestHybrid(t, after)
 		for w := range writers {
 			for i := range records {
 				names, err := crashed.Get(ctx, record(w, i))
@@ -171,12 +171,12 @@ func TestPairAfterCrashes(t *testing.T) {
 	}
 }
 
-// A database and its packs are one store to whoever uses it.
-func TestPairIsOneStore(t *testing.T) {
+// The database and the packs behave as one datastore.
+func TestHybridIsOneStore(t *testing.T) {
 	ctx := t.Context()
 	r := seeded(t)
 	fs := vfs.NewMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	model := map[ds.Key][]byte{}
 	check := func() {
 		t.Helper()
@@ -261,7 +261,7 @@ func TestPairIsOneStore(t *testing.T) {
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			s = openTestPair(t, fs)
+			s = openTestHybrid(t, fs)
 			check()
 		}
 	}
@@ -273,12 +273,12 @@ func TestPairIsOneStore(t *testing.T) {
 	}
 }
 
-// The repository has its name as long as its database and its packs are there, and
-// loses it for a program that does not know of packs.
-func TestPairHasOneName(t *testing.T) {
+// The repository keeps its ID while both the database and the packs exist. A release without packs sees no
+// ID.
+func TestHybridRepoID(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	is := func(when, want string) {
 		t.Helper()
 		got, err := s.Get(ctx, RepoIDKey)
@@ -292,7 +292,7 @@ func TestPairHasOneName(t *testing.T) {
 			t.Fatal(err)
 		}
 		meanwhile()
-		s = openTestPair(t, fs)
+		s = openTestHybrid(t, fs)
 	}
 	put := func(name string) {
 		t.Helper()
@@ -313,7 +313,7 @@ func TestPairHasOneName(t *testing.T) {
 	}
 	is("with packs", "A")
 	reopen(func() {
-		old, err := openStore(fs, pairPath, 0)
+		old, err := openStore(fs, dbPath, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -329,7 +329,7 @@ func TestPairHasOneName(t *testing.T) {
 	reopen(func() {})
 	is("written anew", "C")
 	reopen(func() {
-		if err := fs.RemoveAll(pairPath + packsSuffix); err != nil {
+		if err := fs.RemoveAll(dbPath + packsSuffix); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -341,8 +341,8 @@ func TestPairHasOneName(t *testing.T) {
 	}
 }
 
-// A disk that cannot sync blocks is an error of the sync, and no loss once it can.
-func TestPairOnAFullDisk(t *testing.T) {
+// A failed sync returns an error and loses nothing once the disk recovers.
+func TestHybridOnFullDisk(t *testing.T) {
 	ctx := t.Context()
 	full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if (op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData) && strings.Contains(op.Path, packsSuffix) {
@@ -350,7 +350,7 @@ func TestPairOnAFullDisk(t *testing.T) {
 		}
 		return nil
 	})}
-	s := openTestPair(t, errorfs.Wrap(vfs.NewMem(), full))
+	s := openTestHybrid(t, errorfs.Wrap(vfs.NewMem(), full))
 	write := func(from int) {
 		t.Helper()
 		for i := range 4 {

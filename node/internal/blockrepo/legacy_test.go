@@ -13,23 +13,22 @@ import (
 	"github.com/ipfs/go-datastore/query"
 )
 
-// A repository whose large blocks are in a database of their own keeps its name and its
-// blocks; new ones go to packs, and it can be read without an error until the last old
-// one went.
-func TestFormerRepository(t *testing.T) {
+// A repository with the legacy database keeps its ID and blocks. New blocks go to packs, and reads
+// work until the last legacy block is deleted.
+func TestLegacyRepository(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
 	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, largeBlockSize) }
 	for path, keys := range map[string]map[ds.Key][]byte{
-		pairPath:                {legacyIDKey: []byte("A"), ds.NewKey("/other"): []byte("o")},
-		pairPath + legacySuffix: {RepoIDKey: []byte("A")},
+		dbPath:                {legacyIDKey: []byte("A"), ds.NewKey("/other"): []byte("o")},
+		dbPath + legacySuffix: {RepoIDKey: []byte("A")},
 	} {
 		db, err := openStore(fs, path, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i := range 3 {
-			if key, _ := blockOf(strconv.Itoa(i), 1); path != pairPath {
+			if key, _ := blockOf(strconv.Itoa(i), 1); path != dbPath {
 				keys[key] = value(i)
 			}
 		}
@@ -42,7 +41,7 @@ func TestFormerRepository(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	defer func() { s.Close() }()
 	check := func(when string, blocks ...int) {
 		t.Helper()
@@ -81,38 +80,38 @@ func TestFormerRepository(t *testing.T) {
 	if err := errors.Join(s.CollectGarbage(ctx), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	s = openTestPair(t, fs)
+	s = openTestHybrid(t, fs)
 	check("after a restart", 1, 2, 3)
-	if err := errors.Join(s.Close(), fs.RemoveAll(pairPath+legacySuffix)); err != nil {
+	if err := errors.Join(s.Close(), fs.RemoveAll(dbPath+legacySuffix)); err != nil {
 		t.Fatal(err)
 	}
-	s = openTestPair(t, fs)
+	s = openTestHybrid(t, fs)
 	if id, err := s.Get(ctx, RepoIDKey); !errors.Is(err, ds.ErrNotFound) {
 		t.Errorf("without the old database the name is %q, %v", id, err)
 	}
 }
 
-// A damaged block of a pack can be written anew also where a database has it, too.
-func TestMendBesideDatabase(t *testing.T) {
+// A corrupt block in a pack can be rewritten even if a database has a copy.
+func TestRepairPackWithDatabaseCopy(t *testing.T) {
 	ctx := t.Context()
 	fs := vfs.NewMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	key, value := blockOf("x", largeBlockSize)
 	if err := errors.Join(s.Put(ctx, key, value), s.db.DB.Set(key.Bytes(), value, pebble.Sync), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	names, err := fs.List(pairPath + packsSuffix)
+	names, err := fs.List(dbPath + packsSuffix)
 	if err != nil || len(names) != 1 {
 		t.Fatal(names, err)
 	}
-	file, err := fs.OpenReadWrite(fs.PathJoin(pairPath+packsSuffix, names[0]), vfs.WriteCategoryUnspecified)
+	file, err := fs.OpenReadWrite(fs.PathJoin(dbPath+packsSuffix, names[0]), vfs.WriteCategoryUnspecified)
 	if err == nil {
 		_, err = file.WriteAt([]byte("damage"), int64(largeBlockSize/2))
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	s = openTestPair(t, fs)
+	s = openTestHybrid(t, fs)
 	if err := s.Put(ctx, key, value); err != nil {
 		t.Fatal(err)
 	}

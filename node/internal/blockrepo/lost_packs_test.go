@@ -14,15 +14,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// When packs are gone their blocks are known to be at the next start, as long as they can
-// be remembered; beyond that the repository is another one, of which all is looked at. When
-// the packs are back, nothing is gone.
-func TestPacksAway(t *testing.T) {
+// The blocks of missing packs are recorded at the next start. If there are too many, the repository
+// loses its ID instead. The records are dropped when the packs return.
+func TestLostPacks(t *testing.T) {
 	for _, blocks := range []int{30, maxCorruptBlocks, maxCorruptBlocks + 1} {
 		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
 			ctx := t.Context()
 			fs := vfs.NewMem()
-			s := openTestPair(t, fs)
+			s := openTestHybrid(t, fs)
 			packs, err := s.ensurePacks()
 			if err != nil {
 				t.Fatal(err)
@@ -41,7 +40,7 @@ func TestPacksAway(t *testing.T) {
 				if err := s.Close(); err != nil {
 					t.Fatal(err)
 				}
-				s = openTestPair(t, fs)
+				s = openTestHybrid(t, fs)
 				d, err := OpenCorruptBlocks(ctx, s, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 				if err != nil {
 					t.Fatal(err)
@@ -51,7 +50,7 @@ func TestPacksAway(t *testing.T) {
 			if d := reopen(); len(d.List()) > 0 {
 				t.Errorf("%d blocks are damaged before anything was lost", len(d.List()))
 			}
-			movePacks(t, fs, pairPath+packsSuffix, "/away")
+			movePacks(t, fs, dbPath+packsSuffix, "/away")
 			want := blocks
 			if blocks > maxCorruptBlocks {
 				want = 0
@@ -71,7 +70,7 @@ func TestPacksAway(t *testing.T) {
 					t.Errorf("the name is read with %v", err)
 				}
 			}
-			if want == 0 { // once it has another name nothing is to be told any more
+			if want == 0 { // a new ID clears the missing packs
 				if err := s.Put(ctx, RepoIDKey, name); err != nil {
 					t.Fatal(err)
 				}
@@ -80,7 +79,7 @@ func TestPacksAway(t *testing.T) {
 					t.Errorf("it has lost its name again: %v", err)
 				}
 			}
-			movePacks(t, fs, "/away", pairPath+packsSuffix)
+			movePacks(t, fs, "/away", dbPath+packsSuffix)
 			if d := reopen(); len(d.List()) > 0 {
 				t.Errorf("%d blocks are gone, and their packs are back", len(d.List()))
 			}
@@ -91,7 +90,7 @@ func TestPacksAway(t *testing.T) {
 	}
 }
 
-// movePacks moves the packs of a folder, and nothing else, to another.
+// movePacks moves only the pack files of a directory.
 func movePacks(t *testing.T, fs vfs.FS, from, to string) {
 	t.Helper()
 	names, err := fs.List(from)

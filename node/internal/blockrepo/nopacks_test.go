@@ -9,13 +9,13 @@ import (
 
 func TestLargeBlocksWithoutPacks(t *testing.T) {
 	fs := vfs.NewMem()
-	s := openTestPair(t, fs)
+	s := openTestHybrid(t, fs)
 	defer s.Close()
 	for _, step := range []struct {
 		name          string
 		allow, packed bool
 	}{{"forbidden", false, false}, {"still forbidden", false, false}, {"allowed", true, true}, {"forbidden too late", false, true}} {
-		if err := AllowPacks(fs, fs.PathDir(pairPath), step.allow); err != nil {
+		if err := AllowPacks(fs, fs.PathDir(dbPath), step.allow); err != nil {
 			t.Fatal(err)
 		}
 		key, data := blockOf(step.name, largeBlockSize)

@@ -17,22 +17,22 @@ import (
 	"github.com/ipfs/kubo/repo"
 )
 
-// lookedInto counts the folders of the pinner's indexes that the disk is asked for.
-type lookedInto struct {
+// countingStore counts the pin index queries that reach the disk.
+type countingStore struct {
 	repo.Datastore
 	folders atomic.Int32
 }
 
-func (l *lookedInto) Query(ctx context.Context, q query.Query) (query.Results, error) {
+func (l *countingStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
 	if _, ok := pinPrefix(q.Prefix); ok {
 		l.folders.Add(1)
 	}
 	return l.Datastore.Query(ctx, q)
 }
 
-// pinsOn is Kubo's pinner on a store.
-func pinsOn(t *testing.T) (pinner.Pinner, *Store, *lookedInto) {
-	inner := &lookedInto{Datastore: openTestPair(t, vfs.NewMem())}
+// pinsOn returns Kubo's pinner on a new store.
+func pinsOn(t *testing.T) (pinner.Pinner, *Store, *countingStore) {
+	inner := &countingStore{Datastore: openTestHybrid(t, vfs.NewMem())}
 	corrupt, err := OpenCorruptBlocks(t.Context(), inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -46,8 +46,8 @@ func pinsOn(t *testing.T) (pinner.Pinner, *Store, *lookedInto) {
 	return pins, s, inner
 }
 
-// For a new pin nothing is read from the disk that is not there.
-func TestNewPinIsNotLookedFor(t *testing.T) {
+// A new pin causes no queries of empty index prefixes.
+func TestPinFilterSkipsQueries(t *testing.T) {
 	pins, s, disk := pinsOn(t)
 	pin := func(n int, mode pinner.Mode) int32 {
 		t.Helper()
@@ -73,8 +73,8 @@ func TestNewPinIsNotLookedFor(t *testing.T) {
 	}
 }
 
-// Whatever is pinned and unpinned while it is read what is pinned: no pin is overlooked.
-func TestEachPinIsKnown(t *testing.T) {
+// Loading the filter misses no pin despite concurrent pins and unpins.
+func TestPinFilterMissesNoPin(t *testing.T) {
 	pins, s, _ := pinsOn(t)
 	dice, ctx := seeded(t), t.Context()
 	mode := map[cid.Cid]pinner.Mode{}

@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// next is what a list has next: whether each pin is recursive.
+// next returns the next listing, mapping each CID to whether its pin is recursive.
 func next(t *testing.T, list *PinList) map[cid.Cid]bool {
 	t.Helper()
 	listed := map[cid.Cid]bool{}
@@ -68,7 +68,7 @@ func TestPinList(t *testing.T) {
 	}
 }
 
-// Kubo removes a pin for a moment when it is made again. No list misses it. (INV-PINNED)
+// Kubo briefly removes a pin when it is pinned again. The listings must not miss it. (INV-PINNED)
 func TestPinListWhilePinsAreMade(t *testing.T) {
 	pins, s, _ := pinsOn(t)
 	random := rand.New(rand.NewPCG(1, 2))

@@ -13,7 +13,7 @@ import (
 	"github.com/multiformats/go-multibase"
 )
 
-// pinInBatch writes one pin past Kubo's pinner.
+// pinInBatch writes one pin without Kubo's pinner.
 func pinInBatch(t *testing.T, s *Store, c cid.Cid, mode pinner.Mode) error {
 	batch, err := s.Batch(t.Context())
 	if err != nil {
@@ -22,8 +22,8 @@ func pinInBatch(t *testing.T, s *Store, c cid.Cid, mode pinner.Mode) error {
 	return errors.Join(NewPinWriter(batch, "a name").Add(t.Context(), c, mode), batch.Commit(t.Context()))
 }
 
-// ofThePin is all that a store has of its only pin, with "ID" for that.
-func ofThePin(t *testing.T, s *Store) map[string]string {
+// pinEntries returns all entries of a store's only pin, with its ID replaced by "ID".
+func pinEntries(t *testing.T, s *Store) map[string]string {
 	t.Helper()
 	results, err := s.Query(t.Context(), query.Query{Prefix: "/pins"})
 	if err != nil {
@@ -49,8 +49,8 @@ func ofThePin(t *testing.T, s *Store) map[string]string {
 	return all
 }
 
-// A pin is on the disk byte for byte as Kubo's pinner has it, which removes all of it again. This
-// fails when a new version of Kubo keeps its pins in another way.
+// PinWriter writes exactly the bytes that Kubo's pinner does, and the pinner can remove them. This
+// fails if a Kubo upgrade changes the format.
 func TestNewPinsAreThoseOfKubo(t *testing.T) {
 	block := rawBlock(t, []byte("a block")).Cid()
 	for _, c := range []cid.Cid{block, cid.NewCidV0(block.Hash())} {
@@ -59,21 +59,21 @@ func TestNewPinsAreThoseOfKubo(t *testing.T) {
 			if err := pins.PinWithMode(t.Context(), c, mode, "a name"); err != nil {
 				t.Fatal(err)
 			}
-			want := ofThePin(t, s)
+			want := pinEntries(t, s)
 			if err := errors.Join(pins.Unpin(t.Context(), c, true), s.LoadPinFilter(t.Context()), pinInBatch(t, s, c, mode)); err != nil {
 				t.Fatal(err)
 			}
-			if got := ofThePin(t, s); len(want) == 0 || !maps.Equal(got, want) {
+			if got := pinEntries(t, s); len(want) == 0 || !maps.Equal(got, want) {
 				t.Errorf("%s in mode %d is kept as\n%q, and by Kubo as\n%q", c, mode, got, want)
 			}
-			if err := pins.Unpin(t.Context(), c, true); err != nil || len(ofThePin(t, s)) > 0 {
-				t.Errorf("unpinned: %v; left is %q", err, ofThePin(t, s))
+			if err := pins.Unpin(t.Context(), c, true); err != nil || len(pinEntries(t, s)) > 0 {
+				t.Errorf("unpinned: %v; left is %q", err, pinEntries(t, s))
 			}
 		}
 	}
 }
 
-// The pins of a batch are as many, and nothing is looked for in vain after them.
+// All pins of a batch are stored and added to the filter.
 func TestNewPinsAreKnown(t *testing.T) {
 	pins, s, disk := pinsOn(t)
 	ctx := t.Context()

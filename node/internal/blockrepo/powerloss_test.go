@@ -18,20 +18,19 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// outage takes the power before each operation that changes a disk, and looks at what such
-// a machine would find when it is started again.
+// outage simulates a power loss before each disk write, and checks the state after a restart.
 type outage struct {
 	t   *testing.T
 	rng *rand.Rand
 
 	mu   sync.Mutex
 	disk *vfs.MemFS
-	off  bool            // nothing more is looked at
-	met  map[string]int  // how often the power went, by what was being written
-	sure map[string]bool // records that are there, or are not, whatever happens
+	off  bool            // stop checking
+	met  map[string]int  // power losses, by what was being written
+	sure map[string]bool // records that must be present or absent after any crash
 }
 
-// pinsPrefix begins the records of a store, each of which speaks of blocks.
+// pinsPrefix is the prefix of the test's records, each of which refers to blocks.
 const pinsPrefix = "/holdfast/pins/"
 
 func kept(name string) (record ds.Key, blocks []string) {
@@ -41,14 +40,14 @@ func kept(name string) (record ds.Key, blocks []string) {
 	return ds.NewKey(pinsPrefix + name), blocks
 }
 
-// sized is the block that a name from kept means.
-func sized(name string) (ds.Key, []byte) {
+// namedBlock returns the block for a name from kept.
+func namedBlock(name string) (ds.Key, []byte) {
 	size, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
 	return blockOf(name, size)
 }
 
-// around is the disk, with the power of which something happens.
-func (o *outage) around() vfs.FS {
+// wrapFS returns the file system that triggers the power losses.
+func (o *outage) wrapFS() vfs.FS {
 	return errorfs.Wrap(o.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead || op.Kind == errorfs.OpLock || op.Kind == errorfs.OpFileClose {
 			return nil
@@ -63,21 +62,20 @@ func (o *outage) around() vfs.FS {
 			file, _, _ = strings.Cut(path.Base(op.Path), "-")
 		}
 		o.met[file]++
-		if err := o.look(o.crash()); err != nil {
+		if err := o.verify(o.crash()); err != nil {
 			o.t.Errorf("the power goes before operation %d on %s: %v", op.Kind, op.Path, err)
 		}
 		return nil
 	}))
 }
 
-// crash is what a disk has after one. Where Pebble names its new list of files before it
-// has synced the folder, all of that folder is there or nothing is: real file systems write
-// names in the order in which they were made.
+// crash returns the disk's state after a crash. If Pebble switches its manifest before syncing the
+// directory, all of the directory survives or none does, because real file systems persist names in order.
 func (o *outage) crash() *vfs.MemFS {
 	for {
 		after := o.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: []int{0, 50, 100}[o.rng.IntN(3)], RNG: o.rng})
-		names, err := after.List(pairPath)
-		if err != nil { // it was not made yet
+		names, err := after.List(dbPath)
+		if err != nil { // not created yet
 			return after
 		}
 		slices.Sort(names)
@@ -93,10 +91,10 @@ func (o *outage) crash() *vfs.MemFS {
 	}
 }
 
-// look opens what a crash has left. The lock is held.
-func (o *outage) look(after vfs.FS) error {
+// verify opens and checks the state after a crash. The caller holds mu.
+func (o *outage) verify(after vfs.FS) error {
 	ctx := context.Background()
-	s, err := openHybrid(after, pairPath, 0, 4*largeBlockSize)
+	s, err := openHybrid(after, dbPath, 0, 4*largeBlockSize)
 	if err != nil {
 		return err
 	}
@@ -117,7 +115,7 @@ func (o *outage) look(after vfs.FS) error {
 			return err
 		}
 		for _, name := range blocks {
-			key, want := sized(name)
+			key, want := namedBlock(name)
 			got, err := s.Get(ctx, key)
 			if lost := errors.Is(err, ds.ErrNotFound); lost && !is {
 				continue // there is no record of it
@@ -138,14 +136,14 @@ func (o *outage) look(after vfs.FS) error {
 	return s.Close()
 }
 
-// promise says what has become sure.
+// promise notes that a record's state is durable.
 func (o *outage) promise(record int, there bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.sure[strconv.Itoa(record)] = there
 }
 
-// doubt says what is about to change.
+// doubt notes that a record is about to change.
 func (o *outage) doubt(record int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -154,7 +152,7 @@ func (o *outage) doubt(record int) {
 
 const rounds = 8
 
-// work has a store do all that it can.
+// work exercises all operations of a store.
 func (o *outage) work(s *hybridStore, round int) error {
 	ctx := o.t.Context()
 	record, blocks := kept(strconv.Itoa(round))
@@ -163,12 +161,12 @@ func (o *outage) work(s *hybridStore, round int) error {
 		return err
 	}
 	for _, name := range blocks {
-		key, value := sized(name)
+		key, value := namedBlock(name)
 		if err := b.Put(ctx, key, value); err != nil {
 			return err
 		}
 	}
-	// What comes after the record drives it to the disk before the sync.
+	// Later writes push the record to disk before the sync.
 	loose, value := blockOf("loose", largeBlockSize*3/4)
 	if err := errors.Join(b.Commit(ctx), s.Put(ctx, record, nil), s.Put(ctx, loose, value), s.Sync(ctx, ds.NewKey("/"))); err != nil {
 		return err
@@ -183,7 +181,7 @@ func (o *outage) work(s *hybridStore, round int) error {
 		return err
 	}
 	for _, name := range blocks {
-		key, _ := sized(name)
+		key, _ := namedBlock(name)
 		if err := s.Delete(ctx, key); err != nil {
 			return err
 		}
@@ -195,13 +193,12 @@ func (o *outage) work(s *hybridStore, round int) error {
 	return nil
 }
 
-// TestPowerGoes: before whatever is written by a new store, one that was closed, and one
-// whose last end was a crash, the power may go. What was synced is there, and no record is
-// without its blocks. (INV-PINNED)
-func TestPowerGoes(t *testing.T) {
+// Power can be lost before any write of a new, cleanly closed or crashed store. Synced data
+// survives, and no record lacks its blocks. (INV-PINNED)
+func TestPowerLoss(t *testing.T) {
 	o := &outage{t: t, rng: seeded(t), disk: vfs.NewCrashableMem(), met: map[string]int{}, sure: map[string]bool{}}
 	for round := 0; round < rounds; {
-		s, err := openHybrid(o.around(), pairPath, 0, 4*largeBlockSize)
+		s, err := openHybrid(o.wrapFS(), dbPath, 0, 4*largeBlockSize)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -217,7 +214,7 @@ func TestPowerGoes(t *testing.T) {
 			round++
 		}
 		next := o.disk
-		if round%4 == 0 { // else it is closed before
+		if round%4 == 0 { // otherwise it is closed cleanly
 			o.mu.Lock()
 			next, o.off = o.crash(), true
 			o.mu.Unlock()

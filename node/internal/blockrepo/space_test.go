@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// spaceFor is space for so many bytes, of which nothing is ever used.
+// spaceFor returns a Space that always measures the given free bytes.
 func spaceFor(t *testing.T, bytes uint64) *Space {
 	s := NewSpace(t.TempDir(), bytes, 1, nil, func(context.Context) (uint64, error) { return 0, nil })
 	s.Enforce()
 	return s
 }
 
-// Large blocks go to the disk once and need as much of it as they have, small ones twice.
+// A large block needs its size on disk, and a small one twice that.
 func TestSpaceForWhatIsWritten(t *testing.T) {
 	const room = 20 * largeBlockSize
 	for _, test := range []struct {
@@ -38,7 +38,7 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			ctx := t.Context()
-			inner := openTestPair(t, vfs.NewMem())
+			inner := openTestHybrid(t, vfs.NewMem())
 			corrupt, err := OpenCorruptBlocks(ctx, inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
@@ -71,9 +71,8 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 	}
 }
 
-// What is being written counts, however often the disk is measured meanwhile: it may not
-// have got there yet.
-func TestSpaceIsGivenOnce(t *testing.T) {
+// Writes in progress count against free space, even across measurements.
+func TestWritesInProgressCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := spaceFor(t, 10*largeBlockSize)
 		var most writeSize
@@ -98,7 +97,7 @@ func TestSpaceIsGivenOnce(t *testing.T) {
 	})
 }
 
-// A disk that takes no more files has no room, whatever space it has.
+// A disk without free inodes has no space for blocks.
 func TestNoInodes(t *testing.T) {
 	s := spaceFor(t, 1<<20)
 	s.outOfInodes = func(string) bool { return true }
@@ -106,12 +105,12 @@ func TestNoInodes(t *testing.T) {
 		t.Errorf("%d bytes are free, %v", free, err)
 	}
 	_, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false)
-	if api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "inodes are used up") {
+	if api.CodeOf(err) != api.CodeNoSpace || !strings.Contains(err.Error(), "out of inodes") {
 		t.Error(err)
 	}
 }
 
-// The disk of the database limits blocks on another disk only when it is full, and is named then.
+// A separate database disk limits block writes only when it is full, and the error then names it.
 func TestDatabaseOnAnotherDisk(t *testing.T) {
 	for database, want := range map[uint64]uint64{101: 1000, 100: 0} {
 		s := NewSpace(t.TempDir(), 0, 100, nil, nil)

@@ -14,9 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// What very many small blocks cost the disk follows from their bytes: few files are made
-// for them, and few writes.
-func TestSmallBlocksLieTogether(t *testing.T) {
+// Many small blocks cause few files and few writes.
+func TestSmallBlocksShareFiles(t *testing.T) {
 	var made, writes atomic.Int64
 	count := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch {
@@ -28,7 +27,7 @@ func TestSmallBlocksLieTogether(t *testing.T) {
 		}
 		return nil
 	})
-	s := openTestPair(t, errorfs.Wrap(vfs.NewMem(), count))
+	s := openTestHybrid(t, errorfs.Wrap(vfs.NewMem(), count))
 	defer s.Close()
 	const blocks, size = 10_000, 5 << 10
 	for begin := 0; begin < blocks; begin += 100 {
@@ -58,8 +57,8 @@ func TestSmallBlocksLieTogether(t *testing.T) {
 	}
 }
 
-// Whoever could not rewrite a file of values does not try again at once, for ever.
-func TestRewritingRests(t *testing.T) {
+// A failed blob file rewrite is not retried immediately.
+func TestBlobRewriteBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(blobRewriteRetry)
 		o := pebbleOptions(new(atomic.Bool))

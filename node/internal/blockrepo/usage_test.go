@@ -9,8 +9,8 @@ import (
 	pebbleds "github.com/ipfs/go-ds-pebble"
 )
 
-// What a store takes is the same after a restart, and little when all is gone. Large
-// values are in files of their own, which Pebble forgets when it opens.
+// Disk usage is the same after a restart, and small once everything is deleted. Pebble's own figure
+// omits blob files after opening.
 func TestUsageAfterRestart(t *testing.T) {
 	ctx, dir := context.Background(), t.TempDir()
 	open := func() *pebbleStore {
@@ -35,7 +35,7 @@ func TestUsageAfterRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 2 { // the first closing writes the last of them
+	for range 2 { // the first Close flushes the last values
 		if err := store.Close(); err != nil {
 			t.Fatal(err)
 		}

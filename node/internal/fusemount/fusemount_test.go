@@ -14,7 +14,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// table is how Linux tells what is mounted.
+// table is a sample of Linux's mountinfo.
 const table = `22 1 0:21 / /proc rw,nosuid - proc proc rw
 36 22 0:52 / /mnt/my\040files/ipfs rw,nosuid,nodev - fuse.holdfast ipfs@12D3KooWours rw,user_id=0
 37 22 0:53 / /mnt/my\040files/mfs rw,nosuid,nodev shared:7 - fuse.holdfast mfs@12D3KooWours rw,user_id=0
@@ -23,7 +23,7 @@ const table = `22 1 0:21 / /proc rw,nosuid - proc proc rw
 40 22 0:56 / /backup rw - ext4 /dev/x@12D3KooWours rw
 `
 
-// TestFindMounts: what is mounted by others stays.
+// Only this node's mounts are found.
 func TestFindMounts(t *testing.T) {
 	want := []string{"/mnt/my files/ipfs", "/mnt/my files/mfs"}
 	if got := findMounts(strings.NewReader(table), "@12D3KooWours"); !slices.Equal(got, want) {
@@ -31,7 +31,7 @@ func TestFindMounts(t *testing.T) {
 	}
 }
 
-// host is a node that remembers what it was asked.
+// host is a fake node that records its calls.
 type host struct {
 	closing         chan struct{} // nil: never
 	closed          bool
@@ -64,7 +64,7 @@ func (h *host) host() Host {
 		}}
 }
 
-// files answers what a test says.
+// files is a file system with scripted responses.
 type files struct {
 	fuse.RawFileSystem
 	answer func(cancel <-chan struct{}) fuse.Status
@@ -81,7 +81,7 @@ func (f files) Write(c <-chan struct{}, _ *fuse.WriteIn, data []byte) (uint32, f
 func (f files) Flush(c <-chan struct{}, _ *fuse.FlushIn) fuse.Status { return f.answer(c) }
 func (f files) Release(<-chan struct{}, *fuse.ReleaseIn)             {}
 
-// TestRequestsEnd: nobody hangs for ever who asks for content that does not come.
+// A request for unavailable content does not hang.
 func TestRequestsEnd(t *testing.T) {
 	hang := func(c <-chan struct{}) fuse.Status {
 		<-c
@@ -136,9 +136,8 @@ func TestRequestsEnd(t *testing.T) {
 	}
 }
 
-// TestErrorsAreErrors: the kernel never hears that there is no such request, or it would
-// go on without asking.
-func TestErrorsAreErrors(t *testing.T) {
+// The kernel never gets ENOSYS, which would make it stop sending that request.
+func TestENOSYSIsMapped(t *testing.T) {
 	h := &host{}
 	status := fuse.ENOSYS
 	lookup := func() fuse.Status {
@@ -159,9 +158,8 @@ func TestErrorsAreErrors(t *testing.T) {
 	}
 }
 
-// TestWritesAreHeld: what is written is safe from garbage collection until it hangs on the
-// tree, and the cluster hears of it then.
-func TestWritesAreHeld(t *testing.T) {
+// Writes hold off GC until they are linked into MFS, and the change is then reported.
+func TestWritesHoldOffGC(t *testing.T) {
 	h := &host{}
 	status := fuse.OK
 	w := newWritableFS(&guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()})
@@ -193,16 +191,15 @@ func TestWritesAreHeld(t *testing.T) {
 	expect("the other is closed", 0, 2)
 }
 
-// A folder that does not answer holds up who mounts there, and not the peer's reports, which
-// tell of what is wrong.
+// A hanging mount does not block Conditions.
 func TestConditionsDoNotWait(t *testing.T) {
 	m := New((&host{}).host())
 	if m.mountConfigured("nowhere") {
 		t.Error("a path that is not absolute was mounted")
 	}
-	m.mu.Lock() // as while it is mounted
+	m.mu.Lock() // as during a mount
 	defer m.mu.Unlock()
-	if told := m.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "no absolute path") {
+	if told := m.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "not an absolute path") {
 		t.Errorf("it says %+v", told)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-datastore"
 )
 
-// slowNames is a DNS that answers for one host.
+// slowNames is a resolver that answers for only one host.
 type slowNames struct {
 	namesys.NameSystem
 	asked int
@@ -31,8 +31,8 @@ func (n *slowNames) Resolve(ctx context.Context, p path.Path, _ ...namesys.Resol
 	return namesys.Result{}, ctx.Err()
 }
 
-// A host without DNSLink is asked for once in a minute, and does not wait long; who
-// goes away says nothing about the host.
+// A host without DNSLink is looked up at most once a minute, with a timeout. A cancelled lookup is not
+// cached.
 func TestPlainHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		names := &slowNames{}
@@ -48,7 +48,7 @@ func TestPlainHosts(t *testing.T) {
 		}
 		for _, test := range []struct {
 			host  string
-			asked int // then
+			asked int // lookups so far
 			took  time.Duration
 			link  bool
 		}{{"peer0", 2, lookupTimeout, false}, {"Peer0", 2, 0, false}, {"site.example", 3, 0, true}, {"site.example", 4, 0, true}} {

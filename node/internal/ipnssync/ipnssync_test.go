@@ -39,8 +39,7 @@ func (d *slowDisk) Sync(ctx context.Context, key ds.Key) error {
 	return d.Datastore.Sync(ctx, key)
 }
 
-// Records that come at the same time, in whatever order, leave the newest one in both
-// places; one that is there already costs the disk nothing.
+// Concurrent records leave the newest one in both places, in any order. A duplicate causes no sync.
 func TestKeepNewest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))

@@ -19,8 +19,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Records go some time after their end, and what is signed again stays.
-func TestForgetEnded(t *testing.T) {
+// Records are deleted some time after they expire, unless they are renewed.
+func TestPruneExpired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, valid := dssync.MutexWrap(ds.NewMapDatastore()), ipns.Validator{}
 		r := &Router{records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(store), valid), published: store, validator: valid,
@@ -69,7 +69,7 @@ func TestForgetEnded(t *testing.T) {
 			time.Sleep(24 * time.Hour)
 			publish(0)
 			want := 20
-			if day >= 9 { // two of life and seven more are over
+			if day >= 9 { // two days of validity and seven of retention
 				want = 2
 			}
 			if got := stored(); got != want {

@@ -10,8 +10,8 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// awayOf fails unless these blocks are told to be away, and no others.
-func awayOf(t *testing.T, s *Store, want []ds.Key) {
+// expectMissing fails unless exactly these blocks are reported missing.
+func expectMissing(t *testing.T, s *Store, want []ds.Key) {
 	t.Helper()
 	got, err := s.Missing.Blocks(t.Context(), 1000)
 	if err != nil {
@@ -46,7 +46,7 @@ func TestTruncated(t *testing.T) {
 		shut(t, s)
 		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { return data[:len(data)-1] })
 		s = open(t, fs)
-		awayOf(t, s, []ds.Key{last})
+		expectMissing(t, s, []ds.Key{last})
 		if err := s.Missing.Forget(); err != nil {
 			t.Fatal(err)
 		}
@@ -59,10 +59,9 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// What a lost file had is told at the next start, and at each until it is remembered
-// elsewhere; and again when the file came back and went once more. A file that a collection
-// removed is not missed, and one that an earlier version wrote is.
-func TestAway(t *testing.T) {
+// The blocks of a lost file are reported at every start until Forget, and again if the file returns
+// and is lost again. Compacted files are not reported; those of an earlier release are.
+func TestMissing(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	put(t, s, 0, 50)
@@ -99,7 +98,7 @@ func TestAway(t *testing.T) {
 	if len(s.Missing.files) > 0 {
 		t.Errorf("%d files are missed that nothing needs", len(s.Missing.files))
 	}
-	// As an earlier version leaves it, which has no keys of files.
+	// An earlier release wrote no file keys.
 	if err := s.index.DeleteRange([]byte(filePrefix), []byte(IndexPrefix+";"), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +106,7 @@ func TestAway(t *testing.T) {
 	move(path, "/away")
 	for range 2 {
 		reopen()
-		awayOf(t, s, lost)
+		expectMissing(t, s, lost)
 	}
 	if some, err := s.Missing.Blocks(t.Context(), 2); err != nil || len(some) != 2 {
 		t.Errorf("of two blocks at most there are %d, %v", len(some), err)
@@ -115,14 +114,14 @@ func TestAway(t *testing.T) {
 	if err := s.Missing.Forget(); err != nil {
 		t.Fatal(err)
 	}
-	awayOf(t, s, nil)
+	expectMissing(t, s, nil)
 	reopen()
-	awayOf(t, s, nil)
+	expectMissing(t, s, nil)
 	move("/away", path)
 	reopen()
-	awayOf(t, s, nil)
+	expectMissing(t, s, nil)
 	move(path, "/away")
 	reopen()
-	awayOf(t, s, lost)
+	expectMissing(t, s, lost)
 	shut(t, s)
 }

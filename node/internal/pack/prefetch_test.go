@@ -9,7 +9,7 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
-// watchedFS counts the packs that are open for reading, and what is read and told of them.
+// watchedFS counts open packs and the bytes read and prefetched.
 type watchedFS struct {
 	vfs.FS
 	open       int
@@ -37,8 +37,8 @@ func (f watchedFile) ReadAt(p []byte, at int64) (int, error) {
 	return f.File.ReadAt(p, at)
 }
 
-// The disk is told of each block but the first before it is read, once, and not of all at once.
-func TestSeriesReadsAhead(t *testing.T) {
+// Each block but the first is prefetched once before it is read, within the read-ahead distance.
+func TestPrefetcherReadsAhead(t *testing.T) {
 	const blocks, size = 64, 1 << 20
 	fs := &watchedFS{FS: vfs.NewMem()}
 	s := open(t, fs)
@@ -70,8 +70,8 @@ func TestSeriesReadsAhead(t *testing.T) {
 	}
 }
 
-// Blocks that are not there, that go or move meanwhile, and those out of turn are as for Get.
-func TestSeriesDuringCollection(t *testing.T) {
+// Absent, deleted, moved and out-of-order blocks behave as with Store.Get.
+func TestPrefetcherDuringCompaction(t *testing.T) {
 	const blocks = 60
 	s := open(t, vfs.NewMem())
 	defer shut(t, s)

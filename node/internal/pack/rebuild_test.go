@@ -6,8 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// When the index is lost the blocks are found again, also behind files that ended in the
-// middle of one.
+// A lost index is rebuilt, even if a file ends in the middle of a block.
 func TestRebuild(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
@@ -34,9 +33,8 @@ func TestRebuild(t *testing.T) {
 	shut(t, s)
 }
 
-// Of two copies of a block that one counts which is whole, and a file that could not be
-// read to its end is not collected.
-func TestRebuildAfterDamage(t *testing.T) {
+// The rebuild prefers the intact one of two copies, and a file that it cannot parse is never compacted.
+func TestRebuildAfterCorruption(t *testing.T) {
 	for range 10 { // files are read in any order
 		fs := vfs.NewMem()
 		s := open(t, fs)
@@ -74,8 +72,8 @@ func TestRebuildAfterDamage(t *testing.T) {
 	}
 }
 
-// Blocks whose files are away are not there, and are again when the files are back.
-func TestFilesAway(t *testing.T) {
+// Blocks are absent while their files are missing, and return with them.
+func TestFilesMissingAndRestored(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	put(t, s, 0, 20)

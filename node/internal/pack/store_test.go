@@ -25,7 +25,7 @@ import (
 
 const (
 	packsDir = "/packs"
-	testFile = 10_000 // bytes, of some ten blocks
+	testFile = 10_000 // bytes; about ten blocks
 )
 
 // open opens packs on a file system, with their index.
@@ -45,7 +45,7 @@ func open(t *testing.T, fs vfs.FS) *Store {
 	return s
 }
 
-// quiet is a log that nobody reads.
+// quiet discards Pebble's log.
 type quiet struct{}
 
 func (quiet) Infof(string, ...any)           {}
@@ -87,7 +87,7 @@ func remove(t *testing.T, s *Store, blocks ...int) {
 	}
 }
 
-// has fails unless those blocks are there and whole, and no others below most.
+// has fails unless exactly the selected blocks below limit are present and intact.
 func has(t *testing.T, s *Store, limit int, blocks func(int) bool) {
 	t.Helper()
 	for i := range limit {
@@ -108,7 +108,7 @@ func has(t *testing.T, s *Store, limit int, blocks func(int) bool) {
 	}
 }
 
-// Any tool that knows CAR archives reads the blocks of a file, and compares them.
+// A standard CAR reader can read and verify a pack.
 func TestFilesAreArchives(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
@@ -131,7 +131,7 @@ func TestFilesAreArchives(t *testing.T) {
 		for {
 			block, err := blocks.Next()
 			if err != nil {
-				break // the number of blocks tells
+				break // the block count is checked below
 			}
 			found[string(block.RawData())] = true
 		}
@@ -144,7 +144,7 @@ func TestFilesAreArchives(t *testing.T) {
 	}
 }
 
-// lateFS lets others run between the making of a file and its use.
+// lateFS yields between creating a file and using it.
 type lateFS struct{ vfs.FS }
 
 func (f lateFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
@@ -155,8 +155,8 @@ func (f lateFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, optio
 	return file, err
 }
 
-// A collection gives back what deleted blocks took, while others are written, read and
-// deleted, and survives a restart.
+// Compaction reclaims space during concurrent writes, reads and deletions, and its result survives a
+// restart.
 func TestCollect(t *testing.T) {
 	const blocks, most = 400, 1000
 	fs := lateFS{vfs.NewMem()}
@@ -164,14 +164,14 @@ func TestCollect(t *testing.T) {
 	put(t, s, 0, blocks)
 	gone := map[int]bool{}
 	for i := range blocks {
-		if i < blocks/2 || i%3 == 0 { // whole files, and parts of others
+		if i < blocks/2 || i%3 == 0 { // entire files, and parts of others
 			gone[i] = true
 		}
 	}
 	remove(t, s, slices.Sorted(maps.Keys(gone))...)
 	var group errgroup.Group
 	group.Go(func() error {
-		for range 30 { // some of them while a file is begun
+		for range 30 { // some of them while a file is being created
 			if err := s.CollectGarbage(t.Context()); err != nil {
 				return err
 			}
@@ -227,7 +227,7 @@ func TestCollect(t *testing.T) {
 	shut(t, s)
 }
 
-// A collection that has nothing to do writes nothing.
+// Compaction without garbage writes nothing.
 func TestCollectNothing(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
@@ -247,8 +247,8 @@ func TestCollectNothing(t *testing.T) {
 	shut(t, s)
 }
 
-// What is written again is not there twice, unless what is there is damaged.
-func TestAgain(t *testing.T) {
+// A block is not written twice unless its copy is corrupt.
+func TestDuplicateWrite(t *testing.T) {
 	s := open(t, vfs.NewMem())
 	put(t, s, 0, 20)
 	before := s.Bytes()
@@ -267,8 +267,8 @@ func TestAgain(t *testing.T) {
 	shut(t, s)
 }
 
-// A file of which something in use cannot be read stays where it is.
-func TestDamagedFilesStay(t *testing.T) {
+// A file with an unreadable live block is kept.
+func TestUnreadableFilesAreKept(t *testing.T) {
 	for name, spoil := range map[string]func([]byte) []byte{
 		"a flipped bit": func(data []byte) []byte { data[len(data)-1] ^= 1; return data },
 		"a lost end":    func(data []byte) []byte { return data[:len(data)-1] },
@@ -280,7 +280,7 @@ func TestDamagedFilesStay(t *testing.T) {
 			s := open(t, fs)
 			put(t, s, 0, 9)
 			shut(t, s)
-			s = open(t, fs) // which begins a file
+			s = open(t, fs) // starts a new file
 			at, err := s.find(blockOf(t, 8).Key)
 			if err != nil {
 				t.Fatal(err)
@@ -296,7 +296,7 @@ func TestDamagedFilesStay(t *testing.T) {
 			if _, err := fs.Stat(path); err != nil {
 				t.Errorf("the file: %v", err)
 			}
-			put(t, s, 8, 9) // as when it was fetched again
+			put(t, s, 8, 9) // as after a repair
 			if err := s.CollectGarbage(t.Context()); err != nil {
 				t.Error(err)
 			}
@@ -326,15 +326,15 @@ func rewrite(t *testing.T, fs vfs.FS, path string, change func([]byte) []byte) {
 	file.Close()
 	to, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err == nil {
-		_, err = to.Write(change(data)) // which may change it
+		_, err = to.Write(change(data)) // Write may modify data
 	}
 	if err = errors.Join(err, to.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// A file that is gone is an error of the disk for whoever wants its blocks.
-func TestGoneFile(t *testing.T) {
+// Reading from a deleted file is an I/O error.
+func TestDeletedFile(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	put(t, s, 0, 30)
@@ -354,7 +354,7 @@ func TestGoneFile(t *testing.T) {
 	shut(t, s)
 }
 
-// The order of changes is kept, whatever they are.
+// Changes are applied in order.
 func TestChangesInAnyOrder(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -393,7 +393,7 @@ func TestChangesInAnyOrder(t *testing.T) {
 	shut(t, s)
 }
 
-// However often a write fails on a full disk, no file stays open for it.
+// Failed writes on a full disk leak no files.
 func TestFullDiskLeavesNoFiles(t *testing.T) {
 	full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if strings.HasSuffix(op.Path, suffix) && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileWriteAt) {

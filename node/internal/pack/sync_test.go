@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// A crash takes what was written in the last seconds, and not hours of a fetch: nothing else
-// syncs before it is done.
+// A crash loses only the last seconds of a long fetch that never calls Sync.
 func TestCrashTakesTheLastSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewCrashableMem()
@@ -21,7 +20,7 @@ func TestCrashTakesTheLastSeconds(t *testing.T) {
 		}
 		put(t, s, 0, 20)
 		time.Sleep(2 * maxSyncDelay)
-		put(t, s, 20, 40) // with the first of them
+		put(t, s, 20, 40) // the first of them triggers the sync
 		crashed := fs.CrashClone(vfs.CrashCloneCfg{})
 		shut(t, s)
 		s = open(t, crashed)

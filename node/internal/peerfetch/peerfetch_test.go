@@ -16,8 +16,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// town are members with what each has; one that breaks gives a single block before that.
-type town struct {
+// fakeMembers are members with their blocks. A failing one sends a single block first.
+type fakeMembers struct {
 	has   map[peer.ID][]blocks.Block
 	broke map[peer.ID]bool
 
@@ -25,7 +25,7 @@ type town struct {
 	asked []peer.ID
 }
 
-func (w *town) ask(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+func (w *fakeMembers) ask(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	return func(yield func(blocks.Block, error) bool) {
 		w.mu.Lock()
 		w.asked = append(w.asked, node)
@@ -42,7 +42,7 @@ func (w *town) ask(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq
 	}
 }
 
-func some(n int) (all []blocks.Block, cids []cid.Cid) {
+func makeBlocks(n int) (all []blocks.Block, cids []cid.Cid) {
 	for i := range n {
 		b := blocks.NewBlock(fmt.Append(nil, i))
 		all, cids = append(all, b), append(cids, b.Cid())
@@ -62,10 +62,10 @@ func get(t *testing.T, s *Source, wanted []cid.Cid) (n int) {
 	return n
 }
 
-// What one holder lacks, or does not finish, another one sends; what nobody has is left out.
+// Blocks that one holder lacks or fails to send come from another. Unavailable blocks are omitted.
 func TestSeveralHolders(t *testing.T) {
-	all, cids := some(10)
-	w := &town{has: map[peer.ID][]blocks.Block{"a": all[:4], "b": all[2:9], "c": nil}, broke: map[peer.ID]bool{"a": true}}
+	all, cids := makeBlocks(10)
+	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"a": all[:4], "b": all[2:9], "c": nil}, broke: map[peer.ID]bool{"a": true}}
 	s := NewMembers(w.ask).Source([]peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"})
 	if got := get(t, s, cids); got != 8 { // 0 of a, and 2 to 8 of b
 		t.Errorf("%d blocks came", got)
@@ -76,10 +76,10 @@ func TestSeveralHolders(t *testing.T) {
 	}
 }
 
-// What no holder has is found with another member, who is asked from then on.
+// Content that no holder has is found on another member, which is then preferred.
 func TestContentElsewhere(t *testing.T) {
-	all, cids := some(2)
-	w := &town{has: map[peer.ID][]blocks.Block{"z": all}}
+	all, cids := makeBlocks(2)
+	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"z": all}}
 	m, others := NewMembers(w.ask), []peer.ID{"x", "y", "z"}
 	for range 1000 {
 		if get(t, m.Source([]peer.ID{"x"}, others), cids) == 2 {
@@ -93,18 +93,18 @@ func TestContentElsewhere(t *testing.T) {
 	}
 }
 
-// Nobody to ask is no source.
-func TestNobody(t *testing.T) {
-	if NewMembers(nil).Source(nil, []peer.ID{"x"}) != nil || NewMembers((&town{}).ask).Source([]peer.ID{"x"}, nil) != nil {
+// There is no source without usable members.
+func TestNoMembers(t *testing.T) {
+	if NewMembers(nil).Source(nil, []peer.ID{"x"}) != nil || NewMembers((&fakeMembers{}).ask).Source([]peer.ID{"x"}, nil) != nil {
 		t.Error("a source of nobody")
 	}
 }
 
-// A request that nobody reads any longer ends with its context, and those that wait for it, too.
-func TestLeft(t *testing.T) {
+// An abandoned request ends with its context, as do those queued behind it.
+func TestAbandonedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all, cids := some(3)
-		s := NewMembers((&town{has: map[peer.ID][]blocks.Block{"a": all}}).ask).Source(nil, []peer.ID{"a"})
+		all, cids := makeBlocks(3)
+		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask).Source(nil, []peer.ID{"a"})
 		ctx, cancel := context.WithCancel(t.Context())
 		for range 2 * requestsPerSource {
 			if _, err := s.GetBlocks(ctx, cids); err != nil {
@@ -116,11 +116,11 @@ func TestLeft(t *testing.T) {
 	})
 }
 
-// Who hangs or breaks off is left for another one, and not asked again for a while.
+// A member that hangs or fails is skipped, and avoided for a while.
 func TestAvoided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all, cids := some(3)
-		w := &town{has: map[peer.ID][]blocks.Block{"good": all}}
+		all, cids := makeBlocks(3)
+		w := &fakeMembers{has: map[peer.ID][]blocks.Block{"good": all}}
 		m := NewMembers(func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			if node == "good" {
 				return w.ask(ctx, node, wanted)
@@ -128,7 +128,7 @@ func TestAvoided(t *testing.T) {
 			return func(func(blocks.Block, error) bool) { <-ctx.Done() }
 		})
 		holders := []peer.ID{"hangs", "good"}
-		for len(m.avoid) == 0 { // until it was asked first
+		for len(m.avoid) == 0 { // until that member is tried first
 			if got := get(t, m.Source(holders, holders), cids); got != len(all) {
 				t.Fatalf("%d blocks came", got)
 			}
@@ -143,8 +143,7 @@ func TestAvoided(t *testing.T) {
 	})
 }
 
-// Who is behind a slow link is left to bitswap after a moment; who sends small blocks only, or
-// much in a second, is not.
+// A member on a slow link is left to bitswap, unless it sends only small blocks.
 func TestSlowLink(t *testing.T) {
 	for _, was := range []struct {
 		name   string
@@ -165,7 +164,7 @@ func TestSlowLink(t *testing.T) {
 				}
 			})
 			holders := []peer.ID{"a"}
-			_, cids := some(max(was.blocks, 300))
+			_, cids := makeBlocks(max(was.blocks, 300))
 			if got := get(t, m.Source(nil, holders), cids); got > was.blocks || got < was.blocks-2 {
 				t.Errorf("%s: %d blocks came", was.name, got)
 			}

@@ -13,7 +13,7 @@ import (
 
 const block = 256 << 10
 
-// fetch gets so many blocks, each as soon as it was asked for.
+// fetch simulates a fetch whose blocks arrive instantly.
 func fetch(ctx context.Context, p *ratelimit.Reservation, blocks int, heartbeat func()) error {
 	defer p.Close()
 	for blocks > 0 {
@@ -29,8 +29,8 @@ func fetch(ctx context.Context, p *ratelimit.Reservation, blocks int, heartbeat 
 	return p.Wait(ctx, 0, heartbeat)
 }
 
-// However many fetch at once, and however few blocks each has, they stay within the budget.
-func TestBudgetHolds(t *testing.T) {
+// Concurrent fetches stay within the limit, however many and however small.
+func TestLimitHolds(t *testing.T) {
 	for name, test := range map[string]struct{ fetches, blocks int }{"a few large ones": {4, 100}, "many small ones": {400, 1}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -55,9 +55,9 @@ func TestBudgetHolds(t *testing.T) {
 	}
 }
 
-// One new pin has half of the budget, however many old ones are fetched, and all of it
-// when it is alone.
-func TestNewAndOldPinsShare(t *testing.T) {
+// One foreground fetch gets half of the rate against any number of background fetches, and all of
+// it when alone.
+func TestLanesShareRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := ratelimit.New(4 * block)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -94,12 +94,12 @@ func TestNewAndOldPinsShare(t *testing.T) {
 	})
 }
 
-// What was paid for and did not come is not lost, nor is what came unpaid forgotten.
-func TestWhatIsLeft(t *testing.T) {
+// The balance of a closed reservation carries over, whether positive or negative.
+func TestBalanceCarriesOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := ratelimit.New(4 * block)
 		began := time.Now()
-		for range 40 { // each gets one block, pays for more, and is called off
+		for range 40 { // each gets one block, reserves more, and is cancelled
 			p := b.NewReservation(false)
 			p.Received(block)
 			if err := p.Wait(t.Context(), p.BatchSize(10, 0), func() {}); err != nil {
@@ -113,7 +113,7 @@ func TestWhatIsLeft(t *testing.T) {
 	})
 }
 
-func TestNoBudget(t *testing.T) {
+func TestUnlimited(t *testing.T) {
 	p := ratelimit.New(0).NewReservation(false)
 	if n := p.BatchSize(500, 100); n != 500 {
 		t.Errorf("%d of 500 blocks may be asked for", n)

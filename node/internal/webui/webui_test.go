@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/kubo/core/coreapi"
 )
 
-// TestServe has one version of two, and another page that is not to be served.
+// The node has one of two web UI versions, and another page that must not be served.
 func TestServe(t *testing.T) {
 	node, err := core.NewNode(t.Context(), &core.BuildCfg{})
 	if err != nil {
@@ -35,7 +35,7 @@ func TestServe(t *testing.T) {
 		method, path string
 		versions     []string
 		status       int
-		want         string // in the body, or the address that the answer leads to
+		want         string // in the body, or the redirect target
 	}{
 		{"GET", "/webui", []string{newest, old}, http.StatusFound, newest + "/"},
 		{"GET", "/webui/", []string{newest, old}, http.StatusFound, newest + "/"},

@@ -29,7 +29,7 @@ func hold(t *testing.T, g *Gate, what string, linger time.Duration) func() {
 	return release
 }
 
-func tap(t *testing.T, g *Gate) func() {
+func beginWrite(t *testing.T, g *Gate) func() {
 	t.Helper()
 	release, err := g.Touch(t.Context())
 	if err != nil {
@@ -38,7 +38,7 @@ func tap(t *testing.T, g *Gate) func() {
 	return release
 }
 
-// exclude starts a collector; the channel gets its release, or is closed.
+// exclude starts Exclude. The channel receives its release function, or is closed on error.
 func exclude(t *testing.T, g *Gate) (<-chan func(), *error) {
 	in, failed := make(chan func(), 1), new(error)
 	go func() {
@@ -59,7 +59,7 @@ func TestCollectorWaitsForLease(t *testing.T) {
 		g, ctx := New(), t.Context()
 		release := hold(t, g, "add", 0)
 		in, _ := exclude(t, g)
-		tap(t, g)() // a write of the running lease passes
+		beginWrite(t, g)() // a write of the running lease passes
 		select {
 		case <-in:
 			t.Fatal("the collector did not wait")
@@ -68,7 +68,7 @@ func TestCollectorWaitsForLease(t *testing.T) {
 		release()
 		release()
 		out := <-in
-		// Everybody waits while it is in.
+		// All writers wait while GC holds the lock.
 		for _, enter := range []func(context.Context) (func(), error){g.Touch, func(ctx context.Context) (func(), error) { return g.Lease(ctx, "add", 0) }} {
 			short, cancel := context.WithTimeout(ctx, time.Second)
 			if _, err := enter(short); !errors.Is(err, context.DeadlineExceeded) {
@@ -77,18 +77,18 @@ func TestCollectorWaitsForLease(t *testing.T) {
 			cancel()
 		}
 		out()
-		tap(t, g)()
+		beginWrite(t, g)()
 		hold(t, g, "add", 0)()
 	})
 }
 
-func TestStuckLeaseHoldsNobodyUp(t *testing.T) {
+func TestStuckLeaseDoesNotBlockWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := New()
 		hold(t, g, "stuck add", 0)
 		begin := time.Now()
 		in, failed := exclude(t, g)
-		for range 100 { // others begin, and wait for the collector's patience at most
+		for range 100 { // new leases wait for at most one attempt
 			at := time.Now()
 			release := hold(t, g, "add", 0)
 			if waited := time.Since(at); waited > patience {
@@ -118,7 +118,7 @@ func TestLeaseLingers(t *testing.T) {
 		hold(t, g, "add", 10*time.Second)()
 		begin := time.Now()
 		in, _ := exclude(t, g)
-		hold(t, g, "another add", 0)() // it does not wait meanwhile
+		hold(t, g, "another add", 0)() // not blocked meanwhile
 		if waited := time.Since(begin); waited != 0 {
 			t.Errorf("an add waited %s for a lingering lease", waited)
 		}
@@ -137,7 +137,7 @@ func TestLeaseLingersWhileCollectorWaits(t *testing.T) {
 		in, _ := exclude(t, g)
 		release()
 		synctest.Wait()
-		tap(t, g)() // and holds nobody up meanwhile
+		beginWrite(t, g)() // writes are not blocked meanwhile
 		(<-in)()
 		if waited := time.Since(begin); waited != time.Second {
 			t.Errorf("the collector waited %s", waited)
@@ -161,12 +161,12 @@ func TestOneCollectorAtATime(t *testing.T) {
 	})
 }
 
-func TestTouchesDoNotStarveCollector(t *testing.T) {
+func TestWritesDoNotStarveCollector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := New()
 		ctx, cancel := context.WithCancel(t.Context())
 		var writers sync.WaitGroup
-		for range 8 { // at any moment some write is under way
+		for range 8 { // some write is always in progress
 			writers.Go(func() {
 				for ctx.Err() == nil {
 					if release, err := g.Touch(ctx); err == nil {
@@ -187,8 +187,7 @@ func TestTouchesDoNotStarveCollector(t *testing.T) {
 	})
 }
 
-// TestBusyPeer: where leases linger at any moment a collector gets its turn all the same,
-// and nobody waits for longer than that takes.
+// GC gets the lock even if some lease always lingers, and writers wait no longer than necessary.
 func TestBusyPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := New()
@@ -223,7 +222,7 @@ func TestBusyPeer(t *testing.T) {
 	})
 }
 
-// TestLongLinger: a collector gives up where leases linger for longer than others can wait.
+// GC gives up if leases linger longer than writers may be blocked.
 func TestLongLinger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := New()
@@ -235,8 +234,8 @@ func TestLongLinger(t *testing.T) {
 	})
 }
 
-// TestSettle: who collects waits for adds that ended a moment ago, but for none that goes on.
-func TestSettle(t *testing.T) {
+// AwaitExpiry waits for recently finished adds, but not for running ones.
+func TestAwaitExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewRecentWrites(10 * time.Second)
 		waits := func(want time.Duration) {
@@ -271,16 +270,15 @@ func TestSettle(t *testing.T) {
 	})
 }
 
-// TestWritten: what an add has written is known until a moment after its end, whatever other
-// adds begin and end meanwhile, and forgotten some time later.
-func TestWritten(t *testing.T) {
+// An add's blocks are remembered until it expires, regardless of other adds, and are forgotten later.
+func TestRecentWrites(t *testing.T) {
 	const linger = 10 * time.Second
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			w := NewRecentWrites(linger)
 			w.Add("nobody adds")
-			until := map[string]time.Time{} // zero: its add goes on
+			until := map[string]time.Time{} // zero while its add runs
 			var adds sync.WaitGroup
 			var mu sync.Mutex
 			for add := range 20 {

@@ -9,9 +9,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Of roots that want some levels exactly these are kept, and all of those that want all, in
-// whatever order they come, and whatever they share. (INV-PINNED)
-func TestSomeLevels(t *testing.T) {
+// Roots are marked to exactly their depth, regardless of order and shared blocks. (INV-PINNED)
+func TestDepthLimits(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		var all []blocks.Block

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// blockOf is a block of dag-pb with data, and links.
+// blockOf returns a dag-pb block with data and links.
 func blockOf(t testing.TB, data string, links ...cid.Cid) blocks.Block {
 	t.Helper()
 	var all []byte
@@ -43,11 +43,11 @@ func coded(t testing.TB, codec uint64, data []byte) blocks.Block {
 	return b
 }
 
-// store has blocks, and counts how often each was read.
+// store holds blocks and counts their reads.
 type store struct {
 	has   map[cid.Cid]blocks.Block
 	fails map[cid.Cid]error
-	heads bool // it can tell what has no links
+	heads bool // IsLeaf is supported
 	reads chan cid.Cid
 }
 
@@ -84,7 +84,7 @@ func from(roots ...Root) func(func(Root) bool) error {
 	}
 }
 
-// What is kept is known for sure, or nothing is. (INV-PINNED)
+// Marking fails if the reachable blocks cannot all be determined. (INV-PINNED)
 func TestStopsAtErrors(t *testing.T) {
 	leaf := blockOf(t, "leaf")
 	top := blockOf(t, "", leaf.Cid())
@@ -131,8 +131,8 @@ func TestStopsAtErrors(t *testing.T) {
 	}
 }
 
-// A marking that goes on keeps exactly what can be reached from all roots together, also of
-// what came between, and reads nothing twice. (INV-PINNED)
+// Repeated runs mark exactly what is reachable from all roots, and read no block twice.
+// (INV-PINNED)
 func TestMoreRoots(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -189,9 +189,8 @@ func TestMoreRoots(t *testing.T) {
 	}
 }
 
-// What was missing and comes may lead to what was there already. A mark on top of the one that
-// missed it finds that.
-func TestHolesThatClose(t *testing.T) {
+// A set that extends another follows the blocks that have arrived since that one missed them.
+func TestMissingBlockArrives(t *testing.T) {
 	leaf := blockOf(t, "leaf")
 	inner := blockOf(t, "", leaf.Cid())
 	top := blockOf(t, "", inner.Cid())
@@ -207,7 +206,7 @@ func TestHolesThatClose(t *testing.T) {
 	}
 }
 
-// The same blocks linked again and again, level by level, are 2^40 paths, and one look each.
+// A DAG with 2^40 paths needs one visit per block.
 func TestManyPaths(t *testing.T) {
 	leaf := blockOf(t, "leaf")
 	all := []blocks.Block{leaf}
@@ -222,8 +221,8 @@ func TestManyPaths(t *testing.T) {
 	}
 }
 
-// BenchmarkMemory counts what a marking keeps in memory of each block: of pieces of files,
-// and of others. Run with -benchtime=1x.
+// BenchmarkMemory measures the memory per marked block, for leaves and inner blocks. Run with
+// -benchtime=1x.
 func BenchmarkMemory(b *testing.B) {
 	for _, links := range []bool{false, true} {
 		for _, count := range []int{850_000, 1_000_000} {
