@@ -42,6 +42,7 @@ func findsProvider(t *testing.T, n *Node, c cid.Cid) bool {
 
 // A new pin is found at once by a node that does not know its holder, with every provide strategy.
 func TestNewRootIsFound(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	between := inDHT(t, deadAddr, "")
 	at := info(between).Addrs[0].String() + "/p2p/" + between.ID().String()

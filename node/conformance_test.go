@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/conformance"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -86,6 +87,9 @@ func (f testRepo) Wipe(t *testing.T) {
 // flatfsMatters selects the tests to repeat on flatfs, which syncs every block.
 var flatfsMatters = regexp.MustCompile("a_tree|full|survive|collection|damaged|repository")
 
+// slowCases selects the tests that take seconds, mostly waiting for fetches to stall.
+var slowCases = regexp.MustCompile("nobody|unavailable|may_have|max-size|outlives|deep_tree|appears|flatfs/fetch")
+
 func TestConformance(t *testing.T) {
 	for _, kind := range []BlockStore{BlocksPebble, BlocksFlatfs} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -93,6 +97,9 @@ func TestConformance(t *testing.T) {
 				func(t *testing.T, test func(*testing.T)) {
 					if kind == BlocksFlatfs && !flatfsMatters.MatchString(t.Name()) {
 						t.Skip("the block store makes no difference")
+					}
+					if slowCases.MatchString(t.Name()) {
+						slow.Test(t)
 					}
 					test(t)
 				}, nil)

@@ -125,6 +125,7 @@ func TestRedialIgnoresBackoff(t *testing.T) {
 
 // A new pin is fetched from its origin when the connected holders do not have it yet.
 func TestFetchFromOrigin(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	node := func() *Node {
 		c := testConfig(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // edit calls change for the first repository file of the given kind that contains the bytes with,
@@ -360,6 +361,7 @@ func TestUnreadableTable(t *testing.T) {
 // A corrupt block requested over bitswap or block transfer is not accepted, and its holder detects
 // the corruption.
 func TestCorruptBlockIsNotServed(t *testing.T) {
+	slow.Test(t)
 	for _, lends := range []bool{false, true} {
 		ctx := testContext(t)
 		c := testConfig(t)

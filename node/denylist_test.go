@@ -112,6 +112,7 @@ func second(_ []byte, problem string) string { return problem }
 
 // Bitswap serves denied blocks to the nodes of the cluster only.
 func TestBitswapDenies(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	secret, open := rawBlock(t, []byte("secret")), rawBlock(t, []byte("open"))
 	c := publicConfig(t)

@@ -8,6 +8,8 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // quickRetryConfig returns the config of a node that retries stalled fetches often.
@@ -20,6 +22,7 @@ func quickRetryConfig(t *testing.T) Config {
 // Two nodes that dial each other simultaneously can always fetch from each other, even when both dials
 // fail.
 func TestSimultaneousDials(t *testing.T) {
+	slow.Test(t)
 	a, b := start(t, quickRetryConfig(t)), start(t, quickRetryConfig(t))
 	joinCluster(a, b)
 	for round := range 200 {

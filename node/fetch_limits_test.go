@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -72,6 +73,7 @@ func TestLargePinsAreRepaired(t *testing.T) {
 
 // A rate-limited fetch completes and takes as long as the limit implies.
 func TestFetchRateLimit(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.FetchRate = 4 << 20
@@ -97,6 +99,7 @@ func TestFetchRateLimit(t *testing.T) {
 
 // A fetch that waits for the rate limit reports progress and can be cancelled.
 func TestRateLimitedFetchCanBeCancelled(t *testing.T) {
+	slow.Test(t)
 	c := testConfig(t)
 	c.FetchRate = 64 << 10
 	a, b := start(t, testConfig(t)), start(t, c)

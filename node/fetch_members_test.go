@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -76,6 +77,7 @@ func TestFetchFromMember(t *testing.T) {
 
 // A slow member is left to bitswap, and used again if bitswap stalls.
 func TestFetchFromSlowMember(t *testing.T) {
+	slow.Test(t)
 	source := start(t, testConfig(t))
 	root := add(t, source, random(t, 16<<20), "pin=false")
 	c := testConfig(t)
@@ -99,6 +101,7 @@ func TestFetchFromSlowMember(t *testing.T) {
 
 // Blocks that a member fails to send, or does not have, are fetched over bitswap.
 func TestFetchFromFailingMember(t *testing.T) {
+	t.Parallel()
 	source, part := start(t, testConfig(t)), start(t, testConfig(t))
 	root := add(t, source, random(t, 20<<20), "pin=false")
 	top, err := source.LocalBlock(t.Context(), root)

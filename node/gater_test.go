@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 var transports = map[string]string{
@@ -36,6 +37,7 @@ func foreign(t *testing.T, listen string, others ...*Node) *Node {
 // On every transport, a non-member cannot connect to a private node or fetch from it. It can once
 // it is a member, and is disconnected when it is removed.
 func TestForeignNodeIsRefused(t *testing.T) {
+	slow.Test(t)
 	for name, listen := range transports {
 		t.Run(name, func(t *testing.T) {
 			ctx := testContext(t)
@@ -84,6 +86,7 @@ func TestForeignNodeIsRefused(t *testing.T) {
 
 // A new member connects promptly although its first dials were refused.
 func TestNewMemberConnectsPromptly(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	lower, higher := a, b
@@ -126,6 +129,7 @@ func TestAdmittedNodes(t *testing.T) {
 
 // The errors for connecting to a non-member give the reason.
 func TestRefusalsGiveReason(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 200*time.Millisecond, 1

@@ -14,9 +14,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func TestOpenAndCloseLeaksNothing(t *testing.T) {
+	slow.Test(t)
 	c := testConfig(t)
 	goroutines := func() int {
 		_, stop := startStoppable(t, c)
@@ -188,6 +190,7 @@ func TestInitRefuses(t *testing.T) {
 const swarmKey = "/key/swarm/psk/1.0.0/\n/base16/\n0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\n"
 
 func TestPrivateSwarm(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	private := func() Config {
 		c := testConfig(t)

@@ -14,11 +14,13 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // Invalid or deeply nested blocks cannot be pinned, and the error gives the reason. They do not
 // block GC, and every read of them terminates.
 func TestHostileBlocks(t *testing.T) {
+	slow.Test(t)
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	joinCluster(a, b)

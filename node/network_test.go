@@ -87,6 +87,7 @@ func TestPrivateNodeIgnoresServices(t *testing.T) {
 // The node dials its bootstrap and peering nodes, and shows them although the config file
 // is from a start without them.
 func TestBootstrapAndPeering(t *testing.T) {
+	t.Parallel()
 	ctx := testContext(t)
 	seed, partner := start(t, publicConfig(t)), start(t, publicConfig(t))
 	c := publicConfig(t)
@@ -131,6 +132,7 @@ func fetchBlock(t *testing.T, n *Node, want blocks.Block) {
 }
 
 func TestDelegatedRouter(t *testing.T) {
+	t.Parallel()
 	holder, block := start(t, publicConfig(t)), rawBlock(t, []byte("found through a router"))
 	if err := holder.PutBlocks(testContext(t), []blocks.Block{block}); err != nil {
 		t.Fatal(err)
@@ -141,6 +143,7 @@ func TestDelegatedRouter(t *testing.T) {
 }
 
 func TestHTTPRetrieval(t *testing.T) {
+	t.Parallel()
 	block := rawBlock(t, []byte("fetched over HTTP"))
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/vnd.ipld.raw")

@@ -7,10 +7,13 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 	mocknet "github.com/libp2p/go-libp2p/p2p/net/mock"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // A fetch gets a block from a connected node that bitswap has dropped.
 func TestFetchFromDroppedPeer(t *testing.T) {
+	slow.Test(t)
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 100*time.Millisecond, 100
 	holder, n := start(t, testConfig(t)), start(t, c)

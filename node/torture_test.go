@@ -19,12 +19,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
 // TestTorture runs adds, fetches, pins, unpins and GC concurrently on two nodes, and checks that
 // pins stay complete. TORTURE sets the duration (default 3s), and SEED repeats a run.
 func TestTorture(t *testing.T) {
+	slow.Test(t)
 	seed := uint64(time.Now().UnixNano())
 	if s, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {
 		seed = s

@@ -13,11 +13,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // On a completely full disk, compaction fails instead of hanging, and works once there is some
 // space. Close does not hang either.
 func TestCollectOnFullDisk(t *testing.T) {
+	slow.Test(t)
 	full := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") {
 			return syscall.ENOSPC

@@ -16,6 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // outage simulates a power loss before each disk write, and checks the state after a restart.
@@ -196,6 +198,7 @@ func (o *outage) work(s *hybridStore, round int) error {
 // Power can be lost before any write of a new, cleanly closed or crashed store. Synced data
 // survives, and no record lacks its blocks. (INV-PINNED)
 func TestPowerLoss(t *testing.T) {
+	slow.Test(t)
 	o := &outage{t: t, rng: seeded(t), disk: vfs.NewCrashableMem(), met: map[string]int{}, sure: map[string]bool{}}
 	for round := 0; round < rounds; {
 		s, err := openHybrid(o.wrapFS(), dbPath, 0, 4*largeBlockSize)

@@ -151,12 +151,13 @@ func TestSlowLink(t *testing.T) {
 		every  time.Duration
 		blocks int
 	}{{"100 Mbit/s", 256 << 10, 20 * time.Millisecond, 51}, {"10 Gbit/s", 256 << 10, 200 * time.Microsecond, 20_000}, {"small blocks", 100, 20 * time.Millisecond, 300}} {
+		data := make([]byte, was.size)
 		synctest.Test(t, func(t *testing.T) {
 			m := NewMembers(func(_ context.Context, _ peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 				return func(yield func(blocks.Block, error) bool) {
 					for _, c := range wanted {
 						time.Sleep(was.every)
-						b, err := blocks.NewBlockWithCid(make([]byte, was.size), c)
+						b, err := blocks.NewBlockWithCid(data, c)
 						if !yield(b, err) {
 							return
 						}
