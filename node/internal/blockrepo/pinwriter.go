@@ -13,7 +13,7 @@ import (
 )
 
 // PinWriter writes pins in the format of Kubo's pinner, but into a batch. The pinner needs two
-// lookups, two goroutines and three writes per pin (see docs/internals/decisions/writes.md). The
+// lookups, two goroutines and three writes per pin (see docs/internals/decisions/block-storage.md). The
 // batch is atomic, so the pinner's dirty flag is not needed.
 type PinWriter struct {
 	batch    ds.Batch
