@@ -87,8 +87,8 @@ func (f testRepo) Wipe(t *testing.T) {
 // flatfsMatters selects the tests to repeat on flatfs, which syncs every block.
 var flatfsMatters = regexp.MustCompile("a_tree|full|survive|collection|damaged|repository")
 
-// slowCases selects the tests that take seconds, mostly waiting for fetches to stall.
-var slowCases = regexp.MustCompile("nobody|unavailable|may_have|max-size|outlives|deep_tree|appears|flatfs/fetch")
+// slowCases selects the tests that wait seconds for fetches to stall, or sync many flatfs blocks.
+var slowCases = regexp.MustCompile("nobody|unavailable|may_have|max-size|outlives|deep_tree|appears|flatfs/.*(fetch|collection)")
 
 func TestConformance(t *testing.T) {
 	for _, kind := range []BlockStore{BlocksPebble, BlocksFlatfs} {

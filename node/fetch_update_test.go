@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -98,6 +99,7 @@ func TestUpdate(t *testing.T) {
 
 // An update skips nothing if its base pin is incomplete or not pinned.
 func TestUpdateOfIncompleteBase(t *testing.T) {
+	slow.Test(t)
 	const leaves = 174 * 3
 	leaf := merkledag.NewRawNode(make([]byte, 64)).Cid() // shared by both
 	remove := func(n *Node) error { return n.ops.current().core.Blockstore.DeleteBlock(t.Context(), leaf) }
@@ -161,6 +163,7 @@ func TestUpdateOfIncompleteBase(t *testing.T) {
 // An update that drops nearly everything visits a bounded number of dropped blocks, waits for its
 // permit, and can be cancelled.
 func TestUpdateDroppingMostBlocks(t *testing.T) {
+	slow.Test(t)
 	ctx, n := testContext(t), start(t, testConfig(t))
 	folder := func(entries ...ipld.Node) ipld.Node {
 		node := merkledag.NodeWithData(nil)

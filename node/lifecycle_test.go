@@ -60,6 +60,7 @@ func settle() int {
 
 // Closing a busy node causes no panic, hang or false success.
 func TestCloseUnderLoad(t *testing.T) {
+	slow.Test(t)
 	ctx := testContext(t)
 	a := start(t, testConfig(t))
 	var bs []blocks.Block

@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func testConfig(t testing.TB) Config {
@@ -290,6 +291,7 @@ func TestLeavesAreReadOnce(t *testing.T) {
 }
 
 func TestSmallPins(t *testing.T) {
+	slow.Test(t)
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	joinCluster(a, b)

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -33,6 +34,7 @@ func markerFile(t *testing.T, dir, id string) string {
 // Only a missing marker block changes the repository ID, because a new ID makes the peer fetch all pins
 // again.
 func TestRepoIDWithCorruptMarker(t *testing.T) {
+	slow.Test(t)
 	other := func(data []byte) func(string) error {
 		return func(path string) error { return os.WriteFile(path, data, 0o600) }
 	}

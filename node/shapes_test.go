@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // shapes returns DAGs that are hard to traverse. The last block of each is its root.
@@ -90,6 +91,7 @@ func sharded(t *testing.T, levels, files int) []blocks.Block {
 // Deep, wide and exponentially branching DAGs are fetched, pinned, checked, kept by GC and removed
 // once unpinned. DAG_BLOCKS is the size of the wide one; the deep one has a tenth of that.
 func TestShapes(t *testing.T) {
+	slow.Test(t)
 	for name, all := range shapes(t, sizeFrom("DAG_BLOCKS", 20_000)) {
 		t.Run(name, func(t *testing.T) {
 			a, c := start(t, testConfig(t)), testConfig(t)

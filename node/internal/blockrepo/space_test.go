@@ -32,9 +32,9 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 		{name: "large ones fill it", large: 20},
 		{name: "too many large ones", large: 21, full: "no space for 1.3 MiB of blocks in"},
 		{name: "small ones take half of it", small: 20},
-		{name: "too many small ones", small: 21, full: "which need 1.3 MiB, as blocks below 64 KiB may be written twice"},
+		{name: "too many small ones", small: 21, full: "which need 1.3 MiB because blocks below 64 KiB may be written twice"},
 		{name: "both", small: 10, large: 10},
-		{name: "too many of both", small: 12, large: 10, full: "which need 1.4 MiB, as blocks below 64 KiB may be written twice"},
+		{name: "too many of both", small: 12, large: 10, full: "which need 1.4 MiB because blocks below 64 KiB may be written twice"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			ctx := t.Context()

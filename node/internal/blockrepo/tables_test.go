@@ -12,10 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // Many small blocks cause few files and few writes.
 func TestSmallBlocksShareFiles(t *testing.T) {
+	slow.Test(t)
 	var made, writes atomic.Int64
 	count := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch {
