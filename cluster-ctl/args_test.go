@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-func TestArrange(t *testing.T) {
+func TestReorderArgs(t *testing.T) {
 	tests := []struct{ name, in, want string }{
 		{"nothing", "ctl", "ctl"},
 		{"already in order", "ctl --enc json pin ls", "ctl --enc json pin ls"},

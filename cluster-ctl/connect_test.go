@@ -42,8 +42,8 @@ func TestCredentialsFromFile(t *testing.T) {
 	}
 }
 
-// TestCertificateOfTheClient shows one to a peer that asks for it.
-func TestCertificateOfTheClient(t *testing.T) {
+// TestClientCertificate presents a client certificate to a peer that requires one.
+func TestClientCertificate(t *testing.T) {
 	succeeded := 0
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		succeeded = len(r.TLS.PeerCertificates)

@@ -30,14 +30,14 @@ import (
 // ones on both.
 type fakeCluster struct {
 	fakeCopies
-	mu      sync.Mutex
-	pins    map[string]api.Pin
-	removed map[string]bool
-	changes []api.Cid // at index n+1
-	wishes  map[string]api.Role
-	leader  string            // "": the first
-	drains  map[string]uint64 // pins left
-	brought []api.NodePin     // by the IPFS node
+	mu       sync.Mutex
+	pins     map[string]api.Pin
+	removed  map[string]bool
+	changes  []api.Cid // at index n+1
+	roles    map[string]api.Role
+	leader   string            // "": the first
+	drains   map[string]uint64 // pins left
+	nodePins []api.NodePin     // pre-existing pins of the IPFS node
 }
 
 var (
@@ -50,7 +50,7 @@ var (
 )
 
 func newFakeCluster() *fakeCluster {
-	return &fakeCluster{pins: map[string]api.Pin{}, removed: map[string]bool{}, wishes: map[string]api.Role{}, drains: map[string]uint64{}}
+	return &fakeCluster{pins: map[string]api.Pin{}, removed: map[string]bool{}, roles: map[string]api.Role{}, drains: map[string]uint64{}}
 }
 
 func mustPeer(text string) peer.ID {
@@ -68,10 +68,10 @@ func (f *fakeCluster) id(i int) api.ID {
 	for _, other := range fakePeers {
 		id.ClusterPeers = append(id.ClusterPeers, mustPeer(other.id))
 	}
-	if f.wishes[p.id] == api.RoleLearner {
+	if f.roles[p.id] == api.RoleLearner {
 		id.Role = "learner"
 	}
-	if id.Wish = f.wishes[p.id]; id.Wish == api.RoleAuto {
+	if id.Wish = f.roles[p.id]; id.Wish == api.RoleAuto {
 		id.Wish = ""
 	}
 	if f.leader == p.id || f.leader == "" && i == 0 {
@@ -89,7 +89,7 @@ func (f *fakeCluster) id(i int) api.ID {
 		id.LatencySeconds = &latency
 	}
 	id.Lag = &api.Lag{Entries: uint64(i), SilentSeconds: 1.25}
-	if f.leader == fakePeers[2].id { // which is dead
+	if f.leader == fakePeers[2].id { // this peer is down
 		lastResponse, free := 42.5, uint64(512<<20)
 		id.State, id.Lag, id.Role = api.PeerUnknown, nil, "voter"
 		switch i {
@@ -174,11 +174,11 @@ func (f *fakeCluster) RemovePeer(_ context.Context, req api.RemoveRequest) error
 func (f *fakeCluster) SetRole(_ context.Context, req api.RoleRequest) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.wishes[req.Peer.String()] = req.Role
+	f.roles[req.Peer.String()] = req.Role
 	return nil
 }
 
-// Drain moves a pin a second; of the last peer, none finds another place.
+// Drain moves one pin per second. The pins of the last peer cannot be placed.
 func (f *fakeCluster) Drain(_ context.Context, req api.DrainRequest) (api.Drain, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -204,7 +204,7 @@ func (f *fakeCluster) Drain(_ context.Context, req api.DrainRequest) (api.Drain,
 func (f *fakeCluster) TransferLeadership(_ context.Context, id peer.ID) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.wishes[id.String()] == api.RoleLearner {
+	if f.roles[id.String()] == api.RoleLearner {
 		return api.Errorf(api.CodeConflict, "%s has no vote; make it a voter first", id)
 	}
 	f.leader = id.String()
@@ -274,7 +274,7 @@ func (f *fakeCluster) ConfirmUnpins(_ context.Context, token string) (api.Unpins
 	return api.UnpinsConfirmed{User: "ops", From: "10.0.0.7", Until: fakeTime}, nil
 }
 
-// PreviewUnpins takes "inner" pins for content below another.
+// PreviewUnpins treats pins named "inner" as part of another pin.
 func (f *fakeCluster) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	return func(yield func(api.UnpinPreview) bool) {
 		for line := range lines {
@@ -316,7 +316,7 @@ func (f *fakeCluster) line(ctx context.Context, line api.BulkLine) api.BulkResul
 	return api.BulkResult{Line: line.Line, Cid: line.Cid, Pin: result.Pin, Index: result.Index, Err: err}
 }
 
-// ReadAt is at index 7, for ever.
+// ReadAt always reports index 7.
 func (f *fakeCluster) ReadAt(_ context.Context, at api.ReadPoint) (uint64, error) {
 	if at.Index > 7 {
 		return 0, api.Errorf(api.CodeUnavailable, "this peer has not reached index %d", at.Index)
@@ -371,7 +371,7 @@ func (f *fakeCluster) Count(_ context.Context, filter api.PinFilter) (uint64, er
 	return n, nil
 }
 
-// Changes yields every change since then, and does not wait for more.
+// Changes yields the changes after since and does not wait for more.
 func (f *fakeCluster) Changes(_ context.Context, since uint64, _ bool) iter.Seq2[api.PinChange, error] {
 	return func(yield func(api.PinChange, error) bool) {
 		f.mu.Lock()
@@ -468,8 +468,7 @@ func (f *fakeCluster) RepoGC(_ context.Context, local bool) iter.Seq2[api.RepoGC
 	return fake.Yields(nil, steps...)
 }
 
-// Add gives every file the CID of its bytes as one raw block, and a folder
-// that of its name.
+// Add gives a file the CID of its bytes as one raw block, and a directory the CID of its name.
 func (f *fakeCluster) Add(ctx context.Context, body *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	root, err := f.addParts(body, emit)
 	if err != nil {

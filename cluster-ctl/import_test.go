@@ -27,7 +27,7 @@ func rawCid(t *testing.T, text string) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// ctl runs a command line against a cluster in memory.
+// ctl runs a command line against an in-memory cluster.
 func ctl(t *testing.T, cluster *fakeCluster, args ...string) (code int, out, problems string) {
 	t.Helper()
 	server := httptest.NewServer(restapi.New(cluster, cluster, restapi.Config{}))
@@ -38,8 +38,8 @@ func ctl(t *testing.T, cluster *fakeCluster, args ...string) (code int, out, pro
 	return code, stdout.String(), stderr.String()
 }
 
-// TestImportPins checks that the pins of a Kubo and of a pinning service come over with
-// what they say, once, and that what fails is told with its CID.
+// TestImportPins checks that the pins of a Kubo node and of a pinning service are imported once,
+// with their options, and that failures are reported by CID.
 func TestImportPins(t *testing.T) {
 	a, b, direct := rawCid(t, "a"), rawCid(t, "b"), rawCid(t, "direct")
 	pins := []fake.Pin{{Cid: a.String(), Name: "first", Meta: map[string]string{"k": "v"}}, {Cid: b.String()}, {Cid: "nonsense"}, {Cid: direct.String(), Direct: true},
@@ -61,7 +61,7 @@ func TestImportPins(t *testing.T) {
 			if !strings.Contains(problems, "3 pins would be stored") || !strings.Contains(problems, "1 would fail") {
 				t.Errorf("a dry run counts wrongly:\n%s", problems)
 			}
-			for _, want := range []string{"3 stored, 0 kept by the cluster already, 1 failed", "0 stored, 3 kept by the cluster already, 1 failed"} {
+			for _, want := range []string{"3 stored, 0 already in the cluster, 1 failed", "0 stored, 3 already in the cluster, 1 failed"} {
 				code, out, problems := ctl(t, cluster, with...)
 				if code != exitPeerError || !strings.Contains(out, want) || !strings.Contains(problems, "nonsense: ") {
 					t.Errorf("exit code %d, want %q\n%s%s", code, want, out, problems)
@@ -78,10 +78,10 @@ func TestImportPins(t *testing.T) {
 	}
 }
 
-// TestImportFromOwnNode checks that the node of the asked peer is no source by its URL.
+// TestImportFromOwnNode checks that --from rejects the contacted peer's own node.
 func TestImportFromOwnNode(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"Version":"0.43.0","ID":"`+fakePeers[0].ipfs+`"}`) // the client has what it needs
+		_, _ = io.WriteString(w, `{"Version":"0.43.0","ID":"`+fakePeers[0].ipfs+`"}`) // write errors do not matter
 	}))
 	defer node.Close()
 	if code, _, problems := ctl(t, newFakeCluster(), "import-pins", "--from", node.URL); code != exitLocalError || !strings.Contains(problems, "--from-node") {
@@ -89,12 +89,12 @@ func TestImportFromOwnNode(t *testing.T) {
 	}
 }
 
-// TestImportFromNode checks that what a node brought along is pinned on its own peer,
-// and let go of by the node.
+// TestImportFromNode checks that pre-existing pins are allocated to their own peer and removed from the
+// node.
 func TestImportFromNode(t *testing.T) {
 	cluster := newFakeCluster()
 	a, b := rawCid(t, "a"), rawCid(t, "b")
-	cluster.brought = []api.NodePin{{Cid: a, Mode: api.ModeRecursive, Name: "mine"}, {Cid: b, Mode: api.ModeDirect}}
+	cluster.nodePins = []api.NodePin{{Cid: a, Mode: api.ModeRecursive, Name: "mine"}, {Cid: b, Mode: api.ModeDirect}}
 	if _, out, _ := ctl(t, cluster, "ipfs", "pins"); out != a.String()+" | recursive | mine\n"+b.String()+" | direct | \n" {
 		t.Errorf("the node has pins\n%s", out)
 	}
@@ -109,8 +109,8 @@ func TestImportFromNode(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &result); err != nil || code != exitOK || result.Stored != 1 || *result.Handover != (api.Handover{Taken: 1}) {
 		t.Errorf("exit code %d, %v\n%s%s", code, err, out, problems)
 	}
-	if len(cluster.brought) != 0 || cluster.pins[a.String()].Name != "mine" {
-		t.Errorf("the node has %v, the cluster %+v", cluster.brought, cluster.pins)
+	if len(cluster.nodePins) != 0 || cluster.pins[a.String()].Name != "mine" {
+		t.Errorf("the node has %v, the cluster %+v", cluster.nodePins, cluster.pins)
 	}
 	for _, args := range [][]string{{"import-pins"}, {"import-pins", "--from", "http://x", "--from-node"}, {"import-pins", "--from", "x:y:z"}} {
 		if code, _, problems := ctl(t, cluster, args...); code != exitLocalError {

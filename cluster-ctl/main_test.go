@@ -20,10 +20,12 @@ func TestMain(m *testing.M) {
 // TestScripts runs the binary against the real HTTP handler over a cluster in
 // memory. UPDATE_SCRIPTS=1 rewrites the expected outputs; read the diff.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
 		Dir:                "testdata",
 		RequireUniqueNames: true,
 		UpdateScripts:      os.Getenv("UPDATE_SCRIPTS") != "",
+		ContinueOnError:    true,
 		Cmds:               map[string]func(*testscript.TestScript, bool, []string){"exitcode": exitcode},
 		Setup: func(env *testscript.Env) error {
 			fake := newFakeCluster()

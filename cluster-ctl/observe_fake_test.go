@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// ConnectGraph has two peers that see one another, and one that does not answer.
+// ConnectGraph returns two connected peers and an unreachable one.
 func (f *fakeCluster) ConnectGraph(context.Context) (api.ConnectGraph, error) {
 	stranger := mustPeer("12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5")
 	g := api.ConnectGraph{ClusterID: fakePeers[0].id, PeerNames: map[string]string{}, NodeLinks: map[string][]peer.ID{}, PeerLinks: map[string][]peer.ID{},
@@ -56,18 +56,18 @@ func (f *fakeCluster) Explain(ctx context.Context, c api.Cid) (api.Explanation, 
 	return out, err
 }
 
-// NodePins are of a node that brought two pins along, until they are removed.
+// NodePins returns two pre-existing pins until they are removed.
 func (f *fakeCluster) NodePins(context.Context) iter.Seq2[api.NodePin, error] {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return fake.Yields(nil, slices.Clone(f.brought)...)
+	return fake.Yields(nil, slices.Clone(f.nodePins)...)
 }
 
 func (f *fakeCluster) RemoveNodePin(_ context.Context, c api.Cid) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	before := len(f.brought)
-	if f.brought = slices.DeleteFunc(f.brought, func(pin api.NodePin) bool { return pin.Cid == c }); len(f.brought) == before {
+	before := len(f.nodePins)
+	if f.nodePins = slices.DeleteFunc(f.nodePins, func(pin api.NodePin) bool { return pin.Cid == c }); len(f.nodePins) == before {
 		return api.Errorf(api.CodeNotFound, "%s is no pin of this peer's IPFS node", c)
 	}
 	return nil
@@ -76,7 +76,7 @@ func (f *fakeCluster) RemoveNodePin(_ context.Context, c api.Cid) error {
 func (f *fakeCluster) HandOver(context.Context) (api.Handover, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	before := len(f.brought)
-	f.brought = slices.DeleteFunc(f.brought, func(pin api.NodePin) bool { _, kept := f.pins[pin.Cid.String()]; return kept })
-	return api.Handover{Taken: uint64(before - len(f.brought)), Left: uint64(len(f.brought))}, nil
+	before := len(f.nodePins)
+	f.nodePins = slices.DeleteFunc(f.nodePins, func(pin api.NodePin) bool { _, kept := f.pins[pin.Cid.String()]; return kept })
+	return api.Handover{Taken: uint64(before - len(f.nodePins)), Left: uint64(len(f.nodePins))}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 )
 
-// Every option that has a flag can be said with it.
+// Every option that has a flag can be set with it.
 func TestEveryOptionHasItsFlag(t *testing.T) {
 	every := apitest.EveryOption(t)
 	args, want := []string{"test"}, api.PinOptions{Mode: api.ModeRecursive}

@@ -17,12 +17,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
-// hostile is what a name must not do to a terminal: end the line, go back in
-// it, clear the screen, turn the direction, and break UTF-8.
+// hostile is a name that ends the line, returns the cursor, clears the screen, reverses the text
+// direction and is invalid UTF-8.
 const hostile = "a\n12D3 | forged\r\x1b[2J\u009b31m\u202egnp.exe\u2066\u200e\ufeff\x7f\U000e0041\xff\tz"
 
-// printers writes everything that cluster-ctl shows with s wherever somebody
-// else chose the text.
+// printers returns every output function of cluster-ctl, with s in each untrusted field.
 func printers(s string) map[string]func(io.Writer) {
 	peer := mustPeer(fakePeers[0].id)
 	id := newFakeCluster().id(0)
@@ -65,7 +64,7 @@ func printers(s string) map[string]func(io.Writer) {
 	}
 }
 
-// What others chose cannot make lines, nor act on a terminal.
+// Untrusted text cannot add lines or control the terminal.
 func TestNothingRawOnATerminal(t *testing.T) {
 	plain := printers("plain")
 	for what, print := range printers(hostile) {
@@ -86,7 +85,7 @@ func TestNothingRawOnATerminal(t *testing.T) {
 	}
 }
 
-// JSON means the same as before it was made printable.
+// Escaping does not change the meaning of JSON.
 func TestJSONIsUnchangedForParsers(t *testing.T) {
 	var out bytes.Buffer
 	pin := api.Pin{PinOptions: api.PinOptions{Name: strings.ToValidUTF8(hostile, "�") + " naïve 日本 🙂 \\u202e"}}

@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dev"
 )
 
-// exportOf writes an export of b.N pins to a file. Varied ones have names and creation times of
-// their own, so that their keys in those indexes come in no order.
+// exportOf writes an export of b.N pins. With varied, each pin has its own name and creation time,
+// so that the keys of those indexes arrive unsorted.
 func exportOf(b *testing.B, path string, varied bool) {
 	file, err := os.Create(path)
 	if err != nil {
@@ -57,8 +57,7 @@ func exportOf(b *testing.B, path string, varied bool) {
 	}
 }
 
-// BenchmarkImport counts the pins of an export that three peers take in, in this process
-// with the command. It uses the ports of 'dev'.
+// BenchmarkImport measures the import of an export into three in-process peers. It uses the ports of 'dev'.
 func BenchmarkImport(b *testing.B) {
 	b.Run("alike", func(b *testing.B) { benchmarkImport(b, false) })
 	b.Run("varied", func(b *testing.B) { benchmarkImport(b, true) })

@@ -14,7 +14,7 @@ import (
 )
 
 // A peer in a container has its key in variables, and its Kubo keeps port 4001.
-func TestTakeOverFromVariables(t *testing.T) {
+func TestMigrateFromVariables(t *testing.T) {
 	identity, err := datadir.NewIdentity()
 	if err != nil {
 		t.Fatal(err)

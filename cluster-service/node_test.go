@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestInitWithNodeElsewhere: the node is looked at first, and where it cannot be used
-// nothing is written. Its credentials are not written in any case.
-func TestInitWithNodeElsewhere(t *testing.T) {
+// TestInitWithExternalNode checks that nothing is written if the node is unusable, and that its
+// credentials are never written.
+func TestInitWithExternalNode(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, password, _ := r.BasicAuth()
@@ -23,7 +23,7 @@ func TestInitWithNodeElsewhere(t *testing.T) {
 			_, _ = io.WriteString(w, `{"Version":"0.43.0"}`)
 		case command == "id":
 			_, _ = io.WriteString(w, `{"ID":"12D3KooWRzCqQ1YDQCmK2nnxoeDcXiHQEqz74jeuY2UyqHswXNgU"}`)
-		default: // whose it is
+		default: // the query for the node's owner
 			w.WriteHeader(http.StatusInternalServerError)
 			_, _ = io.WriteString(w, `{"Message":"path '`+r.FormValue("arg")+`' is not pinned","Type":"error"}`)
 		}
@@ -34,7 +34,7 @@ func TestInitWithNodeElsewhere(t *testing.T) {
 		made             bool
 	}{
 		{"--node http://127.0.0.1:1", "", "connection refused", false},
-		{"--node localhost:5001", "", "give an address such as", false},
+		{"--node localhost:5001", "", "expected an address such as", false},
 		{"--node http://ann:hidden@127.0.0.1:5001", "", "ipfs.node_auth", false},
 		{"--node http://127.0.0.1:1 --ipfs-repo /srv", "", "exclude one another", false},
 		{"--node " + node.URL, "", "wants other credentials", false},

@@ -21,7 +21,7 @@ func run(variables map[string]string, args ...string) (string, error) {
 	return out.String(), err
 }
 
-func TestSecretsAreMadeOnce(t *testing.T) {
+func TestSecretsAreCreatedOnce(t *testing.T) {
 	dir := t.TempDir()
 	if out, err := run(nil, "secret", "create", "--secrets", dir); err != nil || !strings.Contains(out, secretFile) {
 		t.Fatalf("%q, %v", out, err)
@@ -51,7 +51,7 @@ func TestInitNeedsASecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, variables := range map[string]map[string]string{
-		"CLUSTER_SECRET_FILE to its file": {},
+		"set CLUSTER_SECRET_FILE or CLUSTER_SECRET": {},
 		"64 hexadecimal digits":           {"CLUSTER_SECRET": "hello"},
 		file:                              {"CLUSTER_SECRET_FILE": file},
 		"no such file":                    {"CLUSTER_SECRET_FILE": file + "x"},

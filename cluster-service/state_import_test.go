@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// storedPins remembers what was stored; nothing else of it is called.
+// storedPins records imported pins. Its other methods are not called.
 type storedPins struct {
 	admin.Pinset
 	names []string
-	busy  int // how often the second pin fails for want of a leader
+	busy  int // times that the second pin fails for lack of a leader
 	calls int
 }
 
@@ -38,9 +38,8 @@ func (s *storedPins) Import(_ context.Context, pins *admin.Lines) (answer admin.
 	return answer, nil
 }
 
-// A file that is read otherwise the second time, be it by one letter of a name,
-// is stored no further than it is what was checked. That holds for lines that are sent
-// as they stand, and for those that are written anew.
+// If the file changes between validation and import, even by one letter, the import stops at the
+// change. This holds for lines that are sent verbatim and for re-encoded ones.
 func TestImportStoresWhatItChecked(t *testing.T) {
 	const line = `{"cid":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy","name":"first","type":"pin","allocations":[],"max_depth":-1,"replication_factor_min":-1,"replication_factor_max":-1}`
 	for _, line := range []string{line, strings.Replace(line, ":", ": ", 1)} {
@@ -87,9 +86,8 @@ func testStoresWhatItChecked(t *testing.T, line string) {
 	}
 }
 
-// Pins that fail for want of a leader are sent again, and no others. When that does not
-// help, the import says so.
-func TestImportSendsAgainWhatFailed(t *testing.T) {
+// Only the pins that failed for lack of a leader are retried. If the retries fail, so does the import.
+func TestImportRetriesFailedPins(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pins")
 	writeFile(t, path, lineOf(t, 1, "first")+"\n"+lineOf(t, 2, "second")+"\n"+lineOf(t, 3, "third")+"\n")
 	for busy, want := range map[int]string{2: "first third second", importRetries: "first third"} {

@@ -14,7 +14,7 @@ func TestImportOfAListKeepsExistingPins(t *testing.T) {
 	writeFile(t, file, `{"cid":"`+old+`","name":"first","metadata":{"year":2024}}`)
 	mustRun(t, "state", "import", "--dir", dir, file)
 	writeFile(t, file, "cid;name\r"+old+";\r"+added+";second\r")
-	if out := mustRun(t, "state", "import", "--dir", dir, file); !strings.Contains(out, "1 stored, 1 were there already") {
+	if out := mustRun(t, "state", "import", "--dir", dir, file); !strings.Contains(out, "1 stored, 1 already present") {
 		t.Errorf("import printed: %s", out)
 	}
 	out := mustRun(t, "state", "export", "--dir", dir)

@@ -48,8 +48,8 @@ func lineOf(t *testing.T, i int, name string) string {
 	return fmt.Sprintf(`{"cid":%q,"name":%q}`, cid.NewCidV1(cid.Raw, sum), name)
 }
 
-// One pin that cannot be does not keep the others of a file from being imported.
-func TestImportSkipsWhatCannotBe(t *testing.T) {
+// With --skip-bad, an invalid entry does not prevent the import of the others.
+func TestImportSkipsInvalidEntries(t *testing.T) {
 	base := t.TempDir()
 	dir, file, aside := filepath.Join(base, "peer"), filepath.Join(base, "pins.ndjson"), filepath.Join(base, "aside.ndjson")
 	bad := lineOf(t, 2, strings.Repeat("x", api.MaxNameBytes+1))
@@ -67,9 +67,9 @@ func TestImportSkipsWhatCannotBe(t *testing.T) {
 			t.Errorf("%v: %s", wrong, out)
 		}
 	}
-	for range 2 { // it may be repeated
+	for range 2 { // the import is idempotent
 		out := mustRun(t, "state", "import", "--dir", dir, "--skip-bad", aside, file)
-		if !strings.Contains(out, "1 entries are left out") || !strings.Contains(out, "imported 2 of 2 pins") {
+		if !strings.Contains(out, "skipped 1 invalid entries") || !strings.Contains(out, "imported 2 of 2 pins") {
 			t.Errorf("import said: %s", out)
 		}
 		if got, err := os.ReadFile(aside); err != nil || string(got) != bad+"\n" {
@@ -78,8 +78,8 @@ func TestImportSkipsWhatCannotBe(t *testing.T) {
 	}
 }
 
-// An export says where it ends, so a copy that was cut off is not imported.
-func TestCutExportIsNotImported(t *testing.T) {
+// An export has an end marker, so a truncated copy is rejected.
+func TestTruncatedExportIsRejected(t *testing.T) {
 	base := t.TempDir()
 	dir, file, export := filepath.Join(base, "peer"), filepath.Join(base, "pins.ndjson"), filepath.Join(base, "export.ndjson")
 	writeFile(t, file, lineOf(t, 1, "first")+"\n"+lineOf(t, 2, "second")+"\n"+lineOf(t, 3, "third")+"\n")

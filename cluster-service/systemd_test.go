@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// systemd hears when the peer serves, how it is, and a sign of life as long as
-// the peer answers; no leader is no reason to kill it.
+// systemd gets READY, the status, and watchdog pings while the peer responds, even if it has no leader.
 func TestNotify(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ready := make(chan struct{})

@@ -36,8 +36,7 @@ func TestDefaultsAreValid(t *testing.T) {
 	}
 }
 
-// Flags win over the environment, that over the file, that over the defaults;
-// and show says which it was.
+// Flags override the environment, which overrides the file and the defaults. Lines reports the source.
 func TestPrecedence(t *testing.T) {
 	path := writeConfig(t, "\ufeff"+`{"peername":"file","replication":{"min":2,"max":3},"repair":{"below_max_grace":"1h"},"tags":{"zone":"a"},"ipfs":{"storage_max":"10GB"}}`)
 	secret := filepath.Join(t.TempDir(), "users")
@@ -67,7 +66,7 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// Every problem is named, all at once.
+// All problems are reported at once.
 func TestProblems(t *testing.T) {
 	path := writeConfig(t, `{"peernam":"x","replication":{"min":3,"max":2},"cluster":{"listen":["nowhere"],"voters":4},"repair":{"below_min_grace":7},"log":{"level":"loud"},"ipfs":{"admit":["/ip4/127.0.0.1/tcp/4001"],"gateway_public":true}}`)
 	_, err := Load(path, env(map[string]string{"CLUSTER_RESTAPI_LISTEN": "/ip4/0.0.0.0/tcp/9094", "CLUSTER_HTTP_INSECURE": "perhaps"}),
@@ -75,7 +74,7 @@ func TestProblems(t *testing.T) {
 	if err == nil {
 		t.Fatal("accepted")
 	}
-	for _, want := range []string{`unknown key "peernam"`, `"ipfs.gateway_public" is no setting any more`, "ipfs.admit", "replication.min 3", `"nowhere" is not a multiaddr`, "cluster.voters: 4",
+	for _, want := range []string{`unknown key "peernam"`, `"ipfs.gateway_public" is no longer a setting`, "ipfs.admit", "replication.min 3", `"nowhere" is not a multiaddr`, "cluster.voters: 4",
 		"repair.below_min_grace", `log.level: "loud"`, "restapi.listen: /ip4/0.0.0.0/tcp/9094 is reachable", "CLUSTER_HTTP_INSECURE", `unknown setting "no.such"`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("nothing says %s in:\n%v", want, err)
@@ -134,22 +133,22 @@ func TestNodeURL(t *testing.T) {
 	}
 }
 
-// What cannot be read is told in words, and no other setting is blamed for it.
+// An invalid value gets a readable error and causes no errors for other settings.
 func TestUnreadableValues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "service.json")
 	nothing := func(string) (string, bool) { return "", false }
 	for _, test := range []struct{ key, text, json, want string }{
-		{"replication.min", "x", `"x"`, `"x" is not a whole number`},
-		{"replication.max", "", `""`, `"" is not a whole number`},
+		{"replication.min", "x", `"x"`, `"x" is not an integer`},
+		{"replication.max", "", `""`, `"" is not an integer`},
 		{"ipfs.public", "nein", `"nein"`, `"nein" is not true or false`},
-		{"backup.interval", "10", `"10"`, `"10" is not a time such as 90s, 10m or 30d`},
+		{"backup.interval", "10", `"10"`, `"10" is not a duration such as 90s, 10m or 30d`},
 		{"ipfs.storage_max", "-1", `"-1"`, `"-1" is not a size such as 10GiB or 500GB`},
-		{"ipfs.storage_max", "10XB", `-1`, `a size such as "500GB" is expected`},
-		{"replication.min", "2.5", `2.5`, "a whole number is expected"},
-		{"ipfs.public", "1.5", `1`, "true or false is expected"},
-		{"log.level", "", `7`, `a text, such as "a", is expected`},
-		{"restapi.listen", "", `{}`, `a list of texts, such as ["a", "b"], is expected`},
-		{"tags", "a", `["a:b"]`, `an object of texts, such as {"zone": "eu-1"}, is expected`},
+		{"ipfs.storage_max", "10XB", `-1`, `expected a size such as "500GB"`},
+		{"replication.min", "2.5", `2.5`, "expected an integer"},
+		{"ipfs.public", "1.5", `1`, "expected true or false"},
+		{"log.level", "", `7`, `expected a string, such as "a"`},
+		{"restapi.listen", "", `{}`, `expected a list of strings, such as ["a", "b"]`},
+		{"tags", "a", `["a:b"]`, `expected an object of strings, such as {"zone": "eu-1"}`},
 	} {
 		section, name, nested := strings.Cut(test.key, ".")
 		file := fmt.Sprintf(`{%q: %s}`, section, test.json)
@@ -189,9 +188,8 @@ func TestNestAndRead(t *testing.T) {
 	}
 }
 
-// A file of settings that was cut off anywhere, or cannot be read, is an error
-// and never the defaults or a part of the settings.
-func TestCutSettings(t *testing.T) {
+// A truncated or unreadable file is an error; it never yields the defaults or partial settings.
+func TestTruncatedFile(t *testing.T) {
 	whole := `{"peername": "a", "ipfs": {"public": false}, "replication": {"min": 2, "max": 3}}`
 	path := filepath.Join(t.TempDir(), "service.json")
 	for n := range len(whole) {
@@ -213,13 +211,12 @@ func TestCutSettings(t *testing.T) {
 	}
 }
 
-// TestThroughLibp2p: who knows the secret is let in there without a password, and
-// nobody else is unless it is meant.
+// TestThroughLibp2p checks that the libp2p listener needs a secret, credentials or http.insecure.
 func TestThroughLibp2p(t *testing.T) {
 	secret := strings.Repeat("0a", 32)
 	for _, test := range []struct {
 		change func(*Config)
-		want   string // a part of the one problem; "": none
+		want   string // substring of the only problem; "": none
 	}{
 		{func(*Config) {}, "or restapi.libp2p_secret"},
 		{func(c *Config) { c.RESTSecret = "0a" }, "64 hexadecimal digits"},

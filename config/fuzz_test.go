@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// FuzzFile reads any bytes as service.json and any text as one setting. What is
-// accepted passes every check and can be shown.
+// FuzzFile loads arbitrary bytes as service.json and arbitrary text as one setting. Accepted input
+// must validate and be printable.
 func FuzzFile(f *testing.F) {
 	for _, seed := range []struct{ file, value string }{
 		{`{}`, ""}, {`{"peername":"a","replication":{"min":2,"max":3},"tags":{"zone":"a"},"ipfs":{"storage_max":"10GB"}}`, "1"},

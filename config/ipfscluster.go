@@ -351,7 +351,7 @@ func (t *migration) noteDropped() {
 	}
 }
 
-const ignoredPrefix = "ignored, from "
+const ignoredPrefix = "ignored in "
 
 // IPFSClusterVariables returns notes on how a migration treats the CLUSTER_ variables
 // ("NAME=value") that are not Holdfast settings.

@@ -58,7 +58,7 @@ func TestTakeOver(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	notes := strings.Join(taken.Notes, "\n")
-	for _, part := range []string{"disable_repinning", "cors_allowed_origins", "1 users of the Pinning Service API", "the IPFS API proxy asks for them", "ssl_cert_file"} {
+	for _, part := range []string{"disable_repinning", "cors_allowed_origins", "1 users of only the Pinning Service API", "the IPFS API proxy was open", "ssl_cert_file"} {
 		if !strings.Contains(notes, part) {
 			t.Errorf("no note on %s:\n%s", part, notes)
 		}
@@ -67,7 +67,7 @@ func TestTakeOver(t *testing.T) {
 		t.Errorf("%d notes:\n%s", len(taken.Notes), notes)
 	}
 
-	// The file that it makes is one that a peer takes.
+	// The resulting file loads.
 	path := filepath.Join(t.TempDir(), "service.json")
 	data, err := json.Marshal(Nest(taken.Settings))
 	if err != nil {
@@ -82,8 +82,8 @@ func TestTakeOver(t *testing.T) {
 	}
 }
 
-// TestTakeOverDefaults leaves our defaults where nothing was chosen, but for
-// what pins rely on.
+// TestTakeOverDefaults checks that IPFS Cluster's defaults become Holdfast's, except those that
+// pins rely on.
 func TestTakeOverDefaults(t *testing.T) {
 	for name, test := range map[string]struct{ file, settings, note string }{
 		"as made": {`{"cluster":{"replication_factor_min":-1,"replication_factor_max":-1,"disable_repinning":true,"listen_multiaddress":["/ip4/0.0.0.0/tcp/9096"]},
@@ -95,15 +95,15 @@ func TestTakeOverDefaults(t *testing.T) {
 		"one group": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}},"allocator":{"balanced":{"allocate_by":["tag:group","freespace"]}},"informer":{"tags":{"tags":{"group":"default"}}}}`,
 			`{}`, ""},
 		"by queues": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}},"allocator":{"balanced":{"allocate_by":["tag:region","tag:site","pinqueue","freespace"]}}}`,
-			`{"allocator.spread_by":["region","site"]}`, "pinqueue has no part"},
+			`{"allocator.spread_by":["region","site"]}`, "pinqueue is not used"},
 		"leaves with CRDT": {`{"cluster":{"leave_on_shutdown":true},"consensus":{"crdt":{}},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}}}`, `{}`, "leave_on_shutdown: not carried over"},
 		"leaves with Raft": {`{"cluster":{"leave_on_shutdown":true},"consensus":{"raft":{}},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}}}`, `{"cluster.leave_on_shutdown":true}`, "has to join again"},
 		"never unpins":     {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{},"ipfsproxy":{}},"ipfs_connector":{"ipfshttp":{"unpin_disable":true}}}`, `{}`, "unpin_disable: not carried over"},
 		"certificate of the Pinning Service API": {`{"cluster":{},"api":{"restapi":{"ssl_cert_file":"","ssl_key_file":""},"pinsvcapi":{"ssl_cert_file":"/c","ssl_key_file":"/k"},"ipfsproxy":{}}}`,
 			`{"http.tls_cert":"/c","http.tls_except":["restapi","ipfsproxy"],"http.tls_key":"/k"}`, "ssl_cert_file"},
-		"password of the Pinning Service API": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{"basic_auth_credentials":{"a":"b"}},"ipfsproxy":{}}}`, `{"pinsvc.listen":[]}`, "pinsvcapi: turned off"},
-		"open to all": {`{"cluster":{},"api":{"restapi":{"http_listen_multiaddress":["/ip4/0.0.0.0/tcp/9094"]},"pinsvcapi":{},"ipfsproxy":{}}}`,
-			`{"restapi.listen":["/ip4/0.0.0.0/tcp/9094"]}`, "asks for no credentials"},
+		"password of the Pinning Service API": {`{"cluster":{},"api":{"restapi":{},"pinsvcapi":{"basic_auth_credentials":{"a":"b"}},"ipfsproxy":{}}}`, `{"pinsvc.listen":[]}`, "pinsvcapi: disabled"},
+		"proxy was open": {`{"cluster":{},"api":{"restapi":{"http_listen_multiaddress":["/ip4/0.0.0.0/tcp/9094"]},"pinsvcapi":{},"ipfsproxy":{}}}`,
+			`{"restapi.listen":["/ip4/0.0.0.0/tcp/9094"]}`, "requires no credentials"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -125,9 +125,9 @@ func TestTakeOverDefaults(t *testing.T) {
 	}
 }
 
-// warnings are the notes besides the lists of settings without effect.
+// warnings returns the notes other than the lists of ignored settings.
 func warnings(taken TakenOver) []string {
-	return slices.DeleteFunc(slices.Clone(taken.Notes), func(note string) bool { return strings.HasPrefix(note, "without effect") })
+	return slices.DeleteFunc(slices.Clone(taken.Notes), func(note string) bool { return strings.HasPrefix(note, ignoredPrefix) })
 }
 
 // A setting that is not carried over is named, also one that this version does not know.
@@ -150,10 +150,10 @@ func TestTakeOverRefuses(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                               "no such file",
 		"{":                              "expected a JSON object",
-		`{"peername":"one of ours"}`:     "not from IPFS Cluster",
+		`{"peername":"one of ours"}`:     "not an IPFS Cluster configuration",
 		`{"source":"http://127.0.0.1/"}`: "save them as service.json",
 		`{"cluster":{"replication_factor_min":"many"}}`: "CLUSTER_REPLICATIONFACTORMIN (replication.min)",
-		`{"cluster":{},"consensus":["raft"]}`:           "consensus: a JSON object is expected",
+		`{"cluster":{},"consensus":["raft"]}`:           "consensus: expected a JSON object",
 	} {
 		dir := t.TempDir()
 		if file != "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/refdoc"
 )
 
-// TestPage holds docs/reference/settings.md to the table of settings.
+// TestPage checks docs/reference/settings.md against the table of settings.
 func TestPage(t *testing.T) {
 	var rows [][]string
 	for _, line := range (Effective{Config: New()}).Lines() {
@@ -26,5 +26,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + line.Key + "`", "`" + Variable(line.Key) + "`", value, line.Help})
 	}
-	refdoc.Table(t, "../docs/reference/settings.md", []string{"setting", "variable", "default", "means"}, rows)
+	refdoc.Table(t, "../docs/reference/settings.md", []string{"setting", "variable", "default", "description"}, rows)
 }

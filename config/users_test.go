@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// secretPart is in every password, so that a message that shows one is found.
+// secretPart is in every password, to detect messages that leak one.
 const secretPart = "s3cr3t"
 
 func TestUsers(t *testing.T) {
@@ -33,22 +33,22 @@ func TestUsers(t *testing.T) {
 		{name: "a comma and a colon in one of several lines", file: "ann:" + p + "\nbob:" + p + ",x:y", problem: "line 2: a comma"},
 		{name: "CR", file: "# users\rann:" + p + "\rbob:" + p + "\r", want: map[string]string{"ann": p, "bob": p}},
 		{name: "Windows-1252", file: "ann:" + p + "\nbob:\xe9" + p, problem: "line 2: the text is not UTF-8"},
-		{name: "no colon", file: "ann:" + p + "\n" + p + "\n", problem: "line 2: no colon"},
-		{name: "twice", file: "ann:" + p + "\nann:" + p + "\n", problem: "line 2: the same user"},
+		{name: "no colon", file: "ann:" + p + "\n" + p + "\n", problem: "line 2: missing colon"},
+		{name: "twice", file: "ann:" + p + "\nann:" + p + "\n", problem: "line 2: duplicate user"},
 		{name: "no password", file: "ann:\n", problem: "line 1: user names and passwords"},
 		{name: "no name", file: ":" + p, problem: "line 1: user names and passwords"},
-		{name: "space at the end", file: "ann:" + p + " \n", problem: "line 1: a space"},
-		{name: "tab inside", file: "ann:" + p + "\tx\n", problem: "line 1: a control"},
+		{name: "space at the end", file: "ann:" + p + " \n", problem: "line 1: leading or trailing space"},
+		{name: "tab inside", file: "ann:" + p + "\tx\n", problem: "line 1: the user name or password contains a control"},
 		{name: "empty", file: "\n", problem: "no user"},
 		{name: "empty object", file: "{}", want: map[string]string{}},
 		{name: "UTF-16", file: "\xff\xfea\x00:\x00b\x00", want: map[string]string{"a": "b"}},
 		{name: "hashed", file: "ann:$2y$10$abcdefghijklmnopqrstuv" + p, problem: "hash"},
 		{name: "JSON list", file: `["ann:` + p + `"]`, problem: "line 1"},
-		{name: "YAML", file: "ann: " + p, problem: "line 1: a space"},
-		{name: "JSON number", file: "{\n\"ann\": 7}", problem: "line 2: a password that is no text"},
-		{name: "JSON twice", file: `{"ann":"` + p + `","ann":"` + p + `"}`, problem: "the same user"},
-		{name: "JSON cut", file: `{"ann":"` + p + `"`, problem: "does not end"},
-		{name: "JSON and more", file: `{"ann":"` + p + `"} x`, problem: "behind the object"},
+		{name: "YAML", file: "ann: " + p, problem: "line 1: space next to the colon"},
+		{name: "JSON number", file: "{\n\"ann\": 7}", problem: "line 2: expected a quoted password"},
+		{name: "JSON twice", file: `{"ann":"` + p + `","ann":"` + p + `"}`, problem: "duplicate user"},
+		{name: "JSON cut", file: `{"ann":"` + p + `"`, problem: "is not closed"},
+		{name: "JSON and more", file: `{"ann":"` + p + `"} x`, problem: "after the JSON object"},
 		{name: "inline", text: "ann:" + p + "1, bob:" + p + "2", want: map[string]string{"ann": p + "1", "bob": p + "2"}},
 		{name: "inline, one with a colon", text: "ann:" + p + ":x", want: map[string]string{"ann": p + ":x"}},
 		{name: "inline JSON", text: `{"ann":"` + p + `,x:y"}`, want: map[string]string{"ann": p + ",x:y"}},
@@ -125,8 +125,8 @@ func TestWarnings(t *testing.T) {
 		"users, TLS, open": {func(c *Config) {
 			c.Users, c.RESTListen, c.TLSCert = users{"a": "b"}, []string{"/ip4/0.0.0.0/tcp/1"}, "x"
 		}, ""},
-		"insecure":       {func(c *Config) { c.Insecure, c.RESTListen = true, []string{"/ip6/::/tcp/1"} }, "restapi.listen: whoever"},
-		"public gateway": {func(c *Config) { c.IPFSGatewayListen = []string{"/ip4/0.0.0.0/tcp/1"} }, "ipfs.gateway_listen: whoever"},
+		"insecure":       {func(c *Config) { c.Insecure, c.RESTListen = true, []string{"/ip6/::/tcp/1"} }, "restapi.listen: anyone"},
+		"public gateway": {func(c *Config) { c.IPFSGatewayListen = []string{"/ip4/0.0.0.0/tcp/1"} }, "ipfs.gateway_listen: anyone"},
 	} {
 		c := New()
 		test.change(&c)

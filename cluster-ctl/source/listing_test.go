@@ -30,7 +30,7 @@ type quirks struct {
 	noBefore, noAfter, noIDs                bool
 	rejectsLimit, rejectsStatuses           bool
 	firstStatusOnly                         bool
-	fault                                   func(request int, w http.ResponseWriter) bool // true: it has answered
+	fault                                   func(request int, w http.ResponseWriter) bool // true: it wrote the response
 
 	wantErr string
 }
@@ -131,7 +131,7 @@ func failing(status int, retryAfter string, when func(request int) bool) func(in
 	}
 }
 
-// A listing is complete, or ends with an error that says why not.
+// A listing is either complete or ends with an error that explains why not.
 func TestServicesThatMisbehave(t *testing.T) {
 	everyThird := func(request int) bool { return request%3 == 1 }
 	for name, q := range map[string]quirks{
@@ -168,10 +168,10 @@ func TestServicesThatMisbehave(t *testing.T) {
 			return request == 4
 		}},
 
-		"ignores before":              {noBefore: true, noAfter: true, wantErr: "has 2500, and shows 1000"},
+		"ignores before":              {noBefore: true, noAfter: true, wantErr: "reports 2500 pins but lists only 1000"},
 		"ignores before, wrong count": {noBefore: true, count: pageLength, wantErr: "may have more"},
 		"one instant, wrong count":    {perTick: 1200, count: pageLength, wantErr: "within one instant"},
-		"count is too high":           {count: func(_, matching, _ int) any { return matching + 5 }, wantErr: "has 2505, and shows 2500"},
+		"count is too high":           {count: func(_, matching, _ int) any { return matching + 5 }, wantErr: "reports 2505 pins but lists only 2500"},
 		"quota":                       {fault: failing(http.StatusTooManyRequests, "86400", func(request int) bool { return request > 3 }), wantErr: "24h"},
 		"token expires":               {count: pageLength, fault: failing(http.StatusUnauthorized, "", func(request int) bool { return request > 3 }), wantErr: "401"},
 	} {
@@ -199,7 +199,7 @@ func TestServicesThatMisbehave(t *testing.T) {
 	}
 }
 
-// One odd record does not cost the other pins of its page.
+// A malformed record does not affect the other pins of its page.
 func TestOddRecords(t *testing.T) {
 	const c = "bafkqaaa"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

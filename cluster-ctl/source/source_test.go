@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/source/fake"
 )
 
-// TestPages checks that no pin of a service is lost between two pages, whatever their
-// times.
+// TestPages checks that no pin is lost between two pages, whatever the creation times.
 func TestPages(t *testing.T) {
 	const count = 3500
 	begin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -40,7 +39,7 @@ func TestPages(t *testing.T) {
 			}
 		})
 	}
-	// More than a page in one instant cannot be listed by any client, and is told.
+	// More than a page of pins with one timestamp cannot be listed, which is reported.
 	pins := make([]fake.Pin, count)
 	s, err := Open(t.Context(), fake.Service(t, "secret", pins), "secret")
 	if err != nil {
@@ -48,8 +47,8 @@ func TestPages(t *testing.T) {
 	}
 	for _, err = range s.Pins {
 	}
-	if err == nil || !strings.Contains(err.Error(), "shows 1000") {
-		t.Errorf("a list that is not whole ended with %v", err)
+	if err == nil || !strings.Contains(err.Error(), "lists only 1000") {
+		t.Errorf("an incomplete list ended with %v", err)
 	}
 }
 

@@ -62,7 +62,7 @@ var lists = map[string][]string{
 	"nonsense\n$A\n$A $B\n$A,$B\n$A | a | PIN\na,$A\n": {`1 error: "nonsense" is not a CID`, `2 {"cid":"$A"}`, "3 error: text follows", "4 error: the line has two CIDs",
 		"5 error: this is the text output", "6 error: the line does not begin"},
 	"https://ipfs.io/ipfs/$A?filename=x\nhttps://$B.ipfs.dweb.link/\nhttps://gw.ipfs.io/ipfs/$A/a%20b,c\nhttps://my--site-example.ipns.dweb.link\nhttps://example.com/$A\nhttps://ipfs.io/ipfs/$A,a": {
-		`1 {"cid":"$A"}`, `2 {"cid":"$B"}`, `3 {"path":"/ipfs/$A/a b,c"}`, `4 {"path":"/ipns/my-site.example"}`, "5 error: the URL is not", `6 {"cid":"$A","name":"a"}`},
+		`1 {"cid":"$A"}`, `2 {"cid":"$B"}`, `3 {"path":"/ipfs/$A/a b,c"}`, `4 {"path":"/ipns/my-site.example"}`, "5 error: not a gateway URL", `6 {"cid":"$A","name":"a"}`},
 
 	"$A\tAnnual report, 2\n$B;b\n\"$A\",\"a,\nb\"\n$B,a,b\n\"$B\"\n": {`1 {"cid":"$A","name":"Annual report, 2"}`, `2 {"cid":"$B","name":"b"}`, `3 {"cid":"$A","name":"a,\nb"}`, "5 error: the row has 3 cells", `6 {"cid":"$B"}`},
 	"cid,name\n$A,5\" disk\n,\n# off\n$B, \"a \"\"b\"\"\"\ncid,name\n$A\n$B,a,b\nQmbad,hash\n": {`2 {"cid":"$A","name":"5\" disk"}`, `5 {"cid":"$B","name":"a \"b\""}`, `7 {"cid":"$A"}`,
@@ -79,7 +79,7 @@ var lists = map[string][]string{
 
 	"$A recursive\n$B direct a, b\n$B indirect\n":                                                         {`1 {"cid":"$A","mode":"recursive"}`, `2 {"cid":"$B","name":"a, b","mode":"direct"}`, "warning: indirect"},
 	"{ \"Keys\": {\"$A\":{\"Type\":\"direct\",\"Name\":\"a\"},\n\"$B\": {\n\"Type\":\"recursive\"}\n}\n}": {`1 {"cid":"$A","name":"a","mode":"direct"}`, `2 {"cid":"$B","mode":"recursive"}`},
-	`{"Keys":{"$A":{"Type":"direct"}`:                                                                     {`1 {"cid":"$A","mode":"direct"}`, "1 error: the JSON list does not end"},
+	`{"Keys":{"$A":{"Type":"direct"}`:                                                                     {`1 {"cid":"$A","mode":"direct"}`, "1 error: the JSON list is not closed"},
 	`{"Cid":"$A","Type":"recursive","Name":"a"}`:                                                          {`1 {"cid":"$A","name":"a","mode":"recursive"}`},
 
 	`{"count":1,"results":[{"requestid":"x","status":"pinned","pin":{"cid":"$A","name":"n"}}]}`: {"1 error: this is one page of a pinning service"},
@@ -87,9 +87,9 @@ var lists = map[string][]string{
 	"{\n \"results\": [],\n \"count\": 0\n}\n$A":                                                {"1 error: this is one page of a pinning service", `5 {"cid":"$A"}`},
 
 	"[\"$A\",\n {\n  \"cid\": \"$B\"\n }\n]\n":                                      {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
-	"{\"cid\":\"$A\"\n$B\n{\"cid\":\"\n$A":                                          {"1 error: the line is not a JSON object", `2 {"cid":"$B"}`, "3 error: the line is not a JSON object", `4 {"cid":"$A"}`},
+	"{\"cid\":\"$A\"\n$B\n{\"cid\":\"\n$A":                                          {"1 error: the line is not a valid JSON pin object", `2 {"cid":"$B"}`, "3 error: the line is not a valid JSON pin object", `4 {"cid":"$A"}`},
 	"{\"cid\":\"$A\"}\n{\"end\":true}\n":                                            {`1 {"cid":"$A"}`},
-	"{\"cid\":\"$A\",\"export_begins\":true}\n":                                     {`1 {"cid":"$A"}`, "2 error: the export does not end"},
+	"{\"cid\":\"$A\",\"export_begins\":true}\n":                                     {`1 {"cid":"$A"}`, "2 error: the export has no end marker"},
 	"{\"cid\":\"$A\",\"export_begins\":true}\n{\"cid\":\"$B\",\"export_ends\":2}\n": {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
 	"{\"cid\":\"$A\",\"export_begins\":true}\n{\"cid\":\"$B\",\"export_ends\":3}\n": {`1 {"cid":"$A"}`, "2 error: the export had 3 pins", `2 {"cid":"$B"}`},
 }
@@ -142,13 +142,13 @@ func TestOtherEncodings(t *testing.T) {
 // The beginning of a path is another pin, which 'pin rm' must not get.
 func TestInterruptedLineIsDropped(t *testing.T) {
 	in := io.MultiReader(strings.NewReader(expand("$B\n/ipfs/$A")), iotest.ErrReader(io.ErrUnexpectedEOF))
-	check(t, "interrupted", read(in), []string{`1 {"cid":"$B"}`, "fatal: the compressed file is damaged or cut off at line 2"})
+	check(t, "interrupted", read(in), []string{`1 {"cid":"$B"}`, "fatal: the compressed file is corrupt or truncated at line 2"})
 }
 
 func TestLongEntries(t *testing.T) {
 	long := strings.Repeat("x", 2<<20)
 	check(t, "long", read(strings.NewReader(expand(long+"\n{\"name\":\""+long+"\"}\n$A,\"\n"+long+"\n$B\n"))),
-		[]string{"1 error: it has more than", "2 error: it has more than", "3 error: it has more than", `5 {"cid":"$B"}`})
+		[]string{"1 error: the entry has more than", "2 error: the entry has more than", "3 error: the entry has more than", `5 {"cid":"$B"}`})
 }
 
 // A record is returned as soon as its line is complete.

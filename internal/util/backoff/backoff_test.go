@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestFor(t *testing.T) {
+func TestSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		if !Sleep(t.Context(), time.Minute) || time.Since(begun) != time.Minute {
@@ -37,7 +37,7 @@ func TestEvery(t *testing.T) {
 	})
 }
 
-func TestDoubling(t *testing.T) {
+func TestExponential(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(20*time.Millisecond, 100*time.Millisecond)
 		for _, want := range []time.Duration{20, 40, 80, 100, 100, 0, 20, 40} {

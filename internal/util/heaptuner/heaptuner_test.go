@@ -20,10 +20,10 @@ func TestPercentFor(t *testing.T) {
 	}
 }
 
-func TestRoom(t *testing.T) {
+func TestTuner(t *testing.T) {
 	r := &tuner{bytes: 128 << 20}
 	r.watch()
-	// It hears of a collection a moment later.
+	// The cleanup runs shortly after the collection.
 	for set := false; !set; {
 		runtime.GC()
 		r.mu.Lock()

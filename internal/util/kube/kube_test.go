@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// inside returns a pod whose Kubernetes is a handler.
+// inside returns a pod whose Kubernetes API is handler.
 func inside(t *testing.T, name string, handler http.HandlerFunc) Pod {
 	t.Helper()
 	server := httptest.NewUnstartedServer(handler)
@@ -65,8 +65,8 @@ func TestScaledDown(t *testing.T) {
 	}
 }
 
-// What cannot be known is an error, and at once where asking again would not help.
-func TestCannotBeKnown(t *testing.T) {
+// Failures are errors, and are not retried if a retry would not help.
+func TestErrors(t *testing.T) {
 	asked := atomic.Int32{}
 	refuses := func(w http.ResponseWriter, _ *http.Request) {
 		asked.Add(1)
@@ -79,7 +79,7 @@ func TestCannotBeKnown(t *testing.T) {
 		t.Fatal(err)
 	}
 	noAccount.Account, noAPI.API, noName.Name = t.TempDir(), "", "holdfast"
-	for want, p := range map[string]Pod{"403 Forbidden": known, "no certificate": noAuthority, "ca.crt": noAccount, "this is no pod": noAPI, "POD_NAME": noName} {
+	for want, p := range map[string]Pod{"403 Forbidden": known, "no certificate": noAuthority, "ca.crt": noAccount, "not running in a pod": noAPI, "POD_NAME": noName} {
 		if gone, err := p.ScaledDown(t.Context()); gone || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, %v; want %q", p, gone, err, want)
 		}
@@ -93,8 +93,8 @@ func TestCannotBeKnown(t *testing.T) {
 	}
 }
 
-// A Kubernetes that fails for a moment is asked again.
-func TestAskedAgain(t *testing.T) {
+// Transient errors are retried.
+func TestRetry(t *testing.T) {
 	asked := atomic.Int32{}
 	p := inside(t, "holdfast-3", func(w http.ResponseWriter, _ *http.Request) {
 		if asked.Add(1) == 1 {
@@ -108,7 +108,7 @@ func TestAskedAgain(t *testing.T) {
 	}
 }
 
-// Nobody else may pretend to be Kubernetes.
+// A certificate from another CA is rejected.
 func TestForeignCertificate(t *testing.T) {
 	p := inside(t, "holdfast-3", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"spec": {"replicas": 3}}`) })
 	public, key, err := ed25519.GenerateKey(nil)

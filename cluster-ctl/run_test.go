@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ import (
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		cancel() // the user presses ^C while the peer is silent
+		cancel() // Ctrl-C while the peer does not respond
 		<-r.Context().Done()
 	}))
 	defer server.Close()
@@ -37,7 +38,7 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-func TestProgressIsDrawnAside(t *testing.T) {
+func TestProgressGoesToStderr(t *testing.T) {
 	fake := newFakeCluster()
 	server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{}))
 	defer server.Close()
@@ -58,10 +59,10 @@ func TestProgressIsDrawnAside(t *testing.T) {
 	}
 }
 
-func TestTextOfBenchmarks(t *testing.T) {
+func TestBenchmarkOutput(t *testing.T) {
 	for want, result := range map[string]benchResult{
 		"pins: 4 in 2.00 s with 64 clients: 2/s, p50 1.50 ms, p99 2.00 ms, max 3.0 ms\n":        {Name: "pins", Clients: 64, Count: 4, Seconds: 2, PerSecond: 2, P50: 1.5, P99: 2, Max: 3},
-		"bulk: 4 in 2.00 s with 1 client: 2/s, 3.0 ms between two results at most\n":            {Name: "bulk", Clients: 1, Count: 4, Seconds: 2, PerSecond: 2, Max: 3},
+		"bulk: 4 in 2.00 s with 1 client: 2/s, longest gap between results 3.0 ms\n":            {Name: "bulk", Clients: 1, Count: 4, Seconds: 2, PerSecond: 2, Max: 3},
 		"add: 1 in 2.00 s with 1 client: 1/s, p50 2.00 ms, p99 2.00 ms, max 2.0 ms, 0.5 MB/s\n": {Name: "add", Clients: 1, Count: 1, Bytes: 1e6, Seconds: 2, PerSecond: 0.75, P50: 2, P99: 2, Max: 2},
 	} {
 		var out strings.Builder
@@ -71,30 +72,36 @@ func TestTextOfBenchmarks(t *testing.T) {
 	}
 }
 
-// What a benchmark could not remove, because it was killed, goes by itself, unless it was to stay.
+// Benchmark pins expire in case the benchmark is killed, unless --keep is set.
 func TestBenchmarkLeavesNothing(t *testing.T) {
+	t.Parallel()
+	var cases sync.WaitGroup // concurrent, because the client retries the closed server for seconds
+	defer cases.Wait()
 	for _, kind := range []string{"pins", "bulk"} {
 		for _, keep := range []bool{false, true} {
-			fake := newFakeCluster()
-			server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{}))
-			ctx, kill := context.WithCancel(t.Context())
-			p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: writerFunc(func([]byte) { server.CloseClientConnections(); server.Close(); kill() }), Err: io.Discard}}
-			p.run(ctx, []string{"cluster-ctl", "--host", server.URL, "bench", kind, "--count", "3", fmt.Sprintf("--keep=%t", keep)})
-			server.Close()
-			kill()
-			if len(fake.pins) != 3 {
-				t.Fatalf("%d pins are left of %s", len(fake.pins), kind)
-			}
-			for _, pin := range fake.pins {
-				if left := time.Until(pin.ExpireAt); pin.ExpireAt.IsZero() != keep || !keep && (left <= 0 || left > benchTTL) {
-					t.Errorf("%s, keep %t: a pin expires at %s", kind, keep, pin.ExpireAt)
+			cases.Go(func() {
+				fake := newFakeCluster()
+				server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{}))
+				ctx, kill := context.WithCancel(t.Context())
+				out := writerFunc(func([]byte) { server.CloseClientConnections(); server.Close(); kill() })
+				p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: out, Err: io.Discard}}
+				p.run(ctx, []string{"cluster-ctl", "--host", server.URL, "bench", kind, "--count", "3", fmt.Sprintf("--keep=%t", keep)})
+				server.Close()
+				kill()
+				if len(fake.pins) != 3 {
+					t.Errorf("%d pins are left of %s", len(fake.pins), kind)
 				}
-			}
+				for _, pin := range fake.pins {
+					if left := time.Until(pin.ExpireAt); pin.ExpireAt.IsZero() != keep || !keep && (left <= 0 || left > benchTTL) {
+						t.Errorf("%s, keep %t: a pin expires at %s", kind, keep, pin.ExpireAt)
+					}
+				}
+			})
 		}
 	}
 }
 
-// An add can take longer than what was added is to stay.
+// An add can take longer than the lifetime of its pin.
 func TestBenchmarkOfALongAdd(t *testing.T) {
 	for keep, want := range map[bool]time.Duration{true: 0, false: benchTTL} {
 		var asked api.AddParams
@@ -119,7 +126,7 @@ func (f writerFunc) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// What is shown again takes the place of what was, and no more lines than there are.
+// Redraw replaces the previous output and truncates it to the terminal's height.
 func TestRedraw(t *testing.T) {
 	var out strings.Builder
 	screen := show.Screen{Out: &out, Lines: func() int { return 4 }}
@@ -145,8 +152,8 @@ func TestRedraw(t *testing.T) {
 	}
 }
 
-// Whoever is asked says yes or no.
-func TestAsked(t *testing.T) {
+// The mass-unpin prompt accepts yes and treats anything else as no.
+func TestMassUnpinPrompt(t *testing.T) {
 	fake := newFakeCluster()
 	server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{}))
 	defer server.Close()
@@ -159,7 +166,7 @@ func TestAsked(t *testing.T) {
 	if code, text := run("", "pin", "add", "--name", "massive", id); code != exitOK {
 		t.Fatal(text)
 	}
-	if code, text := run("\n", "pin", "rm", id); code != exitPeerError || !strings.Contains(text, "Is it meant? [y/N] ") {
+	if code, text := run("\n", "pin", "rm", id); code != exitPeerError || !strings.Contains(text, "Continue? [y/N] ") {
 		t.Errorf("without an answer: %d, %s", code, text)
 	}
 	if code, text := run("y\n", "pin", "rm", "--ns", id); code != exitOK || len(fake.pins) != 0 {

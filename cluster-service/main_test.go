@@ -30,12 +30,12 @@ func TestFlagsMayFollowArguments(t *testing.T) {
 	}
 }
 
-// What is wrong with a command line is one line, and not the whole help.
+// A usage error is one line, not the full help.
 func TestWrongCommandLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"init --pubic":            "flag provided but not defined: -pubic; 'cluster-service init --help' lists the flags",
 		"--bogus":                 "flag provided but not defined: -bogus; 'cluster-service --help' lists the flags",
-		"token create --ttl 5":    `invalid value "5" for flag -ttl: it is a time such as 90s or 48h; 'cluster-service token create --help' lists the flags`,
+		"token create --ttl 5":    `invalid value "5" for flag -ttl: expected a duration such as 90s or 48h; 'cluster-service token create --help' lists the flags`,
 		"init --private=x":        `invalid boolean value "x" for -private: it is true or false; 'cluster-service init --help' lists the flags`,
 		"state hsah --dir d":      `unknown command "hsah"; 'cluster-service state --help' lists the commands`,
 		"token creat":             `unknown command "creat"; 'cluster-service token --help' lists the commands`,
@@ -49,8 +49,8 @@ func TestWrongCommandLines(t *testing.T) {
 	}
 }
 
-// Where nobody can answer, as in a script, the question says how to do without.
-func TestQuestionWithoutAnswer(t *testing.T) {
+// A prompt without input, as in a script, points to --yes.
+func TestPromptWithoutInput(t *testing.T) {
 	for answer, want := range map[string]string{"": "nothing was changed: the prompt got no answer; use --yes to confirm", "\n": "nothing was changed", "y\n": ""} {
 		var asked strings.Builder
 		err := streams{in: strings.NewReader(answer), err: &asked}.confirm("Continue? ", false)
@@ -60,8 +60,8 @@ func TestQuestionWithoutAnswer(t *testing.T) {
 	}
 }
 
-// What is shown of the settings can be given back.
-func TestShownAsWritten(t *testing.T) {
+// The values that 'config show' prints are valid input.
+func TestConfigShowRoundTrips(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "init", "--dir", dir)
 	for _, given := range []string{"tags=rack:7,zone:eu-1", "allocator.require=disk=ssd,region=eu", "cluster.announce=/dns4/a/tcp/9096,/dns4/b/tcp/9096"} {
@@ -78,7 +78,7 @@ func TestShownAsWritten(t *testing.T) {
 	}
 }
 
-// Peers on several machines reach the IPFS nodes of one another, also private ones.
+// Private IPFS nodes still listen for the nodes of peers on other machines.
 func TestPrivateNodesCanBeReached(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "init", "--dir", dir, "--private")

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
-// fakeCopies is what a cluster says of copies that move.
+// fakeCopies fakes the replication, scrub and proof API.
 type fakeCopies struct {
 	resting   []api.Maintenance
 	balancing bool
@@ -35,7 +35,7 @@ func (f *fakeCopies) Repair(context.Context) (api.Repair, error) {
 	}}, nil
 }
 
-// Maintain takes the first peer to be back for long.
+// Maintain reports that the first peer has long been back.
 func (f *fakeCopies) Maintain(_ context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
 	switch {
 	case req.Peer == mustPeer(fakePeers[2].id):
@@ -52,7 +52,7 @@ func (f *fakeCopies) Maintain(_ context.Context, req api.MaintenanceRequest) ([]
 	return f.resting, nil
 }
 
-// Rebalance runs once it was begun.
+// Rebalance reports a running rebalance after it was started.
 func (f *fakeCopies) Rebalance(_ context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
 	left, bytes, then := uint64(300), uint64(100<<30), uint64(500<<30)
 	out := api.Rebalance{Peers: []api.PeerLevel{{Peer: mustPeer(fakePeers[0].id), PeerName: "peer0", UsedBytes: 600 << 30, CapacityBytes: 1000 << 30},
@@ -72,7 +72,7 @@ func (f *fakeCopies) Rebalance(_ context.Context, req api.RebalanceRequest) (api
 	return out, nil
 }
 
-// Scrub runs on the first peer, is through on the second, and not known of the third.
+// Scrub is running on the first peer, finished on the second, and fails on the third.
 func (f *fakeCopies) Scrub(_ context.Context, req api.ScrubRequest) ([]api.Scrub, error) {
 	if req.Peer == mustPeer(fakePeers[2].id) {
 		return nil, api.Errorf(api.CodeUnsupported, "peer2 is of an older version")
@@ -104,7 +104,7 @@ func (f *fakeCopies) Scrub(_ context.Context, req api.ScrubRequest) ([]api.Scrub
 	return out, nil
 }
 
-// Usage of all pins is more than of some.
+// Usage reports more for all pins than for a filter.
 func (f *fakeCopies) Usage(_ context.Context, filter api.PinFilter) (api.Usage, error) {
 	one, disk := api.Amount{Pins: 1000, Blocks: 50_000, Bytes: 10 << 30}, uint64(12<<30)
 	if !filter.SelectsAll() {
@@ -116,7 +116,7 @@ func (f *fakeCopies) Usage(_ context.Context, filter api.PinFilter) (api.Usage, 
 		{Peer: mustPeer(fakePeers[2].id), Error: "it is down"}}}, nil
 }
 
-// Sizes has a pin that is whole, and another that no peer has yet.
+// Sizes returns one complete pin and one that no peer has yet.
 func (f *fakeCopies) Sizes(_ context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
 	blocks, bytes := uint64(4915), uint64(12<<30)
 	pin := func(text, name string) api.Pin {
@@ -136,7 +136,7 @@ func (f *fakeCopies) Sizes(_ context.Context, filter api.PinFilter) iter.Seq2[ap
 	return fake.Yields(nil, api.SizedPin{Pin: pin("bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq", "docs"), Blocks: &blocks, Bytes: &bytes}, unknown)
 }
 
-// Prove is of the one block "hello", which the first peer has and the second has lost.
+// Prove covers the block "hello", which the first peer has and the second has lost.
 func (f *fakeCopies) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	data := []byte("hello")
 	if sum, err := in.Cid.Prefix().Sum(data); err != nil || !sum.Equals(in.Cid.Cid) {
@@ -163,7 +163,7 @@ func (f *fakeCopies) Prove(ctx context.Context, in api.Challenge) (api.Proof, er
 	return out, err
 }
 
-// Policy is applied from when that was begun.
+// Policy reports a running policy change after it was started.
 func (f *fakeCopies) Policy(_ context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	out := api.PolicyChange{Pins: 50_000, Policy: api.Policy{ReplicationFactorMin: 2, ReplicationFactorMax: 3, Require: []string{"region=eu"}, SpreadBy: []string{"zone", "rack"}}}
 	switch {
