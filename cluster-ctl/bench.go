@@ -21,7 +21,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
-	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
@@ -109,9 +108,7 @@ func (p *program) benchPins(c *cli.Context) error {
 		_, err := p.cluster.Pin(c.Context, ids[i], options)
 		return err
 	})
-	if err == nil {
-		err = show.One(&p.Screen, result, writeBench)
-	}
+	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") {
 		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids))
 	}
@@ -154,9 +151,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 		return nil
 	})
 	result.P50, result.P99 = 0, 0
-	if err == nil {
-		err = show.One(&p.Screen, result, writeBench)
-	}
+	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") {
 		for _, failed := range p.cluster.Bulk(context.WithoutCancel(c.Context), lines(true), "") {
 			err = cmp.Or(err, failed) // unpinning an absent pin is not a failure
@@ -253,10 +248,8 @@ func (p *program) benchAdd(c *cli.Context) error {
 				return nil
 			})
 	})
-	if err == nil {
-		result.Bytes = size
-		err = show.One(&p.Screen, result, writeBench)
-	}
+	result.Bytes = size
+	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") && root.Defined() {
 		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}))
 	}

@@ -39,10 +39,8 @@ func readyCommand(p *program) *cli.Command {
 }
 
 func (p *program) checkReady(c *cli.Context) error {
-	if err := p.cluster.Ready(c.Context); err != nil {
-		return err
-	}
-	return show.One(&p.Screen, readyJSON{true}, func(w io.Writer, _ readyJSON) { fmt.Fprintln(w, "ready") })
+	err := p.cluster.Ready(c.Context)
+	return printResult(&p.Screen, readyJSON{true}, err, func(w io.Writer, _ readyJSON) { fmt.Fprintln(w, "ready") })
 }
 
 type readyJSON struct {
@@ -59,10 +57,8 @@ func aliveCommand(p *program) *cli.Command {
 		Usage:       "Check whether the peer's process responds",
 		Description: "Exit codes: 0 the peer responds, even if it is starting or has no leader; 1 unreachable.",
 		Action: func(c *cli.Context) error {
-			if err := p.cluster.Health(c.Context); err != nil {
-				return err
-			}
-			return show.One(&p.Screen, aliveJSON{true}, func(w io.Writer, _ aliveJSON) { fmt.Fprintln(w, "alive") })
+			err := p.cluster.Health(c.Context)
+			return printResult(&p.Screen, aliveJSON{true}, err, func(w io.Writer, _ aliveJSON) { fmt.Fprintln(w, "alive") })
 		},
 	}
 }

@@ -30,14 +30,14 @@ func TestInitWithExternalNode(t *testing.T) {
 	}))
 	defer node.Close()
 	for _, test := range []struct {
-		args, auth, says string
-		made             bool
+		args, auth, want string
+		created          bool
 	}{
 		{"--node http://127.0.0.1:1", "", "connection refused", false},
 		{"--node localhost:5001", "", "expected an address such as", false},
 		{"--node http://ann:hidden@127.0.0.1:5001", "", "ipfs.node_auth", false},
-		{"--node http://127.0.0.1:1 --ipfs-repo /srv", "", "exclude one another", false},
-		{"--node " + node.URL, "", "wants other credentials", false},
+		{"--node http://127.0.0.1:1 --ipfs-repo /srv", "", "cannot be combined with", false},
+		{"--node " + node.URL, "", "rejected the credentials", false},
 		{"--node " + node.URL, "ann:hidden", "CLUSTER_IPFS_NODE_AUTH", true},
 	} {
 		dir := filepath.Join(t.TempDir(), "peer")
@@ -45,15 +45,15 @@ func TestInitWithExternalNode(t *testing.T) {
 		if test.auth != "" {
 			variables["CLUSTER_IPFS_NODE_AUTH"] = test.auth
 		}
-		said, err := run(variables, append([]string{"init", "--dir", dir}, strings.Fields(test.args)...)...)
+		output, err := run(variables, append([]string{"init", "--dir", dir}, strings.Fields(test.args)...)...)
 		if err != nil {
-			said += err.Error()
+			output += err.Error()
 		}
-		if (err == nil) != test.made || !strings.Contains(said, test.says) || strings.Contains(said, "hidden") {
-			t.Errorf("%s: %v\n%s", test.args, err, said)
+		if (err == nil) != test.created || !strings.Contains(output, test.want) || strings.Contains(output, "hidden") {
+			t.Errorf("%s: %v\n%s", test.args, err, output)
 		}
 		settings, err := os.ReadFile(filepath.Join(dir, "service.json"))
-		if (err == nil) != test.made || test.made != strings.Contains(string(settings), node.URL) || strings.Contains(string(settings), "hidden") {
+		if (err == nil) != test.created || test.created != strings.Contains(string(settings), node.URL) || strings.Contains(string(settings), "hidden") {
 			t.Errorf("%s: the settings are %s, %v", test.args, settings, err)
 		}
 	}

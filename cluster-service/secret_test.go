@@ -52,10 +52,10 @@ func TestInitNeedsASecret(t *testing.T) {
 	}
 	for want, variables := range map[string]map[string]string{
 		"set CLUSTER_SECRET_FILE or CLUSTER_SECRET": {},
-		"64 hexadecimal digits":           {"CLUSTER_SECRET": "hello"},
-		file:                              {"CLUSTER_SECRET_FILE": file},
-		"no such file":                    {"CLUSTER_SECRET_FILE": file + "x"},
-		"neither to found":                {"CLUSTER_SECRET": join.NewSecret().String()},
+		"64 hexadecimal digits":                     {"CLUSTER_SECRET": "hello"},
+		file:                                        {"CLUSTER_SECRET_FILE": file},
+		"no such file":                              {"CLUSTER_SECRET_FILE": file + "x"},
+		"neither the bootstrap peer":                {"CLUSTER_SECRET": join.NewSecret().String()},
 	} {
 		_, err := run(variables, "daemon", "--init", "--dir", filepath.Join(dir, "peer"))
 		if err == nil || !strings.Contains(err.Error(), want) {

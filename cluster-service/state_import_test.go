@@ -54,8 +54,8 @@ func testStoresWhatItChecked(t *testing.T, line string) {
 	}
 	for _, test := range []struct{ second, problem string }{
 		{line, ""},
-		{strings.Replace(line, "first", "girst", 1), "line 1 is another"},
-		{strings.Replace(line, "52zy", "52za", 1), "line 1 is another"},
+		{strings.Replace(line, "first", "girst", 1), "line 1 differs from the first read"},
+		{strings.Replace(line, "52zy", "52za", 1), "line 1 differs from the first read"},
 	} {
 		file, err := os.Open(path)
 		if err != nil {

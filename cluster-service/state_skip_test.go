@@ -94,8 +94,8 @@ func TestTruncatedExportIsRejected(t *testing.T) {
 	}
 	cut := whole[:bytes.LastIndexByte(whole[:len(whole)-1], '\n')+1] // at the end of a line
 	writeFile(t, export, string(cut))
-	if out, err := runWith(t, "state", "import", "--dir", dir, "--replace", "--yes", export); err == nil || !strings.Contains(err.Error(), "cut off") {
-		t.Errorf("a cut export: %v\n%s", err, out)
+	if out, err := runWith(t, "state", "import", "--dir", dir, "--replace", "--yes", export); err == nil || !strings.Contains(err.Error(), "the file is truncated") {
+		t.Errorf("a truncated export: %v\n%s", err, out)
 	}
 	if out := mustRun(t, "state", "import", "--dir", dir, "--part", export); !strings.Contains(out, "imported 2 of 2") {
 		t.Errorf("a part of an export: %s", out)

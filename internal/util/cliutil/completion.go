@@ -68,6 +68,8 @@ func Manual(section int) *cli.Command {
 		Usage:  "Print the man page",
 		Hidden: true,
 		Action: func(c *cli.Context) error {
+			// The page is rendered from Markdown, where examples must be code blocks.
+			c.App.Description = strings.NewReplacer(":\n  ", ":\n\n    ", "\n  ", "\n    ").Replace(c.App.Description)
 			page, err := c.App.ToManWithSection(section)
 			if err != nil {
 				return fmt.Errorf("generate man page: %w", err)

@@ -3,6 +3,7 @@ package cliutil
 import (
 	"io"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -17,6 +18,9 @@ const (
 	maxNameColumn = 32 // a longer flag gets a line of its own
 	indent        = "   "
 )
+
+// zeroDefault matches the default of a flag that is simply not set.
+var zeroDefault = regexp.MustCompile(` \(default: (false|0|0s)\)`)
 
 // PrintHelp prints help wrapped at $COLUMNS, or else at the width of the terminal. Assign it to
 // cli.HelpPrinter. Each line of a description is a paragraph; indented lines, such as examples,
@@ -60,7 +64,7 @@ func wrapHelp(help string, width int) string {
 				out.WriteString(indent + name + "\n")
 				prefix = ""
 			}
-			out.WriteString(wrap(prefix, strings.Replace(usage, " (default: false)", "", 1), column, width))
+			out.WriteString(wrap(prefix, zeroDefault.ReplaceAllString(usage, ""), column, width))
 		default:
 			first, rest, _ := strings.Cut(text, " ")
 			out.WriteString(wrap(indent+first+" ", rest, 2*len(indent), width))
