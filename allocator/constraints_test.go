@@ -27,12 +27,12 @@ func TestConstraints(t *testing.T) {
 		{name: "both of two tags", min: 1, max: 4, require: "zone=x,rack=1", peers: "a@x/1 b@x/2 c@y/1", want: "a"},
 		{name: "avoided", min: 1, max: 4, avoid: "zone=x,rack=2", peers: "a@x b@y/1 c@y/2 d", want: "b d"},
 		{name: "others come up to the minimum", min: 2, max: 3, require: "zone=x", peers: "a@x b@y b@y", want: "a b", unmet: "b"},
-		{name: "who does not comply goes when others have it", min: 1, max: 2, avoid: "zone=x", have: "a b", peers: "a@x b@y c@y", want: "a b c", misplaced: "a"},
+		{name: "a violating holder goes once others have it", min: 1, max: 2, avoid: "zone=x", have: "a b", peers: "a@x b@y c@y", want: "a b c", misplaced: "a"},
 		{name: "and when there are enough without it", min: 1, max: 2, avoid: "zone=x", have: "a b", peers: "a@x b@y", want: "a b", misplaced: "a"},
-		{name: "below the minimum nobody goes", min: 2, max: 3, require: "zone=z", have: "a b c", peers: "a@x b@x c@x d@x", want: "a b c", unmet: "a b c"},
-		{name: "spread anew", min: 2, max: 2, spreadBy: "rack", have: "a b", peers: "a@x/1 b@y/1 c@x/2", want: "a b c", misplaced: "a or b"},
+		{name: "below the minimum no holder is dropped", min: 2, max: 3, require: "zone=z", have: "a b c", peers: "a@x b@x c@x d@x", want: "a b c", unmet: "a b c"},
+		{name: "respread", min: 2, max: 2, spreadBy: "rack", have: "a b", peers: "a@x/1 b@y/1 c@x/2", want: "a b c", misplaced: "a or b"},
 		{name: "spread as far as can be", min: 2, max: 2, spreadBy: "rack", have: "a b", peers: "a@x/1 b@y/1 c@x/1", want: "a b"},
-		{name: "by the setting nobody moves", min: 2, max: 2, have: "a b", peers: "a@x b@x c@y", want: "a b"},
+		{name: "the cluster-wide spread moves nothing", min: 2, max: 2, have: "a b", peers: "a@x b@x c@y", want: "a b"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := place(allocator.Request{Cid: testCid(1), Min: test.min, Max: test.max, Have: ids(test.have),
@@ -41,7 +41,7 @@ func TestConstraints(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !sameSet(got.Allocations, ids(test.want)) || !sameSet(got.Unmet, ids(test.unmet)) {
-				t.Errorf("%+v, want %v, of these against its wishes %v", got, ids(test.want), ids(test.unmet))
+				t.Errorf("%+v, want %v with unmet %v", got, ids(test.want), ids(test.unmet))
 			}
 			if either := strings.Contains(test.misplaced, " or "); either && len(got.Misplaced) != 1 || !either && !sameSet(got.Misplaced, ids(test.misplaced)) {
 				t.Errorf("misplaced %v, want %s", got.Misplaced, test.misplaced)
@@ -74,7 +74,7 @@ func TestConstraintsConverge(t *testing.T) {
 		}
 		r.Have = got.Allocations
 		if again, err := r.place(); err != nil || !slices.Equal(again.Allocations, got.Allocations) || !sameSet(again.Misplaced, got.Misplaced) {
-			t.Fatalf("asked again: %+v, %v, before %+v", again, err, got)
+			t.Fatalf("repeated: %+v, %v, before %+v", again, err, got)
 		}
 		rest := slices.DeleteFunc(slices.Clone(got.Allocations), func(id peer.ID) bool { return slices.Contains(got.Misplaced, id) })
 		if len(rest) < r.Min-leaving(r, rest) {

@@ -15,10 +15,10 @@ func TestDoubted(t *testing.T) {
 		peers, want, also string // also: the preferred peers
 	}{
 		{name: "another comes beside it", min: 1, max: 2, have: "a b", doubted: "b", peers: "a b c", want: "a b c"},
-		{name: "when there are enough others nobody comes", min: 1, max: 2, have: "a b c", doubted: "b", peers: "a b c d", want: "a b c"},
+		{name: "with enough others no peer is added", min: 1, max: 2, have: "a b c", doubted: "b", peers: "a b c d", want: "a b c"},
 		{name: "without others it counts for the minimum", min: 2, max: 2, have: "a b", doubted: "b", peers: "a b", want: "a b"},
 		{name: "also when all are doubted", min: 2, max: 2, have: "a b", doubted: "a b", peers: "a b", want: "a b"},
-		{name: "nor is it chosen because somebody asks for it", min: 1, max: 2, have: "a b", doubted: "b", also: "b", peers: "a b c", want: "a b c"},
+		{name: "a violating peer is not chosen even if preferred", min: 1, max: 2, have: "a b", doubted: "b", also: "b", peers: "a b c", want: "a b c"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := place(allocator.Request{Cid: testCid(1), Min: test.min, Max: test.max, Have: ids(test.have), Doubted: ids(test.doubted), Prefer: ids(test.also)}, candidates(test.peers))

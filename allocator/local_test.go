@@ -57,7 +57,7 @@ func TestPreferOverridesNear(t *testing.T) {
 			decision, err := allocator.NewPeers(candidates(test.peers), nil).Place(
 				allocator.Request{Cid: testCid(n), Min: 2, Max: 2, Near: testPeer("a"), Prefer: test.prefer})
 			if err != nil || slices.Contains(decision.Allocations, testPeer("a")) != test.want {
-				t.Errorf("%s, wishes %v: %v, %v", test.peers, test.prefer, decision.Allocations, err)
+				t.Errorf("%s, preferring %v: %v, %v", test.peers, test.prefer, decision.Allocations, err)
 			}
 		}
 	}
@@ -73,6 +73,6 @@ func TestPreferOverridesNear(t *testing.T) {
 		}
 	}
 	if held > 10 {
-		t.Errorf("a peer with a hundredth of the others' room holds %d of 100 adds that came in at it", held)
+		t.Errorf("a peer with 1%% of the others' space holds %d of its 100 adds", held)
 	}
 }

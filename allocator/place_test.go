@@ -113,8 +113,8 @@ func TestPlace(t *testing.T) {
 		{name: "the dead are replaced", min: 2, max: 2, have: "a b", peers: "a:d b c", want: "b c"},
 		{name: "the dead are kept for want of others", min: 1, max: 2, have: "a b", peers: "a:d b c:d", want: "a b"},
 		{name: "the dead do not count for the minimum", min: 2, max: 2, have: "a b", peers: "a:d b c:d", code: api.CodeNotEnoughPeers},
-		{name: "who left is dropped", min: 1, max: 2, have: "a b", peers: "b", want: "b"},
-		{name: "who left is replaced", min: 1, max: 2, have: "a b", peers: "b c", want: "b c"},
+		{name: "a removed peer is dropped", min: 1, max: 2, have: "a b", peers: "b", want: "b"},
+		{name: "a removed peer is replaced", min: 1, max: 2, have: "a b", peers: "b c", want: "b c"},
 		{name: "excluded peers keep what they have", min: 1, max: 2, have: "a b", peers: "a:x b c", want: "a b"},
 		{name: "excluded peers get nothing new", min: 1, max: 3, peers: "a:x b c", want: "b c"},
 		{name: "full peers keep what they have", min: 1, max: 2, have: "a b", peers: "a:f b c", want: "a b"},
@@ -136,31 +136,31 @@ func TestPlace(t *testing.T) {
 		{name: "too many: of one zone one goes", min: 1, max: 2, have: "a b c", peers: "a@x b@y c@x", count: 2, contains: "b"},
 		{name: "a candidate twice", min: 2, max: 2, peers: "a a", code: api.CodeNotEnoughPeers},
 		{name: "an allocation twice", min: 1, max: 2, have: "a a", peers: "a b", want: "a b"},
-		{name: "who is leaving gets nothing new", min: 2, max: 2, prefer: "a", peers: "a:l b c", want: "b c"},
-		{name: "who is leaving is kept beside those that come", min: 1, max: 2, have: "a b", peers: "a:l b c", want: "a b c"},
-		{name: "who is leaving is kept when the others are enough", min: 1, max: 2, have: "a b c", peers: "a:l b c d", want: "a b c"},
-		{name: "who is leaving counts for the minimum", min: 2, max: 2, have: "a b", peers: "a:l b", want: "a b"},
-		{name: "who is leaving and dead is replaced", min: 1, max: 2, have: "a b", peers: "a:ld b c", want: "b c"},
-		{name: "the dead are kept beside who is leaving", min: 1, max: 2, have: "a b", peers: "a:l b:d", want: "a b"},
-		{name: "the zone of who is leaving is free", min: 1, max: 1, have: "a", peers: "a:l@x b:f@x c@x", want: "a c"},
+		{name: "a leaving peer gets nothing new", min: 2, max: 2, prefer: "a", peers: "a:l b c", want: "b c"},
+		{name: "a leaving holder is kept beside its replacement", min: 1, max: 2, have: "a b", peers: "a:l b c", want: "a b c"},
+		{name: "a leaving holder is kept when the others are enough", min: 1, max: 2, have: "a b c", peers: "a:l b c d", want: "a b c"},
+		{name: "a leaving holder counts for the minimum", min: 2, max: 2, have: "a b", peers: "a:l b", want: "a b"},
+		{name: "a dead leaving holder is replaced", min: 1, max: 2, have: "a b", peers: "a:ld b c", want: "b c"},
+		{name: "dead holders are kept beside a leaving one", min: 1, max: 2, have: "a b", peers: "a:l b:d", want: "a b"},
+		{name: "the zone of a leaving holder is free", min: 1, max: 1, have: "a", peers: "a:l@x b:f@x c@x", want: "a c"},
 		{name: "the last copies stay", min: 1, max: 1, have: "a b", peers: "a:d b:d c d", uncopied: true, count: 3, contains: "a b"},
-		{name: "the last copy stays with who left", min: 1, max: 1, have: "a", peers: "b", uncopied: true, want: "a b"},
+		{name: "the last copy stays on a removed peer", min: 1, max: 1, have: "a", peers: "b", uncopied: true, want: "a b"},
 		{name: "the last copies do not count for the minimum", min: 2, max: 2, have: "a b", peers: "a:d b c:d", uncopied: true, code: api.CodeNotEnoughPeers},
-		{name: "a large pin goes to who takes it", min: 1, max: 3, bytes: 1001, prefer: "a", peers: "a:s b c:s", want: "b"},
+		{name: "a large pin goes to a peer that accepts it", min: 1, max: 3, bytes: 1001, prefer: "a", peers: "a:s b c:s", want: "b"},
 		{name: "a smaller one goes to all", min: 1, max: 3, bytes: 1000, peers: "a:s b c:s", want: "a b c"},
 		{name: "one of unknown size goes to all", min: 1, max: 3, peers: "a:s b c:s", want: "a b c"},
-		{name: "who holds a large pin keeps it", min: 1, max: 2, bytes: 1001, have: "a", peers: "a:s b:s c", want: "a c"},
-		{name: "nobody takes a large pin", min: 2, max: 2, bytes: 1001, have: "a", peers: "a:s b:s c:s", code: api.CodeNotEnoughPeers},
-		{name: "who is preferred gets it, and may decline", min: 1, max: 3, bytes: 980, prefer: "a", peers: "a:n b c:n", want: "a b"},
+		{name: "a holder keeps a pin above its limit", min: 1, max: 2, bytes: 1001, have: "a", peers: "a:s b:s c", want: "a c"},
+		{name: "no peer accepts a large pin", min: 2, max: 2, bytes: 1001, have: "a", peers: "a:s b:s c:s", code: api.CodeNotEnoughPeers},
+		{name: "a preferred peer gets it, and may decline", min: 1, max: 3, bytes: 980, prefer: "a", peers: "a:n b c:n", want: "a b"},
 		{name: "a pin goes where it fits", min: 1, max: 3, bytes: 980, peers: "a:n b c:n", want: "b"},
 		{name: "a smaller one fits everywhere", min: 1, max: 3, bytes: 960, peers: "a:n b c:n", want: "a b c"},
-		{name: "one that may be larger needs more room", min: 1, max: 3, bytes: 800, more: true, peers: "a:n b c:n", want: "b"},
+		{name: "a lower-bound size needs more space", min: 1, max: 3, bytes: 800, more: true, peers: "a:n b c:n", want: "b"},
 		{name: "and goes where there is so much", min: 1, max: 3, bytes: 790, more: true, peers: "a:n b c:n", want: "a b c"},
-		{name: "who has no room for what it holds keeps it", min: 1, max: 2, bytes: 2000, have: "a", peers: "a:n b:n c", want: "a c"},
+		{name: "a holder without free space keeps the pin", min: 1, max: 2, bytes: 2000, have: "a", peers: "a:n b:n c", want: "a c"},
 		{name: "garbage goes when there is no other place", min: 1, max: 2, bytes: 1900, have: "a", peers: "a:n b:n c:g", want: "a c"},
 		{name: "garbage stays when there is one", min: 1, max: 1, bytes: 1900, peers: "a:n b c:g", want: "b"},
 		{name: "it fits nowhere", min: 2, max: 2, bytes: 2000, have: "a", peers: "a b:n c:n", code: api.CodeNotEnoughPeers},
-		{name: "who stops at the limit does not take more", min: 1, max: 3, bytes: 1000, more: true, peers: "a:s b c:s", want: "b"},
+		{name: "a peer takes nothing above its limit", min: 1, max: 3, bytes: 1000, more: true, peers: "a:s b c:s", want: "b"},
 		{name: "no peers", min: 1, max: 1, code: api.CodeNotEnoughPeers},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestNotEnoughPeersSaysWhy(t *testing.T) {
 	}
 	_, err = place(allocator.Request{Cid: testCid(1), Min: 1, Max: 1, Near: testPeer("b")}, candidates("b:d"))
 	if err == nil || !strings.HasPrefix(err.Error(), "the added content needs") || strings.Contains(err.Error(), testCid(1).String()) {
-		t.Errorf("an add is told of a CID that nobody knows: %v", err)
+		t.Errorf("the error for an add names the placeholder CID: %v", err)
 	}
 	var many string
 	for n := range 100 {
@@ -300,8 +300,8 @@ func TestTooManyHolders(t *testing.T) {
 		status []api.TrackerStatus // of a, b, c and d
 		want   string
 	}{
-		"who has it":                {2, []api.TrackerStatus{pinning, pinned, pinning, pinned}, "b d"},
-		"who does not say may":      {2, []api.TrackerStatus{pinning, api.StatusPinError, silent, pinned}, "c d"},
+		"complete holders stay":                    {2, []api.TrackerStatus{pinning, pinned, pinning, pinned}, "b d"},
+		"a holder with unknown status may have it": {2, []api.TrackerStatus{pinning, api.StatusPinError, silent, pinned}, "c d"},
 		"one has it":                {1, []api.TrackerStatus{silent, silent, silent, pinned}, "d"},
 		"one of these may have it":  {1, []api.TrackerStatus{silent, pinning, 0, pinning}, "a c"},
 		"there are not too many":    {4, []api.TrackerStatus{pinning, pinning, pinning, pinned}, "a b c d"},

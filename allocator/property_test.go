@@ -262,7 +262,7 @@ func TestPlaceProperties(t *testing.T) {
 		again := r
 		again.Have = got.Allocations
 		if second, err := again.place(); err != nil || !slices.Equal(second.Allocations, got.Allocations) || len(second.Added)+len(second.Dropped) > 0 {
-			t.Fatalf("asked again: %+v, %v, before %v", second, err, got.Allocations)
+			t.Fatalf("repeated: %+v, %v, before %v", second, err, got.Allocations)
 		}
 	})
 }

@@ -27,7 +27,7 @@ func TestWeights(t *testing.T) {
 			}
 			got := computeWeights(all)
 			if got[0] != 0 {
-				t.Errorf("who is full weighs %v", got[0])
+				t.Errorf("a full peer has weight %v", got[0])
 			}
 			for i, want := range test.want {
 				if share := got[1+i] / float64(all[1+i].Free); math.Abs(share-want) > 0.01 {

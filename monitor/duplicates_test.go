@@ -43,7 +43,7 @@ func TestDuplicateIdentity(t *testing.T) {
 				t.Fatal("the copy has ended")
 			}
 			if !n.seesDuplicate("b", "b") || !n.seesDuplicate("c", "b") || n.seesDuplicate("c", "a") {
-				t.Errorf("cloned %t: not all are told, or of others", cloned)
+				t.Errorf("cloned %t: the duplicate is not flagged everywhere, or the wrong peer is", cloned)
 			}
 			stop()
 			if err := <-ended; err != nil {
@@ -51,7 +51,7 @@ func TestDuplicateIdentity(t *testing.T) {
 			}
 			n.after(duplicateAlertTTL + time.Minute)
 			if n.seesDuplicate("c", "b") {
-				t.Error("they are told for ever")
+				t.Error("the duplicate flag never clears")
 			}
 			n.expectStates("a up b up c up ")
 		})
@@ -87,7 +87,7 @@ func TestDuplicateWithoutLeader(t *testing.T) {
 		n.after(time.Minute)
 		for _, id := range []peer.ID{"b", "a"} { // a leads
 			if ask(id, 30*time.Second); !n.seesDuplicate("a", id) || !n.seesDuplicate("b", id) {
-				t.Errorf("nobody tells that there are two of %s", string(id))
+				t.Errorf("%s is not flagged as a duplicate", string(id))
 			}
 		}
 	})

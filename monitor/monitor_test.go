@@ -265,7 +265,7 @@ func TestLeaderChange(t *testing.T) {
 			t.Fatalf("a report to the old leader: %v", err)
 		}
 		if n.failures == 0 {
-			t.Fatal("the old leader's failed reports were not told")
+			t.Fatal("ReportFailed was not called for the old leader")
 		}
 	})
 }
@@ -292,7 +292,7 @@ func TestMembership(t *testing.T) {
 		select {
 		case <-changed:
 		default:
-			t.Fatal("Changed did not tell of the new peer")
+			t.Fatal("Changed did not signal the new peer")
 		}
 		n.after(2 * time.Second)
 		n.expectStates("a up b up c up ")
@@ -311,7 +311,7 @@ func TestReceiveRefuses(t *testing.T) {
 		want         api.Code
 	}{
 		{"own report", "b", "b", ""},
-		{"about somebody else", "b", "a", api.CodeForbidden},
+		{"about another peer", "b", "a", api.CodeForbidden},
 		{"about nobody", "b", "", api.CodeForbidden},
 		{"from a stranger", "x", "x", api.CodeForbidden},
 	} {
@@ -421,7 +421,7 @@ func TestRefusedPeer(t *testing.T) {
 		n.expect(2900 * time.Millisecond)
 		n.expect(200*time.Millisecond, "a: b up>down")
 		if view := n.monitors["a"].View()[1]; !view.Refuses {
-			t.Errorf("the reason is not told: %+v", view)
+			t.Errorf("the reason is missing: %+v", view)
 		}
 		n.expect(1900*time.Millisecond, "a: c up>suspect")
 		n.expect(3000*time.Millisecond, "a: c suspect>down")
@@ -530,7 +530,7 @@ func TestExternalNodeDown(t *testing.T) {
 			}
 			n.after(15 * time.Second)
 			if got := state("a"); got.Lost() != apart {
-				t.Errorf("after twenty seconds it is %s, its node runs elsewhere: %v", got, apart)
+				t.Errorf("state after twenty seconds is %s; external node: %v", got, apart)
 			}
 			if apart {
 				n.do(func() { n.leader = "b" })

@@ -47,7 +47,7 @@ func TestReadIndexBatcher(t *testing.T) {
 		defer cancel()
 		asking.Go(func() {
 			if _, err := c.get(ctx); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("who gave up got %v", err)
+				t.Errorf("the cancelled caller got %v", err)
 			}
 		})
 		time.Sleep(minConfirmInterval / 2) // it now runs the batch

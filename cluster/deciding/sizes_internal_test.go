@@ -33,7 +33,7 @@ func TestSizesOfManyPins(t *testing.T) {
 				}
 			}
 			if look > 0 && known < test.known {
-				t.Errorf("look %d at %d pins: the size of %d is known, want %d", look, test.pins, known, test.known)
+				t.Errorf("scan %d of %d pins: %d sizes cached, want %d", look, test.pins, known, test.known)
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func TestBulkThrottle(t *testing.T) {
 		short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		if _, _, err := g.acquire(short, never, 1000); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("who gives up its turn gets %v", err)
+			t.Errorf("the cancelled caller got %v", err)
 		}
 		time.Sleep(time.Minute)
 		done()

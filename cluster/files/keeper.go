@@ -180,8 +180,8 @@ func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin
 		case pin.Cid.Cid != root && !k.warned[pin.Cid.Cid]:
 			k.warned[pin.Cid.Cid] = true
 			k.logger.Warn("the cluster still pins the MFS of an earlier IPFS repository of this peer; restore it or unpin it manually",
-				"cid", pin.Cid, "restore", "ipfs files cp /ipfs/"+pin.Cid.String()+" /restored", "remove",
-				"cluster-ctl pin rm "+pin.Cid.String())
+				"cid", pin.Cid, "restore", "ipfs files cp /ipfs/"+pin.Cid.String()+" /restored",
+				"remove", "cluster-ctl pin rm "+pin.Cid.String())
 		}
 	}
 	slices.SortFunc(pins, func(a, b api.Pin) int {

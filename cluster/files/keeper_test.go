@@ -222,7 +222,7 @@ func TestKeeper(t *testing.T) {
 
 		w.do(func() { w.pins = []api.Pin{foreign} })
 		time.Sleep(idleRecheck)
-		expect("somebody has unpinned it", 50, 90)
+		expect("a user unpinned it", 50, 90)
 		w.do(func() { w.root = cid.Undef })
 		w.changed <- struct{}{}
 		time.Sleep(2 * quietPeriod)

@@ -21,7 +21,7 @@ func TestElections(t *testing.T) {
 	}
 	e.observe(electionAlertThreshold, now.Add(electionWindow))
 	if found := e.condition(); len(found) > 0 {
-		t.Errorf("after a rest: %v", found)
+		t.Errorf("after a quiet period: %v", found)
 	}
 	e.observe(2*electionAlertThreshold, now.Add(electionWindow))
 	if found := e.condition(); len(found) != 1 {

@@ -69,7 +69,7 @@ func settle(t *testing.T, members []memberState, policy votePolicy) (steps []str
 		sign := map[bool]string{true: "+", false: "-"}[change.Voter]
 		steps = append(steps, fmt.Sprint(sign, i))
 	}
-	t.Fatalf("it does not come to rest: %v from %+v", steps, members)
+	t.Fatalf("does not converge: %v from %+v", steps, members)
 	return nil, nil
 }
 
@@ -86,9 +86,9 @@ func TestDecideVote(t *testing.T) {
 		{"a suspect learner waits", "V V V l ls", ""},
 		{"a voter that is down for a moment", "V V Vdn l", ""},
 		{"a suspect voter", "V V Vs l", ""},
-		{"a dead voter of three, nobody in reserve", "V V Vd", ""},
+		{"a dead voter of three, no learners", "V V Vd", ""},
 		{"a dead voter is replaced", "V V Vd l", "-2 +3"},
-		{"a dead voter of five, nobody in reserve", "V V V V Vd", ""},
+		{"a dead voter of five, no learners", "V V V V Vd", ""},
 		{"a dead voter of five is replaced", "V V V V Vd l l", "-4 +5"},
 		{"two dead of five: three can lose one", "V V V Vd Vd", "-3 -4"},
 		{"two dead of five, one in reserve", "V V V Vd Vd l", "-3 -4"},
@@ -96,11 +96,11 @@ func TestDecideVote(t *testing.T) {
 		{"the fourth vote goes", "V V V V", "-3"},
 		{"the dead fourth vote goes", "V Vd V V", "-1"},
 		{"no quorum, no change", "V Vd Vd l l", ""},
-		{"a wish to vote takes a seat", "V V V l+", "+3 -1"},
-		{"a wish that is down", "V V V ld+", ""},
-		{"a wish not to vote", "V V- V l", "+3 -1"},
-		{"a wish not to vote, nobody in reserve", "V V- V", "-1"},
-		{"a wish not to vote would end the quorum", "V V- Vdn", ""},
+		{"role voter displaces a voter", "V V V l+", "+3 -1"},
+		{"role voter on a down peer", "V V V ld+", ""},
+		{"role learner", "V V- V l", "+3 -1"},
+		{"role learner, no replacement", "V V- V", "-1"},
+		{"role learner would lose the quorum", "V V- Vdn", ""},
 		{"the leader stays", "V- V V l", ""},
 	} {
 		steps, _ := settle(t, parseMembers(test.seats), patient)
@@ -161,7 +161,7 @@ func checkDecision(t *testing.T, members []memberState, policy votePolicy) {
 			t.Errorf("%+v left %d of %d voters", change, up, voters)
 		}
 	}
-	t.Error("it does not come to rest")
+	t.Error("does not converge")
 }
 
 func count(members []memberState) (up, voters int) {

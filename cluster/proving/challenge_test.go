@@ -64,7 +64,7 @@ func TestProveDeep(t *testing.T) {
 			return
 		}
 	}
-	t.Error("the lowest block is missing, and nobody asks for it")
+	t.Error("the missing lowest block is never challenged")
 }
 
 // No challenge goes below a pin's depth limit, even one from an older peer.
@@ -77,7 +77,7 @@ func TestProveDepthLimited(t *testing.T) {
 	}
 	for range 200 {
 		if in := a.newChallenge(t.Context(), pin); in.From.Defined() {
-			t.Fatalf("it is asked from %s on", in.From)
+			t.Fatalf("the challenge starts at %s", in.From)
 		}
 		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
 			t.Fatalf("it has its five levels, and %s", why)

@@ -63,7 +63,7 @@ func TestExamine(t *testing.T) {
 		b.mu.Lock()
 		b.status, b.evades = api.StatusPinned, true
 		b.mu.Unlock()
-		after(3*time.Minute, "it failed some questions", 0)
+		after(3*time.Minute, "it failed some challenges", 0)
 		after(5*time.Minute, "it failed many", 1)
 		b.setAway(true)
 		after(10*time.Minute, "it still did when it went away", 1)
@@ -97,7 +97,7 @@ func TestExamineInherited(t *testing.T) {
 		}
 		expect("at first", true, true, 0)
 		time.Sleep(time.Minute)
-		expect("after one question", true, true, 0)
+		expect("after one challenge", true, true, 0)
 		time.Sleep(7 * time.Minute)
 		expect("after some", true, false, 1)
 		b.mu.Lock()

@@ -228,7 +228,7 @@ func TestProve(t *testing.T) {
 		t.Errorf("the second has lost it, and looked %d times: %+v", b.recovered, proven)
 	}
 	if conditions := a.Conditions(); len(conditions) != 1 || conditions[0].Name != api.AlertUnproven || !strings.Contains(conditions[0].Message, b.id.String()) || !strings.Contains(conditions[0].Message, w.pin.Cid.String()) {
-		t.Errorf("told of it: %+v", conditions)
+		t.Errorf("conditions: %+v", conditions)
 	}
 	if proven := w.prove(a); !strings.Contains(proven[1].Error, "no complete copy yet") || len(a.Conditions()) != 0 {
 		t.Errorf("while it is fetched: %+v, %+v", proven, a.Conditions())

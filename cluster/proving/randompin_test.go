@@ -21,11 +21,11 @@ func TestEachPinIsDrawn(t *testing.T) {
 	old, raw := cid.Prefix{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256, MhLength: -1}, v1(cid.Raw, multihash.SHA2_256)
 	rare, inline := v1(cid.DagJSON, multihash.SHA2_512), v1(cid.Raw, multihash.IDENTITY)
 	for name, pinset := range map[string]map[cid.Prefix]int{
-		"none":               {},
-		"a few of one form":  {raw: 10},
-		"a few of each form": {old: 2, raw: 5, rare: 4, inline: 12},
-		"many":               {old: 2 * windowSize},
-		"many, and a few":    {old: 1, raw: 2 * windowSize, rare: 2},
+		"none":                 {},
+		"a few of one prefix":  {raw: 10},
+		"a few of each prefix": {old: 2, raw: 5, rare: 4, inline: 12},
+		"many":                 {old: 2 * windowSize},
+		"many, and a few":      {old: 1, raw: 2 * windowSize, rare: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var cids []cid.Cid
@@ -114,7 +114,7 @@ func TestCraftedPrefixesHideNothing(t *testing.T) {
 		met = met || err == nil && pin.Cid.Cid == honest[0]
 	}
 	if !met {
-		t.Errorf("the pin behind %d forms is not drawn", maxPrefixes)
+		t.Errorf("the pin after %d prefixes is never drawn", maxPrefixes)
 	}
 	w, holder = holding(t, craftedCids(t, 1, windowSize))
 	first, err := readPins(w.state, api.PinFilter{Peer: holder})

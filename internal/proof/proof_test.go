@@ -226,7 +226,7 @@ func TestSampleCoversAllBlocks(t *testing.T) {
 		}
 	}
 	if found < 40 || found > 80 { // 1 - 0.8^4 is 59 %
-		t.Errorf("who lacks a fifth of the leaves was found out %d times of 100", found)
+		t.Errorf("missing a fifth of the leaves was detected %d times of 100", found)
 	}
 }
 
@@ -307,7 +307,7 @@ func TestRandomStart(t *testing.T) {
 		}
 	}
 	if len(asked.reads) != len(s.blocks) {
-		t.Errorf("%d of %d blocks were ever asked for", len(asked.reads), len(s.blocks))
+		t.Errorf("%d of %d blocks were ever sampled", len(asked.reads), len(s.blocks))
 	}
 	if from, err := RandomStart(t.Context(), s.tree(3, 3), s.read); err != nil || from.Defined() {
 		t.Errorf("a sample comes to the end of a tree, and it is asked from %s on, %v", from, err)
@@ -365,7 +365,7 @@ func TestDepthLimited(t *testing.T) {
 			}
 		}
 		if deepest != want {
-			t.Errorf("%s: blocks of %d levels are asked for, want %d", mode, deepest, want)
+			t.Errorf("%s: sampled %d levels, want %d", mode, deepest, want)
 		}
 	}
 }
