@@ -130,10 +130,10 @@ func TestProveAnotherModeKnowingly(t *testing.T) {
 	})
 }
 
-// slow delays every block read.
-type slow struct{ *member }
+// slowNode delays every block read.
+type slowNode struct{ *member }
 
-func (s slow) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
+func (s slowNode) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	select {
 	case <-time.After(20 * time.Millisecond):
 		return s.member.LocalBlock(ctx, c)
@@ -148,7 +148,7 @@ func TestProveDeepSlowly(t *testing.T) {
 		w := newWorld(t)
 		a, b := w.members[0], w.members[1]
 		pin, _ := w.chain(1001, api.ModeRecursive)
-		a.deps.Node = slow{a}
+		a.deps.Node = slowNode{a}
 		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
 			t.Errorf("it has the chain, and %d, %s", result, why)
 		}

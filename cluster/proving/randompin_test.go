@@ -12,12 +12,14 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // No pin is drawn much more often than others, for any mix of CIDs. A fair draw exceeds the bounds
 // less than once in a billion runs.
 func TestEachPinIsDrawn(t *testing.T) {
+	slow.Test(t)
 	old, raw := cid.Prefix{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256, MhLength: -1}, v1(cid.Raw, multihash.SHA2_256)
 	rare, inline := v1(cid.DagJSON, multihash.SHA2_512), v1(cid.Raw, multihash.IDENTITY)
 	for name, pinset := range map[string]map[cid.Prefix]int{
