@@ -38,21 +38,21 @@ func TestBacklog(t *testing.T) {
 	if got := b.snapshot(30, 0); got != 5 {
 		t.Errorf("%d are kept, 5 at most were asked for", got)
 	}
-	// A single entry may be larger than all that should be kept.
+	// A single entry may exceed the entire budget.
 	b.add(31, 5000)
 	if got := b.snapshot(31, 0); got != 1 {
 		t.Errorf("%d are kept, want the large one", got)
 	}
 }
 
-// Large entries make snapshots by their bytes, and the log is cut by its bytes,
-// long before their number would; who joins then is sent a snapshot.
+// Large entries trigger snapshots and truncation by size, long before their count would. A joining
+// peer then gets a snapshot.
 func TestLogIsBoundInBytes(t *testing.T) {
 	simulate(t, 4, 3, func(p *testPeer) { p.config.TrailingBytes = 10_000 }, func(t *testing.T, c *testCluster) {
 		leader := c.leader(c.peers[:3]...)
 		for range 200 {
 			c.propose(leader, strings.Repeat("x", 2000))
-			synctest.Wait() // a snapshot that is due is made before the next entry
+			synctest.Wait() // let a due snapshot finish before the next entry
 		}
 		c.wait(leader, leader.log.Stats().CommitIndex)
 		for _, p := range c.peers[:3] {
@@ -64,8 +64,8 @@ func TestLogIsBoundInBytes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// The test's checkpoints have 70,000 bytes, a quarter of which is a
-			// budget of nine entries; as many may come before the next snapshot.
+			// The test's checkpoints have 70,000 bytes, so the budget is nine entries. As many again may arrive
+			// before the next snapshot.
 			if kept := last - first + 1; kept < 9 || kept > 100 {
 				t.Errorf("%s keeps %d entries", p.id, kept)
 			}

@@ -24,23 +24,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// fakeMachine remembers every command. Its memory stands for its disk: a
-// restarted peer gets the same machine, or one that forget has set back.
+// fakeMachine records every command in memory. A restarted peer reuses it, possibly rolled back by forget.
 type fakeMachine struct {
 	fs vfs.FS
 
 	mu          sync.Mutex
 	state       machineState
 	restores    int
-	fail        error // of the next Apply
+	fail        error // returned by the next Apply
 	failRestore error
-	hold        chan struct{} // Apply waits until it is closed; nil: it does not
+	hold        chan struct{} // if not nil, Apply blocks until it is closed
 }
 
 type machineState struct {
 	Index    uint64
 	Commands []string
-	Indexes  []uint64 // of the commands
+	Indexes  []uint64 // log index of each command
 }
 
 func (m *fakeMachine) Apply(index uint64, commands [][]byte) ([]any, error) {
@@ -73,7 +72,7 @@ func (m *fakeMachine) Applied() uint64 {
 	return m.state.Index
 }
 
-// Checkpoint writes a file and one in a folder, so that both kinds travel.
+// Checkpoint writes one file at the top level and one in a subdirectory.
 func (m *fakeMachine) Checkpoint(dir string) error {
 	m.mu.Lock()
 	data, err := json.Marshal(m.state)
@@ -125,8 +124,7 @@ func (m *fakeMachine) read(dir string) (state machineState, err error) {
 	return state, err
 }
 
-// forget sets the machine back to what it was at an index, as a crash does
-// that loses unsynced writes.
+// forget rolls the machine back to an index, like a crash that loses unsynced writes.
 func (m *fakeMachine) forget(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -161,14 +159,14 @@ type testPeer struct {
 	transport *raft.InmemTransport
 	log       *Log
 	cancel    context.CancelFunc
-	done      chan error // nil when it does not run
+	done      chan error // nil if not running
 }
 
 type testCluster struct {
 	t      testing.TB
 	peers  []*testPeer
 	logger *slog.Logger
-	cut    map[[2]peer.ID]bool // severed directions
+	cut    map[[2]peer.ID]bool // blocked directions
 }
 
 var testIDs = sync.OnceValue(func() []peer.ID {
@@ -201,8 +199,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// newCluster makes peers that do not run yet; the first voters of them are
-// bootstrapped as a cluster.
+// newCluster creates stopped peers and bootstraps the first voters of them as a cluster.
 func newCluster(t testing.TB, peers, voters int, adjust func(*testPeer)) *testCluster {
 	c := &testCluster{t: t, logger: testLogger(t), cut: map[[2]peer.ID]bool{}}
 	for i := range peers {
@@ -230,7 +227,7 @@ func newCluster(t testing.TB, peers, voters int, adjust func(*testPeer)) *testCl
 	return c
 }
 
-// build makes a Log for a peer that does not run.
+// build creates the Log of a stopped peer.
 func (c *testCluster) build(p *testPeer) {
 	_, p.transport = raft.NewInmemTransport(serverAddress(p.id))
 	transport := raft.Transport(p.transport)
@@ -256,7 +253,7 @@ func (c *testCluster) start(peers ...*testPeer) {
 	c.connect()
 }
 
-// connect joins the running peers, but for the directions that are cut.
+// connect connects the running peers, except in the blocked directions.
 func (c *testCluster) connect() {
 	for _, from := range c.peers {
 		for _, to := range c.peers {
@@ -272,7 +269,7 @@ func (c *testCluster) connect() {
 	}
 }
 
-// isolate cuts a peer off from all others, or joins it again.
+// isolate disconnects a peer from all others, or reconnects it.
 func (c *testCluster) isolate(p *testPeer, cut bool) {
 	for _, other := range c.peers {
 		c.cut[[2]peer.ID{p.id, other.id}] = cut
@@ -281,7 +278,7 @@ func (c *testCluster) isolate(p *testPeer, cut bool) {
 	c.connect()
 }
 
-// stop ends a peer and returns what its Run returned.
+// stop stops a peer and returns the result of its Run.
 func (c *testCluster) stop(p *testPeer) error {
 	if p.done == nil {
 		return nil
@@ -301,7 +298,7 @@ func (c *testCluster) stopAll() {
 	}
 }
 
-// leader waits for a leader among the peers that a majority accepts.
+// leader waits until one of the peers is a leader with a quorum.
 func (c *testCluster) leader(among ...*testPeer) *testPeer {
 	c.t.Helper()
 	if len(among) == 0 {
@@ -326,7 +323,7 @@ func (c *testCluster) leader(among ...*testPeer) *testPeer {
 	return nil
 }
 
-// tick lets a moment of the bubble's time pass.
+// tick advances the bubble's clock a little.
 func tick() { <-time.After(10 * time.Millisecond) }
 
 func (c *testCluster) follower() *testPeer {
@@ -363,8 +360,8 @@ func (c *testCluster) wait(p *testPeer, index uint64) {
 	}
 }
 
-// agree waits until all running peers have applied what the leader has, and
-// checks that they hold the same commands.
+// agree waits until all running peers have caught up with the leader, and checks that they hold the
+// same commands.
 func (c *testCluster) agree() []string {
 	c.t.Helper()
 	leader := c.leader()

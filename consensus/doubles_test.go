@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// slowLogs takes its time for every write, as a disk does.
+// slowLogs adds disk latency to every write.
 type slowLogs struct {
 	raft.LogStore
 	delay time.Duration

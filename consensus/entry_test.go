@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Entries of every version must decode for ever: lines are only ever added.
+// Entries of every version must decode forever, so only add cases.
 func TestEntryGolden(t *testing.T) {
 	for _, test := range []struct {
 		hex  string
@@ -60,7 +60,7 @@ func FuzzDecodeEntry(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// Numbers may be written longer than needed, so only the meaning is equal.
+		// Varints need not be minimal, so compare the commands and not the bytes.
 		again, err := decodeEntry(encodeEntry(commands))
 		if err != nil || fmt.Sprint(again) != fmt.Sprint(commands) {
 			t.Fatalf("%x decodes to %v, then to %v, %v", data, commands, again, err)

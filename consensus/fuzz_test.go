@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzEntry decodes any bytes as a log entry. What is read is written and read
-// again as the same commands.
+// FuzzEntry checks that any entry that decodes also survives a round trip.
 func FuzzEntry(f *testing.F) {
 	for _, seed := range []string{"", "0100", "010100", "010203616263017a", "0200", "01ff", "01ffffffffffffffffff01", "010180808000", "0101ffffffff0f"} {
 		data, err := hex.DecodeString(seed)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// simulate runs a scenario with three voters in a bubble, and stops all peers.
+// simulate runs a scenario in a synctest bubble and then stops all peers.
 func simulate(t *testing.T, peers, voters int, adjust func(*testPeer), scenario func(*testing.T, *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func (c *testCluster) others(of *testPeer) []*testPeer {
 	return out
 }
 
-// compact takes a snapshot and cuts the log behind it.
+// compact takes a snapshot and truncates the log.
 func (c *testCluster) compact(p *testPeer) {
 	c.t.Helper()
 	if err := p.log.handle.raft.Load().Snapshot().Error(); err != nil {
@@ -72,8 +72,8 @@ func TestLeaderCutOffAcknowledgesNothing(t *testing.T) {
 	})
 }
 
-// A caller that gives up before its command became part of an entry learns
-// that nothing was logged; later it cannot know.
+// A caller that cancels while its command is queued learns that nothing was logged. Later the
+// outcome is unknown.
 func TestContextEnds(t *testing.T) {
 	slow := &slowLogs{delay: time.Minute}
 	simulate(t, 1, 1, func(p *testPeer) {
@@ -96,8 +96,7 @@ func TestContextEnds(t *testing.T) {
 		for range 12 {
 			got[<-codes]++
 		}
-		// The first is being written, the second waits at raft's door, the
-		// others wait for the batcher.
+		// The first is being written, the second is being submitted to Raft, and the others are queued.
 		if got[api.CodeUnknownOutcome] != 2 || got[api.CodeUnavailable] != 10 {
 			t.Fatalf("codes %v", got)
 		}
@@ -122,14 +121,14 @@ func TestBatches(t *testing.T) {
 			group.Go(func() { c.propose(leader, fmt.Sprint(i)) })
 		}
 		group.Wait()
-		// As many as may be in flight can go out alone before the others have come.
+		// Up to entriesInFlight proposals can be sent alone before the others arrive.
 		if entries := leader.log.Stats().LastIndex - before; entries > entriesInFlight+1 {
 			t.Fatalf("64 commands took %d entries", entries)
 		}
 		if got := len(leader.machine.commands()); got != 64 {
 			t.Fatalf("%d commands were applied", got)
 		}
-		// One alone waits for nothing but its write.
+		// A single proposal waits only for its own write.
 		begin := time.Now()
 		c.propose(leader, "alone")
 		if took := time.Since(begin); took != slow.delay {
@@ -138,7 +137,7 @@ func TestBatches(t *testing.T) {
 	})
 }
 
-// Many callers share entries also when each takes another moment until it comes again.
+// Concurrent callers share entries even if each pauses briefly between proposals.
 func TestCompany(t *testing.T) {
 	const callers, each = 64, 20
 	logs := map[*testPeer]*slowLogs{}
@@ -167,8 +166,8 @@ func TestCompany(t *testing.T) {
 	})
 }
 
-// Followers apply the last write soon after it, at the price of one entry, which is not followed
-// by further ones. Who writes again at once does not pay it, nor does a peer that is alone.
+// Followers apply the last write promptly, at the cost of exactly one empty entry. Back-to-back
+// writes and a single peer need none.
 func TestFollowersHearOfTheLastCommit(t *testing.T) {
 	for _, peers := range []int{1, 3} {
 		simulate(t, peers, peers, nil, func(t *testing.T, c *testCluster) {
@@ -195,10 +194,10 @@ func TestFollowersHearOfTheLastCommit(t *testing.T) {
 	}
 }
 
-// The entries behind the last write are nothing that a peer has to wait for which starts alone.
+// Reach ignores the no-ops after the last write, so a peer that starts alone need not wait for them.
 func TestReach(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
-		follower := c.follower() // it asks the log who leads
+		follower := c.follower() // finding the leader appends an entry
 		index := c.propose(c.leader(), "x")
 		<-time.After(time.Second)
 		if _, err := c.leader().log.ReadIndex(t.Context()); err != nil {
@@ -250,8 +249,7 @@ func TestBatchLimits(t *testing.T) {
 	})
 }
 
-// Commands that are proposed together keep their order, fill entries, and give
-// way to those of others.
+// Commands proposed together keep their order, fill entries and interleave with other proposals.
 func TestProposeAll(t *testing.T) {
 	simulate(t, 1, 1, func(p *testPeer) { p.config.MaxBatchCommands, p.config.MaxBatchBytes = 7, 100 }, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -292,7 +290,7 @@ func TestProposeAll(t *testing.T) {
 				t.Errorf("entry %d has %d commands of %d bytes", index, count[index], bytes[index])
 			}
 		}
-		// How many entries the others take is a matter of chance.
+		// The number of entries that the other callers need varies.
 		proposals, err := leader.log.split(commands)
 		if err != nil || len(bulk) > len(proposals) {
 			t.Errorf("%d commands took %d entries, %d would do: %v", len(commands), len(bulk), len(proposals), err)
@@ -305,11 +303,11 @@ func TestProposeAll(t *testing.T) {
 func TestLeadFollowsLeadership(t *testing.T) {
 	type call struct {
 		id   peer.ID
-		seen int   // commands that were applied when it began
+		seen int   // commands applied when it started
 		end  error // nil while it runs
 	}
 	var mu sync.Mutex
-	var calls []*call // in the order in which they began
+	var calls []*call // in start order
 	running := func(id peer.ID) (n int) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -320,7 +318,7 @@ func TestLeadFollowsLeadership(t *testing.T) {
 		}
 		return n
 	}
-	var hold chan struct{} // made in the bubble
+	var hold chan struct{} // must be created in the bubble
 	simulate(t, 3, 3, func(p *testPeer) {
 		if hold == nil {
 			hold = make(chan struct{})
@@ -331,7 +329,7 @@ func TestLeadFollowsLeadership(t *testing.T) {
 			calls = append(calls, now)
 			mu.Unlock()
 			<-ctx.Done()
-			<-hold // is slow to let go
+			<-hold // slow to return
 			mu.Lock()
 			defer mu.Unlock()
 			now.end = context.Cause(ctx)
@@ -347,7 +345,7 @@ func TestLeadFollowsLeadership(t *testing.T) {
 		second := c.leader(c.others(first)...)
 		c.isolate(first, false)
 		c.agree()
-		// The first leads again while its former call still hangs.
+		// The first peer leads again while its earlier Lead call is still blocked.
 		if err := second.log.TransferLeadership(t.Context(), first.id); err != nil {
 			t.Fatal(err)
 		}
@@ -378,8 +376,8 @@ func TestLeadFollowsLeadership(t *testing.T) {
 	})
 }
 
-// A leader whose machine lacks what earlier leaders committed would decide on
-// old grounds: until then it does not call itself one.
+// A new leader does not report IsLeader until it has applied all earlier commits, or it would
+// decide on stale state.
 func TestNewLeaderDecidesAfterItsBarrier(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
 		old := c.leader()
@@ -422,7 +420,7 @@ func TestStopHandsLeadershipOver(t *testing.T) {
 	})
 }
 
-// A dead leader is replaced, and writes go on, within the promised time.
+// A dead leader is replaced, and writes resume, within the documented time.
 func TestFailover(t *testing.T) {
 	worst := time.Duration(0)
 	for range 20 {
@@ -463,7 +461,7 @@ func TestMembership(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := founder.log.AddVoter(ctx, c.peers[1].id); err != nil { // again
+		if err := founder.log.AddVoter(ctx, c.peers[1].id); err != nil { // idempotent
 			t.Fatal(err)
 		}
 		index := c.propose(founder, "b")
@@ -481,7 +479,7 @@ func TestMembership(t *testing.T) {
 		if got := founder.log.Members(); len(got) != 4 || len(voters(founder)) != 2 {
 			t.Fatalf("members %v", got)
 		}
-		// The leader removes itself; the other voter goes on.
+		// The leader removes itself, and the other voter continues.
 		if err := founder.log.Remove(ctx, founder.id); err != nil {
 			t.Fatal(err)
 		}
@@ -511,8 +509,8 @@ func voters(p *testPeer) []peer.ID {
 	return out
 }
 
-// Learners do not vote, so a leader that reaches learners only must not
-// answer a read: the voters may have elected another. raft.VerifyLeader does.
+// A leader that reaches only learners must not serve a read, because the voters may have elected
+// another. raft.VerifyLeader gets this wrong.
 func TestReadIndexCountsVotersOnly(t *testing.T) {
 	simulate(t, 5, 3, nil, func(t *testing.T, c *testCluster) {
 		old := c.leader()
@@ -567,7 +565,7 @@ func TestApplyErrorEndsThePeer(t *testing.T) {
 		_, _, err = leader.log.Propose(t.Context(), []byte("c"))
 		wantCode(t, err, api.CodeNoLeader)
 
-		// Repaired, they come back and catch up.
+		// Once repaired, they restart and catch up.
 		follower.machine.fail, leader.machine.fail = nil, nil
 		c.start(follower, leader)
 		if got := fmt.Sprint(c.agree()); got != "[a b]" {
@@ -576,7 +574,7 @@ func TestApplyErrorEndsThePeer(t *testing.T) {
 	})
 }
 
-// An entry that this program cannot read is not skipped.
+// An entry in an unknown format is not skipped.
 func TestUnknownEntryEndsThePeer(t *testing.T) {
 	simulate(t, 1, 1, nil, func(t *testing.T, c *testCluster) {
 		p := c.leader()
@@ -588,7 +586,7 @@ func TestUnknownEntryEndsThePeer(t *testing.T) {
 	})
 }
 
-// A term that cannot be written ends the peer with an error, not with a panic.
+// A failed write of the term stops the peer with an error and not a panic.
 func TestStableErrorEndsThePeer(t *testing.T) {
 	full := errors.New("disk full")
 	failing := map[peer.ID]*failingStable{}
@@ -599,7 +597,7 @@ func TestStableErrorEndsThePeer(t *testing.T) {
 		leader := c.leader()
 		follower := c.follower()
 		failing[follower.id].fail(full)
-		c.isolate(leader, true) // the next term begins
+		c.isolate(leader, true) // forces a new term
 		if err := <-follower.done; !errors.Is(err, full) {
 			t.Fatalf("run returned %v", err)
 		}
@@ -654,7 +652,7 @@ func TestNewRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Before Run everything answers, and nothing leads.
+	// All methods work before Run, and there is no leader.
 	if log.IsLeader() || log.Members() != nil || log.Stats() != (Stats{}) {
 		t.Error("a log that does not run has state")
 	}

@@ -36,7 +36,7 @@ func TestReconcile(t *testing.T) {
 			log         []*raft.Log
 			index, term uint64 // of the snapshot
 			first, last uint64 // of the log afterwards
-			known       bool   // the snapshot's last entry can be asked for
+			known       bool   // GetLog serves the snapshot's last entry
 		}{
 			{name: "empty log", index: 10, term: 3, known: true},
 			{name: "log ends before", log: entries(1, 5, 1), index: 10, term: 3, known: true},
@@ -54,7 +54,7 @@ func TestReconcile(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				for range 2 { // again at every start
+				for range 2 { // it runs at every start, so it must be idempotent
 					if err := f.reconcile(test.index, test.term); err != nil {
 						t.Fatal(err)
 					}
@@ -67,10 +67,10 @@ func TestReconcile(t *testing.T) {
 				if err := f.GetLog(test.index, &entry); (err == nil) != test.known || (test.known && entry.Term != test.term) {
 					t.Fatalf("the snapshot's last entry: term %d, %v", entry.Term, err)
 				}
-				if err := f.GetLog(100, &entry); err != raft.ErrLogNotFound { // raft compares so
+				if err := f.GetLog(100, &entry); err != raft.ErrLogNotFound { // Raft compares with ==
 					t.Fatalf("entry 100: %v", err)
 				}
-				// What raft does next: replace what conflicts, and append.
+				// Replace the conflicting entries and append, as Raft does next.
 				if err := errors.Join(f.DeleteRange(0, test.index-1), f.DeleteRange(test.index+1, 1000)); err != nil {
 					t.Fatal(err)
 				}
@@ -87,8 +87,8 @@ func TestReconcile(t *testing.T) {
 	}
 }
 
-// Raft must not take the fenced store for a monotonic one: it would drop the
-// whole log after a snapshot, and still believe in the entries behind it.
+// With a monotonic store, Raft would drop the entire log after a snapshot but still assume that the
+// later entries exist.
 func TestFencedLogsAreNotMonotonic(t *testing.T) {
 	if _, ok := any(&fencedLogs{LogStore: &wal.WAL{}}).(raft.MonotonicLogStore); ok {
 		t.Fatal("raft takes the log for monotonic")

@@ -9,8 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Whoever takes the answers of a pipeline may stop while another sends. The
-// sender waits for room that never comes, unless the pipeline is given up.
+// If Raft stops reading a pipeline's responses, a blocked sender must time out.
 func TestPipelineIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipes("a", "b")

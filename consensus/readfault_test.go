@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
-// A vote that cannot be read is an error: never another vote, and never none.
+// An unreadable vote is an error, never a different or missing vote.
 func TestStableReadFaults(t *testing.T) {
 	mem := crashableDir(t)
 	s, err := NewStable(mem, "/data/vote")
@@ -59,7 +59,7 @@ func TestStableReadFaults(t *testing.T) {
 	}
 }
 
-// A vote of earlier versions, without a checksum, is read.
+// A vote file of an older release, without a checksum, is accepted.
 func TestStableWithoutChecksum(t *testing.T) {
 	fs := crashableDir(t)
 	if err := atomicfile.Create(fs, "/data/vote", []byte(`{"version":1,"numbers":{"LastVoteTerm":5},"bytes":{"LastVoteCand":"YQ=="}}`)); err != nil {
@@ -72,9 +72,8 @@ func TestStableWithoutChecksum(t *testing.T) {
 	wantVote(t, s, 5, "a")
 }
 
-// Entries of the log that are not what was written are errors. raft-wal takes a
-// frame that it cannot read for the end of what was written; that the log is
-// shorter than the state, Run finds out (see recover).
+// Corrupt log entries are errors. raft-wal treats an unreadable frame as the end of the log;
+// recover detects that the log is shorter than the state.
 func TestDamagedLogFile(t *testing.T) {
 	dir := t.TempDir()
 	logs, _, closeStores, err := OpenStores(dir, nil)
@@ -139,8 +138,8 @@ func TestDamagedLogFile(t *testing.T) {
 	}
 }
 
-// Entries that an earlier version wrote have no checksum, and are read; those of
-// a peer that sends its checksum along get their own.
+// Entries of older releases, without a checksum, are readable. Entries received with a checksum get
+// a fresh one.
 func TestSealedLogs(t *testing.T) {
 	inner := raft.NewInmemStore()
 	if err := inner.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("old")}); err != nil {
@@ -180,7 +179,7 @@ func TestSealedLogs(t *testing.T) {
 	}
 }
 
-// A damaged snapshot is state, too: its peer founds no other cluster.
+// A corrupt snapshot counts as state, so its peer cannot bootstrap another cluster.
 func TestDamagedSnapshotIsState(t *testing.T) {
 	c := newCluster(t, 1, 0, nil)
 	p := c.peers[0]
@@ -197,8 +196,7 @@ func TestDamagedSnapshotIsState(t *testing.T) {
 	}
 }
 
-// A leader whose disk reads wrong sends a snapshot that is damaged. The others go on
-// without it and get it when it can be read, or another.
+// A snapshot that the leader's disk corrupts is not installed, and the follower later gets a good one.
 func TestDamagedSnapshotFromLeader(t *testing.T) {
 	for name, plan := range map[string]faultfs.Plan{
 		"once":        {},
@@ -225,7 +223,7 @@ func TestDamagedSnapshotFromLeader(t *testing.T) {
 				}
 				damaged := metas[0].ID
 				plan.Match = func(path string) bool { return strings.Contains(path, damaged) && strings.HasSuffix(path, "commands") }
-				// It is right when the leader looks at it, and wrong when it is sent.
+				// The snapshot passes the leader's check and is corrupted while it is sent.
 				disk.Set(faultfs.Plan{Match: plan.Match, After: 1 << 30})
 				if _, err := leader.machine.Verify(leader.log.store.StateDir(damaged), true); err != nil {
 					t.Fatal(err)
@@ -247,12 +245,12 @@ func TestDamagedSnapshotFromLeader(t *testing.T) {
 	}
 }
 
-// A peer whose newest snapshot is damaged goes on from the one before, if the log
-// leads on from there; else it says what to do.
+// If the newest snapshot is corrupt, the peer starts from the previous one if the log continues
+// from there, and otherwise fails with advice.
 func TestDamagedSnapshotAtStart(t *testing.T) {
 	for name, test := range map[string]struct {
 		keep    uint64
-		emptied bool // the log is, as after a snapshot was installed
+		emptied bool // the log is empty, as after installing a snapshot
 		refused string
 	}{"all is in the log": {keep: 1000}, "entries are missing": {keep: 1, refused: "let it join again"}, "nothing is in the log": {keep: 1000, emptied: true, refused: "has forgotten"}} {
 		t.Run(name, func(t *testing.T) {
@@ -280,7 +278,7 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 			if err := atomicfile.Create(p.fs, p.fs.PathJoin(state, "commands"), []byte("{")); err != nil {
 				t.Fatal(err)
 			}
-			// The meta file agrees with what is there: only a restore can tell.
+			// The meta file matches the files, so only a restore detects the corruption.
 			p.machine.forget(0)
 			if test.emptied {
 				p.logs = raft.NewInmemStore()
@@ -319,8 +317,8 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 	}
 }
 
-// A snapshot for whose state there is no room, on the disk or in the quota, is not a damaged
-// one: it is not passed over, and the peer says what is wrong.
+// A restore that fails on a full disk or quota does not mark the snapshot corrupt, and the error
+// names the cause.
 func TestNoRoomForStateAtStart(t *testing.T) {
 	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT} {
 		simulate(t, 1, 1, func(p *testPeer) { p.config.TrailingLogs = 1 }, func(t *testing.T, c *testCluster) {

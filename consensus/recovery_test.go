@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// seed returns the seed of a random test: CONSENSUS_SEED, or one of its own.
+// seed returns CONSENSUS_SEED, or a default seed.
 func seed(t testing.TB) uint64 {
 	value := uint64(time.Now().UnixNano())
 	if text := os.Getenv("CONSENSUS_SEED"); text != "" {
@@ -32,9 +32,8 @@ func seed(t testing.TB) uint64 {
 	return value
 }
 
-// Five peers, sixty disturbances: partitions, stops, crashes that lose what the
-// machine had not synced, snapshots. All the while a client writes. What was
-// acknowledged is there in the end, once, on every peer and at its index.
+// Five peers undergo sixty partitions, stops, crashes and snapshots while a client writes. Every
+// acknowledged write ends up exactly once on every peer, at its index.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed(t), 0))
 	synctest.Test(t, func(t *testing.T) {
@@ -72,13 +71,13 @@ func (c *testCluster) totalRestores() int {
 	return total
 }
 
-// disturb makes one thing happen. A minority at most is down at any time.
+// disturb injects one random fault. At most a minority is down at any time.
 func disturb(c *testCluster, w *writer, rng *rand.Rand) {
-	w.hold <- struct{}{} // the set of peers changes
+	w.hold <- struct{}{} // pause the writer while peers stop and start
 	defer func() { <-w.hold }()
 	p := c.peers[rng.IntN(len(c.peers))]
 	switch rng.IntN(6) {
-	case 0, 1: // two sides
+	case 0, 1: // partition
 		side := map[peer.ID]bool{}
 		for _, p := range c.peers {
 			side[p.id] = rng.IntN(2) == 0
@@ -89,7 +88,7 @@ func disturb(c *testCluster, w *writer, rng *rand.Rand) {
 			}
 		}
 		c.connect()
-	case 2: // one direction
+	case 2: // one-way cut
 		c.cut[[2]peer.ID{p.id, c.peers[rng.IntN(len(c.peers))].id}] = true
 		c.connect()
 	case 3: // heal
@@ -110,7 +109,7 @@ func disturb(c *testCluster, w *writer, rng *rand.Rand) {
 	case 5:
 		if p.done != nil {
 			<-p.log.Ready()
-			_ = p.log.handle.raft.Load().Snapshot().Error() // refused while entries are replayed
+			_ = p.log.handle.raft.Load().Snapshot().Error() // fails during log replay
 		}
 	}
 }
@@ -125,10 +124,10 @@ func (c *testCluster) down() int {
 	return n
 }
 
-// writer writes one command after the other, through whoever leads.
+// writer proposes commands one at a time through the current leader.
 type writer struct {
 	t            testing.TB
-	hold         chan struct{} // full while peers stop and start; a mutex would stop the bubble's time
+	hold         chan struct{} // held while peers stop and start; a mutex would stop the bubble's clock
 	tried        int
 	acknowledged map[string]bool
 	refused      map[string]bool // certainly not logged
@@ -222,18 +221,18 @@ func TestRestartRestoresNothing(t *testing.T) {
 		before := c.agree()
 		c.stopAll()
 		c.start(c.peers...)
-		after := c.agree() // the machines fail when an entry comes twice
+		after := c.agree() // the machines fail if an entry is applied twice
 		if fmt.Sprint(before) != fmt.Sprint(after) || c.totalRestores() != 0 {
 			t.Fatalf("%d restores, commands %v", c.totalRestores(), after)
 		}
-		// A new leader's barrier and new commands get through.
+		// A new leader's barrier and new commands still work.
 		c.propose(c.leader(), "11")
 		c.agree()
 	})
 }
 
-// A machine that lost its last writes gets them from the log; one that lost
-// more than the log keeps, from its own newest snapshot.
+// A machine recovers lost writes from the log, or from its newest snapshot if the log does not
+// reach back far enough.
 func TestRestartAfterLostWrites(t *testing.T) {
 	simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -321,7 +320,7 @@ func TestSnapshotForPeerThatWasAway(t *testing.T) {
 		if away.machine.restores != 1 || c.peers[3].machine.restores != 1 {
 			t.Fatalf("%d and %d restores", away.machine.restores, c.peers[3].machine.restores)
 		}
-		// What was received is a snapshot of this peer, too.
+		// The received snapshot also serves as this peer's own.
 		if err := c.stop(away); err != nil {
 			t.Fatal(err)
 		}
@@ -333,9 +332,8 @@ func TestSnapshotForPeerThatWasAway(t *testing.T) {
 	})
 }
 
-// The conflict of hashicorp/raft#697: a former leader has uncommitted entries
-// at and behind the index where the others' snapshot ends. Raft alone sends it
-// the same snapshot for ever.
+// hashicorp/raft#697: a former leader has uncommitted entries at and after the index where the
+// others' snapshot ends. Unfenced Raft resends the snapshot forever.
 func TestConflictAtSnapshotIndex(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -379,7 +377,7 @@ func TestConflictAtSnapshotIndex(t *testing.T) {
 				if n := sent.Load(); n > 2 {
 					t.Errorf("%d snapshots were sent", n)
 				}
-				// The log of the repaired peer carries it as leader, after a restart.
+				// After a restart, the repaired peer can lead with its log.
 				if err := c.stop(old); err != nil {
 					t.Fatal(err)
 				}
@@ -395,8 +393,8 @@ func TestConflictAtSnapshotIndex(t *testing.T) {
 	}
 }
 
-// A peer that stops in the middle of receiving or restoring a snapshot starts
-// again: the snapshot is either whole or gone.
+// A peer that stops while receiving or restoring a snapshot can restart: the snapshot is either
+// complete or gone.
 func TestStopBetweenReceiptAndRestore(t *testing.T) {
 	simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -419,7 +417,7 @@ func TestStopBetweenReceiptAndRestore(t *testing.T) {
 		away.done = nil
 		away.machine.failRestore = nil
 		c.cut[[2]peer.ID{leader.id, away.id}] = true
-		c.start(away) // restores without being sent anything
+		c.start(away) // restores from its own disk
 		c.wait(away, leader.log.Stats().SnapshotIndex)
 		clear(c.cut)
 		c.connect()
@@ -428,8 +426,7 @@ func TestStopBetweenReceiptAndRestore(t *testing.T) {
 	})
 }
 
-// Two of three peers are gone for good; the last goes on alone, and others
-// join it.
+// After losing two of three peers for good, the last continues alone and others join it.
 func TestForceMembers(t *testing.T) {
 	for _, compacted := range []bool{false, true} {
 		simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {

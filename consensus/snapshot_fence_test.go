@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
-// sendAsLeader gives a peer a message as if the leader had sent it.
+// sendAsLeader delivers a message to a peer as if the leader had sent it.
 func (c *testCluster) sendAsLeader(leader, to *testPeer, request *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	c.t.Helper()
 	request.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id.String()), Addr: []byte(leader.id.String())}
@@ -26,7 +26,7 @@ func (c *testCluster) sendAsLeader(leader, to *testPeer, request *raft.AppendEnt
 	return response
 }
 
-// sendSnapshot gives a peer one of the leader's snapshots, in some term.
+// sendSnapshot delivers one of the leader's snapshots to a peer, with the given term.
 func (c *testCluster) sendSnapshot(leader, to *testPeer, meta *raft.SnapshotMeta, term uint64) raft.InstallSnapshotResponse {
 	c.t.Helper()
 	_, stream, err := leader.log.store.Open(meta.ID)
@@ -56,7 +56,7 @@ func (c *testCluster) snapshotted(leader *testPeer, from, to int) *raft.Snapshot
 		c.propose(leader, fmt.Sprint(i))
 	}
 	c.agree()
-	<-time.After(time.Second) // all have the entry that told them of the last commit as well
+	<-time.After(time.Second) // let the commit announcement reach all peers
 	for _, p := range c.peers {
 		if p.done != nil {
 			c.compact(p)
@@ -69,9 +69,8 @@ func (c *testCluster) snapshotted(leader *testPeer, from, to int) *raft.Snapshot
 	return metas[0]
 }
 
-// A leader that missed a follower's answers sends a snapshot which is older
-// than the follower's own. Raft alone goes back to it, and panics at the next
-// commit: the entries between are no longer in the log.
+// A leader that missed a follower's responses sends a snapshot older than the follower's. Unfenced
+// Raft reverts to it and panics at the next commit, because the entries in between are gone.
 func TestOlderSnapshotIsNotInstalled(t *testing.T) {
 	simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -84,7 +83,7 @@ func TestOlderSnapshotIsNotInstalled(t *testing.T) {
 				t.Errorf("snapshot up to %d: %+v", meta.Index, got)
 			}
 		}
-		// A deposed leader hears that it is one; a new leader is accepted.
+		// A deposed leader is rejected, and a new leader is accepted.
 		if got := c.sendSnapshot(leader, follower, older, term-1); got.Success || got.Term != term {
 			t.Errorf("snapshot of an old term: %+v", got)
 		}
@@ -94,7 +93,7 @@ func TestOlderSnapshotIsNotInstalled(t *testing.T) {
 		if got := follower.log.Stats().Term; got < term+1 {
 			t.Errorf("the follower stayed in term %d", got)
 		}
-		for leader.log.Stats().Term <= term { // it is about to hear of the new term, too
+		for leader.log.Stats().Term <= term { // wait until it learns of the new term
 			tick()
 		}
 		c.propose(c.leader(), "after")
@@ -105,8 +104,7 @@ func TestOlderSnapshotIsNotInstalled(t *testing.T) {
 	})
 }
 
-// A snapshot that the log covers does not undo later changes of the
-// membership. Raft alone would count the votes of an older one.
+// A snapshot that the log covers does not undo later membership changes, as it would in unfenced Raft.
 func TestSnapshotInsideTheLogKeepsTheMembership(t *testing.T) {
 	simulate(t, 4, 3, nil, func(t *testing.T, c *testCluster) {
 		leader := c.leader(c.peers[:3]...)
@@ -134,15 +132,14 @@ func TestSnapshotInsideTheLogKeepsTheMembership(t *testing.T) {
 	})
 }
 
-// Entries that the follower has cut off, because its snapshot contains them,
-// are no reason to refuse those that follow.
+// A follower accepts entries even if their predecessors were truncated behind its snapshot.
 func TestEntriesBehindTheSnapshot(t *testing.T) {
 	simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		c.snapshotted(leader, 0, 10)
 		follower := c.follower()
 		newest := c.snapshotted(leader, 10, 30)
-		c.cut[[2]peer.ID{follower.id, leader.id}] = true // nobody else is to become leader meanwhile
+		c.cut[[2]peer.ID{follower.id, leader.id}] = true // prevent an election meanwhile
 		term, last := leader.log.Stats().Term, follower.log.Stats().LastIndex
 		for name, request := range map[string]*raft.AppendEntriesRequest{
 			"all cut off":        {PrevLogEntry: newest.Index - 15, PrevLogTerm: term, Entries: entries(newest.Index-14, newest.Index-5, term)},
@@ -162,8 +159,8 @@ func TestEntriesBehindTheSnapshot(t *testing.T) {
 	})
 }
 
-// A message that ends before the follower's log does proves nothing about its
-// end, which may be that of a deposed leader. Raft alone would commit it.
+// A message that ends before the follower's log does not verify the log's tail, which may be from a
+// deposed leader. Unfenced Raft would commit it.
 func TestCommitGoesAsFarAsTheProof(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
 		old := c.leader()
@@ -178,8 +175,7 @@ func TestCommitGoesAsFarAsTheProof(t *testing.T) {
 		for i := range 10 {
 			c.propose(next, fmt.Sprint(i))
 		}
-		// Only this message gets through: the answer to an earlier, longer one
-		// was lost, say.
+		// Only this message arrives, as if the response to an earlier, longer one had been lost.
 		c.cut[[2]peer.ID{next.id, old.id}] = false
 		next.transport.Connect(serverAddress(old.id), old.transport)
 		got := c.sendAsLeader(next, old, &raft.AppendEntriesRequest{Term: next.log.Stats().Term,
@@ -196,7 +192,7 @@ func TestCommitGoesAsFarAsTheProof(t *testing.T) {
 	})
 }
 
-// A snapshot of our own that was begun before a newer one came is dropped.
+// A local snapshot is dropped if a newer one arrives while it is being taken.
 func TestOwnSnapshotIsOvertaken(t *testing.T) {
 	simulate(t, 3, 3, smallLog, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -222,9 +218,8 @@ func TestOwnSnapshotIsOvertaken(t *testing.T) {
 	})
 }
 
-// A snapshot that was received and then could not be read is not installed. The
-// peer must not take it for something that it has: raft would append what comes
-// after it, miss the entries between, and panic.
+// A received snapshot that fails to restore must not count as installed. Raft would append after
+// it, miss the entries in between, and panic.
 func TestSnapshotThatCannotBeReadIsNotThere(t *testing.T) {
 	disks := map[*testPeer]*faultfs.FS{}
 	simulate(t, 3, 3, func(p *testPeer) {

@@ -75,8 +75,8 @@ func TestVoteIsWrittenAsOne(t *testing.T) {
 	wantVote(t, after, 6, "b")
 }
 
-// Whichever file operation fails, and whether the machine then crashes or not,
-// the store holds the old vote or the new, and takes the next one.
+// After a failure of any file operation, with or without a crash, the store holds the old or the
+// new vote and accepts the next.
 func TestStableSurvivesEveryFailure(t *testing.T) {
 	for i := int32(0); ; i++ {
 		fs := crashableDir(t)
@@ -103,7 +103,7 @@ func TestStableSurvivesEveryFailure(t *testing.T) {
 		}
 		if voteErr == nil {
 			if index.Load() >= 0 {
-				return // all operations had their turn
+				return // every operation has been failed once
 			}
 			continue
 		}

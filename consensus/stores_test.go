@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// onDisk gives a peer the stores of production.
+// onDisk gives a peer the production stores.
 func onDisk(t *testing.T) (adjust func(*testPeer), reopen func(*testPeer)) {
 	closers := map[*testPeer]func() error{}
 	folders := map[*testPeer]string{}
@@ -62,7 +62,7 @@ func TestOneDiskPeerComesBack(t *testing.T) {
 		}
 		c.compact(p)
 		c.propose(p, "20")
-		for _, forget := range []uint64{1000, 10, 0} { // what the machine still has
+		for _, forget := range []uint64{1000, 10, 0} { // index that the machine is rolled back to
 			if err := c.stop(p); err != nil {
 				t.Fatal(err)
 			}
@@ -84,8 +84,8 @@ func TestOneDiskPeerComesBack(t *testing.T) {
 	})
 }
 
-// The whole of a peer's worst day on the stores of production: it led, was cut
-// off with entries of its own, and the others went on and compacted their logs.
+// On the production stores: a leader is cut off with uncommitted entries while the others continue
+// and truncate their logs.
 func TestDiskPeersAfterConflict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		adjust, reopen := onDisk(t)
@@ -161,7 +161,7 @@ func TestInterruptedBootstrap(t *testing.T) {
 	}
 }
 
-// A log whose vote, or list of segments, is gone is refused and stays as it is.
+// A log whose vote file or segment index is missing is rejected and left unmodified.
 func TestLogWithoutVoteOrSegments(t *testing.T) {
 	for _, name := range []string{"vote.json", "log/wal-meta.db"} {
 		dir := t.TempDir()
@@ -201,7 +201,7 @@ func TestLogWithoutVoteOrSegments(t *testing.T) {
 	}
 }
 
-// Nobody is told to remove a peer, and with it its copies, because its disk is full.
+// A full disk must not produce the advice to remove the peer and its replicas.
 func TestRemedy(t *testing.T) {
 	for _, c := range []struct {
 		err  error

@@ -6,9 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower cuts off the end of its log whenever a deposed leader's entries
-// are in it. raft-wal before v0.4.1 could not open such a log again
-// (hashicorp/raft-wal#31): the peer was lost for good.
+// A follower truncates its log's tail if it has entries of a deposed leader. raft-wal before v0.4.1
+// could not reopen such a log (hashicorp/raft-wal#31).
 func TestLogOpensAfterItsEndWasCutOff(t *testing.T) {
 	dir := t.TempDir()
 	logs, stable, closeStores, err := OpenStores(dir, nil)

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Raft takes an offer of leadership that nobody looks at any more. The
-// goroutine that made it must not wait for ever.
+// A leadership transfer that Raft accepts but never processes must not block forever.
 func TestTransferEndsWithFailure(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
@@ -15,7 +14,7 @@ func TestTransferEndsWithFailure(t *testing.T) {
 			t.Fatal(err)
 		}
 		leader.log.failure.fail(errors.New("the disk is gone"))
-		for range 20 { // raft takes it or refuses it, by chance
+		for range 20 { // Raft accepts or rejects it at random
 			future := leader.log.handle.raft.Load().LeadershipTransferToServer(serverID(other.id), serverAddress(other.id))
 			if err := leader.log.untilFailure(future).Error(); err == nil {
 				t.Fatal("a peer that has stopped handed leadership over")

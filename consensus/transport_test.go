@@ -63,8 +63,8 @@ func pipes(names ...string) map[string]*pipeLayer {
 	return network
 }
 
-// hashicorp/raft#695: heartbeats reach raft through the consumer channel, that
-// is on its main goroutine, whatever handler raft sets.
+// hashicorp/raft#695: heartbeats must reach Raft through the consumer channel, on its main
+// goroutine, even if Raft sets a handler.
 func TestHeartbeatsGoThroughTheConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipes("a", "b")
@@ -170,8 +170,7 @@ func TestPipelineAndPreVoteTravel(t *testing.T) {
 	})
 }
 
-// Closing must not wait for a message that nobody answers, even one that may
-// take hours, as a big snapshot may.
+// Close must not wait for an unanswered message, such as a large snapshot that could take hours.
 func TestCloseCutsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipes("a", "b")
@@ -180,7 +179,7 @@ func TestCloseCutsConnections(t *testing.T) {
 		go func() {
 			failed <- a.InstallSnapshot("b", "b", &raft.InstallSnapshotRequest{Size: 1 << 40}, new(raft.InstallSnapshotResponse), endless{})
 		}()
-		rpc := <-b.Consumer() // and no answer
+		rpc := <-b.Consumer() // never answered
 		if rpc.Reader == nil {
 			t.Error("no snapshot came")
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// holedLogs is a log of which one entry cannot be read.
+// holedLogs is a log with one unreadable entry.
 type holedLogs struct {
 	raft.LogStore
-	hole atomic.Uint64 // its index; 0: there is none
+	hole atomic.Uint64 // its index, or 0
 }
 
 func (h *holedLogs) GetLog(index uint64, out *raft.Log) error {
@@ -24,9 +24,8 @@ func (h *holedLogs) GetLog(index uint64, out *raft.Log) error {
 	return h.LogStore.GetLog(index, out)
 }
 
-// A peer that meets an entry which it cannot read ends with an error, whatever it
-// wanted the entry for. It applies nothing behind it, no other peer gets anything wrong
-// from it, and it comes back once the entry can be read.
+// An unreadable entry stops the peer with an error on every code path. The peer applies nothing
+// after it, sends no wrong data, and restarts once the entry is readable.
 func TestUnreadableEntryEndsThePeer(t *testing.T) {
 	for _, when := range []string{"starting", "applying", "sending"} {
 		t.Run(when, func(t *testing.T) {
@@ -37,7 +36,7 @@ func TestUnreadableEntryEndsThePeer(t *testing.T) {
 					t.Fatal(err)
 				}
 				var at uint64
-				for i := range 3 * entriesCached { // the last ones are read from memory
+				for i := range 3 * entriesCached { // the latest entries are served from the cache
 					if index := c.propose(leader, fmt.Sprint(i)); i == entriesCached {
 						at = index
 					}
@@ -55,7 +54,7 @@ func TestUnreadableEntryEndsThePeer(t *testing.T) {
 					c.start(broken)
 				case "applying":
 					broken.machine.forget(0)
-					c.isolate(broken, true) // it has all entries, and hears of no commit
+					c.isolate(broken, true) // it has all entries but learns of no commit
 					c.start(broken)
 					<-broken.log.Ready()
 					broken.hole(at)

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// benchPins are encoded commands of pins with two copies and a request id.
+// benchPins returns encoded commands for pins with two replicas and a request ID.
 func benchPins(from, n int) [][]byte {
 	out := make([][]byte, n)
 	order := make([]int, n)
@@ -62,8 +62,7 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// cpuTime is what the process used so far, in all its threads: on a machine
-// that others use too it says more than the wall clock.
+// cpuTime returns the process's CPU time, which is more stable than wall time on a shared machine.
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -104,8 +103,8 @@ func BenchmarkRead(b *testing.B) {
 	})
 }
 
-// BenchmarkApplyDuringSnapshots measures how long an Apply of 16 pins takes at
-// worst while checkpoints are made without a pause, and while none are.
+// BenchmarkApplyDuringSnapshots measures the worst latency of a 16-pin Apply with and without
+// continuous checkpoints.
 func BenchmarkApplyDuringSnapshots(b *testing.B) {
 	for _, snapshots := range []bool{false, true} {
 		b.Run(fmt.Sprint(snapshots), func(b *testing.B) {
@@ -159,8 +158,8 @@ func BenchmarkApplyDuringSnapshots(b *testing.B) {
 
 var benchSize = flag.Int("pins", 100_000, "pins of BenchmarkLarge")
 
-// BenchmarkLarge fills a pinset once, in entries of 1,000, and measures what
-// grows with it: -pins 10000000 is the size that it is meant for.
+// BenchmarkLarge fills a pinset in entries of 1,000 and measures the costs that grow with its size.
+// The design target is -pins 10000000.
 func BenchmarkLarge(b *testing.B) {
 	dir := b.TempDir()
 	p := open(b, vfs.Default, dir)
@@ -238,8 +237,7 @@ func logDisk(b *testing.B, dir, when string) {
 	b.Logf("%d bytes of disk per pin, indexes and both memories included, %s", diskOf(b, filepath.Join(dir, "db-000001"))/int64(*benchSize), when)
 }
 
-// logMemory tells what the process has, and the most that it had, from the
-// system.
+// logMemory logs the process's current and peak memory use.
 func logMemory(b *testing.B) {
 	data, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -253,7 +251,7 @@ func logMemory(b *testing.B) {
 	}
 }
 
-// diskOf is the size of a folder's files.
+// diskUsage returns the total size of the files in dir.
 func diskOf(b *testing.B, dir string) int64 {
 	disk := int64(0)
 	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
@@ -262,7 +260,7 @@ func diskOf(b *testing.B, dir string) int64 {
 		}
 		info, err := entry.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // Pebble removes in the background what it has compacted
+			return nil // Pebble removes compacted files in the background
 		}
 		if err == nil {
 			disk += info.Size()

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// TestRequestsAreForgotten: the memory of requests keeps the last thousand and
-// not many more, also across a restart.
+// The request table keeps at least its limit and not many more, also across a restart.
 func TestRequestsAreForgotten(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
@@ -31,8 +30,7 @@ func TestRequestsAreForgotten(t *testing.T) {
 	}
 	check := func() {
 		t.Helper()
-		// Not pinned, and remembered as such: the first answer even though it is
-		// pinned by now.
+		// A recorded "not pinned" is returned again, although the CID is pinned by now.
 		for n, want := range map[int]uint64{100: 2, 500: 6, 1099: 11} {
 			if got := apply(t, p, p.Applied()+1, unpin(n))[0]; !got.Repeat || got.Index != want {
 				t.Errorf("request %d: %+v, want the result of entry %d", n, got, want)
@@ -51,8 +49,7 @@ func TestRequestsAreForgotten(t *testing.T) {
 	}
 }
 
-// TestFeedIsBounded: the feed keeps the last changes and says when it cannot
-// tell.
+// The change feed keeps the latest changes and reports when older ones are gone.
 func TestFeedIsBounded(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	p.SetLimits(1, 2500, 1000, 1)
@@ -82,7 +79,7 @@ func TestFeedIsBounded(t *testing.T) {
 	}
 }
 
-// TestFeedIsBoundedByIndexes: many entries with one change each.
+// The feed is also bounded by its number of entries.
 func TestFeedIsBoundedByIndexes(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	p.SetLimits(1, 2500, 20, 1)
@@ -97,7 +94,7 @@ func TestFeedIsBoundedByIndexes(t *testing.T) {
 	}
 }
 
-// TestTokensAreBounded: of too many tokens, the one that ends first goes.
+// When the token table is full, the token that expires first is evicted.
 func TestTokensAreBounded(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	hash := func(n int) [32]byte { return sha256.Sum256(fmt.Append(nil, n)) }
@@ -109,7 +106,7 @@ func TestTokensAreBounded(t *testing.T) {
 	join := func(n, peer int) *api.Error {
 		return apply(t, p, p.Applied()+1, state.JoinCommand{Hash: hash(n), At: epoch, Member: testMember(peer)}.Encode())[0].Err
 	}
-	// 501 ends after a minute.
+	// Token 501 expires after a minute.
 	if err := join(501, 1); code(err) != api.CodeForbidden {
 		t.Errorf("the token that was given up: %v", err)
 	}

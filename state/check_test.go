@@ -20,7 +20,7 @@ import (
 
 func noContext() context.Context { return context.Background() }
 
-// checkable is a pinset with something in every index and memory.
+// fillAllTables creates a pinset with data in every index and table.
 func checkable(t *testing.T, fs vfs.FS) {
 	p := open(t, fs, "pinset")
 	full := testPin(1, testPeer(1), testPeer(2))
@@ -40,7 +40,7 @@ func checkable(t *testing.T, fs vfs.FS) {
 	}
 }
 
-// problems opens a pinset and returns what the check tells.
+// problems opens a pinset and returns what Check reports.
 func problems(t *testing.T, fs vfs.FS) []string {
 	t.Helper()
 	p := open(t, fs, "pinset")
@@ -60,7 +60,7 @@ func (silent) Infof(string, ...any)  {}
 func (silent) Errorf(string, ...any) {}
 func (silent) Fatalf(string, ...any) {}
 
-// damage changes the database of a closed pinset.
+// corrupt modifies the database of a closed pinset.
 func damage(t *testing.T, fs vfs.FS, change func(db *pebble.DB) error) {
 	t.Helper()
 	db, err := pebble.Open("pinset/db-000001", &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatTableFormatV6, Logger: silent{}})
@@ -72,7 +72,7 @@ func damage(t *testing.T, fs vfs.FS, change func(db *pebble.DB) error) {
 	}
 }
 
-// keysBelow are the keys of the database that begin with a byte.
+// keysWithPrefix returns the database keys that start with prefix.
 func keysBelow(t *testing.T, fs vfs.FS, prefix byte) (out [][]byte) {
 	t.Helper()
 	damage(t, fs, func(db *pebble.DB) error {
@@ -129,8 +129,8 @@ func TestCheckFindsEveryIndexKey(t *testing.T) {
 	}
 }
 
-// TestCheckFindsWrongCounters changes every counter by one, but for that of the
-// change feed's indexes: with a wrong one a pinset does not open.
+// TestCheckFindsWrongCounters changes every counter by one, except the change feed's entry count,
+// which Open already checks.
 func TestCheckFindsWrongCounters(t *testing.T) {
 	for want, change := range map[string]func(*statepb.Meta){
 		"there are 3 pins, the counter says 4":                           func(m *statepb.Meta) { m.Pins++ },
@@ -164,8 +164,7 @@ func TestCheckFindsWrongCounters(t *testing.T) {
 	}
 }
 
-// TestCheckFindsDamagedValues: a value that cannot be read is told of, and the
-// check goes on.
+// Check reports a value that cannot be decoded and continues.
 func TestCheckFindsDamagedValues(t *testing.T) {
 	pinKey := "p" + string(testCid(1).Bytes())
 	for _, c := range []struct {

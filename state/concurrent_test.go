@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// TestReadersDuringApplyAndRestore: every entry pins two CIDs or unpins two,
-// and no reader ever sees one of them.
+// Every entry pins or unpins two CIDs, and no reader ever sees only one of them.
 func TestReadersDuringApplyAndRestore(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	apply(t, p, 1, state.InitClusterCommand{ClusterID: "c", Member: testMember(1)}.Encode())
@@ -63,7 +62,7 @@ func TestReadersDuringApplyAndRestore(t *testing.T) {
 		}
 		if _, ok := p.Changes(p.Applied()); !ok && p.Applied() != 1 {
 			select {
-			case <-changed: // a restore came between
+			case <-changed: // a restore intervened
 			default:
 				return fmt.Errorf("no changes since %d", p.Applied())
 			}
@@ -94,7 +93,7 @@ func TestReadersDuringApplyAndRestore(t *testing.T) {
 	readers.Wait()
 }
 
-// TestCloseEndsListings: Close waits for a reader no longer than its next step.
+// Close waits for a listing only until its next step.
 func TestCloseEndsListings(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	for n := range uint64(10) {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// damagedPinset is a pinset with a wrong bit in a table, for good.
+// corruptPinset returns a pinset with a permanently flipped bit in a table.
 func damagedPinset(t *testing.T) (*faultfs.FS, string) {
 	t.Helper()
 	base, hashes := readBase(t)
@@ -39,8 +39,7 @@ func damagedPinset(t *testing.T) (*faultfs.FS, string) {
 		if err != nil && hits == 1 {
 			break
 		}
-		// Pebble reads the statistics of a table soon after it was opened. If they
-		// got the wrong bit, no pin did.
+		// Pebble reads a table's statistics soon after opening it. Retry if the fault hit them instead of a pin.
 		if err != nil || hits != 1 || try == 10 {
 			t.Fatalf("the hash of a damaged pinset: %v, %d reads were wrong", err, hits)
 		}
@@ -58,8 +57,7 @@ func damagedPinset(t *testing.T) (*faultfs.FS, string) {
 	return fs, hashes[uint64(len(hashes)-1)]
 }
 
-// A pinset in which wrong bytes were met is refused from then on, until it is
-// made anew; what was there is kept.
+// Once corruption is detected, Open fails until StartOver, which keeps the corrupt database.
 func TestDamagedPinset(t *testing.T) {
 	fs, hash := damagedPinset(t)
 	for range 2 {
@@ -74,7 +72,7 @@ func TestDamagedPinset(t *testing.T) {
 	if names, err := fs.List(kept); err != nil || len(names) < 3 {
 		t.Errorf("kept: %v, %v", names, err)
 	}
-	// Whatever a process that was killed has left beside it, the new one is whole.
+	// Leftovers of a killed process do not affect the new database.
 	current, err := fs.List("pinset")
 	if err != nil {
 		t.Fatal(err)
@@ -117,8 +115,7 @@ func TestDamagedPinset(t *testing.T) {
 	}
 }
 
-// If the bytes were wrong on their way from the disk only, the pinset is as good
-// as before.
+// A transient read fault does not make the pinset permanently corrupt.
 func TestPinsetThatSeemedDamaged(t *testing.T) {
 	fs, hash := damagedPinset(t)
 	fs.Heal()
@@ -141,8 +138,7 @@ func TestPinsetThatSeemedDamaged(t *testing.T) {
 	}
 }
 
-// CURRENT says which of several databases counts: when it cannot be read right,
-// none of them is touched.
+// If CURRENT is corrupt, no database directory is modified.
 func TestDamagedCurrent(t *testing.T) {
 	for _, text := range []string{"", "db-", "db-00000", "db-000001", "db-000002\n", "db-000003\n", "db-00001\n", "db-000001\n\n", "xb-000001\n"} {
 		base, hashes := readBase(t)
@@ -178,7 +174,7 @@ func TestDamagedCurrent(t *testing.T) {
 	}
 }
 
-// Whoever stops in the middle of a listing hears of no error that comes after.
+// A caller that stops a listing early gets no later error.
 func TestListingThatStops(t *testing.T) {
 	base, _ := readBase(t)
 	fs := faultfs.New(base)
@@ -198,8 +194,8 @@ func TestListingThatStops(t *testing.T) {
 	fs.Heal()
 }
 
-// Whichever file of the database is gone, empty, cut or has a wrong bit: the pinset
-// is as it was at some index, or it is damaged and can be made anew.
+// If any database file is deleted, emptied, truncated or has a flipped bit, the pinset either opens
+// at some earlier index or is reported corrupt and can be reset.
 func TestPinsetLosesFiles(t *testing.T) {
 	base, hashes := readBase(t)
 	names, err := base.List("pinset/db-000001")
@@ -245,8 +241,8 @@ func TestPinsetLosesFiles(t *testing.T) {
 	}
 }
 
-// Wherever a table is damaged, whoever opens the pinset hears that it is, or does not notice yet:
-// the format is read first, and may be what is wrong.
+// Corruption anywhere in a table, including the format key, is either reported as ErrDamaged by
+// Open or not detected yet.
 func TestDamageAnywhere(t *testing.T) {
 	base, _ := readBase(t)
 	names, err := base.List("pinset/db-000001")
@@ -295,8 +291,8 @@ func TestDamageAnywhere(t *testing.T) {
 	}
 }
 
-// TestListOfTablesIsCut: a list of tables that ends early names a whole database of
-// an earlier time, and the latest writes come on top of it from the log.
+// A truncated manifest describes a valid older database, on top of which Pebble replays the latest
+// WAL. Open must detect the gap.
 func TestListOfTablesIsCut(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	p, err := state.Open(fs, "pinset")

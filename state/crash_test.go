@@ -19,11 +19,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// trap does something before one operation that changes the disk, and says
-// what error that operation ends with.
+// trap runs a function before one chosen write operation, which then returns that function's error.
 type trap struct {
 	mu     sync.Mutex
-	left   int // operations until it springs; below 0: it does not
+	left   int // operations until it fires; negative if disarmed
 	spring func() error
 }
 
@@ -41,8 +40,8 @@ func (tr *trap) around(inner vfs.FS) vfs.FS {
 	}))
 }
 
-// set lets the trap spring before operation n from now, counted from 0; a
-// negative one disarms it. It returns what was left before.
+// set arms the trap for the nth operation from now, counted from 0, or disarms it if n is negative.
+// It returns the previous count.
 func (tr *trap) set(n int) int {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -56,8 +55,7 @@ func (tr *trap) set(n int) int {
 
 func injected() error { return errorfs.ErrInjected }
 
-// twoPinsets fills data/pinset with one content and a checkpoint with another,
-// and returns the hashes of both.
+// twoPinsets creates data/pinset and a checkpoint with different content, and returns their hashes.
 func twoPinsets(t *testing.T, fs vfs.FS) (before, saved string) {
 	t.Helper()
 	for _, dir := range []string{"data/other", "data/pinset"} {
@@ -70,7 +68,7 @@ func twoPinsets(t *testing.T, fs vfs.FS) (before, saved string) {
 			apply(t, p, uint64(n+1), state.PinCommand{Pin: pin, At: epoch}.Encode())
 		}
 		before = mustHash(t, p)
-		// The second makes what was applied so far survive a crash.
+		// Checkpoint again to make everything applied so far durable.
 		if err := p.Checkpoint("data/snapshot-of" + strings.TrimPrefix(dir, "data")); err != nil {
 			t.Fatal(err)
 		}
@@ -86,8 +84,7 @@ func twoPinsets(t *testing.T, fs vfs.FS) (before, saved string) {
 
 const snapshot = "data/snapshot-of/other"
 
-// checkOpens opens a pinset and checks that it is one of two, whole and able
-// to go on.
+// checkOpens checks that the pinset opens with one of the hashes and accepts new entries.
 func checkOpens(t *testing.T, fs vfs.FS, what string, hashes ...string) {
 	t.Helper()
 	p, err := state.Open(fs, "data/pinset")
@@ -105,8 +102,8 @@ func checkOpens(t *testing.T, fs vfs.FS, what string, hashes ...string) {
 	t.Fatalf("%s: the pinset is neither the old one nor the new one", what)
 }
 
-// TestRestoreSurvivesCrashAtAnyWrite stops the world before the i-th write of a
-// restore, for every i and several mixtures of what reached the disk.
+// TestRestoreSurvivesCrashAtAnyWrite crashes before each write of a restore, keeping various
+// fractions of the unsynced data.
 func TestRestoreSurvivesCrashAtAnyWrite(t *testing.T) {
 	const seed = 20261121
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -132,7 +129,7 @@ func TestRestoreSurvivesCrashAtAnyWrite(t *testing.T) {
 		if got := mustHash(t, p); got != saved {
 			t.Fatalf("restored %s, want %s", got, saved)
 		}
-		// What Restore returned for is there whatever happens next.
+		// A restore that has returned is durable.
 		checkOpens(t, mem.CrashClone(vfs.CrashCloneCfg{}), "after the restore", saved)
 		if err := p.Close(); err != nil {
 			t.Fatal(err)
@@ -163,7 +160,7 @@ func TestRestoreSurvivesFailedWrite(t *testing.T) {
 		if failure == nil && hash != saved || failure != nil && hash != before {
 			t.Fatalf("write %d failed: Restore says %v and shows the other pinset", i, failure)
 		}
-		// Either it can go on, or it says that it cannot; another restore mends it.
+		// Apply either works or reports an error, and another restore repairs the pinset.
 		_, broken := p.Apply(100, nil)
 		if broken != nil && !errors.Is(broken, errorfs.ErrInjected) {
 			t.Fatalf("write %d failed: refused for another reason: %v", i, broken)
@@ -181,8 +178,7 @@ func TestRestoreSurvivesFailedWrite(t *testing.T) {
 	}
 }
 
-// TestOpenSurvivesCrashAtAnyWrite stops the world during the creation of a
-// pinset, and lets each write fail.
+// TestOpenSurvivesCrashAtAnyWrite crashes at, and fails, each write while a pinset is created.
 func TestOpenSurvivesCrashAtAnyWrite(t *testing.T) {
 	const seed = 20261122
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -216,8 +212,8 @@ func TestOpenSurvivesCrashAtAnyWrite(t *testing.T) {
 	}
 }
 
-// TestFullDiskIsAnError fills the disk while pins come in: Apply must say so
-// and not block, and what is there when the disk has space again is whole.
+// When the disk fills up, Apply fails instead of blocking, and the pinset is consistent once there
+// is space again.
 func TestFullDiskIsAnError(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var tr *trap
@@ -251,24 +247,22 @@ func TestFullDiskIsAnError(t *testing.T) {
 	if err := p.Checkpoint("data/snapshot"); err == nil {
 		t.Error("checkpoint of a pinset that failed")
 	}
-	_ = p.Close() // it cannot write either
+	_ = p.Close() // fails too
 	after := open(t, mem.CrashClone(vfs.CrashCloneCfg{}), "data/pinset")
 	if uint64(len(list(t, after, api.PinFilter{}))) != after.Applied() {
 		t.Errorf("%d pins at index %d", len(list(t, after, api.PinFilter{})), after.Applied())
 	}
 }
 
-// TestFailedWriteIsACrash lets one write fail while pins come in, wherever it
-// falls: in the log, a flush, a compaction or the manifest. The pinset must
-// stop, close without leaving anything behind, and be whole at an earlier
-// index when it is opened again.
+// TestFailedWriteIsACrash fails one write of the WAL, a flush, a compaction or the manifest under
+// load. The pinset must stop, close without leaks, and reopen consistently at an earlier index.
 func TestFailedWriteIsACrash(t *testing.T) {
 	const seed = 20261123
 	rng := rand.New(rand.NewPCG(seed, 0))
-	// Fifty pins, written again and again, with 100 KiB each: several flushes.
+	// Rewrite fifty pins of 100 KiB repeatedly to cause several flushes.
 	filler := make([]byte, 100<<10)
 	for i := range filler {
-		filler[i] = byte(rng.Uint32()) // so that nothing can be compressed away
+		filler[i] = byte(rng.Uint32()) // incompressible
 	}
 	var commands [][]byte
 	revisions := make([]map[api.Cid]uint64, 1, 151) // by index
@@ -323,8 +317,7 @@ func TestFailedWriteIsACrash(t *testing.T) {
 	t.Logf("%d of 8 runs met their failure in an Apply", stopped)
 }
 
-// TestNothingRunsAfterClose runs a life in a bubble of its own, which fails
-// when a goroutine is left, and as simulations do.
+// TestNothingRunsAfterClose uses a pinset in a synctest bubble, which fails if a goroutine leaks.
 func TestNothingRunsAfterClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
@@ -354,8 +347,8 @@ func TestNothingRunsAfterClose(t *testing.T) {
 	})
 }
 
-// A write of Pebble's background fails while an Apply reads: what it reads may
-// be nonsense by then, but the cause that is told is the disk's.
+// If a background write fails while Apply reads, the error names the disk failure and not the bad
+// read that follows.
 func TestFailedWriteDuringRead(t *testing.T) {
 	mem := vfs.NewMem()
 	const dir, pins = "data/pinset", 200

@@ -15,11 +15,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// FuzzDecode compares the generated decoder, which shares memory, with that of
-// the protobuf library, which wrote and read the first entries of the log. They
-// differ in what they make of fields that neither knows or that have another
-// type: one refuses what the other keeps aside, and decodeCommand refuses both.
-// And the generated one reads numbers of more than 64 bits, which nobody writes.
+// FuzzDecode compares the generated zero-copy decoder with the protobuf library, which wrote the
+// oldest log entries. They treat unknown and mistyped fields differently, but decodeCommand rejects
+// those either way. The generated decoder also accepts varints over 64 bits, which no encoder writes.
 func FuzzDecode(f *testing.F) {
 	at := time.Unix(1_700_000_000, 0)
 	f.Add(InitClusterCommand{ClusterID: "cluster", Member: api.Member{ID: "peer", Name: "name", JoinedAt: at}}.Encode())
@@ -27,7 +25,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(UnpinCommand{Expect: 7, At: at}.Encode())
 	f.Add(RaiseVersionCommand{Version: 2}.Encode())
 	f.Add([]byte("00"))                                           // a known field of another type
-	f.Add([]byte("\x08\x01\x12\x0e\x4311000000000\xc4\x9f\xd50")) // a group that ends as another
+	f.Add([]byte("\x08\x01\x12\x0e\x4311000000000\xc4\x9f\xd50")) // a group with a mismatched end tag
 	f.Add([]byte("\x08\xdd\xdd\xdd\xdd\xff\xdd\xff\xff\xee0"))    // a number of more than 64 bits
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, want := &statepb.Command{}, &statepb.Command{}
@@ -52,8 +50,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// unknownField is an error if a message, or one within it, has fields that this
-// program does not know.
+// unknownField returns an error if message or any nested message has unknown fields.
 func unknownField(message proto.Message) error {
 	return protorange.Range(message.ProtoReflect(), func(at protopath.Values) error {
 		if m, ok := at.Index(-1).Value.Interface().(protoreflect.Message); ok && len(m.GetUnknown()) > 0 {

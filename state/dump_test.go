@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// A dump is of one index, whatever is applied while it runs.
+// A dump shows one index, even if entries are applied while it runs.
 func TestDumpIsOfOneMoment(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	for i := range 10 {

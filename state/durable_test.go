@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// A peer that is killed keeps the members, whatever else of its pinset was not
-// on the disk yet: it needs their addresses to learn the rest from them.
+// Member changes survive a crash even if other writes do not, because the peer needs their
+// addresses to catch up.
 func TestMembersAreDurableAtOnce(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	p := open(t, mem, "state")

@@ -12,13 +12,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// pinned is the command of a new pin.
+// pinned returns the command for a new pin.
 func pinned(n int) []byte {
 	return state.PinCommand{Pin: testPin(n, testPeer(1)), At: epoch}.Encode()
 }
 
-// mustKnow checks that the pins up to n are there, by every way of asking, and
-// that the next n are not.
+// wantPinned checks through every read method that the first n pins exist and the next n do not.
 func mustKnow(t testing.TB, p *state.Pinset, n int) {
 	t.Helper()
 	cids := make([]cid.Cid, 2*n)
@@ -37,9 +36,8 @@ func mustKnow(t testing.TB, p *state.Pinset, n int) {
 	}
 }
 
-// A new pinset knows from the start which CIDs are not pinned; one that is
-// opened or restored knows nothing until it was surveyed. What it answers is the
-// same.
+// A new pinset has a complete filter; a reopened or restored one has none until it is built. The
+// results are the same.
 func TestSurvey(t *testing.T) {
 	const n = 100
 	fs := vfs.NewMem()
@@ -72,7 +70,7 @@ func TestSurvey(t *testing.T) {
 		mustKnow(t, p, n)
 	}
 	again()
-	for _, command := range []int{1, n} { // one and many in an entry
+	for _, command := range []int{1, n} { // small and large entries
 		for i, result := range apply(t, p, p.Applied()+1, commands[:command]...) {
 			if code(result.Err) != api.CodeConflict {
 				t.Errorf("pin %d, which is there, was pinned as a new one: %+v", i, result)
@@ -94,7 +92,7 @@ func TestSurvey(t *testing.T) {
 	mustKnow(t, p, n)
 }
 
-// Looking up in vain is what makes a survey due.
+// Failed lookups trigger a filter build.
 func TestSurveyIsDue(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
@@ -142,8 +140,7 @@ func TestSurveyIsDue(t *testing.T) {
 	}
 }
 
-// Surveys while pins come, one at a time: none of them is missed, whatever moment
-// of an Apply a survey begins in.
+// A filter built during concurrent Applies misses no pin.
 func TestSurveyDuringApply(t *testing.T) {
 	n := 3000
 	if raced {
@@ -164,7 +161,7 @@ func TestSurveyDuringApply(t *testing.T) {
 		if _, found, err := p.Get(testCid(i)); err != nil || !found {
 			t.Fatalf("pin %d was missed: %v, %v", i, found, err)
 		}
-		if i >= 10 { // a small pinset is surveyed often
+		if i >= 10 { // keep the pinset small, so that builds are frequent
 			apply(t, p, uint64(2*i+2), state.UnpinCommand{Cid: testCid(i - 10), Expect: uint64(2*(i-10) + 1), At: epoch}.Encode())
 		}
 	}

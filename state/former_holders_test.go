@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// The pinset remembers who held a pin last, and why he does not any more, as far as that is
-// known.
+// The pinset records a pin's former holders and, if known, why they lost it.
 func TestFormer(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	agree(t, p)
@@ -62,7 +61,7 @@ func TestFormer(t *testing.T) {
 		t.Errorf("%v, want the last four, %v", who, want)
 	}
 
-	// While a rebalance goes on, who leaves for it is told from who leaves meanwhile.
+	// During a rebalance, its moves are distinguished from unrelated ones.
 	order := api.RebalanceOrder{Since: epoch, Shares: []api.Share{{Peer: testPeer(7)}}}
 	apply(t, p, index, state.SetRebalanceCommand{Rebalance: order}.Encode())
 	index++

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// FuzzApply applies any bytes as a command. It must fail and change nothing, or
-// leave a pinset that can be read, checkpointed and applied to.
+// FuzzApply applies arbitrary bytes as a command. Apply must either fail without changes or leave a
+// pinset that can be read, checkpointed and applied to.
 func FuzzApply(f *testing.F) {
 	for _, commands := range goldenCommands(f) {
 		for _, c := range commands {

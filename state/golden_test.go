@@ -31,8 +31,7 @@ type goldenCommand struct {
 	command command
 }
 
-// goldenCommands has one of everything that a command can carry, for each
-// version of commands.
+// goldenCommands covers every command field, by command version.
 func goldenCommands(t testing.TB) map[string][]goldenCommand {
 	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t)}
 }
@@ -133,7 +132,7 @@ func goldenCommands7(t testing.TB) []goldenCommand {
 	}, pinsSince(t, 7)...)
 }
 
-// pinsSince has one pin for each option that came with a version.
+// pinsSince returns one pin for each option introduced in a version.
 func pinsSince(t testing.TB, version uint32) []goldenCommand {
 	var commands []goldenCommand
 	every := apitest.EveryOption(t)
@@ -198,8 +197,7 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// TestGoldenCommands: what is in the log of a cluster must be read for ever
-// as it was meant. A new version gets a file of its own; the old ones stay.
+// The encoding of logged commands must never change. Each new version gets its own file.
 func TestGoldenCommands(t *testing.T) {
 	for version, commands := range goldenCommands(t) {
 		var text strings.Builder
@@ -210,8 +208,7 @@ func TestGoldenCommands(t *testing.T) {
 	}
 }
 
-// TestGoldenState applies the commands from the file and compares every key
-// and value, and what the commands came to.
+// TestGoldenState applies the golden commands and compares their results and every key and value.
 func TestGoldenState(t *testing.T) {
 	for version := range goldenCommands(t) {
 		t.Run(version, func(t *testing.T) { goldenState(t, version) })
@@ -257,7 +254,7 @@ func goldenState(t *testing.T, version string) {
 		t.Fatal(err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		if it.Key()[0] == layout.PrefixDigest { // in a file of its own: earlier releases write all other keys
+		if it.Key()[0] == layout.PrefixDigest { // in a separate file, because older releases write all other keys
 			golden(t, "digest."+version, fmt.Sprintf("%x\n", it.Value()))
 			continue
 		}
@@ -284,7 +281,7 @@ func goldenPin(p api.Pin) string {
 		p.PinUpdate, p.ShardSize, p.Timestamp.Format(time.RFC3339Nano), p.ExpireAt.Format(time.RFC3339)) + later
 }
 
-// TestNewerFormatIsRefused opens and restores what a newer program wrote.
+// TestNewerFormatIsRefused opens and restores a database in a newer format.
 func TestNewerFormatIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
@@ -320,7 +317,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	}
 }
 
-// TestFolderWithoutCurrentIsRefused: data must not vanish because a file did.
+// A missing CURRENT must not make existing data look like a new pinset.
 func TestFolderWithoutCurrentIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := open(t, fs, "pinset").Close(); err != nil {
@@ -334,8 +331,7 @@ func TestFolderWithoutCurrentIsRefused(t *testing.T) {
 	}
 }
 
-// TestBadCommandsAreFatal: nothing of an entry with one command that cannot be
-// read is applied, and nothing after it.
+// If one command cannot be decoded, neither its entry nor any later one is applied.
 func TestBadCommandsAreFatal(t *testing.T) {
 	good := state.PinCommand{Pin: testPin(1, testPeer(1)), At: epoch}.Encode()
 	for name, bad := range map[string][]byte{
@@ -364,10 +360,10 @@ func TestBadCommandsAreFatal(t *testing.T) {
 	}
 }
 
-// asVersion1 is a command that says to be of the first version.
+// asVersion1 relabels a command as version 1.
 func asVersion1(command []byte) []byte { return append([]byte{0x08, 1}, command[2:]...) }
 
-// TestWhatNobodyCanMeanIsRefused: a fault of one peer must not stop them all.
+// An invalid command is rejected and not fatal, so one faulty peer cannot stop all others.
 func TestWhatNobodyCanMeanIsRefused(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	undefined, badPeer := testPin(1, testPeer(1)), testPin(1, peer.ID("x"))

@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// INV-HASH covers all that the log made of the pinset: whatever a command
-// changes, the hash tells.
+// Every change to a member changes the hash (INV-HASH).
 func TestHashCoversMembers(t *testing.T) {
 	member := testMember(1)
 	member.CommandVersion = 1

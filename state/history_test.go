@@ -33,8 +33,7 @@ func (e entry) encode() [][]byte {
 	return out
 }
 
-// drawEntry makes an entry of few CIDs, peers, tokens and request ids, so that
-// they meet.
+// drawEntry draws an entry from few CIDs, peers, tokens and request IDs, so that they collide.
 func drawEntry(t *rapid.T, m *model, index uint64) entry {
 	e := entry{index: index}
 	for range rapid.IntRange(0, 6).Draw(t, "commands") {
@@ -201,15 +200,14 @@ func modelAt(log []entry, index uint64) *model {
 	return m
 }
 
-// world is a pinset on a disk that can lose what was not synced, with the log
-// that it was made of.
+// world is a pinset on a crashable file system, with the log that produced it.
 type world struct {
 	fs      *vfs.MemFS
 	p       *state.Pinset
 	m       *model
 	log     []entry
 	saved   []uint64 // applied index of each checkpoint
-	durable uint64   // no crash may go back behind this
+	durable uint64   // minimum applied index after a crash
 	rng     *rand.Rand
 }
 
@@ -229,8 +227,7 @@ func (w *world) close(t testingT) {
 	}
 }
 
-// replay applies what the pinset does not have yet, after checking that it is
-// at an earlier moment of the same history.
+// replay checks that the pinset matches the model at its index, then applies the rest of the log.
 func (w *world) replay(t testingT) {
 	t.Helper()
 	m := modelAt(w.log, w.p.Applied())
@@ -332,7 +329,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// open2 is a second peer that applies the whole log at once.
+// openReplica returns a second pinset that has applied the complete log.
 func open2(t testingT, log []entry) *state.Pinset {
 	p, err := state.Open(vfs.NewMem(), "other")
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// A pin is given to members only, whoever was one when that was decided. It may
-// keep a holder that has left, until repair moves it. In a cluster of version 1 all
-// is as it was.
+// A pin can only be allocated to current members, but may keep a removed holder until repair moves
+// it. Version 1 has no such check.
 func TestPinsAreGivenToMembers(t *testing.T) {
 	give := func(n int, expect uint64, holders ...int) []byte {
 		pin := testPin(n)
@@ -25,7 +24,7 @@ func TestPinsAreGivenToMembers(t *testing.T) {
 	if result := apply(t, old, 1, give(1, 0, 7))[0]; result.Err != nil {
 		t.Errorf("version 1: %v", result.Err)
 	}
-	alone := open(t, vfs.NewMem(), "pinset") // of a peer that has not run yet
+	alone := open(t, vfs.NewMem(), "pinset") // has no members yet
 	for i, command := range [][]byte{state.RaiseVersionCommand{Version: 2}.Encode(), give(1, 0, 7)} {
 		if result := apply(t, alone, uint64(i+1), command)[0]; result.Err != nil {
 			t.Errorf("without members: %v", result.Err)

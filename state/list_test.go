@@ -17,9 +17,9 @@ import (
 )
 
 var (
-	long = strings.Repeat("long name ", 6) // longer than what its key holds
+	long = strings.Repeat("long name ", 6) // longer than layout.NameBytes
 
-	// modelNames and modelTexts are such that careless keys would mix them up.
+	// modelNames and modelTexts would collide in keys without proper escaping.
 	modelNames = []string{"", "a", "ab", "a\x00", "a\x00\x01", "a\x01", "a\x01\x03", "\x00", "\xff", "\xff\xff",
 		long, long + "1", long + "12", long[:48], long[:49]}
 	modelTexts = []string{"", "=", "a=", "=a", "a", "a\x00", "\x00a", "\xff", "\x01\x61", strings.Repeat("b", 200)}
@@ -51,8 +51,7 @@ func modelFilters() []api.PinFilter {
 	)
 }
 
-// compareFilter checks a listing, whole and in pages of two, and its count
-// against the pins in their order.
+// compareFilter checks a listing, unpaged and in pages of two, and its count against the sorted pins.
 func compareFilter(t testingT, p *state.Pinset, order []api.Pin, filter api.PinFilter) {
 	t.Helper()
 	var want, got, paged []string
@@ -92,7 +91,7 @@ func compareFilter(t testingT, p *state.Pinset, order []api.Pin, filter api.PinF
 	}
 }
 
-// compareNewest checks the list from the latest on, whole and its beginning.
+// compareNewest checks Newest, with and without a limit.
 func compareNewest(t testingT, p *state.Pinset, order []api.Pin, filter api.PinFilter) {
 	t.Helper()
 	var want []api.Pin
@@ -123,7 +122,7 @@ func compareNewest(t testingT, p *state.Pinset, order []api.Pin, filter api.PinF
 	}
 }
 
-// compareWanting checks the list of pins that could have more replicas.
+// compareWanting checks WantingReplicas.
 func compareWanting(t testingT, p *state.Pinset, order []api.Pin) {
 	t.Helper()
 	for peers := range 5 {
@@ -147,7 +146,7 @@ func compareWanting(t testingT, p *state.Pinset, order []api.Pin) {
 	}
 }
 
-// checkClean expects nothing to be wrong.
+// checkClean expects Check to report no problems.
 func checkClean(t testingT, p *state.Pinset) {
 	t.Helper()
 	checked, err := p.Check(noContext(), func(problem string) { t.Fatalf("check: %s", problem) })
@@ -156,8 +155,7 @@ func checkClean(t testingT, p *state.Pinset) {
 	}
 }
 
-// TestManyPins selects of so many pins that ranges are too large to be sorted
-// in memory.
+// TestManyPins uses ranges that are too large to sort in memory.
 func TestManyPins(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	p.SetNarrow(100)
@@ -214,7 +212,7 @@ func TestManyPins(t *testing.T) {
 	checkClean(t, p)
 }
 
-// TestSelectionsEndWithTheirReader: also where nothing is selected.
+// A listing stops with its context, even if no pin matches.
 func TestSelectionsEndWithTheirReader(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	shard := testPin(1, testPeer(1))

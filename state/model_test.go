@@ -12,18 +12,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// command is what every command of the package can do.
+// command is implemented by all command types.
 type command interface{ Encode() []byte }
 
-// model is the pinset in maps, without indexes, files or encodings.
+// model is a reference implementation of the pinset in plain maps.
 type model struct {
 	pins     map[api.Cid]api.Pin
 	requests map[string]answer
-	asked    map[string]string // request id → what was asked under it
+	asked    map[string]string // request ID → the request made with it
 	members  map[peer.ID]api.Member
 	tokens   map[[32]byte]modelToken
 	cluster  string
-	agreed   bool // on the newest commands
+	agreed   bool // the newest command version is enabled
 	changes  []api.Change
 }
 

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// The log and the pinset keep every option, also through a start, and the hash
-// tells each of them. A cluster that has not agreed on the version that an option
-// came with never sees it in a command of the first.
+// Every pin option survives the log and a restart, and affects the hash. A newer option is never
+// encoded in a version 1 command.
 func TestEveryOptionIsKept(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
@@ -44,7 +43,7 @@ func TestEveryOptionIsKept(t *testing.T) {
 	}
 	before := hashOf(plain)
 	for _, option := range api.Options {
-		if one := plain; option.Key != "user_allocations" { // a wish of one request
+		if one := plain; option.Key != "user_allocations" { // applies to one request only
 			option.Copy(&one.PinOptions, &every)
 			if hashOf(one) == before {
 				t.Errorf("INV-HASH: %s makes no difference", option.Key)

@@ -34,7 +34,7 @@ func TestGetMany(t *testing.T) {
 		}
 		assertPin(t, pins[i], want)
 	}
-	few := slices.Clone(pins[95:100]) // of other pins
+	few := slices.Clone(pins[95:100]) // prefilled with other pins
 	if err := p.GetMany(cids[:5], few); err != nil {
 		t.Fatal(err)
 	}
@@ -46,8 +46,7 @@ func TestGetMany(t *testing.T) {
 	}
 }
 
-// More pins than are kept in memory, written, changed and removed: GetMany
-// returns what Get does, and so it is after a restart.
+// GetMany agrees with Get when more pins change than the cache holds, also after a restart.
 func TestGetManyBeyondMemory(t *testing.T) {
 	const pins = 20_000
 	fs := vfs.NewMem()
@@ -115,8 +114,8 @@ func TestGetManyBeyondMemory(t *testing.T) {
 	check()
 }
 
-// Whoever follows the changes reads each one as it became, be it that he looks while an
-// entry is being applied: he would never hear of it again.
+// A change must not appear in the feed before reads return its new value, or a follower would miss
+// it for good.
 func TestChangesAreNotToldBeforeTheyAreRead(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	pin := func(name string, expect uint64) []byte {

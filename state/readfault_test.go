@@ -18,11 +18,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// faultyPins is how many pins the pinsets of these tests have: enough for tables
-// of many blocks.
+// faultyPins is enough pins for tables of many blocks.
 const faultyPins = 240
 
-// readBase makes a pinset of tables and a log, and returns its hash at each index.
+// readBase creates a pinset with tables and a WAL, and returns its hash at each index.
 func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
@@ -58,7 +57,7 @@ func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 	if err := p.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for n := range 3 { // in the log alone
+	for n := range 3 { // only in the WAL
 		next(faultyPin(faultyPins+n, dice).Encode())
 	}
 	if err := p.Close(); err != nil {
@@ -69,7 +68,7 @@ func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 
 func faultyPin(n int, dice *rand.Rand) state.PinCommand {
 	pin := testPin(n, testPeer(n%3+1))
-	junk := make([]byte, 120) // that no compression makes smaller
+	junk := make([]byte, 120) // incompressible
 	for i := range junk {
 		junk[i] = byte('0' + dice.IntN(75))
 	}
@@ -86,7 +85,7 @@ func cloneOf(fs *vfs.MemFS) *vfs.MemFS {
 	return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 }
 
-// collect is what a listing gives, in words.
+// collect formats the result of a listing.
 func collect(pins func(func(api.Pin, error) bool)) (string, error) {
 	var out strings.Builder
 	for pin, err := range pins {
@@ -106,7 +105,7 @@ func someCids() []cid.Cid {
 	return cids
 }
 
-// readers are all ways to read a pinset.
+// readers covers all ways to read a pinset.
 var readers = map[string]func(*state.Pinset) (string, error){
 	"get": func(p *state.Pinset) (string, error) {
 		var out strings.Builder
@@ -185,9 +184,8 @@ var readers = map[string]func(*state.Pinset) (string, error){
 	},
 }
 
-// eachFault does something once for every read that it has, for each kind of
-// fault, and stops when the plan finds no read to spoil any more. Of the reads
-// after the first few, which are all alike, each kind spoils others.
+// eachFault calls try for each kind of fault and each read position, until the fault is not
+// reached. After the first few reads, which are similar, each kind samples different positions.
 func eachFault(t *testing.T, lasting bool, try func(t *testing.T, plan faultfs.Plan) (reached bool)) {
 	for _, kind := range faultfs.Kinds {
 		for n := 0; ; n++ {
@@ -204,8 +202,8 @@ func eachFault(t *testing.T, lasting bool, try func(t *testing.T, plan faultfs.P
 	}
 }
 
-// Whatever goes wrong in reading, what a pinset tells is right or an error, and
-// a fault that passes is forgotten.
+// Under any read fault a read returns correct data or an error, and a transient fault has no
+// lasting effect.
 func TestReadFaults(t *testing.T) {
 	base, _ := readBase(t)
 	p, err := state.Open(cloneOf(base), "pinset")
@@ -256,8 +254,8 @@ func TestReadFaults(t *testing.T) {
 	}
 }
 
-// A pinset that is opened over a disk with faults is what it was at some index,
-// whole, or is not opened; and is there when the fault is gone.
+// Under read faults Open either fails or yields a consistent pinset at some index, and it succeeds
+// once the fault is gone.
 func TestReadFaultsAtOpen(t *testing.T) {
 	base, hashes := readBase(t)
 	last := uint64(len(hashes) - 1)
@@ -282,8 +280,7 @@ func TestReadFaultsAtOpen(t *testing.T) {
 				t.Errorf("read %d with %s: not opened when the fault is gone: %v", plan.After, plan.Kind, err)
 				return hits > 0
 			}
-			// What was opened without its log's end is at an earlier index, and the
-			// log of the cluster goes on from there.
+			// If the end of the WAL was lost, the pinset is at an earlier index and the Raft log fills the gap.
 			if got, index, err := p.Hash(); err != nil || got != hashes[index] || !opened && index != last {
 				t.Errorf("read %d with %s: at index %d of %d after the fault is gone: %v", plan.After, plan.Kind, index, last, err)
 			}
@@ -292,12 +289,12 @@ func TestReadFaultsAtOpen(t *testing.T) {
 	}
 }
 
-// An entry is applied as everywhere else, or not at all.
+// Under read faults an entry is applied correctly or not at all.
 func TestReadFaultsInApply(t *testing.T) {
 	base, _ := readBase(t)
 	dice := rand.New(rand.NewPCG(5, 5))
 	var commands [][]byte
-	for n := 0; n < faultyPins; n += 8 { // repeats, changes on no ground, unpins, new pins
+	for n := 0; n < faultyPins; n += 8 { // retries, conflicts, unpins and new pins
 		commands = append(commands, faultyPin(n, dice).Encode(),
 			state.PinCommand{Pin: testPin(n+1, testPeer(1)), At: epoch}.Encode(),
 			state.UnpinCommand{Cid: testCid(n + 2), Expect: 1 << 40, At: epoch}.Encode(),
@@ -357,8 +354,7 @@ func TestReadFaultsInApply(t *testing.T) {
 	})
 }
 
-// A checkpoint is the pinset that was, or is none; and a pinset that a damaged
-// one shall replace stays.
+// Under read faults a checkpoint is correct or fails, and restoring a corrupt one keeps the old pinset.
 func TestReadFaultsInCheckpoint(t *testing.T) {
 	base, _ := readBase(t)
 	p, err := state.Open(base, "pinset")
@@ -406,7 +402,7 @@ func TestReadFaultsInCheckpoint(t *testing.T) {
 			if other, err = state.Open(fs, "other"); err != nil {
 				t.Fatalf("read %d with %s: opened again: %v", plan.After, plan.Kind, err)
 			}
-			// After an error in the last step of all it may be either.
+			// An error in the last step may leave either state.
 			if got := mustHash(t, other); got != want && (failed == nil || got != hash) {
 				t.Errorf("read %d with %s: another pinset after the next start", plan.After, plan.Kind)
 			}
@@ -441,7 +437,7 @@ func TestReadFaultsInCheckpoint(t *testing.T) {
 	})
 }
 
-// lists are the listings of a pinset.
+// lists returns every kind of listing.
 func lists(p *state.Pinset) []iter.Seq2[api.Pin, error] {
 	return []iter.Seq2[api.Pin, error]{p.Pins(api.PinFilter{}), p.Pins(api.PinFilter{Name: "pin 3", Peer: testPeer(1)}),
 		p.Newest(context.Background(), api.PinFilter{}), p.WantingReplicas(3)}

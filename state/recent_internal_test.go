@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// The pins that changed last are kept in memory by number and by bytes: large
-// ones do not take more than small ones. Of each the last value counts.
+// The cache is bounded by count and by bytes, and holds the latest value of each pin.
 func TestRecentIsBounded(t *testing.T) {
 	r := newRecent()
 	large := make([]byte, 20<<10)

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// TestPage holds the commands of docs/reference/protocols.md to those that the log can
-// hold.
+// TestPage checks that docs/reference/protocols.md lists the log's commands.
 func TestPage(t *testing.T) {
 	commands, messages := refdoc.Comments(t, "."), refdoc.Comments(t, "statepb")
 	var rows [][]string

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// TestReusableToken shows that a deployment's token admits peer after peer, and
-// that a peer may ask again.
+// A reusable token admits any number of peers, and a peer may retry.
 func TestReusableToken(t *testing.T) {
 	fs := vfs.NewMem()
 	p, err := state.Open(fs, "state")

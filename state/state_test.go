@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// epoch is the time at which the tests take place.
+// epoch is the fixed time of the tests.
 var epoch = time.Date(2026, 11, 21, 10, 0, 0, 0, time.UTC)
 
 func testCid(n int) cid.Cid {
@@ -339,7 +339,7 @@ func TestChanges(t *testing.T) {
 	if _, ok := p.Changes(7); ok {
 		t.Error("changes since an index that is not there yet")
 	}
-	// What was applied before is skipped, and wakes nobody.
+	// An entry that was already applied is skipped and does not signal Changed.
 	changed = p.Changed()
 	if got := apply(t, p, 6, state.UnpinCommand{Cid: testCid(2), At: epoch}.Encode()); got[0].Err != nil || got[0].Index != 0 {
 		t.Errorf("replayed: %+v", got)
@@ -399,7 +399,7 @@ func TestCheckpointAndRestore(t *testing.T) {
 	}
 }
 
-// firstExpired lists some of the pins whose time is over.
+// firstExpired returns up to limit expired pins.
 func firstExpired(p *state.Pinset, now time.Time, limit int) (pins []api.Pin, err error) {
 	err = p.Expired(now, func(pin api.Pin) bool {
 		pins = append(pins, pin)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// newer is a command as the next version of this program would write it.
+// newer encodes a command with the next command version.
 func newer(t *testing.T, c command) []byte {
 	t.Helper()
 	var decoded statepb.Command
@@ -39,8 +39,8 @@ func openNewer(t *testing.T, fs vfs.FS) *state.Pinset {
 	return p
 }
 
-// Peers of two versions share a log: newer commands come in when all know them,
-// and from then on who does not know them stays outside.
+// A newer command version is enabled only when all members support it, and older peers are rejected
+// from then on.
 func TestNewerCommandsNeedEverybody(t *testing.T) {
 	next := state.CommandVersion + 1
 	member := func(n int, version uint32) api.Member {
@@ -92,7 +92,7 @@ func TestNewerCommandsNeedEverybody(t *testing.T) {
 	}
 }
 
-// A newer command that nobody agreed on ends the peer, on every version.
+// A command of a version that is not enabled is fatal on every release.
 func TestNewerCommandBeforeItsTime(t *testing.T) {
 	for _, p := range []*state.Pinset{openNewer(t, vfs.NewMem()), open(t, vfs.NewMem(), "pinset")} {
 		if _, err := p.Apply(1, [][]byte{newer(t, state.RemoveMemberCommand{ID: testPeer(1)})}); err == nil {
@@ -101,7 +101,7 @@ func TestNewerCommandBeforeItsTime(t *testing.T) {
 	}
 }
 
-// A peer that is announced after it was removed stays removed.
+// A late update of a removed member does not add it again.
 func TestAnnouncementOfRemovedMember(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	results := apply(t, p, 1,
@@ -118,8 +118,7 @@ func TestAnnouncementOfRemovedMember(t *testing.T) {
 	}
 }
 
-// What only a later version can say is an unknown field to programs of the
-// first, which end at it. This one has to do the same, though it could read it.
+// A newer field in a version 1 command is fatal on old releases, so it must be fatal here too.
 func TestNewerFieldsInOldCommands(t *testing.T) {
 	draining := &statepb.Member{Id: []byte(testPeer(1)), Draining: true}
 	pin := func(p *statepb.Pin) *statepb.Command {
@@ -150,7 +149,7 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 	}
 }
 
-// needs is the version that brought a field.
+// versionOf returns the command version that introduced a field.
 func needs(field string) uint32 {
 	if field == "micros" {
 		return 5
@@ -158,7 +157,7 @@ func needs(field string) uint32 {
 	return 2
 }
 
-// agree begins a cluster that uses the newest commands, at log index 1.
+// enableNewest initializes a cluster with the newest command version at log index 1.
 func agree(t *testing.T, p *state.Pinset) {
 	t.Helper()
 	founder := testMember(1)
@@ -170,8 +169,7 @@ func agree(t *testing.T, p *state.Pinset) {
 	}
 }
 
-// A member drains until an operator says otherwise, whatever it announces of
-// itself, also after a start; one that was removed and joins again does not.
+// Draining survives member updates and restarts, but not removal and rejoining.
 func TestDraining(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
@@ -203,8 +201,8 @@ func TestDraining(t *testing.T) {
 	}
 }
 
-// Maintenance, a rebalance and a policy last until their commands say otherwise: also after a
-// start, and whatever a member announces of itself.
+// Maintenance, rebalances and policies survive restarts and member updates, and end only with their
+// own commands.
 func TestOrders(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")

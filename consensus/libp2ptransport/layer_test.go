@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
 )
 
-// counterMachine counts commands; its checkpoints are never asked for.
+// counterMachine counts commands and does not support checkpoints.
 type counterMachine struct {
 	mu    sync.Mutex
 	index uint64
@@ -55,8 +55,8 @@ func newHost(t *testing.T) host.Host {
 	return h
 }
 
-// Three peers over real streams elect, agree, and elect again when the leader
-// goes; a host that is not allowed gets nowhere.
+// Three peers on real streams elect a leader, replicate, and fail over. A host that is not allowed
+// is rejected.
 func TestClusterOverLibp2p(t *testing.T) {
 	var hosts []host.Host
 	var ids []peer.ID

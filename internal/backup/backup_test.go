@@ -42,7 +42,7 @@ func testPeer(i int) peer.ID { return peer.ID(hashOf("peer", i)) }
 
 func testCid(i int) api.Cid { return api.NewCid(cid.NewCidV1(cid.Raw, hashOf("cid", i))) }
 
-// testPins have one of everything that an export can carry.
+// testPins returns pins that cover every exported field.
 func testPins() []api.Pin {
 	small := func(i int) api.Pin {
 		return api.Pin{Cid: testCid(i), Type: api.TypeData, MaxDepth: -1, Timestamp: epoch, Allocations: []peer.ID{testPeer(1), testPeer(2)},
@@ -82,8 +82,7 @@ func read(in []byte, rules backup.Rules) ([]api.Pin, backup.Summary, error) {
 	return pins, summary, err
 }
 
-// What we export today is what the golden file says, and the file, which may
-// be years old by then, is read as it was meant.
+// The current export matches the golden file, and old golden files stay readable.
 func TestGoldenExport(t *testing.T) {
 	const path = "testdata/export.v2.ndjson"
 	got := export(t, testPins())
@@ -114,8 +113,8 @@ func TestGoldenExport(t *testing.T) {
 	}
 }
 
-// testdata/ipfs-cluster-1.1.6.ndjson was written by hand in the shape of the
-// incumbent's `state export`: every kind of pin, with its empty values.
+// testdata/ipfs-cluster-1.1.6.ndjson imitates IPFS Cluster's "state export": every kind of pin,
+// with its empty values.
 func TestIncumbentExport(t *testing.T) {
 	data, err := os.ReadFile("testdata/ipfs-cluster-1.1.6.ndjson")
 	if err != nil {
@@ -215,8 +214,7 @@ func TestLaterVersionsAreReadAsFarAsKnown(t *testing.T) {
 	}
 }
 
-// A pin of some levels is one here, too, whichever way it is written. Of one that is none here
-// nothing is lost.
+// A depth-limited pin keeps its depth in either notation. An unsupported depth becomes recursive.
 func TestDepthIsKept(t *testing.T) {
 	for rest, want := range map[string]api.PinMode{`"max_depth":3`: "recursive-3", `"max_depth":3,"mode":"recursive"`: "recursive-3", `"mode":"direct","max_depth":1`: "recursive-1",
 		`"max_depth":3,"mode":"recursive-3"`: "recursive-3", `"max_depth":-2`: api.ModeRecursive, `"max_depth":65`: api.ModeRecursive} {
@@ -235,7 +233,7 @@ func TestChangesAreChecked(t *testing.T) {
 	}
 }
 
-// A compressed file that was cut off or changed is refused, wherever.
+// A truncated or modified compressed file is rejected.
 func TestDamagedFilesAreRefused(t *testing.T) {
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
@@ -254,13 +252,13 @@ func TestDamagedFilesAreRefused(t *testing.T) {
 			t.Fatalf("cut off after %d bytes: %v", n, err)
 		}
 	}
-	whole[len(whole)-6] ^= 1 // of the checksum
+	whole[len(whole)-6] ^= 1 // in the checksum
 	if _, _, err := read(whole, backup.Rules{}); !errors.Is(err, api.ErrInvalid) {
 		t.Errorf("with another checksum: %v", err)
 	}
 }
 
-// No single bit that a disk reads wrong makes other pins of a compressed file.
+// No single flipped bit in a compressed file yields different pins.
 func TestEveryBitOfACompressedFile(t *testing.T) {
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
@@ -283,8 +281,7 @@ func TestEveryBitOfACompressedFile(t *testing.T) {
 	}
 }
 
-// Whatever write fails, and whenever the power does, the name holds the old
-// file or the new one.
+// After a failure or crash at any write, the path holds the old or the new file.
 func TestWriteFileIsAllOrNothing(t *testing.T) {
 	for _, name := range []string{"folder/pins", "folder/pins.gz"} {
 		for at, done := 0, false; !done; at++ {
@@ -335,9 +332,8 @@ func TestWriteFileIsAllOrNothing(t *testing.T) {
 	}
 }
 
-// An export is read however its JSON is laid out: as it is written, as
-// 'cluster-ctl --enc json pin ls' prints it, as one array, in one line. Bad
-// entries spoil no other, and an array that was cut off is noticed.
+// Any JSON layout is accepted: an export, the output of 'cluster-ctl --enc json pin ls', an array,
+// or a single line. A bad entry does not affect others, and a truncated array is detected.
 func TestEveryLayoutOfJSON(t *testing.T) {
 	pins := testPins()
 	lines := export(t, pins)
@@ -389,20 +385,19 @@ func TestEveryLayoutOfJSON(t *testing.T) {
 	}
 }
 
-// An export that was cut off is refused wherever it was cut, also at the end of
-// a line, unless it is meant to be a part; so is one from which lines are missing.
+// An export that is truncated anywhere or lacks lines is rejected, unless Rules.Part is set.
 func TestCutExportIsRefused(t *testing.T) {
 	whole := export(t, testPins())
 	lines := bytes.SplitAfter(whole, []byte("\n"))[:3]
 	join := func(lines ...[]byte) []byte { return bytes.Join(lines, nil) }
 	mark := []byte(`{"end":true}` + "\n")
 	failed := []byte(`{"end":true,"error":{"code":500,"message":"it broke","reason":"internal"}}` + "\n")
-	foreign := bytes.ReplaceAll(lines[0], []byte(`,"export_begins":true`), nil) // as the incumbent writes it
+	foreign := bytes.ReplaceAll(lines[0], []byte(`,"export_begins":true`), nil) // as IPFS Cluster writes it
 	for name, test := range map[string]struct {
 		data []byte
 		pins int    // without --part
 		part int    // with it
-		want string // of the error; "": none
+		want string // substring of the error, or "" for success
 	}{
 		"whole":                       {whole, 3, 3, ""},
 		"nothing":                     {nil, 0, 0, ""},
@@ -434,7 +429,7 @@ func TestCutExportIsRefused(t *testing.T) {
 	}
 }
 
-// What cannot be a pin is handed on as it came, and what is no object is not.
+// Skip receives objects that are not valid pins, but not invalid JSON.
 func TestSkipped(t *testing.T) {
 	lines := bytes.SplitAfter(export(t, testPins()), []byte("\n"))[:3]
 	long := fmt.Sprintf(`{"cid":%q, "name":%q}`, testCid(7), strings.Repeat("x", api.MaxNameBytes+1))
@@ -461,8 +456,7 @@ func TestSkipped(t *testing.T) {
 	}
 }
 
-// What a Read has found plain is handed on by the next without a look into it. What is
-// another then ends it.
+// A second Read does not parse plain entries again, and fails if an entry has changed.
 func TestReadAgain(t *testing.T) {
 	in := export(t, testPins())
 	for _, rules := range []backup.Rules{{}, {Change: func(*api.Pin) {}}} {
@@ -490,7 +484,7 @@ func TestReadAgain(t *testing.T) {
 		for line := range len(first) {
 			at := bytes.Index(in, first[line].Text) + len(`{"replication_factor_min":`)
 			changed := bytes.Clone(in)
-			changed[at] ^= 1 // a digit stays one
+			changed[at] ^= 1 // still a digit
 			if _, err := backup.Read(bytes.NewReader(changed), rules, func(backup.Entry) error { return nil }); err == nil {
 				t.Errorf("line %d may be %s", line+1, changed[at-10:at+10])
 			}
@@ -498,8 +492,8 @@ func TestReadAgain(t *testing.T) {
 	}
 }
 
-// What was cut into shards is kept whole, also when its line is read again and says less than
-// ipfs-cluster does.
+// Sharded content is unsharded in the second read too, even if its line has fewer fields than IPFS
+// Cluster writes.
 func TestShardsAreReadAgain(t *testing.T) {
 	in := []byte(`{"cid":"QmWATWQ7fVPP2EFGu71UkfnqhYXDYH566qy47CnJDgvs8u","type":"meta-pin","max_depth":0}` + "\n")
 	rules := backup.Rules{Whole: true, Memory: backup.NewMemory()}

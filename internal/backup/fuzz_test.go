@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// FuzzRead reads any bytes as an export. What is accepted passes every check,
-// and is written and read again as the same pins.
+// FuzzRead checks that accepted pins are valid and survive a round trip.
 func FuzzRead(f *testing.F) {
 	for _, path := range []string{"testdata/export.v1.ndjson", "testdata/ipfs-cluster-1.1.6.ndjson"} {
 		data, err := os.ReadFile(path)
@@ -51,8 +50,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// comparable leaves out what an export does not keep apart: nothing and an
-// empty list, a zone, a revision.
+// comparable normalizes what an export does not preserve: nil versus empty lists, time zones and revisions.
 func comparable(pin api.Pin) api.Pin {
 	pin.Revision = 0
 	pin.Timestamp, pin.ExpireAt = pin.Timestamp.UTC(), pin.ExpireAt.UTC()

@@ -22,14 +22,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// fakeSource is a pinset of some test pins; every change takes one log index.
+// fakeSource is a pinset of test pins. Every change takes one log index.
 type fakeSource struct {
 	mu      sync.Mutex
 	pins    int
 	index   uint64
 	changed uint64 // index of the last change
 	cluster string
-	hold    chan struct{} // if set, a dump ends when it is closed
+	hold    chan struct{} // if set, Dump blocks until it is closed
 }
 
 func (s *fakeSource) set(pins int) {
@@ -39,7 +39,7 @@ func (s *fakeSource) set(pins int) {
 	s.pins, s.changed = pins, s.index
 }
 
-// idle is an entry that changes no pin.
+// idle applies an entry that changes no pin.
 func (s *fakeSource) idle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +80,7 @@ func (s *fakeSource) Dump(begin func(uint64) error, each func(api.Pin) error) er
 	return nil
 }
 
-// keeping runs a keeper until the returned function is called.
+// runKeeper runs a Keeper until stop is called.
 func keeping(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop func()) {
 	t.Helper()
 	k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: time.Hour, Keep: 3}, source, fs,
@@ -99,14 +99,14 @@ func keeping(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop
 	}
 }
 
-// kept reads the backups: how many pins each holds, oldest first.
+// readBackups returns the names and pin counts of the backups, oldest first.
 func kept(t *testing.T, fs vfs.FS) (names []string, pins []int) {
 	t.Helper()
 	names, err := fs.List("backups")
 	if err != nil {
 		t.Fatal(err)
 	}
-	slices.Sort(names) // which is the order of time
+	slices.Sort(names) // names sort by time
 	for _, name := range names {
 		file, err := fs.Open("backups/" + name)
 		if err != nil {
@@ -149,7 +149,7 @@ func TestBackupsByTheClock(t *testing.T) {
 		source.set(1)
 		stop := keeping(t, fs, source, io.Discard)
 		synctest.Wait()
-		wantPins(t, fs, 1) // the first at once
+		wantPins(t, fs, 1) // the first is immediate
 		source.idle()
 		advance(90 * time.Minute)
 		wantPins(t, fs, 1) // nothing has changed
@@ -161,7 +161,7 @@ func TestBackupsByTheClock(t *testing.T) {
 		source.set(3)
 		stop = keeping(t, fs, source, io.Discard)
 		advance(time.Minute)
-		wantPins(t, fs, 1, 2) // a restart makes none before its time
+		wantPins(t, fs, 1, 2) // a restart does not make one early
 		advance(time.Hour)
 		wantPins(t, fs, 1, 2, 3)
 		source.set(4)
@@ -173,7 +173,7 @@ func TestBackupsByTheClock(t *testing.T) {
 		if want := "pins-01234567-20000101T040000Z-5-4.ndjson.gz"; names[2] != want {
 			t.Errorf("named %s, want %s", names[2], want)
 		}
-		// Another cluster in the same folder, with a higher index, is another matter.
+		// The backups of another cluster in the same directory are ignored, even with a higher index.
 		other := &fakeSource{cluster: "fedcba9876543210", index: 1}
 		other.set(9)
 		stop = keeping(t, fs, other, io.Discard)
@@ -212,7 +212,7 @@ func TestBackupWaitsForThePinsetToCatchUp(t *testing.T) {
 	})
 }
 
-// A peer that has just begun or joined has its first backup soon after.
+// A new peer makes its first backup soon after it bootstraps or joins.
 func TestFirstBackupWaitsForTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{}
@@ -231,7 +231,7 @@ func TestFirstBackupWaitsForTheCluster(t *testing.T) {
 	})
 }
 
-// A disk that is full for a while costs backups, and none that is there.
+// A full disk makes new backups fail but loses no existing one.
 func TestBackupsOnAFailingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
@@ -256,7 +256,7 @@ func TestBackupsOnAFailingDisk(t *testing.T) {
 		advance(3 * time.Hour)
 		wantPins(t, mem, 2, 3, 4)
 		full.Store(false)
-		advance(11 * time.Minute) // tried again sooner than the interval
+		advance(11 * time.Minute) // retried before the interval ends
 		wantPins(t, mem, 3, 4, 5)
 		stop()
 		if !strings.Contains(log.String(), "no space left on device") || !strings.Contains(log.String(), "level=ERROR") {
@@ -265,8 +265,8 @@ func TestBackupsOnAFailingDisk(t *testing.T) {
 	})
 }
 
-// Who asks is told of the first failure of a row, the last error, and the last
-// backup that was good, also of one from before this start.
+// The report has the time of the first consecutive failure, the latest error, and the last good
+// backup, even one from before a restart.
 func TestReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
@@ -307,8 +307,7 @@ func TestReport(t *testing.T) {
 	})
 }
 
-// A backup that was damaged where it lies is not taken for a copy of now, and
-// one that is not read back whole removes nothing.
+// A corrupt backup is not treated as current, so a new one is written.
 func TestDamagedBackupIsMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
@@ -332,7 +331,7 @@ func TestDamagedBackupIsMadeAgain(t *testing.T) {
 	})
 }
 
-// Nothing is removed unless the newest backup was read back whole.
+// Nothing is pruned unless the newest backup passes verification.
 func TestUnreadableBackupRemovesNothing(t *testing.T) {
 	mem, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 	var broken atomic.Bool
@@ -372,7 +371,7 @@ func TestKeeperConfigIsChecked(t *testing.T) {
 	}
 }
 
-// A disk that does not answer lets a backup neither succeed nor fail.
+// A backup that hangs on an unresponsive disk is reported.
 func TestReportOfHangingBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := &fakeSource{cluster: "0123456789abcdef", hold: make(chan struct{})}
@@ -405,8 +404,7 @@ func TestReportOfHangingBackup(t *testing.T) {
 	})
 }
 
-// A file from the future, which a clock that was wrong has left, does not stop
-// the backups until that day.
+// A file dated in the future does not suspend backups.
 func TestBackupFromTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "c"}
@@ -434,8 +432,8 @@ func TestBackupFromTheFuture(t *testing.T) {
 	})
 }
 
-// A peer whose pinset has fallen behind goes on with backups, and keeps the one that it cannot
-// make again until it has caught up.
+// A peer with a stale pinset keeps making backups, but does not prune the backup with the highest
+// index until it has caught up.
 func TestBackupOfAnOldPinset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "c", index: 10}

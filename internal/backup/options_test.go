@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// An export holds every option, and an import knows each.
+// Every pin option survives export and import.
 func TestEveryOptionIsExported(t *testing.T) {
 	want := apitest.EveryOption(t)
 	cid, err := api.DecodeCid("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy")

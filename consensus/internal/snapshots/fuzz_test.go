@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// FuzzStream unpacks any bytes as a snapshot, in pieces of any size. Nothing
-// leaves the folder, and what is accepted is on the disk as the header says.
+// FuzzStream unpacks arbitrary bytes in pieces of any size. Nothing is written outside the
+// directory, and an accepted snapshot matches its header.
 func FuzzStream(f *testing.F) {
 	fs := vfs.NewMem()
 	s := openSnapshots(f, fs)
@@ -64,8 +64,7 @@ func FuzzStream(f *testing.F) {
 	})
 }
 
-// testdata/snapshot.v1 is what a leader of version 0.1 sends. It must be taken
-// in for ever.
+// testdata/snapshot.v1 is a stream from release 0.1. It must stay readable forever.
 func TestGoldenStream(t *testing.T) {
 	const path = "testdata/snapshot.v1"
 	want := goldenPinset(t, vfs.NewMem(), "pinset")
@@ -94,7 +93,7 @@ func TestGoldenStream(t *testing.T) {
 	if hashOf(t, got) != hashOf(t, want) || got.Applied() != want.Applied() {
 		t.Error("the pinset of the old snapshot is another one")
 	}
-	// The next version says so, and so does this one of it.
+	// A newer stream version is reported as such.
 	newer := bytes.Clone(stream)
 	newer[len(streamMagic)-1]++
 	if _, err := newUnpacker(vfs.NewMem(), "x").Write(newer); err == nil || err.Error() != "receive snapshot: it has version 2, and this program knows version 1: the peer that sent it runs a newer one; install the same here" {

@@ -67,7 +67,7 @@ func goldenPinset(t *testing.T, fs vfs.FS, dir string) *state.Pinset {
 	return p
 }
 
-// goldenStream is a snapshot of it as it travels today.
+// goldenStream returns a snapshot of goldenPinset in the current stream format.
 func goldenStream(t *testing.T) []byte {
 	t.Helper()
 	fs := vfs.NewMem()

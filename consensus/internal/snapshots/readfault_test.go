@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 )
 
-// What is listed of snapshots is right, or an error, or known to be damaged; and
-// who has one has state, whatever can be read of it.
+// Under read faults a listing is correct, fails, or marks the snapshot corrupt, and Any still finds
+// the snapshot.
 func TestSnapshotReadFaults(t *testing.T) {
 	mem := vfs.NewMem()
 	store := openSnapshots(t, mem)
@@ -57,7 +57,7 @@ func TestSnapshotReadFaults(t *testing.T) {
 	})
 }
 
-// A stream that is read over a disk with faults arrives as it was, or breaks off.
+// Under read faults a stream arrives intact or fails.
 func TestSnapshotStreamReadFaults(t *testing.T) {
 	mem := vfs.NewMem()
 	fs := faultfs.New(mem)
@@ -89,8 +89,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 			}
 		}
 	}
-	// Bytes that were wrong when they were read are the receiver's to notice, because
-	// the stream's sum is right.
+	// The stream checksum covers the corrupted bytes, so the receiver's Verify must detect them.
 	for _, kind := range []faultfs.Kind{faultfs.Bit, faultfs.Zeros, faultfs.Garbage} {
 		for n := 0; ; n++ {
 			meta, stream, err := store.Open(id)
@@ -115,7 +114,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 			}
 		}
 	}
-	// The sender looks first. What it cannot read for now, it has still.
+	// The sender verifies first, and keeps a snapshot that is only temporarily unreadable.
 	store.Verify = (&machine{fs: fs}).Verify
 	_, stream, err := store.Open(id)
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 var testConfiguration = raft.Configuration{Servers: []raft.Server{
 	{ID: "a", Address: "a", Suffrage: raft.Voter}, {ID: "b", Address: "b", Suffrage: raft.Nonvoter}}}
 
-// crashableDir is a file system with an empty folder /data that survives crashes.
+// crashableDir returns a crashable file system with a durable, empty /data.
 func crashableDir(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
@@ -46,13 +46,13 @@ func openSnapshots(t testing.TB, fs vfs.FS) *Store {
 	return s
 }
 
-// source is what a snapshot is made of.
+// source is the part of a state machine that snapshots need.
 type source interface {
 	Applied() uint64
 	Checkpoint(dir string) error
 }
 
-// takeSnapshot does what raft does for a snapshot of its own.
+// takeSnapshot takes a local snapshot as Raft does.
 func takeSnapshot(s *Store, of source, index uint64) (string, error) {
 	snapshot, err := s.Take(of.Applied(), of.Checkpoint)
 	if err != nil {
@@ -69,8 +69,7 @@ func takeSnapshot(s *Store, of source, index uint64) (string, error) {
 	return target.ID(), target.Close()
 }
 
-// machine is a source whose checkpoints can be told apart, and verified. They have a
-// file in a folder, so that both travel.
+// machine is a source with distinct, verifiable checkpoints that include a subdirectory.
 type machine struct {
 	fs    vfs.FS
 	index uint64
@@ -104,7 +103,7 @@ func (m *machine) Verify(dir string, _ bool) (applied uint64, err error) {
 	return state.Index, err
 }
 
-// receive does what raft does with a snapshot that a leader sends, in pieces.
+// receive stores a leader's snapshot as Raft does, in pieces of the given size.
 func receive(s *Store, meta *raft.SnapshotMeta, stream io.Reader, piece int) (string, error) {
 	target, err := s.Create(1, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, nil)
 	if err != nil {
@@ -129,7 +128,7 @@ func ids(t *testing.T, s *Store) []string {
 	return out
 }
 
-// leftovers fails when anything but whole snapshots is in the folder.
+// leftovers fails if the directory holds anything but complete snapshots.
 func leftovers(t *testing.T, s *Store) {
 	t.Helper()
 	names, err := s.fs.List(s.dir)
@@ -188,7 +187,7 @@ func TestSnapshotTravels(t *testing.T) {
 	}
 }
 
-// Whatever byte of a stream is wrong or missing, nothing comes of it.
+// A stream with any wrong or missing byte is rejected and leaves nothing behind.
 func TestDamagedStreamIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
@@ -232,7 +231,7 @@ func TestDamagedStreamIsRefused(t *testing.T) {
 	}
 }
 
-// streamOf makes a stream of a header whose files are all empty.
+// streamOf builds a stream from a header whose files are all empty.
 func streamOf(header string) []byte {
 	out := binary.BigEndian.AppendUint32([]byte(streamMagic), uint32(len(header)))
 	out = append(out, header...)
@@ -262,7 +261,7 @@ func TestTwoSnapshotsAreKept(t *testing.T) {
 	}
 	take(10)
 	take(20)
-	_, reader, err := s.Open(made[0]) // being sent to somebody
+	_, reader, err := s.Open(made[0]) // as if it were being sent
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +286,7 @@ func TestTwoSnapshotsAreKept(t *testing.T) {
 	}
 }
 
-// A damaged snapshot is passed over, and the one before it serves.
+// A corrupt snapshot is skipped in favor of the previous one.
 func TestDamagedSnapshotIsIgnored(t *testing.T) {
 	for name, damage := range map[string]func(*Store, string) error{
 		"no meta":     func(s *Store, id string) error { return s.fs.Remove(s.path(id, metaFile)) },
@@ -322,7 +321,7 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 		if told := s.Corrupt(); len(told) != 1 || told[s.path(second)] == nil {
 			t.Errorf("%s: told of %v", name, told)
 		}
-		// It is told of until it is gone, which it is behind two whole ones.
+		// It is reported until two newer intact snapshots cause its removal.
 		for index := range uint64(2) {
 			if len(s.Corrupt()) != 1 {
 				t.Errorf("%s: forgotten with %d newer ones", name, index)
@@ -340,9 +339,8 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 	}
 }
 
-// Whichever file operation fails while a snapshot is made or received, and
-// whether the machine crashes then or not: there is the old snapshot, or the
-// new one, whole. After a success the new one has survived the crash.
+// After a failure of any file operation, with or without a crash, the old or the new snapshot is
+// intact. After a success the new one is durable.
 func TestEveryFailureLeavesWholeSnapshots(t *testing.T) {
 	source := vfs.NewMem()
 	sent := openSnapshots(t, source)
@@ -425,7 +423,7 @@ func FuzzUnpack(f *testing.F) {
 	})
 }
 
-// Streams that are read at one time share what may leave the peer.
+// Concurrent streams share the rate limit.
 func TestSnapshotStreamsArePaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, readers = 16 << 20, 2
@@ -464,8 +462,8 @@ func TestSnapshotStreamsArePaced(t *testing.T) {
 	})
 }
 
-// While raft hands leadership over to a peer that needs a snapshot, it asks for one
-// again and again without a pause of its own.
+// During a leadership transfer Raft requests a missing snapshot in a tight loop, so the store must delay
+// it.
 func TestMissingSnapshotTakesTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openSnapshots(t, vfs.NewMem())
@@ -490,8 +488,8 @@ func TestMissingSnapshotTakesTime(t *testing.T) {
 	})
 }
 
-// One snapshot may come from the leader while another is made here: each cleans up
-// after itself, and neither removes what the other counts on.
+// A received and a local snapshot can finish concurrently, and neither's cleanup removes what the
+// other needs.
 func TestReapingAtOnce(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)

@@ -9,8 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// failAt fails one write to the disk and all that follow, as a disk does that is
-// gone, and says whether it came to that.
+// failAt fails the given write and all later ones. The returned function reports whether it was reached.
 func failAt(fs vfs.FS, write int) (vfs.FS, func() bool) {
 	left := write
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -37,8 +36,8 @@ func read(t *testing.T, fs vfs.FS, path string) string {
 	return string(data)
 }
 
-// Whichever write fails, and when the power does at that moment or afterwards,
-// the file has its old content or the new, and the new one once that was said.
+// After a failure or crash at any write the file has its old or its new content, and the new one if
+// Replace succeeded.
 func TestReplace(t *testing.T) {
 	for at, done := 0, false; !done; at++ {
 		mem := vfs.NewCrashableMem()
@@ -58,7 +57,7 @@ func TestReplace(t *testing.T) {
 	}
 }
 
-// What ends in the middle replaces nothing and leaves nothing behind.
+// A failing write function replaces nothing and leaves no temporary file.
 func TestReplaceWithHalf(t *testing.T) {
 	mem, half := vfs.NewMem(), errors.New("no more")
 	if err := Replace(mem, "/file", []byte("old")); err != nil {
@@ -79,7 +78,7 @@ func TestReplaceWithHalf(t *testing.T) {
 	}
 }
 
-// A folder that was said to be there is there after a crash, with its parents.
+// The directory and its parents survive a crash after MakeDir returns.
 func TestMakeDir(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	if err := MakeDir(mem, "/a/b/c"); err != nil {

@@ -41,7 +41,7 @@ func TestPrivate(t *testing.T) {
 	check("third")
 }
 
-// Of many who make a file at once one does, and all find it whole.
+// Exactly one concurrent caller creates the file, and all see its complete content.
 func TestCreatePrivateAtOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	var all sync.WaitGroup

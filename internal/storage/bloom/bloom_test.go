@@ -28,7 +28,7 @@ func TestSet(t *testing.T) {
 			unknown++
 		}
 	}
-	// Each layer adds its share.
+	// Each layer adds false positives.
 	if limit := falsePositiveRate * float64(len(p.layers)+1); float64(unknown)/n > limit {
 		t.Errorf("%d of %d others may be there; at most %.0f %% shall", unknown, n, 100*limit)
 	}

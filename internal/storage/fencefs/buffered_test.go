@@ -39,7 +39,7 @@ func pieces() (all [][]byte, whole []byte) {
 	return all, whole
 }
 
-// What a table was given is there after each way to have it written, and after a crash too.
+// Every kind of sync, and Close, flushes the buffer.
 func TestGatheredTable(t *testing.T) {
 	all, whole := pieces()
 	for name, end := range map[string]func(vfs.File) error{
@@ -85,7 +85,7 @@ func read(fs vfs.FS) ([]byte, error) {
 	return io.ReadAll(file)
 }
 
-// A piece that was gathered and cannot be written counts as any other write that fails.
+// A failed flush trips the fence like any failed write.
 func TestGatheredTableFails(t *testing.T) {
 	all, _ := pieces()
 	for name, end := range map[string]func(vfs.File) error{"sync": vfs.File.Sync, "data": vfs.File.SyncData, "close": vfs.File.Close} {

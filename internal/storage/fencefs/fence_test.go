@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A quota that is used up is to its user what a full disk is.
+// An exceeded quota is reported like a full disk.
 func TestNoSpace(t *testing.T) {
 	for cause, want := range map[error]api.Code{syscall.ENOSPC: api.CodeNoSpace, syscall.EDQUOT: api.CodeNoSpace, syscall.EIO: api.CodeInternal} {
 		err := NoSpace("data", fmt.Errorf("write: %w", cause))

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// bursting opens a database. flush writes a sublevel, tells of it as a batch with so many of a
-// thousand things new, and returns how many sublevels there are a moment later.
+// openWithBursts opens a database. flush writes a sublevel, reports it as a batch of 1,000 items of
+// which fresh are new, and returns the number of sublevels a moment later.
 func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
 	bursts := NewBursts()
 	db, _, err := Open("db", Config{FS: vfs.NewMem(), Name: "test", Format: pebble.FormatNewest, Bursts: bursts})
@@ -42,7 +42,7 @@ func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
 	}
 }
 
-// Sublevels gather in a burst, up to a limit, and not while what is there is changed.
+// Sublevels accumulate up to a limit during a burst of inserts, but not during updates.
 func TestBursts(t *testing.T) {
 	for name, test := range map[string]struct{ fresh, most int }{
 		"new keys": {1000, burstSublevels}, "half of them": {500, normalSublevels}, "none": {0, normalSublevels},
@@ -64,8 +64,7 @@ func TestBursts(t *testing.T) {
 	}
 }
 
-// What a burst has left is compacted after it, though nothing more is written. A database can be
-// closed while that waits.
+// Deferred compactions run after the burst without further writes, and do not block Close.
 func TestAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, flush := bursting(t)

@@ -20,7 +20,7 @@ func config(fs vfs.FS) Config {
 
 func isTable(path string) bool { return strings.HasSuffix(path, ".sst") }
 
-// filled is a file system with a database of one table.
+// filled returns a file system with a database of one table.
 func filled(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewMem()
@@ -52,8 +52,7 @@ func tryRead(fs vfs.FS) (opened, read error) {
 	return db.Close(), read
 }
 
-// Wrong bytes that are met later are known at the next start, and forgotten if they
-// were wrong on their way only.
+// Corruption found while running is reported at the next Open, unless it was transient.
 func TestDamageIsRemembered(t *testing.T) {
 	for _, lasting := range []bool{true, false} {
 		fs := faultfs.New(filled(t))
@@ -83,7 +82,7 @@ func TestDamageIsRemembered(t *testing.T) {
 	}
 }
 
-// A table of another size is damage, as one that is gone; a disk that refuses is not.
+// A missing or resized table is corruption; an I/O error is not.
 func TestWhatIsDamage(t *testing.T) {
 	for _, loss := range []string{"gone", "empty", "first half"} {
 		fs := filled(t)
@@ -109,7 +108,7 @@ func TestWhatIsDamage(t *testing.T) {
 	}
 }
 
-// What Pebble reads after a write has failed is not what the disk has.
+// Bad reads after a failed write do not mark the database corrupt.
 func TestFailedWriteIsNoDamage(t *testing.T) {
 	base := filled(t)
 	var broken atomic.Bool
@@ -125,7 +124,7 @@ func TestFailedWriteIsNoDamage(t *testing.T) {
 	}
 	broken.Store(true)
 	_ = db.Set([]byte("050"), nil, pebble.NoSync)
-	_ = db.Flush() // seems to succeed, or not
+	_ = db.Flush() // may appear to succeed
 	_, _, _ = db.Get([]byte("050"))
 	if fence.Err() == nil {
 		t.Error("nobody is told")

@@ -10,8 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What is written in runs is what is written one after the other, also when a key
-// is written again and when there are more beginnings than runs.
+// Writing through Runs equals writing in order, also with repeated keys and more prefixes than runs.
 func TestRuns(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, writes := range []int{1, directKeys, directKeys + 1, 5_000} {

@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// on is a reserve on a disk with so much free, which the test changes.
+// onFakeDisk returns a reserve on a fake disk, and a pointer to the disk's free space.
 func on(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 	t.Helper()
 	r := New(filepath.Join(t.TempDir(), "reserve"), size, slog.New(slog.DiscardHandler))
@@ -29,8 +29,7 @@ func on(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 	return r, &free
 }
 
-// The reserve is made where there is room for it, given when the disk is full, and made
-// again when there is space.
+// The reserve is created when there is space, released when the disk is full, and recreated later.
 func TestReserve(t *testing.T) {
 	const mib = 1 << 20
 	r, free := on(t, 4*mib, 1<<30)
@@ -65,7 +64,7 @@ func TestReserve(t *testing.T) {
 	holds("after a write that failed", 0, true)
 }
 
-// The disk is not filled by what is set aside.
+// The reserve takes only a fraction of a small disk.
 func TestSmallDisk(t *testing.T) {
 	r, _ := on(t, 256<<20, 100<<20)
 	if got := r.Held(); got > 11<<20 {
@@ -73,8 +72,8 @@ func TestSmallDisk(t *testing.T) {
 	}
 }
 
-// Of a disk that is full of blocks nothing is taken that the peer needs to mend and to make
-// room; of one where blocks were refused for its sake it is.
+// The reserve does not take the space that repair and GC need, but does fit on a disk that stopped
+// accepting blocks at the normal limit.
 func TestDiskFullOfBlocks(t *testing.T) {
 	const size, total = 64 << 20, 16 << 30
 	r, free := on(t, size, total)
@@ -92,8 +91,8 @@ func TestDiskFullOfBlocks(t *testing.T) {
 	}
 }
 
-// A smaller setting gives space back, and none gives all; and who works on the files of a
-// peer that does not run uses what it has left.
+// Lowering the setting frees space, and zero frees all. Offline commands use the reserve that the peer
+// left.
 func TestSmallerReserve(t *testing.T) {
 	const mib = 1 << 20
 	r, free := on(t, 16*mib, 1<<30)
@@ -135,7 +134,7 @@ func TestSmallerOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A larger setting than the quota has room for leaves what there was.
+// If the quota does not allow a larger reserve, the old one is kept.
 func TestLargerThanTheQuota(t *testing.T) {
 	const mib = 1 << 20
 	r, _ := on(t, 4*mib, 1<<30)
@@ -143,7 +142,7 @@ func TestLargerThanTheQuota(t *testing.T) {
 	r.logger = slog.New(slog.NewTextHandler(&log, nil))
 	r.size = 16 * mib
 	r.diskSpace = func(string) (uint64, uint64, error) {
-		if r.Held() > 8*mib { // making it fails at its end
+		if r.Held() > 8*mib { // creation fails its final check
 			return 0, 1 << 30, nil
 		}
 		return 1 << 29, 1 << 30, nil
@@ -158,7 +157,7 @@ func TestLargerThanTheQuota(t *testing.T) {
 	}
 }
 
-// A used-up quota, of which the free space does not tell, is not tried each second.
+// An exceeded quota, which free space does not show, is retried with backoff.
 func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := on(t, 4<<20, 1<<30)
@@ -186,7 +185,7 @@ func TestQuota(t *testing.T) {
 	})
 }
 
-// What fails once may work later, and is not tried each second.
+// A failed creation is retried with backoff.
 func TestMakeFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := on(t, 4<<20, 1<<30)
@@ -206,7 +205,7 @@ func TestMakeFails(t *testing.T) {
 	})
 }
 
-// A file system that counts replicas says that the file takes more than was asked for.
+// A file system that counts replicas reports more than the requested size.
 func TestReplicas(t *testing.T) {
 	r, _ := on(t, 4<<20, 1<<30)
 	file, err := vfs.Default.OpenReadWrite(r.path, vfs.WriteCategoryUnspecified)
@@ -221,7 +220,7 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
-// A write that finds the disk full is done once more, and whole.
+// A write that finds the disk full is retried and completes.
 func TestWriteOnAFullDisk(t *testing.T) {
 	full, given := false, 0
 	why := syscall.ENOSPC
@@ -243,7 +242,7 @@ func TestWriteOnAFullDisk(t *testing.T) {
 			t.Errorf("%q: %d bytes, %v", word, n, err)
 		}
 	}
-	full, why = true, syscall.EDQUOT // the user's part of the disk
+	full, why = true, syscall.EDQUOT // quota exceeded
 	if err := disk.Rename("file", "renamed"); err != nil {
 		t.Error(err)
 	}

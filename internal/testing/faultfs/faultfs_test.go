@@ -44,8 +44,7 @@ func read(fs vfs.FS, name string) ([]byte, error) {
 	return data, errors.Join(err, f.Close())
 }
 
-// differing returns the first and the last place at which two differ, and how
-// many bits do.
+// differing returns the first and last offset at which a and b differ, and the number of differing bits.
 func differing(a, b []byte) (first, last, bits int) {
 	first = -1
 	for i := range min(len(a), len(b)) {
@@ -60,7 +59,7 @@ func differing(a, b []byte) (first, last, bits int) {
 	return first, last, bits
 }
 
-// Each kind does what it says, once, and then all is well again.
+// Each kind of fault has its effect exactly once.
 func TestKinds(t *testing.T) {
 	want := content()
 	for _, kind := range faultfs.Kinds {
@@ -100,7 +99,6 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// The same plan does the same again.
 func TestPlansAreDeterministic(t *testing.T) {
 	for _, kind := range faultfs.Kinds {
 		var seen [2][]byte
@@ -125,7 +123,7 @@ func TestPlansAreDeterministic(t *testing.T) {
 	}
 }
 
-// A plan counts the reads of the paths that it is for.
+// A plan counts only the reads of matching paths.
 func TestPlansCount(t *testing.T) {
 	fs := faultfs.New(vfs.NewMem())
 	fileIn(t, fs, "a", content())
@@ -173,8 +171,7 @@ func bits(flags []bool) []byte {
 	return out
 }
 
-// What lasts is at one place whoever reads it and under whatever name, until
-// the file is written anew.
+// A lasting fault stays at its offset for every reader and link, until the file is rewritten.
 func TestLasting(t *testing.T) {
 	want := content()
 	for _, kind := range faultfs.Kinds[:5] {

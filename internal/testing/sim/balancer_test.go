@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 )
 
-// ask sends one request to an API of a peer and returns its status and answer.
+// httpRequest sends one request to an API of a peer and returns the status and body.
 func (c *Cluster) ask(p *Peer, make func(*cluster.Cluster) http.Handler, method, target, body string) (status int, text string) {
 	c.t.Helper()
 	err := c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
@@ -32,13 +32,13 @@ func (c *Cluster) ask(p *Peer, make func(*cluster.Cluster) http.Handler, method,
 	return status, text
 }
 
-// kuboAPI is the IPFS API proxy of a peer whose node lets everybody in.
+// kuboAPI returns a peer's IPFS API proxy, without authentication.
 func kuboAPI(via *cluster.Cluster) http.Handler {
 	node := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	return ipfsproxy.New(ipfsproxy.Deps{Service: via, Replacements: pinupdate.Open("", via, slog.New(slog.DiscardHandler)), Node: node}, ipfsproxy.Config{})
 }
 
-// pinAdd is the target of 'pin add' of a number, with the origin that has it.
+// pinAdd returns the 'pin add' URL for the numbered content, with its origin.
 func (c *Cluster) pinAdd(number int, options string) string {
 	return "/api/v0/pin/add?arg=" + Cid(number).String() + "&origins=" + url.QueryEscape(c.Origin.addresses()[0].String()) + options
 }
@@ -47,9 +47,8 @@ func pinningAPI(via *cluster.Cluster) http.Handler {
 	return pinsvc.New(via, pinsvc.Config{Replacements: pinupdate.Open("", via, slog.New(slog.DiscardHandler))})
 }
 
-// TestBalancer is a client behind a load balancer: each of its requests reaches
-// another peer, and each shows what the ones before did (INV-MINE). Followers
-// learn late here what was committed.
+// A client behind a load balancer reaches a different peer with each request and still sees its
+// earlier writes (INV-MINE), although followers learn of commits late.
 func TestBalancer(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()
@@ -90,8 +89,8 @@ func TestBalancer(t *testing.T) {
 	})
 }
 
-// TestPinAddWaits: 'pin add' answers when as many peers have the content as must
-// have it. Who gives up before leaves the pin, and one that was direct is so again.
+// 'pin add' returns once the required number of peers have the content. If the client gives up, the
+// pin stays, and a direct pin becomes direct again.
 func TestPinAddWaits(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		const number, other = originContent + 1, originContent + 2
@@ -128,14 +127,14 @@ func TestPinAddWaits(t *testing.T) {
 		want(c.pinAdd(other, "&timeout=1s"), 500, "pinned directly, as before")
 		want("/api/v0/pin/ls?arg="+Cid(other).String(), 200, "direct")
 		want("/api/v0/pin/update?timeout=1s&arg="+Cid(number).String()+"&arg="+Cid(other).String(), 500, "context deadline exceeded")
-		want("/api/v0/pin/ls?arg="+Cid(number).String(), 200, "recursive") // it is not let go of for what is not there
+		want("/api/v0/pin/ls?arg="+Cid(number).String(), 200, "recursive") // the old pin is kept while the new content is missing
 		want("/api/v0/pin/ls?arg="+Cid(other).String(), 200, "direct")
 		c.Publish(other)
 	})
 }
 
-// TestUpdateIsSafe: the old pin goes when the new one has as many copies, and stays
-// for whoever asks for it while the new one is fetched.
+// 'pin update' removes the old pin only when the new one has as many replicas, and keeps it if it
+// is pinned again meanwhile.
 func TestUpdateIsSafe(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		const old, wanted, next = originContent + 1, originContent + 2, originContent + 3
@@ -174,8 +173,7 @@ func TestUpdateIsSafe(t *testing.T) {
 	})
 }
 
-// TestPinnedAgainThroughAnyEdge: Kubo's clients and those of pinning services
-// leave a pin what they do not name.
+// Pinning again through the Kubo or pinning service API keeps the options that the request does not set.
 func TestPinnedAgainThroughAnyEdge(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		via := c.Follower()

@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// atOnce pins through a peer that has just become ready, with the least replicas,
-// and does not ask again.
+// pinOnce pins through a peer that has just become ready, with the given minimum of replicas and no retry.
 func (c *Cluster) atOnce(p *Peer, number, least int) {
 	c.t.Helper()
 	err := c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
@@ -25,7 +24,7 @@ func (c *Cluster) atOnce(p *Peer, number, least int) {
 	}
 }
 
-// quiet looks for a time that no peer says that it has no leader.
+// wantLeaderFor checks for the duration d that no peer reports a missing leader.
 func (c *Cluster) quiet(d time.Duration) {
 	c.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
@@ -45,8 +44,7 @@ func (c *Cluster) quiet(d time.Duration) {
 	}
 }
 
-// TestWriteAtOnce: a peer that says it is ready takes writes, also when the IPFS
-// nodes of its peers have opened long after the log, and so does a new leader.
+// A ready peer accepts writes even if the IPFS nodes started long after Raft, and so does a new leader.
 func TestWriteAtOnce(t *testing.T) {
 	for name, opening := range map[string]time.Duration{"at once": 0, "slow": 1500 * time.Millisecond, "slower": 6 * time.Second} {
 		for _, n := range []int{1, 3} {
@@ -81,8 +79,8 @@ func TestWriteAtOnce(t *testing.T) {
 	}
 }
 
-// TestReturnIsKnown: when a peer that was down says it is ready, the leader counts on it, through
-// whichever peer a client comes. With nothing to catch up on it is ready very soon.
+// Once a restarted peer is ready, the leader allocates to it, whichever peer a client uses. With
+// nothing to catch up on, it is ready quickly.
 func TestReturnIsKnown(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		for number := range 4 {

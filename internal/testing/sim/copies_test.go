@@ -20,13 +20,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
-// The adder and the proxy look for these methods at run time.
+// The adder and the proxy detect these methods with type assertions.
 var _ interface {
 	writeack.Cluster
 	writeack.Allocator
 } = (*cluster.Cluster)(nil)
 
-// restAdd adds the content of a number through a peer's REST API.
+// restAdd adds the numbered content through a peer's REST API.
 func (c *Cluster) restAdd(p *Peer, number int, query string) (out api.AddedOutput, err error) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
@@ -86,7 +86,7 @@ func TestPinAddWaitsForTwoCopies(t *testing.T) {
 	})
 }
 
-// TestDeadHolderIsReplaced writes while the leader takes a dead peer for up.
+// TestDeadHolderIsReplaced writes while the leader still considers a dead peer up.
 func TestDeadHolderIsReplaced(t *testing.T) {
 	for name, write := range map[string]func(c *Cluster, via *Peer, query string) error{
 		"pin add": func(c *Cluster, via *Peer, query string) error {
@@ -159,7 +159,7 @@ func TestAddsDuringRollingRestart(t *testing.T) {
 	}
 }
 
-// TestOneCopyWhenNoOtherPeerCan: a write does not wait for a copy that cannot be made.
+// A write does not wait for a copy that cannot be made.
 func TestOneCopyWhenNoOtherPeerCan(t *testing.T) {
 	for _, peers := range []int{1, 2} {
 		t.Run(fmt.Sprint(peers, " peers"), func(t *testing.T) {

@@ -17,8 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 )
 
-// spoilFiles turns a byte in the middle of each file of a stopped peer that a
-// condition selects, below a folder.
+// corruptFiles flips a byte in the middle of each selected file under a directory of a stopped peer.
 func (p *Peer) spoilFiles(folder string, selected func(name string) bool) (spoilt int) {
 	on := p.world
 	on.t.Helper()
@@ -48,7 +47,7 @@ func (p *Peer) spoilFiles(folder string, selected func(name string) bool) (spoil
 	return spoilt
 }
 
-// alerts are those about a peer, as another one tells them.
+// alerts returns the alerts that via reports about a peer.
 func (c *Cluster) alerts(via, about *Peer) (alerts []api.Alert) {
 	c.t.Helper()
 	c.must(c.Use(via, time.Minute, func(_ context.Context, cl *cluster.Cluster) error {
@@ -58,14 +57,13 @@ func (c *Cluster) alerts(via, about *Peer) (alerts []api.Alert) {
 	return alerts
 }
 
-// manySnapshots makes a log of which snapshots are taken all the time, and which is
-// kept as well.
+// manySnapshots configures frequent snapshots without truncating the log.
 func manySnapshots(pace *consensus.Config) {
 	pace.SnapshotThreshold, pace.TrailingLogs, pace.SnapshotInterval = 16, 10_000, time.Second
 }
 
-// TestDamageIsTold: a peer that found its pinset or a snapshot damaged goes on
-// with what is whole, and every peer tells of it and what to do.
+// A peer with a corrupt pinset or snapshot recovers from its intact data, and every peer raises an
+// alert with advice.
 func TestDamageIsTold(t *testing.T) {
 	for alert, files := range map[string]struct {
 		folder   string

@@ -11,12 +11,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// drained are the numbers of pins that nobody changes during a drain.
+// The drain tests pin drainedPins contents, numbered from drained, that the workload does not touch.
 const drained, drainedPins = 100, 24
 
-// beginDrain pins some content, waits until its holders have it, and begins to
-// drain the peer that holds the most of it. Until stop is called, INV-DRAIN is
-// watched.
+// beginDrain pins some content, waits until it is replicated, and starts draining the peer that
+// holds the most. It checks INV-DRAIN until stop is called.
 func (c *Cluster) beginDrain(lo, hi int) (p *Peer, stop func()) {
 	c.t.Helper()
 	for i := range drainedPins {
@@ -45,7 +44,7 @@ func (c *Cluster) beginDrain(lo, hi int) (p *Peer, stop func()) {
 	return p, func() { close(done); watching.Wait() }
 }
 
-// copies counts the disks that have a piece of content pinned and whole.
+// copies counts the disks that have the numbered content pinned and intact.
 func (c *Cluster) copies(number int) int {
 	n := 0
 	for _, p := range c.Peers() {
@@ -71,8 +70,8 @@ func (c *Cluster) awaitDrained(p *Peer) {
 	})
 }
 
-// TestDrainUnderFaults: a peer is drained while peers crash, the drained one
-// included, and the leader changes. Then it is removed, and nothing is missed.
+// A drain completes while peers crash, including the drained one, and the leader changes. Removing
+// the peer then loses nothing.
 func TestDrainUnderFaults(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		slow := c.slowFetches(500 * time.Millisecond)
@@ -106,8 +105,8 @@ func oneIf(is bool) int {
 	return 0
 }
 
-// slowFetches makes each fetch of a node take some time, until the function that
-// it returns is called for nodes that were started anew.
+// slowFetches delays every fetch of the nodes. Call the returned function to apply the delay to
+// restarted nodes.
 func (c *Cluster) slowFetches(takes time.Duration) (again func()) {
 	again = func() {
 		for _, p := range c.Peers() {
@@ -124,7 +123,7 @@ func (c *Cluster) slowFetches(takes time.Duration) (again func()) {
 	return again
 }
 
-// TestDrainCancelled: the peer keeps what it still had, and no copy is left over.
+// After a cancelled drain the peer keeps its remaining pins, and no pin is over-replicated.
 func TestDrainCancelled(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		p, stop := c.beginDrain(1, 2)
@@ -150,8 +149,7 @@ func TestDrainCancelled(t *testing.T) {
 	})
 }
 
-// TestDrainOfDyingPeer: what the peer cannot give any more is repaired, and it can
-// be removed.
+// If a draining peer dies, its remaining pins are repaired and it can be removed.
 func TestDrainOfDyingPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		c.slowFetches(2 * time.Second)

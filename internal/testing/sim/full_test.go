@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// full leaves a peer room for so many blocks more than it has now.
+// limitSpace leaves a peer space for the given number of additional blocks.
 func (p *Peer) full(blocks int) { p.Disk.SetCapacity(uint64(len(p.Disk.Pins())+blocks) * blockBytes) }
 
-// refuse has a peer refuse to write blocks, though it says that it has room.
+// rejectWrites makes a peer reject new blocks while it reports free space.
 func (p *Peer) refuse() {
 	fault := func(op fake.Op) error {
 		if op.Name == "write" {
@@ -28,8 +28,7 @@ func (p *Peer) refuse() {
 	p.fault.Store(&fault)
 }
 
-// TestDrainOntoFullDisks: the disks of some peers fill with what a drained one gives them.
-// They refuse the rest, which goes elsewhere.
+// When some disks fill up during a drain, the remaining pins go to other peers.
 func TestDrainOntoFullDisks(t *testing.T) {
 	simulate(t, Options{Peers: 6}, func(c *Cluster) {
 		c.slowFetches(500 * time.Millisecond)
@@ -43,8 +42,8 @@ func TestDrainOntoFullDisks(t *testing.T) {
 	})
 }
 
-// TestDrainWithoutRoom: no disk has room for all that a drained peer gives away. It keeps
-// what finds no place and says so, and goes on when there is room.
+// If no disk has enough space, the draining peer keeps the remaining pins, reports that, and
+// continues when space is freed.
 func TestDrainWithoutRoom(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		c.slowFetches(500 * time.Millisecond)
@@ -76,8 +75,7 @@ func TestDrainWithoutRoom(t *testing.T) {
 	})
 }
 
-// TestRebalanceOntoFullDisks: a peer says that it has room, and refuses what a rebalance
-// gives it. The pins go to others, and the rebalance ends.
+// If a peer reports free space but rejects pins, the rebalance moves them elsewhere and finishes.
 func TestRebalanceOntoFullDisks(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		peers := c.Peers()
@@ -90,7 +88,7 @@ func TestRebalanceOntoFullDisks(t *testing.T) {
 			c.Pin(c.Leader(), drained+i, options)
 		}
 		c.AwaitSettled()
-		time.Sleep(5 * time.Second) // all have reported how full they are
+		time.Sleep(5 * time.Second) // let all peers report their disk usage
 		peers[4].refuse()
 		stop := c.watchCopies(balancedPins, 2)
 		c.until("the rebalance to begin", func() error {

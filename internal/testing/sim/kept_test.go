@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// TestCollectionWithAnOldPinset: what a peer has and its node has not pinned yet, as just after an
-// add, is kept because the pinset wants it. The peer's own pinset may not say so.
+// GC keeps blocks that the cluster's pinset needs but the node has not pinned yet, as right after
+// an add, even if the local pinset is stale.
 func TestCollectionWithAnOldPinset(t *testing.T) {
 	const garbage, added = 0, 1
 	for name, test := range map[string]struct{ before, after func(*Cluster, *Peer) }{
@@ -61,7 +61,7 @@ func TestCollectionWithAnOldPinset(t *testing.T) {
 	}
 }
 
-// litter leaves the blocks of some contents on a peer's disk, without pins.
+// storeUnpinned leaves the blocks of some contents on a peer's disk without pins.
 func (c *Cluster) litter(p *Peer, options api.PinOptions, numbers ...int) {
 	c.t.Helper()
 	for _, number := range numbers {
@@ -72,5 +72,5 @@ func (c *Cluster) litter(p *Peer, options api.PinOptions, numbers ...int) {
 			return err
 		}))
 	}
-	time.Sleep(time.Minute) // and all that peers tell of themselves is in the pinset, which syncs it
+	time.Sleep(time.Minute) // let the member updates, which sync the pinset, finish
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// publishLarge gives the origin content of so many pieces beneath one root.
+// publishLarge adds a DAG with the given number of leaves to the origin.
 func (c *Cluster) publishLarge(pieces int) api.Cid {
 	c.t.Helper()
 	root := merkledag.NodeWithData(nil)
@@ -33,7 +33,7 @@ func (c *Cluster) publishLarge(pieces int) api.Cid {
 	return api.NewCid(root.Cid())
 }
 
-// pinLarge asks for such content.
+// pinLarge pins such a DAG.
 func (c *Cluster) pinLarge(id api.Cid, options api.PinOptions) {
 	c.t.Helper()
 	options.Origins = c.Origin.addresses()
@@ -43,7 +43,7 @@ func (c *Cluster) pinLarge(id api.Cid, options api.PinOptions) {
 	}))
 }
 
-// whatOf returns how a pin is, by its holder.
+// pinAndStatus returns a pin and its status on its holder.
 func (c *Cluster) whatOf(id api.Cid) (pin api.Pin, held api.PinInfoShort, err error) {
 	err = c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		if pin, err = via.Allocation(ctx, id); err != nil {
@@ -56,8 +56,8 @@ func (c *Cluster) whatOf(id api.Cid) (pin api.Pin, held api.PinInfoShort, err er
 	return pin, held, err
 }
 
-// collects has every node collect garbage every two minutes until the end, as the embedded one
-// does by itself when its disk is full.
+// runGCPeriodically runs GC on every node every two minutes until end is called, as the embedded
+// node does when its disk is full.
 func (c *Cluster) collects() (end func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -71,15 +71,15 @@ func (c *Cluster) collects() (end func()) {
 			for _, p := range c.Peers() {
 				_ = c.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 					return via.CollectGarbage(ctx, func(api.RepoGCKey) {})
-				}) // who fails does so the next time
+				}) // a failed run is retried in the next round
 			}
 		}
 	}()
 	return func() { close(done); <-ended }
 }
 
-// TestLargerThanEveryDisk: a pin that fits nowhere fills no disk for long, and says what it
-// lacks, while small ones go on being pinned. When a peer has room for it, it goes there.
+// A pin that fits nowhere does not keep any disk full and reports the missing space, while small
+// pins succeed. It moves to a peer once one has enough space.
 func TestLargerThanEveryDisk(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const size = 60
@@ -95,7 +95,7 @@ func TestLargerThanEveryDisk(t *testing.T) {
 			}
 			p.fault.Store(&fault)
 		}
-		time.Sleep(5 * time.Second) // all have reported how full they are
+		time.Sleep(5 * time.Second) // let all peers report their disk usage
 		large := c.publishLarge(size)
 		c.pinLarge(large, replicas(1, 1))
 		small := func(from, to int) {
@@ -138,8 +138,8 @@ func TestLargerThanEveryDisk(t *testing.T) {
 	})
 }
 
-// TestRefusedPin: each peer fetches a pin that is larger than it may be once, however often
-// somebody asks for it again, and a holder can be drained.
+// Each peer fetches a pin that exceeds its max-size only once, however often it is requested, and a
+// holder can be drained.
 func TestRefusedPin(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		large := c.publishLarge(60)
@@ -178,8 +178,7 @@ func TestRefusedPin(t *testing.T) {
 	})
 }
 
-// TestRefusedPinOfFullPeer: a peer can be drained that had no space for all of a pin, though nobody
-// else takes more of it.
+// A peer that had no space for a pin can be drained even though all others refuse the pin.
 func TestRefusedPinOfFullPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		p := c.Peers()[1]
@@ -195,9 +194,8 @@ func TestRefusedPinOfFullPeer(t *testing.T) {
 	})
 }
 
-// TestLastCopyOfRefusedPin: who has all of a pin can be away when somebody says that it may only have
-// less. Others refuse it then, and it may have any size again, so that they get it when its holder is
-// drained, also if that has lost a block.
+// A max-size is set while the only complete holder is down, so the others refuse the pin. The limit
+// is then lifted so that they fetch it when the holder is drained, even if it has lost a block.
 func TestLastCopyOfRefusedPin(t *testing.T) {
 	for name, lost := range map[string]bool{"whole": false, "not whole any more": true} {
 		t.Run(name, func(t *testing.T) {
@@ -216,12 +214,12 @@ func TestLastCopyOfRefusedPin(t *testing.T) {
 				}
 				p := c.ByID(pin.Allocations[0])
 				p.Crash(0)
-				ask(20 * blockBytes) // nobody knows how large it is
+				ask(20 * blockBytes) // no running peer knows its size
 				c.Start(p)
 				if lost {
 					p.Disk.Lose(block(1059).Cid())
 					c.must(c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
-						_, err := via.Recover(ctx, large, true) // it looks, and finds out
+						_, err := via.Recover(ctx, large, true) // makes it detect the loss
 						return err
 					}))
 				}

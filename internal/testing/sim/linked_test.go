@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// site is content that is republished: all its versions share leaves that only the cluster has.
+// site is republished content: all its versions share leaves that only the cluster has.
 type site struct {
 	*Cluster
 	leaves   []cid.Cid
@@ -55,7 +55,7 @@ func only(holder *Peer) api.PinOptions {
 	return options
 }
 
-// ask repeats a request, through any peer, until it succeeds.
+// retry repeats a request, through any peer, until it succeeds.
 func (s *site) ask(what string, request func(context.Context, *cluster.Cluster) error) {
 	s.t.Helper()
 	s.until(what, func() error { return s.Use(s.Leader(), requestTimeout, request) })
@@ -96,7 +96,7 @@ func (s *site) collect(p *Peer) error {
 	})
 }
 
-// stored is how many of the leaves are on some peer.
+// stored returns how many of the leaves are on some peer.
 func (s *site) stored() (n int) {
 	for _, leaf := range s.leaves {
 		for _, p := range s.Peers() {

@@ -18,15 +18,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// inside is a CID that holds its own content, so that every peer can pin it, and very many
-// take no room.
+// inlineCid returns an identity CID, which every peer can pin without using space.
 func (c *Cluster) inside(number int) api.Cid {
 	digest, err := multihash.Sum(binary.BigEndian.AppendUint64(nil, uint64(number)), multihash.IDENTITY, -1)
 	c.must(err)
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }
 
-// pinMany pins so many CIDs in one bulk write, each on the peers that are named for it.
+// pinMany pins the given number of CIDs in one bulk write, each on the peers that on returns.
 func (c *Cluster) pinMany(pins int, on func(number int) []peer.ID) {
 	c.t.Helper()
 	c.must(c.Use(c.Leader(), time.Hour, func(ctx context.Context, via *cluster.Cluster) error {
@@ -48,12 +47,12 @@ func (c *Cluster) pinMany(pins int, on func(number int) []peer.ID) {
 	}))
 }
 
-// awaitMany waits until so many pins have two holders each, none of them lost, that have
-// pinned them and nothing else.
+// awaitMany waits until each pin has two holders that are not lost, and they have pinned exactly
+// their allocations.
 func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("%d pins to have two copies", pins), func() error {
-		time.Sleep(5 * time.Second) // a look at very many takes long
+		time.Sleep(5 * time.Second) // each check is expensive
 		counts := c.Leader().proc.Load().daemon.Pinset().Stats().Peers
 		copies := uint64(0)
 		for _, p := range c.others(lost...) {
@@ -69,9 +68,8 @@ func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 	})
 }
 
-// TestRepairOfMany: a peer is lost that holds very many pins, and the leader falls in the
-// middle of the repair, again and again. Each of these pins gets one other holder, once,
-// whichever leader saw to it, and no other pin is touched. SIM_LOST says how many there are.
+// A peer with many pins is lost, and the leader crashes repeatedly during the repair. Each affected
+// pin gets exactly one new holder, and no other pin changes. SIM_LOST sets the number of pins.
 func TestRepairOfMany(t *testing.T) {
 	t.Parallel()
 	held := int(number(t, "SIM_LOST", 2000))

@@ -15,12 +15,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// TestDeadPeer: the pins of a dead peer get other holders after the grace, and
-// the peer drops its copies when it is back.
+// The pins of a dead peer move after the grace period, and the peer drops its copies when it returns.
 func TestDeadPeer(t *testing.T) {
 	for name, grace := range map[string]struct {
 		options      api.PinOptions
-		before, then time.Duration // nothing moves, everything has moved
+		before, then time.Duration // nothing has moved at before, everything at then
 	}{
 		"below the minimum": {replicas(2, 2), 4500 * time.Millisecond, 30 * time.Second},
 		"below the maximum": {replicas(1, 2), 50 * time.Second, 100 * time.Second},
@@ -58,15 +57,14 @@ func TestDeadPeer(t *testing.T) {
 	}
 }
 
-// TestRemovedPeer: a removed peer's pins move, and it has no say any more,
-// even if it goes on running.
+// A removed peer's pins move, and it has no influence even if it keeps running.
 func TestRemovedPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		removed := c.Leader() // the hard case
 		for number := range 20 {
 			c.Pin(c.randomPeer(c.newRand()), number, replicas(2, 2))
 		}
-		c.AwaitSettled() // it is not removed while others fetch what it has
+		c.AwaitSettled() // do not remove it while others fetch from it
 		c.must(c.Use(c.others(removed)[0], time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
 			return via.RemovePeer(ctx, api.RemoveRequest{Peer: removed.ID})
 		}))
@@ -84,8 +82,8 @@ func TestRemovedPeer(t *testing.T) {
 	})
 }
 
-// TestStrangeLeader: while a peer is away another joins and comes to lead. The
-// peer must let it in, whom it has never heard of.
+// While a peer is down, a new one joins and becomes the leader. The returning peer must accept this
+// unknown leader.
 func TestStrangeLeader(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		away := c.Follower()
@@ -98,7 +96,7 @@ func TestStrangeLeader(t *testing.T) {
 			return nil
 		})
 		c.MakeLeader(fresh)
-		// One of the old ones is left that could vouch for it.
+		// Leave one old member that can confirm the new one.
 		gone := c.others(away, fresh)[0]
 		gone.Crash(0)
 		c.Start(away)
@@ -108,8 +106,7 @@ func TestStrangeLeader(t *testing.T) {
 	})
 }
 
-// TestAllCrash: all peers lose power at once, in the middle of work, several
-// times.
+// All peers repeatedly lose power at once under load.
 func TestAllCrash(t *testing.T) {
 	for _, unsynced := range []int{0, 50, 100} {
 		t.Run(fmt.Sprint(unsynced), func(t *testing.T) {
@@ -130,8 +127,7 @@ func TestAllCrash(t *testing.T) {
 	}
 }
 
-// TestDrainedVoters: with fewer votes than peers, learners replicate, serve,
-// and take the votes of those who are removed.
+// With fewer voters than peers, learners replicate, serve requests, and replace removed voters.
 func TestDrainedVoters(t *testing.T) {
 	few := Options{Peers: 5, Configure: func(settings *config.Config) { settings.Voters = 3 }}
 	simulate(t, few, func(c *Cluster) {

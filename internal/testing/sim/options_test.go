@@ -13,9 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// TestOptionsInAMixedCluster: peers are upgraded one by one while others write.
-// An option that came later is refused until the last one is, whoever is asked,
-// and from then on every peer keeps every option, also through restarts.
+// During a rolling upgrade under load, every peer rejects a newer option until the last one is
+// upgraded. After that every option is kept, also across restarts.
 func TestOptionsInAMixedCluster(t *testing.T) {
 	every := apitest.EveryOption(t)
 	every.Mode, every.ReplicationFactorMin, every.ReplicationFactorMax = api.ModeRecursive, 2, 3
@@ -65,8 +64,8 @@ func TestOptionsInAMixedCluster(t *testing.T) {
 	})
 }
 
-// TestCreatedInAMixedCluster: pins have whole seconds until every peer can read more. What
-// was pinned before keeps them, and all peers agree on either, also after a start.
+// Creation times are whole seconds until every peer supports microseconds. Older pins keep them,
+// and all peers agree, also after a restart.
 func TestCreatedInAMixedCluster(t *testing.T) {
 	simulate(t, Options{Peers: 3, CommandVersion: 4}, func(c *Cluster) {
 		before := c.Pin(c.Follower(), 1, api.PinOptions{}).Pin

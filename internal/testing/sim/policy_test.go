@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// policy asks any member that runs about the defaults, once.
+// policy sends one policy request to a running member.
 func (c *Cluster) policy(req api.PolicyRequest) (out api.PolicyChange, err error) {
 	running := c.members()
 	if len(running) == 0 {
@@ -25,12 +25,11 @@ func (c *Cluster) policy(req api.PolicyRequest) (out api.PolicyChange, err error
 	return out, err
 }
 
-// TestNewDefaultsUnderFaults: the leader falls in the middle of it, again and again, while
-// pins get a third replica because the defaults say so. Each changes once, and those of
-// which somebody asked for two stay as they are.
+// New defaults give pins a third replica while the leader crashes repeatedly. Each pin changes
+// once, and pins that explicitly asked for two replicas do not.
 func TestNewDefaultsUnderFaults(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
-		const pins, asked = 90, 5 // more than may go at once
+		const pins, asked = 90, 5 // more than are moved at once
 		c.until("all to know what a pin inherits", func() error {
 			for _, version := range c.agreed() {
 				if version < state.CommandVersion {

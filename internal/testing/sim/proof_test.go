@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// lies makes a peer say that it has what it holds, and lack whatever it is asked to show.
+// failProofs makes a peer report its pins as pinned but fail every storage proof.
 func (p *Peer) lies(does bool) {
 	if !does {
 		p.fault.Store(nil)
@@ -31,7 +31,7 @@ func (p *Peer) lies(does bool) {
 	p.fault.Store(&fault)
 }
 
-// patiently waits for hours: repair does nothing at once because of a doubt.
+// untilHours is like until but waits for hours, because repair reacts slowly to failed proofs.
 func (c *Cluster) patiently(what string, try func() error) {
 	c.t.Helper()
 	for begun := time.Now(); ; time.Sleep(10 * time.Second) {
@@ -45,8 +45,8 @@ func (c *Cluster) patiently(what string, try func() error) {
 	}
 }
 
-// TestLiar: a peer says that it has its pins, and fails each proof. Each pin gets as many other
-// copies as it shall have, also when the leader falls in the middle of it.
+// A peer reports its pins but fails every proof. Each pin gets enough other replicas, even if the
+// leader crashes meanwhile.
 func TestLiar(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins = 10
@@ -79,8 +79,8 @@ func TestLiar(t *testing.T) {
 	})
 }
 
-// TestDoubtWithoutRemedy: the leader doubts what no third peer can take. Nothing is taken from
-// anybody, every peer says how it is, and all is forgotten when the copies are shown again.
+// If proofs fail and no other peer can take the pins, no allocation is removed and every peer
+// reports the problem. It clears when the proofs succeed again.
 func TestDoubtWithoutRemedy(t *testing.T) {
 	simulate(t, Options{Peers: 2}, func(c *Cluster) {
 		const pins = 3
@@ -103,7 +103,7 @@ func TestDoubtWithoutRemedy(t *testing.T) {
 	})
 }
 
-// doubted says whether all peers tell the same of a peer that does or does not show its pins.
+// wantUnproven checks that all peers agree on whether a peer is failing its proofs.
 func (c *Cluster) doubted(pins int, liar *Peer, want bool) error {
 	for _, via := range c.Peers() {
 		err := c.Use(via, requestTimeout, func(ctx context.Context, cl *cluster.Cluster) error {
@@ -136,8 +136,7 @@ func (c *Cluster) doubted(pins int, liar *Peer, want bool) error {
 	return nil
 }
 
-// TestSlander: a peer that says of all others that they could not show what they have moves
-// nothing.
+// A peer that falsely reports failed proofs for all others moves no pins.
 func TestSlander(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const pins = 10

@@ -2,6 +2,6 @@
 
 package sim
 
-// raced says that the race detector runs, which makes everything ten times as
-// slow. What finds races is that code runs at the same time, not how often.
+// raced is true under the race detector, which is ten times slower. Tests then run fewer
+// iterations, since races need concurrency and not repetition.
 const raced = true

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// balancedPins are made for a rebalance: the first two peers hold all of them.
+// balancedPins is the number of pins to rebalance. The first two peers start with all of them.
 const balancedPins = 40
 
-// rebalance asks any member that runs about a rebalance, once.
+// rebalance sends one rebalance request to a running member.
 func (c *Cluster) rebalance(req api.RebalanceRequest) (out api.Rebalance, err error) {
 	running := c.members()
 	if len(running) == 0 {
@@ -31,8 +31,7 @@ func (c *Cluster) rebalance(req api.RebalanceRequest) (out api.Rebalance, err er
 	return out, err
 }
 
-// watchCopies fails when a pin has fewer whole copies than it shall always have, until the
-// function that it returns is called.
+// watchCopies fails the test if a pin has too few intact copies at any time until stop is called.
 func (c *Cluster) watchCopies(pins, least int) (stop func()) {
 	done := make(chan struct{})
 	var watching sync.WaitGroup
@@ -54,9 +53,8 @@ func (c *Cluster) watchCopies(pins, least int) (stop func()) {
 	return func() { close(done); watching.Wait() }
 }
 
-// TestRebalanceUnderFaults: the leader falls in the middle, again and again, and so does a
-// peer that is given pins. It goes on, moves each copy once, and ends with peers that are
-// equally full.
+// A rebalance continues while the leader and a receiving peer crash repeatedly. It moves each copy
+// once and ends with equally full peers.
 func TestRebalanceUnderFaults(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		peers := c.Peers()
@@ -69,7 +67,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 			c.Pin(c.Leader(), drained+i, options)
 		}
 		c.AwaitSettled()
-		time.Sleep(5 * time.Second) // all have reported how full they are
+		time.Sleep(5 * time.Second) // let all peers report their disk usage
 		slow := c.slowFetches(300 * time.Millisecond)
 		stop := c.watchCopies(balancedPins, 2)
 		since := c.Leader().proc.Load().daemon.Pinset().Applied()
@@ -96,7 +94,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 			return err
 		})
 		stop()
-		c.AwaitSettled() // who gave a copy lets go of it a moment later
+		c.AwaitSettled() // the old holders unpin a moment later
 		for _, p := range peers {
 			if n := len(p.Disk.Pins()); n < 12 || n > 20 {
 				t.Errorf("%s holds %d of %d copies", p.Name, n, 2*balancedPins)
@@ -119,8 +117,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 	})
 }
 
-// TestMaintenanceThroughElections: whoever leads knows that pins wait for a peer, and when
-// that ends.
+// Every new leader knows that a peer is in maintenance, and until when.
 func TestMaintenanceThroughElections(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const pins = 12
@@ -145,9 +142,9 @@ func TestMaintenanceThroughElections(t *testing.T) {
 		for range 3 {
 			leader := c.Leader()
 			leader.Crash(50)
-			time.Sleep(4 * time.Second) // it is down, and back before its own pins move
+			time.Sleep(4 * time.Second) // it is down, and returns before its own pins move
 			c.Start(leader)
-			time.Sleep(4 * time.Minute) // four times as long as the others wait for a peer
+			time.Sleep(4 * time.Minute) // four times the grace period
 		}
 		for i := range pins {
 			if now := c.Allocations(drained + i); !slices.Equal(now, before[i]) {
@@ -168,8 +165,7 @@ func TestMaintenanceThroughElections(t *testing.T) {
 	})
 }
 
-// TestRestartingPeer: a peer that goes and comes faster than others stop waiting for it
-// moves nothing, however often.
+// A peer that restarts within the grace period, however often, causes no moves.
 func TestRestartingPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		for i := range 12 {

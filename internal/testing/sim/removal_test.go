@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// TestPinsDuringRemoval: a peer is removed while pins are made. The leader's disk is
-// slow, so that many are decided before and logged after that.
+// A peer is removed while pins are added. The leader's disk is slow, so many pins are allocated
+// before the removal and logged after it.
 func TestPinsDuringRemoval(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		leader := c.Leader()
@@ -38,7 +38,7 @@ func TestPinsDuringRemoval(t *testing.T) {
 				}
 			})
 		}
-		gone := uint64(0) // an index at which the pinset knows of the removal
+		gone := uint64(0) // an index at or after the removal
 		pinning.Go(func() {
 			for gone == 0 {
 				time.Sleep(time.Millisecond)

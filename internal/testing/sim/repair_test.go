@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// onTwo says whether some pins have two holders, none of them a lost one, and exactly two
-// whole copies on disks that count.
+// onTwo checks that the pins have two holders that are not lost, and exactly two intact copies on such
+// peers.
 func (c *Cluster) onTwo(pins int, lost ...*Peer) error {
 	for i := range pins {
 		holders, copies := c.Allocations(drained+i), c.copies(drained+i)
@@ -29,13 +29,12 @@ func (c *Cluster) onTwo(pins int, lost ...*Peer) error {
 	return nil
 }
 
-// TestRepairUnderFaults: a peer is lost, and the leader falls in the middle of the repair,
-// again and again, while one of the others is full. Each pin of the lost peer gets one other
-// holder, and no other pin is touched.
+// A peer is lost while another is full, and the leader crashes repeatedly during the repair. Each
+// affected pin gets one new holder, and no other pin changes.
 func TestRepairUnderFaults(t *testing.T) {
 	slow := func(c *config.Config) { c.RepairRate = 10 }
 	simulate(t, Options{Peers: 6, Configure: slow}, func(c *Cluster) {
-		const pins, calm = 90, 10 // more than may go at once
+		const pins, calm = 90, 10 // more than are moved at once
 		lost := c.Follower()
 		others := c.others(lost)
 		full := others[4]
@@ -49,7 +48,7 @@ func TestRepairUnderFaults(t *testing.T) {
 		}
 		c.AwaitSettled()
 		full.Disk.SetCapacity(1)
-		time.Sleep(5 * time.Second) // it has reported that
+		time.Sleep(5 * time.Second) // let it report the full disk
 		before := c.revisions()
 		lost.Crash(50)
 		rng := c.newRand()
@@ -73,9 +72,8 @@ func TestRepairUnderFaults(t *testing.T) {
 	})
 }
 
-// TestHealedPartition: two of five peers, the leader among them, are cut off for so long
-// that the others make new copies of all that they held. When they are back no pin has too
-// many, and after that nothing moves.
+// Two of five peers, including the leader, are partitioned until the others have replaced their
+// replicas. After healing, no pin stays over-replicated and nothing else moves.
 func TestHealedPartition(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins = 40

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
-// neverHollow is INV-PINNED at any time: who says that a pin is pinned on a peer
-// is right, until done.
+// watchPinned checks INV-PINNED continuously until done: a pin reported as pinned on p really is.
 func (c *Cluster) neverHollow(p *Peer, numbers int, done func() bool) {
 	c.t.Helper()
 	c.until("all to be pinned again", func() error {
@@ -30,8 +29,8 @@ func (c *Cluster) neverHollow(p *Peer, numbers int, done func() bool) {
 	})
 }
 
-// TestRepositoryLost: a peer whose repository was emptied, by whatever way it
-// ended before, says so and has everything again in the end.
+// A peer whose IPFS repository was wiped, after a stop or a crash, reports that and fetches
+// everything again.
 func TestRepositoryLost(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		t.Run(fmt.Sprintf("crash=%v", crash), func(t *testing.T) {
@@ -56,11 +55,10 @@ func TestRepositoryLost(t *testing.T) {
 	}
 }
 
-// TestDamagedBlockIsFetched: a damaged block is fetched from another peer by
-// itself; while nobody has it, that is to be seen.
+// A corrupt block is refetched from another peer automatically, and is reported while no peer has it.
 func TestDamagedBlockIsFetched(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
-		number := originContent // the origin has it, as long as it is needed
+		number := originContent // the origin has it only while it is needed
 		c.Publish(number)
 		c.Pin(c.Leader(), number, replicas(api.Everywhere, api.Everywhere))
 		c.AwaitSettled()
@@ -93,8 +91,7 @@ func TestDamagedBlockIsFetched(t *testing.T) {
 	})
 }
 
-// TestSilentLoss: a block that went without anybody's noticing is found by the
-// slow scrub.
+// The periodic scrub finds a block that was lost silently.
 func TestSilentLoss(t *testing.T) {
 	simulate(t, Options{Peers: 3, TuneTracker: func(c *pintracker.Config) { c.ScrubEvery = 10 * time.Minute }}, func(c *Cluster) {
 		const pins = 20

@@ -11,14 +11,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// TestLeaderDiesBeforeReply: a request that was committed and not answered is
-// repeated, and gets the same pin.
+// A retry of a request that was committed but not answered returns the same pin.
 func TestLeaderDiesBeforeReply(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()
 		rest := c.others(leader)
 		asked, witness := rest[0], rest[1]
-		c.net.block(leader.ID, asked.ID, true) // the answer's way
+		c.net.block(leader.ID, asked.ID, true) // drop the response
 		_, err := c.request(asked, 1, "once", 300*time.Millisecond)
 		if err == nil || hadNoEffect(err) {
 			t.Fatalf("the lost answer gave: %v", err)
@@ -39,8 +38,7 @@ func TestLeaderDiesBeforeReply(t *testing.T) {
 	})
 }
 
-// TestRepeatWithoutRoom: the repeat of a request that was carried out gets the
-// first answer, even if the same could not be decided now.
+// A retry of a completed request returns the first result, even if the pin could not be allocated now.
 func TestRepeatWithoutRoom(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()
@@ -61,7 +59,7 @@ func TestRepeatWithoutRoom(t *testing.T) {
 		c.until("the commit", func() error { return c.has(rest[1], 1) })
 		leader.Crash(0)
 		c.net.heal()
-		time.Sleep(30 * time.Second) // the dead one is known to be dead
+		time.Sleep(30 * time.Second) // let the failure detector mark it down
 		again, err := pin(time.Minute)
 		if err != nil {
 			t.Errorf("INV-ONCE: the pin is stored, and the repeat of its request says: %v", err)
@@ -71,8 +69,7 @@ func TestRepeatWithoutRoom(t *testing.T) {
 	})
 }
 
-// TestSamePinTwice: two peers pin the same CID at once; one allocation wins and
-// both callers see it.
+// Two peers pin the same CID at once. One allocation wins, and both callers see it.
 func TestSamePinTwice(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		for number := range 20 {
@@ -100,8 +97,7 @@ func TestSamePinTwice(t *testing.T) {
 	})
 }
 
-// TestOldLeaderCannotAcknowledge: a leader that is cut off confirms neither
-// writes nor consistent reads, and what it was asked for is not half done.
+// A partitioned leader confirms neither writes nor consistent reads, and leaves no partial write.
 func TestOldLeaderCannotAcknowledge(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		old := c.Leader()
@@ -129,8 +125,7 @@ func TestOldLeaderCannotAcknowledge(t *testing.T) {
 	})
 }
 
-// TestRepeatAfterSnapshot: a request id is remembered by a peer that knows of
-// the request only from a snapshot, and through restarts of all.
+// Request IDs survive snapshot transfers and restarts of all peers.
 func TestRepeatAfterSnapshot(t *testing.T) {
 	simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 		late := c.Follower()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// revisions are those of all pins, as the leader knows them.
+// revisions returns the revision of every pin on the leader.
 func (c *Cluster) revisions() map[string]uint64 {
 	c.t.Helper()
 	pins, err := c.pins(c.Leader())
@@ -21,9 +21,8 @@ func (c *Cluster) revisions() map[string]uint64 {
 	return out
 }
 
-// TestRollingRestart: every peer is restarted, the leader among them, once in an orderly
-// way and once by a crash. Pins that may not lose a single copy stay where they are
-// (INV-CALM), for a restart takes less time than repair has patience.
+// Every peer is restarted, once cleanly and once by a crash. Even pins at their minimum replication
+// do not move (INV-CALM), because a restart is shorter than the grace period.
 func TestRollingRestart(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		for number := range 20 {
@@ -54,9 +53,8 @@ func TestRollingRestart(t *testing.T) {
 	})
 }
 
-// TestKilledPeer: the pins of a peer whose process died are given to others before its
-// silence alone would call it down, be it the leader or not. Those of one that is cut off
-// wait for that.
+// The pins of a crashed peer, leader or not, move before the heartbeat timeout. Those of a
+// partitioned peer wait for it.
 func TestKilledPeer(t *testing.T) {
 	for name, test := range map[string]struct {
 		leads bool

@@ -10,15 +10,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// three is a cluster of three, with the seed of the run.
+// three is a three-peer cluster with the default seed.
 var three = Options{Peers: 3}
 
-// replicas are the options of a pin with so many copies.
+// replicas returns pin options with the given replication factors.
 func replicas(low, high int) api.PinOptions {
 	return api.PinOptions{ReplicationFactorMin: low, ReplicationFactorMax: high}
 }
 
-// request pins with an id of its own, as a client that may have to repeat it.
+// request pins with a request ID, so that it can be retried.
 func (c *Cluster) request(p *Peer, number int, id string, limit time.Duration) (api.PinResult, error) {
 	var result api.PinResult
 	err := c.Use(p, limit, func(ctx context.Context, via *cluster.Cluster) (err error) {
@@ -28,7 +28,7 @@ func (c *Cluster) request(p *Peer, number int, id string, limit time.Duration) (
 	return result, err
 }
 
-// has says whether a peer's own pinset has a pin.
+// has returns nil if the peer's local pinset has the pin.
 func (c *Cluster) has(p *Peer, number int) error {
 	return c.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		_, err := via.Allocation(ctx, Cid(number))
@@ -36,12 +36,12 @@ func (c *Cluster) has(p *Peer, number int) error {
 	})
 }
 
-// others returns the peers that are none of these.
+// others returns all peers except the given ones.
 func (c *Cluster) others(not ...*Peer) []*Peer {
 	return slices.DeleteFunc(slices.Clone(c.Peers()), func(p *Peer) bool { return slices.Contains(not, p) })
 }
 
-// status is what a peer is said to be doing with a pin.
+// status returns the status of a pin on a peer, as reported by via.
 func (c *Cluster) status(via, of *Peer, number int) api.PinInfoShort {
 	var info api.GlobalPinInfo
 	_ = c.Use(via, requestTimeout, func(ctx context.Context, via *cluster.Cluster) (err error) {
@@ -61,11 +61,11 @@ func (c *Cluster) awaitStatus(of *Peer, number int, want api.TrackerStatus) {
 	})
 }
 
-// churn writes until snapshots must have been taken.
+// churn writes enough to trigger snapshots.
 func (c *Cluster) churn(through *Peer, from int) {
 	c.t.Helper()
 	for number := from; number < from+60; number++ {
 		c.Pin(through, number, api.PinOptions{})
 	}
-	time.Sleep(5 * time.Second) // snapshots are looked for every second or two
+	time.Sleep(5 * time.Second) // the snapshot threshold is checked every second or two
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 )
 
-// TestMain lets a little more garbage gather than Go does: a bubble keeps some
-// megabytes and drops a hundred, and collecting is a third of the work then.
+// TestMain raises the GC percentage: a bubble keeps a few megabytes live and allocates a hundred,
+// so Go's GC would take a third of the time.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
@@ -25,9 +25,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// simulate runs a scenario in a bubble of its own, and checks the invariants
-// in the end. It is a test's only one, and runs beside those of others, for a
-// bubble keeps less than one core busy.
+// simulate runs a scenario in its own bubble and then checks the invariants. Call it once per test.
+// It marks the test as parallel, because a bubble uses less than one core.
 func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 	t.Helper()
 	t.Parallel()
@@ -35,8 +34,8 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 		o.Seed = number(t, "SIM_SEED", 1)
 	}
 	var c *Cluster
-	var suspects []*operation // all there were if empty
-	finished := false         // a fatal failure ends this function, a deadlock panics
+	var suspects []*operation // if empty, all operations are printed
+	finished := false         // stays false after t.Fatal or a deadlock panic
 	defer func() {
 		if t.Failed() || !finished {
 			tell(t, o.Seed, c, suspects)
@@ -51,7 +50,7 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 			c.Check()
 		}
 	})
-	// The checker counts real time, so it runs outside.
+	// porcupine's timeout needs real time, so it runs outside the bubble.
 	if !t.Failed() {
 		var result porcupine.CheckResult
 		if suspects, result = c.history.check(20 * time.Second); result != porcupine.Ok {
@@ -61,7 +60,7 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 	finished = true
 }
 
-// tell says what led to a failure. There is no cluster if it was not founded.
+// logFailure logs the events that led to a failure. c is nil if the cluster did not start.
 func tell(t *testing.T, seed uint64, c *Cluster, suspects []*operation) {
 	t.Logf("repeat with SIM_SEED=%d", seed)
 	if c == nil {
@@ -78,8 +77,7 @@ func tell(t *testing.T, seed uint64, c *Cluster, suspects []*operation) {
 	}
 }
 
-// TestFatal: what was done to a cluster is told after a failure that ends the
-// test at once, too.
+// The event log is also printed after t.Fatal.
 func TestFatal(t *testing.T) {
 	const deed = "the one deed"
 	if os.Getenv("SIM_FATAL") != "" {
@@ -96,7 +94,7 @@ func TestFatal(t *testing.T) {
 	}
 }
 
-// number reads a number from the environment.
+// envNumber reads a number from the environment.
 func number(t *testing.T, variable string, otherwise uint64) uint64 {
 	t.Helper()
 	text, set := os.LookupEnv(variable)
@@ -110,13 +108,13 @@ func number(t *testing.T, variable string, otherwise uint64) uint64 {
 	return n
 }
 
-// smallSnapshots has the log compacted after a few entries.
+// smallSnapshots truncates the log after a few entries.
 func smallSnapshots(pace *consensus.Config) {
 	pace.SnapshotThreshold, pace.TrailingLogs, pace.SnapshotInterval = 16, 4, time.Second
 }
 
-// TestSeeds torments clusters at random. SIM_SEED is the first seed, SIM_RUNS
-// how many there are.
+// TestSeeds runs a workload under random faults. SIM_SEED is the first seed and SIM_RUNS the number of
+// seeds.
 func TestSeeds(t *testing.T) {
 	runs := uint64(20)
 	if raced {

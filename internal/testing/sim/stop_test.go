@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestStopSlowLeader: a leader whose disk keeps raft waiting stops in order,
-// whatever it was doing.
+// A leader with a slow disk shuts down cleanly at any moment.
 func TestStopSlowLeader(t *testing.T) {
 	simulate(t, Options{Peers: 3}, func(c *Cluster) {
 		w := &Workload{Clients: 5, Keys: 6, Each: 1000, Think: 200 * time.Millisecond}

@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// TestCrashBeforeNodePin: a peer dies after its pinset has a pin and before
-// its node does, at each step of the way.
+// A peer crashes at each step between applying a pin and pinning it on its node.
 func TestCrashBeforeNodePin(t *testing.T) {
 	for _, step := range []string{"fetch", "write", "pin"} {
 		t.Run(step, func(t *testing.T) {
@@ -49,7 +48,7 @@ func TestCrashBeforeNodePin(t *testing.T) {
 	}
 }
 
-// TestUnpinRacesSlowPin: unpins meet pins at every stage.
+// Unpins race with pins at every stage.
 func TestUnpinRacesSlowPin(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		rng := c.newRand()
@@ -92,14 +91,13 @@ func TestUnpinRacesSlowPin(t *testing.T) {
 	})
 }
 
-// TestSnapshotWhileTracking: a peer that was cut off gets a snapshot while its
-// tracker works on what it knew before.
+// A partitioned peer receives a snapshot while its tracker is working on older pins.
 func TestSnapshotWhileTracking(t *testing.T) {
 	simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 		late := c.Follower()
 		everywhere := replicas(api.Everywhere, api.Everywhere)
 		for number := originContent; number < originContent+10; number++ {
-			c.Pin(c.Leader(), number, everywhere) // nobody has them yet
+			c.Pin(c.Leader(), number, everywhere) // not available yet
 		}
 		c.awaitStatus(late, originContent, api.StatusPinning)
 		c.Isolate(late, true)
@@ -130,8 +128,7 @@ func TestSnapshotWhileTracking(t *testing.T) {
 	})
 }
 
-// TestFlappingPeer: a peer that is away for less than the grace, again and
-// again, changes no allocation.
+// A peer that is repeatedly down for less than the grace period changes no allocation.
 func TestFlappingPeer(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		for number := range 20 {
@@ -166,7 +163,7 @@ func TestFlappingPeer(t *testing.T) {
 	})
 }
 
-// TestFullDisk: a peer that has no space says so, and another takes over.
+// A peer with a full disk reports that, and another takes over.
 func TestFullDisk(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		full := c.Follower()
@@ -186,8 +183,7 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestAllFull: when nobody has space, the error stays to be seen, and space
-// that comes back is used.
+// If all disks are full, the error stays visible, and freed space is used.
 func TestAllFull(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		for _, p := range c.Peers() {
@@ -209,8 +205,8 @@ func TestAllFull(t *testing.T) {
 	})
 }
 
-// INV-EXPIRY: the leader's clock jumps two days ahead, and drops nothing that
-// has minutes left; when it is right again, what is due goes.
+// INV-EXPIRY: a leader whose clock jumps two days ahead does not expire pins early. Once the clock
+// is right, due pins expire.
 func TestLeaderWithWrongClock(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()

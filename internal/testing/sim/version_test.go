@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// agreed returns the version of commands that each running peer's pinset allows.
+// enabledVersions returns the enabled command version of each running peer.
 func (c *Cluster) agreed() []uint32 {
 	var out []uint32
 	for _, p := range c.Peers() {
@@ -22,9 +22,8 @@ func (c *Cluster) agreed() []uint32 {
 	return out
 }
 
-// TestRollingUpgrade: peers of two versions work together, newer commands are
-// allowed when the last peer is upgraded, and from then on an older program
-// neither joins nor starts.
+// Peers of two releases work together. Newer commands are enabled when the last peer is upgraded,
+// and an older release can then neither join nor start.
 func TestRollingUpgrade(t *testing.T) {
 	next := state.CommandVersion + 1
 	simulate(t, three, func(c *Cluster) {
@@ -61,7 +60,7 @@ func TestRollingUpgrade(t *testing.T) {
 		p.commandVersion = state.CommandVersion
 		c.must(p.start())
 		proc := p.proc.Load()
-		proc.mayExit.Store(true) // it is to end by itself
+		proc.mayExit.Store(true) // it is expected to exit
 		<-proc.done
 		if api.CodeOf(proc.err) != api.CodeInvalid {
 			t.Errorf("an older program started: %v", proc.err)

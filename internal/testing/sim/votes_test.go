@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// votes returns the peers that vote, as the leader knows them, in their order.
+// voters returns the voters known to the leader, in peer order.
 func (c *Cluster) votes() []*Peer {
 	var out []*Peer
 	for _, m := range c.Leader().proc.Load().daemon.Log().Members() {
@@ -25,7 +25,7 @@ func (c *Cluster) votes() []*Peer {
 	return out
 }
 
-// awaitVotes waits until so many vote and all of them run.
+// awaitVoters waits until there are want voters and all are running.
 func (c *Cluster) awaitVotes(want int) {
 	c.t.Helper()
 	c.until(fmt.Sprint(want, " votes"), func() error {
@@ -54,8 +54,8 @@ func voting(n int) func(*config.Config) {
 	return func(settings *config.Config) { settings.Voters = n }
 }
 
-// TestVotersDieOneAfterAnother: learners take over the votes, then the rest
-// votes with fewer, and the cluster outlives what five fixed votes would not.
+// As voters die one by one, learners replace them and then the voter set shrinks, so the cluster
+// outlives five fixed voters.
 func TestVotersDieOneAfterAnother(t *testing.T) {
 	simulate(t, Options{Peers: 7, Configure: voting(5)}, func(c *Cluster) {
 		c.awaitVotes(5)
@@ -68,7 +68,7 @@ func TestVotersDieOneAfterAnother(t *testing.T) {
 			voter.Crash(50)
 			dead = append(dead, voter)
 			if len(dead) == 3 {
-				// Four of five votes live, and one more may fail: nothing to gain.
+				// With four of five voters alive, one more may fail, so shrinking gains nothing.
 				time.Sleep(time.Minute)
 				continue
 			}
@@ -81,8 +81,7 @@ func TestVotersDieOneAfterAnother(t *testing.T) {
 	})
 }
 
-// TestThreeAndTwo: a dead voter of three is replaced by a learner, twice, and
-// stays a learner when it is back.
+// A dead voter of three is replaced by a learner, twice, and returns as a learner.
 func TestThreeAndTwo(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
 		c.awaitVotes(3)
@@ -99,7 +98,7 @@ func TestThreeAndTwo(t *testing.T) {
 	})
 }
 
-// TestFlappingVoter: who is away for less than the patience keeps its vote.
+// A voter that is only briefly down stays a voter.
 func TestFlappingVoter(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
 		c.awaitVotes(3)
@@ -117,8 +116,7 @@ func TestFlappingVoter(t *testing.T) {
 	})
 }
 
-// TestWishedRoles: who an operator promotes votes, who is demoted does not, and
-// the cluster does not undo it, also not under another leader.
+// Promotions and demotions by an operator persist, also under another leader.
 func TestWishedRoles(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
 		c.awaitVotes(3)
