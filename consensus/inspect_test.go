@@ -53,7 +53,7 @@ func TestInspect(t *testing.T) {
 	if found, problems := inspect(12); problems != "" || found != (Inspection{First: 8, Last: 16, Snapshot: 10, Unapplied: 2}) {
 		t.Errorf("%+v, %s", found, problems)
 	}
-	if _, problems := inspect(17); !strings.Contains(problems, "contains entry 17") {
+	if _, problems := inspect(17); !strings.Contains(problems, "has applied entry 17") {
 		t.Errorf("a pinset from nowhere: %s", problems)
 	}
 	store(13, raft.LogCommand, []byte{9})
@@ -69,7 +69,7 @@ func TestInspect(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, problems := inspect(16)
-	for _, text := range []string{"snapshot " + newest, "the log begins at 8, but the newest whole snapshot ends at 5"} {
+	for _, text := range []string{"snapshot " + newest, "the log starts at entry 8, but the newest intact snapshot ends at 5"} {
 		if !strings.Contains(problems, text) {
 			t.Errorf("without a meta file: %s", problems)
 		}

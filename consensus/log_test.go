@@ -138,7 +138,7 @@ func TestBatches(t *testing.T) {
 }
 
 // Concurrent callers share entries even if each pauses briefly between proposals.
-func TestCompany(t *testing.T) {
+func TestConcurrentProposalsShareEntries(t *testing.T) {
 	const callers, each = 64, 20
 	logs := map[*testPeer]*slowLogs{}
 	simulate(t, 3, 3, func(p *testPeer) {

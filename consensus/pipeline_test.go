@@ -10,7 +10,7 @@ import (
 )
 
 // If Raft stops reading a pipeline's responses, a blocked sender must time out.
-func TestPipelineIsGivenUp(t *testing.T) {
+func TestBlockedPipelineTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipes("a", "b")
 		a, b := NewTransport(TransportConfig{Layer: network["a"]}), NewTransport(TransportConfig{Layer: network["b"]})

@@ -74,7 +74,7 @@ func TestStableWithoutChecksum(t *testing.T) {
 
 // Corrupt log entries are errors. raft-wal treats an unreadable frame as the end of the log;
 // recover detects that the log is shorter than the state.
-func TestDamagedLogFile(t *testing.T) {
+func TestCorruptLogFile(t *testing.T) {
 	dir := t.TempDir()
 	logs, _, closeStores, err := OpenStores(dir, nil)
 	if err != nil {
@@ -140,7 +140,7 @@ func TestDamagedLogFile(t *testing.T) {
 
 // Entries of older releases, without a checksum, are readable. Entries received with a checksum get
 // a fresh one.
-func TestSealedLogs(t *testing.T) {
+func TestChecksumLogs(t *testing.T) {
 	inner := raft.NewInmemStore()
 	if err := inner.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("old")}); err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestSealedLogs(t *testing.T) {
 }
 
 // A corrupt snapshot counts as state, so its peer cannot bootstrap another cluster.
-func TestDamagedSnapshotIsState(t *testing.T) {
+func TestCorruptSnapshotIsState(t *testing.T) {
 	c := newCluster(t, 1, 0, nil)
 	p := c.peers[0]
 	c.build(p)
@@ -197,7 +197,7 @@ func TestDamagedSnapshotIsState(t *testing.T) {
 }
 
 // A snapshot that the leader's disk corrupts is not installed, and the follower later gets a good one.
-func TestDamagedSnapshotFromLeader(t *testing.T) {
+func TestCorruptSnapshotFromLeader(t *testing.T) {
 	for name, plan := range map[string]faultfs.Plan{
 		"once":        {},
 		"a few times": {Count: 6},
@@ -247,12 +247,12 @@ func TestDamagedSnapshotFromLeader(t *testing.T) {
 
 // If the newest snapshot is corrupt, the peer starts from the previous one if the log continues
 // from there, and otherwise fails with advice.
-func TestDamagedSnapshotAtStart(t *testing.T) {
+func TestCorruptSnapshotAtStart(t *testing.T) {
 	for name, test := range map[string]struct {
 		keep    uint64
 		emptied bool // the log is empty, as after installing a snapshot
 		refused string
-	}{"all is in the log": {keep: 1000}, "entries are missing": {keep: 1, refused: "let it join again"}, "nothing is in the log": {keep: 1000, emptied: true, refused: "has forgotten"}} {
+	}{"all is in the log": {keep: 1000}, "entries are missing": {keep: 1, refused: "join again with a new data directory"}, "nothing is in the log": {keep: 1000, emptied: true, refused: "entries are lost"}} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 1, 1, func(p *testPeer) { p.config.TrailingLogs = test.keep })
 			defer c.stopAll()
@@ -319,7 +319,7 @@ func TestDamagedSnapshotAtStart(t *testing.T) {
 
 // A restore that fails on a full disk or quota does not mark the snapshot corrupt, and the error
 // names the cause.
-func TestNoRoomForStateAtStart(t *testing.T) {
+func TestFullDiskAtStart(t *testing.T) {
 	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT} {
 		simulate(t, 1, 1, func(p *testPeer) { p.config.TrailingLogs = 1 }, func(t *testing.T, c *testCluster) {
 			p := c.peers[0]

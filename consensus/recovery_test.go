@@ -16,9 +16,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// seed returns CONSENSUS_SEED, or a default seed.
+// seed returns CONSENSUS_SEED, or a random seed.
 func seed(t testing.TB) uint64 {
 	value := uint64(time.Now().UnixNano())
 	if text := os.Getenv("CONSENSUS_SEED"); text != "" {
@@ -32,10 +33,14 @@ func seed(t testing.TB) uint64 {
 	return value
 }
 
-// Five peers undergo sixty partitions, stops, crashes and snapshots while a client writes. Every
+// Five peers undergo random partitions, stops, crashes and snapshots while a client writes. Every
 // acknowledged write ends up exactly once on every peer, at its index.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed(t), 0))
+	faults := 8
+	if slow.Enabled() {
+		faults = 60
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 5, func(p *testPeer) {
 			p.config.TrailingLogs, p.config.SnapshotThreshold, p.config.SnapshotInterval = 5, 20, time.Second
@@ -43,7 +48,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		c.start(c.peers...)
 		defer c.stopAll()
 		w := startWriter(c)
-		for range 60 {
+		for range faults {
 			disturb(c, w, rng)
 			<-time.After(time.Duration(1+rng.IntN(20)) * time.Second)
 		}

@@ -161,7 +161,7 @@ func TestEntriesBehindTheSnapshot(t *testing.T) {
 
 // A message that ends before the follower's log does not verify the log's tail, which may be from a
 // deposed leader. Unfenced Raft would commit it.
-func TestCommitGoesAsFarAsTheProof(t *testing.T) {
+func TestCommitIsLimitedToVerifiedEntries(t *testing.T) {
 	simulate(t, 3, 3, nil, func(t *testing.T, c *testCluster) {
 		old := c.leader()
 		c.propose(old, "before")

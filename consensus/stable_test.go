@@ -120,7 +120,7 @@ func TestStableSurvivesEveryFailure(t *testing.T) {
 	}
 }
 
-func TestStableRefusesDamage(t *testing.T) {
+func TestStableRejectsCorruption(t *testing.T) {
 	for name, content := range map[string]string{
 		"empty":          "",
 		"cut":            `{"version":1,"num`,

@@ -103,7 +103,7 @@ type recordingTransport struct {
 
 func (r *recordingTransport) SetHeartbeatHandler(func(raft.RPC)) { r.handler = true }
 
-func TestFenceKeepsWhatTheTransportCan(t *testing.T) {
+func TestFenceKeepsTransportCapabilities(t *testing.T) {
 	_, memory := raft.NewInmemTransport("")
 	fenced := fenceTransport(memory)
 	if _, ok := fenced.(raft.WithPreVote); !ok {

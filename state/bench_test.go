@@ -234,7 +234,7 @@ func benchSelections(b *testing.B, p *state.Pinset) {
 }
 
 func logDisk(b *testing.B, dir, when string) {
-	b.Logf("%d bytes of disk per pin, indexes and both memories included, %s", diskOf(b, filepath.Join(dir, "db-000001"))/int64(*benchSize), when)
+	b.Logf("%d bytes of disk per pin, indexes and both memories included, %s", diskUsage(b, filepath.Join(dir, "db-000001"))/int64(*benchSize), when)
 }
 
 // logMemory logs the process's current and peak memory use.
@@ -252,7 +252,7 @@ func logMemory(b *testing.B) {
 }
 
 // diskUsage returns the total size of the files in dir.
-func diskOf(b *testing.B, dir string) int64 {
+func diskUsage(b *testing.B, dir string) int64 {
 	disk := int64(0)
 	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {

@@ -13,7 +13,7 @@ import (
 )
 
 // The request table keeps at least its limit and not many more, also across a restart.
-func TestRequestsAreForgotten(t *testing.T) {
+func TestRequestTableIsBounded(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
 	unpin := func(n int) []byte {

@@ -21,7 +21,7 @@ import (
 func noContext() context.Context { return context.Background() }
 
 // fillAllTables creates a pinset with data in every index and table.
-func checkable(t *testing.T, fs vfs.FS) {
+func fillAllTables(t *testing.T, fs vfs.FS) {
 	p := open(t, fs, "pinset")
 	full := testPin(1, testPeer(1), testPeer(2))
 	full.ReplicationFactorMax = 3
@@ -61,7 +61,7 @@ func (silent) Errorf(string, ...any) {}
 func (silent) Fatalf(string, ...any) {}
 
 // corrupt modifies the database of a closed pinset.
-func damage(t *testing.T, fs vfs.FS, change func(db *pebble.DB) error) {
+func corrupt(t *testing.T, fs vfs.FS, change func(db *pebble.DB) error) {
 	t.Helper()
 	db, err := pebble.Open("pinset/db-000001", &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatTableFormatV6, Logger: silent{}})
 	if err != nil {
@@ -73,9 +73,9 @@ func damage(t *testing.T, fs vfs.FS, change func(db *pebble.DB) error) {
 }
 
 // keysWithPrefix returns the database keys that start with prefix.
-func keysBelow(t *testing.T, fs vfs.FS, prefix byte) (out [][]byte) {
+func keysWithPrefix(t *testing.T, fs vfs.FS, prefix byte) (out [][]byte) {
 	t.Helper()
-	damage(t, fs, func(db *pebble.DB) error {
+	corrupt(t, fs, func(db *pebble.DB) error {
 		it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{prefix}, UpperBound: []byte{prefix + 1}})
 		if err != nil {
 			return err
@@ -92,38 +92,38 @@ func keysBelow(t *testing.T, fs vfs.FS, prefix byte) (out [][]byte) {
 func TestCheckFindsEveryIndexKey(t *testing.T) {
 	for prefix, keys := range map[byte]int{'K': 2, 'N': 3, 'T': 3, 'a': 4, 'e': 1, 'w': 1} {
 		fs := vfs.NewMem()
-		checkable(t, fs)
-		found := keysBelow(t, fs, prefix)
+		fillAllTables(t, fs)
+		found := keysWithPrefix(t, fs, prefix)
 		if len(found) != keys {
 			t.Errorf("index %c has %d keys, want %d", prefix, len(found), keys)
 		}
 		for _, key := range found {
 			text := hex.EncodeToString(key)
-			damage(t, fs, func(db *pebble.DB) error { return db.Delete(key, pebble.Sync) })
-			if got := problems(t, fs); len(got) != 1 || !strings.Contains(got[0], "lacks") || !strings.Contains(got[0], text) {
+			corrupt(t, fs, func(db *pebble.DB) error { return db.Delete(key, pebble.Sync) })
+			if got := problems(t, fs); len(got) != 1 || !strings.Contains(got[0], "is missing the pin") || !strings.Contains(got[0], text) {
 				t.Errorf("without %s: %q", text, got)
 			}
 			wrong := slices.Clone(key)
 			wrong[1] ^= 2 // another name, time, peer or hash
-			damage(t, fs, func(db *pebble.DB) error { return db.Set(wrong, nil, pebble.Sync) })
+			corrupt(t, fs, func(db *pebble.DB) error { return db.Set(wrong, nil, pebble.Sync) })
 			if got := problems(t, fs); len(got) != 2 || !strings.Contains(got[1], "wrong key") {
 				t.Errorf("%s moved: %q", text, got)
 			}
-			damage(t, fs, func(db *pebble.DB) error {
+			corrupt(t, fs, func(db *pebble.DB) error {
 				return errors.Join(db.Delete(wrong, nil), db.Set(key, []byte("x"), pebble.Sync))
 			})
 			if got := problems(t, fs); len(got) != 1 || !strings.Contains(got[0], "value of 1 bytes") {
 				t.Errorf("%s with a value: %q", text, got)
 			}
-			damage(t, fs, func(db *pebble.DB) error { return db.Set(key, nil, pebble.Sync) })
+			corrupt(t, fs, func(db *pebble.DB) error { return db.Set(key, nil, pebble.Sync) })
 		}
 		cut := []byte{prefix, 7}
-		stranger := append(found[0][:len(found[0])-len(testCid(1).Bytes())], testCid(9).Bytes()...)
-		damage(t, fs, func(db *pebble.DB) error {
-			return errors.Join(db.Set(cut, nil, nil), db.Set(stranger, nil, pebble.Sync))
+		orphan := append(found[0][:len(found[0])-len(testCid(1).Bytes())], testCid(9).Bytes()...)
+		corrupt(t, fs, func(db *pebble.DB) error {
+			return errors.Join(db.Set(cut, nil, nil), db.Set(orphan, nil, pebble.Sync))
 		})
 		got := strings.Join(problems(t, fs), "\n")
-		if strings.Count(got, "\n") != 1 || !strings.Contains(got, "damaged key") || !strings.Contains(got, "which is not pinned") {
+		if strings.Count(got, "\n") != 1 || !strings.Contains(got, "corrupt key") || !strings.Contains(got, "which is not pinned") {
 			t.Errorf("index %c with strange keys: %s", prefix, got)
 		}
 	}
@@ -134,18 +134,18 @@ func TestCheckFindsEveryIndexKey(t *testing.T) {
 func TestCheckFindsWrongCounters(t *testing.T) {
 	for want, change := range map[string]func(*statepb.Meta){
 		"there are 3 pins, the counter says 4":                           func(m *statepb.Meta) { m.Pins++ },
-		"there are 1 pins for every peer, the counter says 2":            func(m *statepb.Meta) { m.Everywhere++ },
+		"there are 1 pins allocated everywhere, the counter says 2":      func(m *statepb.Meta) { m.Everywhere++ },
 		`there are 2 pins of the type "pin", the counter says 1`:         func(m *statepb.Meta) { m.Types[0]-- },
 		`there are 1 pins of the type "shard-pin", the counter says 0`:   func(m *statepb.Meta) { m.Types[3] = 0 },
 		"the change feed holds 3 changes, the counter says 2":            func(m *statepb.Meta) { m.Changes-- },
 		"the change feed holds index 1, its bounds are 1 and 2":          func(m *statepb.Meta) { m.ChangeFloor++ },
-		"2 requests are remembered, the counter says 1":                  func(m *statepb.Meta) { m.Requests-- },
-		"the memory of requests holds index 1, its bounds are 1 and 2":   func(m *statepb.Meta) { m.RequestFloor++ },
+		"2 requests are recorded, the counter says 1":                    func(m *statepb.Meta) { m.Requests-- },
+		"the request table holds index 1, its bounds are 1 and 2":        func(m *statepb.Meta) { m.RequestFloor++ },
 		"the pin " + testCid(3).String() + " has revision 2, the pinset": func(m *statepb.Meta) { m.Applied-- },
 	} {
 		fs := vfs.NewMem()
-		checkable(t, fs)
-		damage(t, fs, func(db *pebble.DB) error {
+		fillAllTables(t, fs)
+		corrupt(t, fs, func(db *pebble.DB) error {
 			value, closer, err := db.Get([]byte("m"))
 			if err != nil {
 				return err
@@ -165,7 +165,7 @@ func TestCheckFindsWrongCounters(t *testing.T) {
 }
 
 // Check reports a value that cannot be decoded and continues.
-func TestCheckFindsDamagedValues(t *testing.T) {
+func TestCheckFindsCorruptValues(t *testing.T) {
 	pinKey := "p" + string(testCid(1).Bytes())
 	for _, c := range []struct {
 		key, value string
@@ -174,17 +174,17 @@ func TestCheckFindsDamagedValues(t *testing.T) {
 		{pinKey, "\xff", "the pin " + testCid(1).String() + " cannot be decoded"},
 		{pinKey, "\x28\x09", "has the unknown type 9"},
 		{pinKey, "\x1a\x01\x09", "allocated to peer number 9, which is not in the peer table"},
-		{"px", "", "holds no CID"},
+		{"px", "", "is not a valid CID"},
 		{"n\x00\x00\x00\x01", "\x00\x00\x00\x00\x00\x00\x00\x07", "there are 2 pins of peer number 1, the counter says 7"},
 		{"n\x00\x00\x00\x02", "", "there are 1 pins of peer number 2, and no counter"},
 		{"c\x00\x00\x00\x00\x00\x00\x00\x01", "\xff", "the change feed cannot be read"},
-		{"c\x00\x00\x00\x00\x00\x00\x00\x01", "\x0a\x01x", "holds 78 at index 1, which is no CID"},
+		{"c\x00\x00\x00\x00\x00\x00\x00\x01", "\x0a\x01x", "holds the invalid CID 78 at index 1"},
 		{"q\x00\x00\x00\x00\x00\x00\x00\x01", "", "outcomes"},
-		{"r\x00\x00\x00\x00\x00\x00\x00\x02", "", "log index 2 brought 1 requests, and 0 of their outcomes can be read"},
+		{"r\x00\x00\x00\x00\x00\x00\x00\x02", "", "log entry 2 has 1 requests but 0 readable outcomes"},
 	} {
 		fs := vfs.NewMem()
-		checkable(t, fs)
-		damage(t, fs, func(db *pebble.DB) error {
+		fillAllTables(t, fs)
+		corrupt(t, fs, func(db *pebble.DB) error {
 			if c.value == "" && c.key != "px" {
 				return db.Delete([]byte(c.key), pebble.Sync)
 			}
@@ -198,7 +198,7 @@ func TestCheckFindsDamagedValues(t *testing.T) {
 
 func TestCheckEndsWithItsContext(t *testing.T) {
 	fs := vfs.NewMem()
-	checkable(t, fs)
+	fillAllTables(t, fs)
 	p := open(t, fs, "pinset")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -15,7 +15,7 @@ import (
 )
 
 // corruptPinset returns a pinset with a permanently flipped bit in a table.
-func damagedPinset(t *testing.T) (*faultfs.FS, string) {
+func corruptPinset(t *testing.T) (*faultfs.FS, string) {
 	t.Helper()
 	base, hashes := readBase(t)
 	fs := faultfs.New(base)
@@ -58,8 +58,8 @@ func damagedPinset(t *testing.T) (*faultfs.FS, string) {
 }
 
 // Once corruption is detected, Open fails until StartOver, which keeps the corrupt database.
-func TestDamagedPinset(t *testing.T) {
-	fs, hash := damagedPinset(t)
+func TestCorruptPinset(t *testing.T) {
+	fs, hash := corruptPinset(t)
 	for range 2 {
 		if _, err := state.Open(fs, "pinset"); !errors.Is(err, state.ErrDamaged) {
 			t.Fatalf("opened: %v", err)
@@ -116,8 +116,8 @@ func TestDamagedPinset(t *testing.T) {
 }
 
 // A transient read fault does not make the pinset permanently corrupt.
-func TestPinsetThatSeemedDamaged(t *testing.T) {
-	fs, hash := damagedPinset(t)
+func TestTransientCorruption(t *testing.T) {
+	fs, hash := corruptPinset(t)
 	fs.Heal()
 	for range 2 {
 		p, err := state.Open(fs, "pinset")
@@ -139,7 +139,7 @@ func TestPinsetThatSeemedDamaged(t *testing.T) {
 }
 
 // If CURRENT is corrupt, no database directory is modified.
-func TestDamagedCurrent(t *testing.T) {
+func TestCorruptCurrent(t *testing.T) {
 	for _, text := range []string{"", "db-", "db-00000", "db-000001", "db-000002\n", "db-000003\n", "db-00001\n", "db-000001\n\n", "xb-000001\n"} {
 		base, hashes := readBase(t)
 		f, err := base.Create("pinset/CURRENT", vfs.WriteCategoryUnspecified)
@@ -243,7 +243,7 @@ func TestPinsetLosesFiles(t *testing.T) {
 
 // Corruption anywhere in a table, including the format key, is either reported as ErrDamaged by
 // Open or not detected yet.
-func TestDamageAnywhere(t *testing.T) {
+func TestCorruptionAnywhere(t *testing.T) {
 	base, _ := readBase(t)
 	names, err := base.List("pinset/db-000001")
 	if err != nil {
@@ -293,17 +293,17 @@ func TestDamageAnywhere(t *testing.T) {
 
 // A truncated manifest describes a valid older database, on top of which Pebble replays the latest
 // WAL. Open must detect the gap.
-func TestListOfTablesIsCut(t *testing.T) {
+func TestTruncatedManifest(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	p, err := state.Open(fs, "pinset")
 	if err != nil {
 		t.Fatal(err)
 	}
 	hashes := map[uint64]string{0: mustHash(t, p)}
-	dice := rand.New(rand.NewPCG(3, 3))
+	rng := rand.New(rand.NewPCG(3, 3))
 	const flushes = 6
 	for index := uint64(1); index <= 3*flushes+1; index++ {
-		apply(t, p, index, faultyPin(int(index), dice).Encode())
+		apply(t, p, index, faultyPin(int(index), rng).Encode())
 		hashes[index] = mustHash(t, p)
 		if index%3 == 0 {
 			if err := p.Flush(); err != nil {

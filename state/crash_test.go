@@ -16,14 +16,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // trap runs a function before one chosen write operation, which then returns that function's error.
 type trap struct {
-	mu     sync.Mutex
-	left   int // operations until it fires; negative if disarmed
-	spring func() error
+	mu   sync.Mutex
+	left int // operations until it fires; negative if disarmed
+	fire func() error
 }
 
 func (tr *trap) around(inner vfs.FS) vfs.FS {
@@ -36,7 +37,7 @@ func (tr *trap) around(inner vfs.FS) vfs.FS {
 		if tr.left--; tr.left != -1 {
 			return nil
 		}
-		return tr.spring()
+		return tr.fire()
 	}))
 }
 
@@ -111,7 +112,7 @@ func TestRestoreSurvivesCrashAtAnyWrite(t *testing.T) {
 		mem := vfs.NewCrashableMem()
 		before, saved := twoPinsets(t, mem)
 		var clones []*vfs.MemFS
-		tr := &trap{left: -2, spring: func() error {
+		tr := &trap{left: -2, fire: func() error {
 			for _, percent := range []int{0, 20, 50, 80, 100} {
 				clones = append(clones, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng}))
 			}
@@ -148,7 +149,7 @@ func TestRestoreSurvivesFailedWrite(t *testing.T) {
 	for i, done := 0, false; !done; i++ {
 		mem := vfs.NewCrashableMem()
 		before, saved := twoPinsets(t, mem)
-		tr := &trap{left: -2, spring: injected}
+		tr := &trap{left: -2, fire: injected}
 		p, err := state.Open(tr.around(mem), "data/pinset")
 		if err != nil {
 			t.Fatal(err)
@@ -185,7 +186,7 @@ func TestOpenSurvivesCrashAtAnyWrite(t *testing.T) {
 	for i, done := 0, false; !done; i++ {
 		mem := vfs.NewCrashableMem()
 		var clone *vfs.MemFS
-		tr := &trap{left: i, spring: func() error {
+		tr := &trap{left: i, fire: func() error {
 			clone = mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rng})
 			return errorfs.ErrInjected
 		}}
@@ -217,7 +218,7 @@ func TestOpenSurvivesCrashAtAnyWrite(t *testing.T) {
 func TestFullDiskIsAnError(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var tr *trap
-	tr = &trap{left: -2, spring: func() error {
+	tr = &trap{left: -2, fire: func() error {
 		tr.left = 0 // every write from now on
 		return syscall.ENOSPC
 	}}
@@ -275,12 +276,15 @@ func TestFailedWriteIsACrash(t *testing.T) {
 		next[pin.Cid] = n + 1
 		revisions = append(revisions, next)
 	}
-	stopped := 0
-	for range 8 {
+	stopped, runs := 0, 2
+	if slow.Enabled() {
+		runs = 8
+	}
+	for range runs {
 		at := 12 + rng.IntN(1500)
 		synctest.Test(t, func(t *testing.T) {
 			mem := vfs.NewCrashableMem()
-			tr := &trap{left: at, spring: injected}
+			tr := &trap{left: at, fire: injected}
 			p, err := state.Open(tr.around(mem), "data/pinset")
 			if err != nil {
 				if !errors.Is(err, errorfs.ErrInjected) {
@@ -314,7 +318,7 @@ func TestFailedWriteIsACrash(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d of 8 runs met their failure in an Apply", stopped)
+	t.Logf("%d of %d runs failed in Apply", stopped, runs)
 }
 
 // TestNothingRunsAfterClose uses a pinset in a synctest bubble, which fails if a goroutine leaks.

@@ -11,7 +11,7 @@ import (
 )
 
 // A dump shows one index, even if entries are applied while it runs.
-func TestDumpIsOfOneMoment(t *testing.T) {
+func TestDumpIsASnapshot(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	for i := range 10 {
 		apply(t, p, uint64(i+1), state.PinCommand{Pin: testPin(i, testPeer(1)), At: epoch}.Encode())

@@ -16,7 +16,7 @@ func (p *Pinset) SetLimits(requests, changes, indexes uint64, tokens int) {
 }
 
 // ApplyUnpublished commits an entry and returns the function that publishes it.
-func (p *Pinset) ApplyHalf(index uint64, commands [][]byte) (show func(), err error) {
+func (p *Pinset) ApplyUnpublished(index uint64, commands [][]byte) (show func(), err error) {
 	t := newTx(p.current(), index, p.limits, p.maxVersion)
 	defer t.batch.Close()
 	if err := t.execute(commands, make([]Result, len(commands))); err != nil {
@@ -26,16 +26,16 @@ func (p *Pinset) ApplyHalf(index uint64, commands [][]byte) (show func(), err er
 }
 
 // SetSortLimit lowers the number of keys that a listing sorts in memory.
-func (p *Pinset) SetNarrow(keys int) { p.sortLimit = keys }
+func (p *Pinset) SetSortLimit(keys int) { p.sortLimit = keys }
 
 // FailDisk simulates a failed background write.
 func (p *Pinset) FailDisk(err error) { p.current().fence.Fail(err) }
 
 // BuildFilter builds the Bloom filter, as Survey does when it is due.
-func (p *Pinset) SurveyNow(ctx context.Context) error { return p.build(ctx) }
+func (p *Pinset) BuildFilter(ctx context.Context) error { return p.build(ctx) }
 
 // FilterComplete reports whether the Bloom filter covers all pins.
-func (p *Pinset) Surveyed() bool {
+func (p *Pinset) FilterComplete() bool {
 	g := p.current()
 	g.filter.mu.RLock()
 	defer g.filter.mu.RUnlock()

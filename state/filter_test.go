@@ -18,7 +18,7 @@ func pinned(n int) []byte {
 }
 
 // wantPinned checks through every read method that the first n pins exist and the next n do not.
-func mustKnow(t testing.TB, p *state.Pinset, n int) {
+func wantPinned(t testing.TB, p *state.Pinset, n int) {
 	t.Helper()
 	cids := make([]cid.Cid, 2*n)
 	for i := range cids {
@@ -42,7 +42,7 @@ func TestSurvey(t *testing.T) {
 	const n = 100
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
-	if !p.Surveyed() {
+	if !p.FilterComplete() {
 		t.Error("an empty pinset knows nothing")
 	}
 	var commands [][]byte
@@ -50,7 +50,7 @@ func TestSurvey(t *testing.T) {
 		commands = append(commands, pinned(i))
 	}
 	apply(t, p, 1, commands...)
-	mustKnow(t, p, n)
+	wantPinned(t, p, n)
 	if err := p.Checkpoint("checkpoint"); err != nil {
 		t.Fatal(err)
 	}
@@ -60,14 +60,14 @@ func TestSurvey(t *testing.T) {
 	p = open(t, fs, "pinset")
 	again := func() {
 		t.Helper()
-		if p.Surveyed() {
+		if p.FilterComplete() {
 			t.Error("it knows what it has not read")
 		}
-		mustKnow(t, p, n)
-		if err := p.SurveyNow(t.Context()); err != nil || !p.Surveyed() {
-			t.Fatalf("survey: %v, %v", err, p.Surveyed())
+		wantPinned(t, p, n)
+		if err := p.BuildFilter(t.Context()); err != nil || !p.FilterComplete() {
+			t.Fatalf("survey: %v, %v", err, p.FilterComplete())
 		}
-		mustKnow(t, p, n)
+		wantPinned(t, p, n)
 	}
 	again()
 	for _, command := range []int{1, n} { // small and large entries
@@ -86,10 +86,10 @@ func TestSurvey(t *testing.T) {
 	again()
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := p.SurveyNow(stopped); err != nil || p.Surveyed() {
-		t.Errorf("a survey that was stopped: %v, done: %v", err, p.Surveyed())
+	if err := p.BuildFilter(stopped); err != nil || p.FilterComplete() {
+		t.Errorf("a survey that was stopped: %v, done: %v", err, p.FilterComplete())
 	}
-	mustKnow(t, p, n)
+	wantPinned(t, p, n)
 }
 
 // Failed lookups trigger a filter build.
@@ -126,7 +126,7 @@ func TestSurveyIsDue(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- p.Survey(ctx) }()
-		for n := 10; !p.Surveyed(); n++ {
+		for n := 10; !p.FilterComplete(); n++ {
 			miss(p, n)
 			runtime.Gosched()
 		}
@@ -152,7 +152,7 @@ func TestSurveyDuringApply(t *testing.T) {
 	go func() {
 		var err error
 		for err == nil && stop.Err() == nil {
-			err = p.SurveyNow(t.Context())
+			err = p.BuildFilter(t.Context())
 		}
 		done <- err
 	}()
@@ -166,7 +166,7 @@ func TestSurveyDuringApply(t *testing.T) {
 		}
 	}
 	cancel()
-	if err := <-done; err != nil || !p.Surveyed() {
+	if err := <-done; err != nil || !p.FilterComplete() {
 		t.Fatalf("survey: %v", err)
 	}
 	for i := range n {

@@ -15,7 +15,7 @@ import (
 // The pinset records a pin's former holders and, if known, why they lost it.
 func TestFormer(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
-	agree(t, p)
+	enableNewest(t, p)
 	apply(t, p, 2, state.CreateTokenCommand{ExpiresAt: epoch.Add(time.Hour), Reusable: true}.Encode())
 	index := uint64(3)
 	for n := 2; n <= 8; n++ {

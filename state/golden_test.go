@@ -318,7 +318,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 }
 
 // A missing CURRENT must not make existing data look like a new pinset.
-func TestFolderWithoutCurrentIsRefused(t *testing.T) {
+func TestMissingCurrentIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := open(t, fs, "pinset").Close(); err != nil {
 		t.Fatal(err)
@@ -364,7 +364,7 @@ func TestBadCommandsAreFatal(t *testing.T) {
 func asVersion1(command []byte) []byte { return append([]byte{0x08, 1}, command[2:]...) }
 
 // An invalid command is rejected and not fatal, so one faulty peer cannot stop all others.
-func TestWhatNobodyCanMeanIsRefused(t *testing.T) {
+func TestInvalidCommandsAreRejected(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	undefined, badPeer := testPin(1, testPeer(1)), testPin(1, peer.ID("x"))
 	undefined.Cid = api.Cid{}

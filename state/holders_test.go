@@ -12,7 +12,7 @@ import (
 
 // A pin can only be allocated to current members, but may keep a removed holder until repair moves
 // it. Version 1 has no such check.
-func TestPinsAreGivenToMembers(t *testing.T) {
+func TestPinsAreAllocatedToMembers(t *testing.T) {
 	give := func(n int, expect uint64, holders ...int) []byte {
 		pin := testPin(n)
 		for _, holder := range holders {
@@ -31,7 +31,7 @@ func TestPinsAreGivenToMembers(t *testing.T) {
 		}
 	}
 	p := open(t, vfs.NewMem(), "pinset")
-	agree(t, p)
+	enableNewest(t, p)
 	other := testMember(3)
 	other.CommandVersion = state.CommandVersion
 	for i, step := range []struct {

@@ -158,7 +158,7 @@ func checkClean(t testingT, p *state.Pinset) {
 // TestManyPins uses ranges that are too large to sort in memory.
 func TestManyPins(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
-	p.SetNarrow(100)
+	p.SetSortLimit(100)
 	const entries, size = 5, 1000
 	rng := rand.New(rand.NewPCG(1, 2))
 	var order []api.Pin
@@ -213,7 +213,7 @@ func TestManyPins(t *testing.T) {
 }
 
 // A listing stops with its context, even if no pin matches.
-func TestSelectionsEndWithTheirReader(t *testing.T) {
+func TestSelectStopsWithContext(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	shard := testPin(1, testPeer(1))
 	shard.Type = api.TypeShard

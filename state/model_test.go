@@ -117,9 +117,9 @@ func (m *model) pin(index uint64, c state.PinCommand) answer {
 		}
 	}
 	pin.Revision = index
-	pin.ExpireAt = whole(pin.ExpireAt)
+	pin.ExpireAt = truncateToSecond(pin.ExpireAt)
 	if pin.Timestamp.IsZero() {
-		pin.Timestamp = whole(c.At)
+		pin.Timestamp = truncateToSecond(c.At)
 	}
 	if pin.IsEverywhere() {
 		pin.Allocations = nil
@@ -176,7 +176,7 @@ func (m *model) join(c state.JoinCommand) answer {
 	return answer{}
 }
 
-func whole(t time.Time) time.Time {
+func truncateToSecond(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}

@@ -16,7 +16,7 @@ import (
 func TestEveryOptionIsKept(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
-	agree(t, p)
+	enableNewest(t, p)
 	every := apitest.Stored(apitest.EveryOption(t))
 	pin := testPin(1, testPeer(1))
 	pin.PinOptions = every
@@ -35,7 +35,7 @@ func TestEveryOptionIsKept(t *testing.T) {
 	plain := testPin(1, testPeer(1))
 	hashOf := func(pin api.Pin) string {
 		p := open(t, vfs.NewMem(), "pinset")
-		agree(t, p)
+		enableNewest(t, p)
 		if result := apply(t, p, 2, state.PinCommand{Pin: pin, At: epoch}.Encode())[0]; result.Err != nil {
 			t.Fatal(result.Err)
 		}

@@ -116,7 +116,7 @@ func TestGetManyBeyondMemory(t *testing.T) {
 
 // A change must not appear in the feed before reads return its new value, or a follower would miss
 // it for good.
-func TestChangesAreNotToldBeforeTheyAreRead(t *testing.T) {
+func TestFeedShowsOnlyReadableChanges(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	pin := func(name string, expect uint64) []byte {
 		changed := testPin(1, testPeer(1))
@@ -125,7 +125,7 @@ func TestChangesAreNotToldBeforeTheyAreRead(t *testing.T) {
 	}
 	apply(t, p, 1, state.InitClusterCommand{ClusterID: "c", Member: testMember(1)}.Encode())
 	apply(t, p, 2, pin("before", 0))
-	show, err := p.ApplyHalf(3, [][]byte{pin("after", 2)})
+	show, err := p.ApplyUnpublished(3, [][]byte{pin("after", 2)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,11 +41,11 @@ func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 		hashes[index] = mustHash(t, p)
 	}
 	next(state.InitClusterCommand{ClusterID: "c", Member: testMember(1)}.Encode(), state.CreateTokenCommand{Hash: [32]byte{1}, ExpiresAt: epoch}.Encode())
-	dice := rand.New(rand.NewPCG(9, 9))
+	rng := rand.New(rand.NewPCG(9, 9))
 	for n := 0; n < faultyPins; {
 		var commands [][]byte
 		for ; n < faultyPins && len(commands) < 50; n++ {
-			commands = append(commands, faultyPin(n, dice).Encode())
+			commands = append(commands, faultyPin(n, rng).Encode())
 		}
 		next(commands...)
 		if n == faultyPins/2 {
@@ -58,7 +58,7 @@ func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 		t.Fatal(err)
 	}
 	for n := range 3 { // only in the WAL
-		next(faultyPin(faultyPins+n, dice).Encode())
+		next(faultyPin(faultyPins+n, rng).Encode())
 	}
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
@@ -66,11 +66,11 @@ func readBase(t *testing.T) (*vfs.MemFS, map[uint64]string) {
 	return fs, hashes
 }
 
-func faultyPin(n int, dice *rand.Rand) state.PinCommand {
+func faultyPin(n int, rng *rand.Rand) state.PinCommand {
 	pin := testPin(n, testPeer(n%3+1))
 	junk := make([]byte, 120) // incompressible
 	for i := range junk {
-		junk[i] = byte('0' + dice.IntN(75))
+		junk[i] = byte('0' + rng.IntN(75))
 	}
 	pin.Name = fmt.Sprintf("pin %d", n%7)
 	pin.Metadata = map[string]string{"k": fmt.Sprint(n % 5), "junk": string(junk)}
@@ -169,7 +169,7 @@ var readers = map[string]func(*state.Pinset) (string, error){
 		return out.String(), err
 	},
 	"survey": func(p *state.Pinset) (string, error) {
-		if err := p.SurveyNow(context.Background()); err != nil {
+		if err := p.BuildFilter(context.Background()); err != nil {
 			return "", err
 		}
 		var out strings.Builder
@@ -292,10 +292,10 @@ func TestReadFaultsAtOpen(t *testing.T) {
 // Under read faults an entry is applied correctly or not at all.
 func TestReadFaultsInApply(t *testing.T) {
 	base, _ := readBase(t)
-	dice := rand.New(rand.NewPCG(5, 5))
+	rng := rand.New(rand.NewPCG(5, 5))
 	var commands [][]byte
 	for n := 0; n < faultyPins; n += 8 { // retries, conflicts, unpins and new pins
-		commands = append(commands, faultyPin(n, dice).Encode(),
+		commands = append(commands, faultyPin(n, rng).Encode(),
 			state.PinCommand{Pin: testPin(n+1, testPeer(1)), At: epoch}.Encode(),
 			state.UnpinCommand{Cid: testCid(n + 2), Expect: 1 << 40, At: epoch}.Encode(),
 			state.PinCommand{Pin: testPin(n+10_000, testPeer(1)), At: epoch}.Encode())

@@ -41,7 +41,7 @@ func openNewer(t *testing.T, fs vfs.FS) *state.Pinset {
 
 // A newer command version is enabled only when all members support it, and older peers are rejected
 // from then on.
-func TestNewerCommandsNeedEverybody(t *testing.T) {
+func TestNewerCommandsNeedAllMembers(t *testing.T) {
 	next := state.CommandVersion + 1
 	member := func(n int, version uint32) api.Member {
 		m := testMember(n)
@@ -75,7 +75,7 @@ func TestNewerCommandsNeedEverybody(t *testing.T) {
 			t.Errorf("command %d: %v, want code %q", i, results[i].Err, want)
 		}
 	}
-	if message := results[3].Err.Error(); !strings.Contains(message, "install the version") {
+	if message := results[3].Err.Error(); !strings.Contains(message, "install the release") {
 		t.Errorf("the old peer was told: %s", message)
 	}
 	if p.Version() != next {
@@ -93,7 +93,7 @@ func TestNewerCommandsNeedEverybody(t *testing.T) {
 }
 
 // A command of a version that is not enabled is fatal on every release.
-func TestNewerCommandBeforeItsTime(t *testing.T) {
+func TestCommandVersionNotEnabled(t *testing.T) {
 	for _, p := range []*state.Pinset{openNewer(t, vfs.NewMem()), open(t, vfs.NewMem(), "pinset")} {
 		if _, err := p.Apply(1, [][]byte{newer(t, state.RemoveMemberCommand{ID: testPeer(1)})}); err == nil {
 			t.Error("it was applied")
@@ -133,7 +133,7 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 		"founder":   {Op: &statepb.Command_InitCluster{InitCluster: &statepb.InitClusterOp{ClusterId: []byte("c"), Member: draining}}},
 		"micros":    pin(&statepb.Pin{Micros: 1}),
 	} {
-		since := needs(name)
+		since := versionOf(name)
 		for version := since - 1; version <= since; version++ {
 			c.Version = version
 			data, err := proto.Marshal(c)
@@ -141,7 +141,7 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 				t.Fatal(err)
 			}
 			p := open(t, vfs.NewMem(), "pinset")
-			agree(t, p)
+			enableNewest(t, p)
 			if _, err := p.Apply(2, [][]byte{data}); (err == nil) != (version == since) {
 				t.Errorf("%s in a command of version %d: %v", name, version, err)
 			}
@@ -150,7 +150,7 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 }
 
 // versionOf returns the command version that introduced a field.
-func needs(field string) uint32 {
+func versionOf(field string) uint32 {
 	if field == "micros" {
 		return 5
 	}
@@ -158,7 +158,7 @@ func needs(field string) uint32 {
 }
 
 // enableNewest initializes a cluster with the newest command version at log index 1.
-func agree(t *testing.T, p *state.Pinset) {
+func enableNewest(t *testing.T, p *state.Pinset) {
 	t.Helper()
 	founder := testMember(1)
 	founder.CommandVersion = state.CommandVersion
@@ -173,7 +173,7 @@ func agree(t *testing.T, p *state.Pinset) {
 func TestDraining(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
-	agree(t, p)
+	enableNewest(t, p)
 	founder := testMember(1)
 	founder.CommandVersion = state.CommandVersion
 	before := mustHash(t, p)
@@ -203,10 +203,10 @@ func TestDraining(t *testing.T) {
 
 // Maintenance, rebalances and policies survive restarts and member updates, and end only with their
 // own commands.
-func TestOrders(t *testing.T) {
+func TestClusterOps(t *testing.T) {
 	fs := vfs.NewMem()
 	p := open(t, fs, "pinset")
-	agree(t, p)
+	enableNewest(t, p)
 	founder := testMember(1)
 	founder.CommandVersion = state.CommandVersion
 	before := mustHash(t, p)

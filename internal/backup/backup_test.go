@@ -196,7 +196,7 @@ func TestOtherListsAreImported(t *testing.T) {
 			t.Errorf("%q: %+v, %v", text, pins, err)
 		}
 	}
-	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: the key", "/ipns/example.com": "line 1: it is a path"} {
+	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: the key", "/ipns/example.com": "line 1: an import cannot resolve a path"} {
 		if _, _, err := read([]byte(text), backup.Rules{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
 		}
@@ -234,7 +234,7 @@ func TestChangesAreChecked(t *testing.T) {
 }
 
 // A truncated or modified compressed file is rejected.
-func TestDamagedFilesAreRefused(t *testing.T) {
+func TestCorruptFilesAreRejected(t *testing.T) {
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
 	if _, err := zip.Write(export(t, testPins())); err != nil {
@@ -386,7 +386,7 @@ func TestEveryLayoutOfJSON(t *testing.T) {
 }
 
 // An export that is truncated anywhere or lacks lines is rejected, unless Rules.Part is set.
-func TestCutExportIsRefused(t *testing.T) {
+func TestTruncatedExportIsRejected(t *testing.T) {
 	whole := export(t, testPins())
 	lines := bytes.SplitAfter(whole, []byte("\n"))[:3]
 	join := func(lines ...[]byte) []byte { return bytes.Join(lines, nil) }

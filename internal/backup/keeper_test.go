@@ -81,7 +81,7 @@ func (s *fakeSource) Dump(begin func(uint64) error, each func(api.Pin) error) er
 }
 
 // runKeeper runs a Keeper until stop is called.
-func keeping(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop func()) {
+func runKeeper(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop func()) {
 	t.Helper()
 	k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: time.Hour, Keep: 3}, source, fs,
 		slog.New(slog.NewTextHandler(log, nil)))
@@ -100,7 +100,7 @@ func keeping(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop
 }
 
 // readBackups returns the names and pin counts of the backups, oldest first.
-func kept(t *testing.T, fs vfs.FS) (names []string, pins []int) {
+func readBackups(t *testing.T, fs vfs.FS) (names []string, pins []int) {
 	t.Helper()
 	names, err := fs.List("backups")
 	if err != nil {
@@ -127,7 +127,7 @@ func kept(t *testing.T, fs vfs.FS) (names []string, pins []int) {
 
 func wantPins(t *testing.T, fs vfs.FS, want ...int) {
 	t.Helper()
-	names, got := kept(t, fs)
+	names, got := readBackups(t, fs)
 	if len(got) != len(want) {
 		t.Fatalf("backups %v hold %v pins, want %v", names, got, want)
 	}
@@ -143,11 +143,11 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-func TestBackupsByTheClock(t *testing.T) {
+func TestScheduledBackups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 		source.set(1)
-		stop := keeping(t, fs, source, io.Discard)
+		stop := runKeeper(t, fs, source, io.Discard)
 		synctest.Wait()
 		wantPins(t, fs, 1) // the first is immediate
 		source.idle()
@@ -159,7 +159,7 @@ func TestBackupsByTheClock(t *testing.T) {
 		stop()
 
 		source.set(3)
-		stop = keeping(t, fs, source, io.Discard)
+		stop = runKeeper(t, fs, source, io.Discard)
 		advance(time.Minute)
 		wantPins(t, fs, 1, 2) // a restart does not make one early
 		advance(time.Hour)
@@ -169,17 +169,17 @@ func TestBackupsByTheClock(t *testing.T) {
 		wantPins(t, fs, 2, 3, 4) // three are kept
 		stop()
 
-		names, _ := kept(t, fs)
+		names, _ := readBackups(t, fs)
 		if want := "pins-01234567-20000101T040000Z-5-4.ndjson.gz"; names[2] != want {
 			t.Errorf("named %s, want %s", names[2], want)
 		}
 		// The backups of another cluster in the same directory are ignored, even with a higher index.
 		other := &fakeSource{cluster: "fedcba9876543210", index: 1}
 		other.set(9)
-		stop = keeping(t, fs, other, io.Discard)
+		stop = runKeeper(t, fs, other, io.Discard)
 		advance(time.Minute)
 		stop()
-		if names, _ := kept(t, fs); len(names) != 4 {
+		if names, _ := readBackups(t, fs); len(names) != 4 {
 			t.Errorf("backups %v", names)
 		}
 	})
@@ -216,7 +216,7 @@ func TestBackupWaitsForThePinsetToCatchUp(t *testing.T) {
 func TestFirstBackupWaitsForTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{}
-		stop := keeping(t, fs, source, io.Discard)
+		stop := runKeeper(t, fs, source, io.Discard)
 		advance(90 * time.Second)
 		if names, _ := fs.List("backups"); len(names) > 0 {
 			t.Errorf("backups of no cluster: %v", names)
@@ -244,7 +244,7 @@ func TestBackupsOnAFailingDisk(t *testing.T) {
 		}))
 		var log bytes.Buffer
 		source.set(1)
-		stop := keeping(t, fs, source, &log)
+		stop := runKeeper(t, fs, source, &log)
 		for n := 2; n <= 4; n++ {
 			advance(61 * time.Minute)
 			source.set(n)
@@ -271,7 +271,7 @@ func TestReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 		source.set(1)
-		keeping(t, mem, source, io.Discard)()
+		runKeeper(t, mem, source, io.Discard)()
 		good := time.Now().UTC()
 		var full atomic.Bool
 		fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -308,13 +308,13 @@ func TestReport(t *testing.T) {
 }
 
 // A corrupt backup is not treated as current, so a new one is written.
-func TestDamagedBackupIsMadeAgain(t *testing.T) {
+func TestCorruptBackupIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 		source.set(2)
-		stop := keeping(t, fs, source, io.Discard)
+		stop := runKeeper(t, fs, source, io.Discard)
 		synctest.Wait()
-		names, _ := kept(t, fs)
+		names, _ := readBackups(t, fs)
 		file, err := fs.Create("backups/"+names[0], vfs.WriteCategoryUnspecified)
 		if err != nil {
 			t.Fatal(err)
@@ -324,7 +324,7 @@ func TestDamagedBackupIsMadeAgain(t *testing.T) {
 		}
 		advance(61 * time.Minute)
 		stop()
-		names, pins := kept(t, fs)
+		names, pins := readBackups(t, fs)
 		if len(names) != 2 || pins[1] != 2 {
 			t.Errorf("backups %v hold %v pins", names, pins)
 		}
@@ -389,7 +389,7 @@ func TestReportOfHangingBackup(t *testing.T) {
 			t.Errorf("a slow one is called stuck: %+v", report)
 		}
 		advance(2 * time.Minute)
-		if report := k.Report(); !strings.Contains(report.Error, "not done") || !report.Since.Equal(began) || !report.LastGood.IsZero() {
+		if report := k.Report(); !strings.Contains(report.Error, "has not finished") || !report.Since.Equal(began) || !report.LastGood.IsZero() {
 			t.Errorf("after an hour: %+v", report)
 		}
 		close(source.hold)
@@ -409,10 +409,10 @@ func TestBackupFromTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "c"}
 		source.set(1)
-		stop := keeping(t, fs, source, io.Discard)
+		stop := runKeeper(t, fs, source, io.Discard)
 		advance(time.Minute)
 		stop()
-		names, _ := kept(t, fs)
+		names, _ := readBackups(t, fs)
 		if len(names) != 1 {
 			t.Fatalf("kept %v", names)
 		}
@@ -421,12 +421,12 @@ func TestBackupFromTheFuture(t *testing.T) {
 			t.Fatalf("%s, %s: %v", names[0], future, err)
 		}
 		source.set(2)
-		stop = keeping(t, fs, source, io.Discard)
+		stop = runKeeper(t, fs, source, io.Discard)
 		advance(time.Minute)
 		source.set(3)
 		advance(time.Hour)
 		stop()
-		if _, pins := kept(t, fs); !slices.Contains(pins, 2) || !slices.Contains(pins, 3) || len(pins) > 3 {
+		if _, pins := readBackups(t, fs); !slices.Contains(pins, 2) || !slices.Contains(pins, 3) || len(pins) > 3 {
 			t.Errorf("kept backups of %v pins", pins)
 		}
 	})
@@ -438,14 +438,14 @@ func TestBackupOfAnOldPinset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "c", index: 10}
 		source.set(9)
-		stop := keeping(t, fs, source, io.Discard)
+		stop := runKeeper(t, fs, source, io.Discard)
 		advance(time.Minute)
 		stop()
 		source = &fakeSource{cluster: "c"}
 		source.set(1)
-		defer keeping(t, fs, source, io.Discard)()
+		defer runKeeper(t, fs, source, io.Discard)()
 		advance(5 * time.Hour)
-		if _, pins := kept(t, fs); pins[0] != 9 || len(pins) > 4 {
+		if _, pins := readBackups(t, fs); pins[0] != 9 || len(pins) > 4 {
 			t.Errorf("kept backups of %v pins", pins)
 		}
 		for range 11 {

@@ -96,7 +96,8 @@ func TestGoldenStream(t *testing.T) {
 	// A newer stream version is reported as such.
 	newer := bytes.Clone(stream)
 	newer[len(streamMagic)-1]++
-	if _, err := newUnpacker(vfs.NewMem(), "x").Write(newer); err == nil || err.Error() != "receive snapshot: it has version 2, and this program knows version 1: the peer that sent it runs a newer one; install the same here" {
+	if _, err := newUnpacker(vfs.NewMem(), "x").Write(newer); err == nil || err.Error() != "receive snapshot: the snapshot has version 2, but this release supports version 1; "+
+		"install the release that the sending peer runs" {
 		t.Errorf("a newer stream: %v", err)
 	}
 }

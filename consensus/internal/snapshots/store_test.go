@@ -143,7 +143,7 @@ func leftovers(t *testing.T, s *Store) {
 	}
 }
 
-func TestSnapshotTravels(t *testing.T) {
+func TestSnapshotTransfer(t *testing.T) {
 	from := vfs.NewMem()
 	s := openSnapshots(t, from)
 	m := &machine{fs: from, index: 40}
@@ -188,7 +188,7 @@ func TestSnapshotTravels(t *testing.T) {
 }
 
 // A stream with any wrong or missing byte is rejected and leaves nothing behind.
-func TestDamagedStreamIsRefused(t *testing.T) {
+func TestCorruptStreamIsRejected(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	id, err := takeSnapshot(s, &smallMachine{fs: fs}, 5)
@@ -287,7 +287,7 @@ func TestTwoSnapshotsAreKept(t *testing.T) {
 }
 
 // A corrupt snapshot is skipped in favor of the previous one.
-func TestDamagedSnapshotIsIgnored(t *testing.T) {
+func TestCorruptSnapshotIsIgnored(t *testing.T) {
 	for name, damage := range map[string]func(*Store, string) error{
 		"no meta":     func(s *Store, id string) error { return s.fs.Remove(s.path(id, metaFile)) },
 		"broken meta": func(s *Store, id string) error { return atomicfile.Create(s.fs, s.path(id, metaFile), []byte("{")) },
@@ -341,7 +341,7 @@ func TestDamagedSnapshotIsIgnored(t *testing.T) {
 
 // After a failure of any file operation, with or without a crash, the old or the new snapshot is
 // intact. After a success the new one is durable.
-func TestEveryFailureLeavesWholeSnapshots(t *testing.T) {
+func TestEveryFailureLeavesIntactSnapshots(t *testing.T) {
 	source := vfs.NewMem()
 	sent := openSnapshots(t, source)
 	id, err := takeSnapshot(sent, &smallMachine{fs: source}, 20)
@@ -424,7 +424,7 @@ func FuzzUnpack(f *testing.F) {
 }
 
 // Concurrent streams share the rate limit.
-func TestSnapshotStreamsArePaced(t *testing.T) {
+func TestSnapshotStreamsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, readers = 16 << 20, 2
 		fs := vfs.NewMem()
@@ -490,7 +490,7 @@ func TestMissingSnapshotTakesTime(t *testing.T) {
 
 // A received and a local snapshot can finish concurrently, and neither's cleanup removes what the
 // other needs.
-func TestReapingAtOnce(t *testing.T) {
+func TestConcurrentReaping(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	m := &smallMachine{fs: fs}

@@ -58,7 +58,7 @@ func TestReplace(t *testing.T) {
 }
 
 // A failing write function replaces nothing and leaves no temporary file.
-func TestReplaceWithHalf(t *testing.T) {
+func TestReplaceWithFailingWriter(t *testing.T) {
 	mem, half := vfs.NewMem(), errors.New("no more")
 	if err := Replace(mem, "/file", []byte("old")); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func pieces() (all [][]byte, whole []byte) {
 }
 
 // Every kind of sync, and Close, flushes the buffer.
-func TestGatheredTable(t *testing.T) {
+func TestBufferedTable(t *testing.T) {
 	all, whole := pieces()
 	for name, end := range map[string]func(vfs.File) error{
 		"sync": vfs.File.Sync,
@@ -86,7 +86,7 @@ func read(fs vfs.FS) ([]byte, error) {
 }
 
 // A failed flush trips the fence like any failed write.
-func TestGatheredTableFails(t *testing.T) {
+func TestBufferedTableFails(t *testing.T) {
 	all, _ := pieces()
 	for name, end := range map[string]func(vfs.File) error{"sync": vfs.File.Sync, "data": vfs.File.SyncData, "close": vfs.File.Close} {
 		fs := vfs.NewMem()

@@ -12,7 +12,7 @@ import (
 
 // openWithBursts opens a database. flush writes a sublevel, reports it as a batch of 1,000 items of
 // which fresh are new, and returns the number of sublevels a moment later.
-func bursting(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
+func openWithBursts(t *testing.T) (db *pebble.DB, flush func(fresh int) int) {
 	bursts := NewBursts()
 	db, _, err := Open("db", Config{FS: vfs.NewMem(), Name: "test", Format: pebble.FormatNewest, Bursts: bursts})
 	if err != nil {
@@ -49,7 +49,7 @@ func TestBursts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				_, flush := bursting(t)
+				_, flush := openWithBursts(t)
 				for round := range 3 {
 					most := 0
 					for range burstSublevels {
@@ -67,7 +67,7 @@ func TestBursts(t *testing.T) {
 // Deferred compactions run after the burst without further writes, and do not block Close.
 func TestAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, flush := bursting(t)
+		db, flush := openWithBursts(t)
 		for range 2 * normalSublevels {
 			flush(1000)
 		}

@@ -53,7 +53,7 @@ func tryRead(fs vfs.FS) (opened, read error) {
 }
 
 // Corruption found while running is reported at the next Open, unless it was transient.
-func TestDamageIsRemembered(t *testing.T) {
+func TestCorruptionIsRemembered(t *testing.T) {
 	for _, lasting := range []bool{true, false} {
 		fs := faultfs.New(filled(t))
 		db, fence, err := Open("db", config(fs))
@@ -83,7 +83,7 @@ func TestDamageIsRemembered(t *testing.T) {
 }
 
 // A missing or resized table is corruption; an I/O error is not.
-func TestWhatIsDamage(t *testing.T) {
+func TestCorruptionIsClassified(t *testing.T) {
 	for _, loss := range []string{"gone", "empty", "first half"} {
 		fs := filled(t)
 		names, err := fs.List("db")
@@ -109,7 +109,7 @@ func TestWhatIsDamage(t *testing.T) {
 }
 
 // Bad reads after a failed write do not mark the database corrupt.
-func TestFailedWriteIsNoDamage(t *testing.T) {
+func TestFailedWriteIsNotCorruption(t *testing.T) {
 	base := filled(t)
 	var broken atomic.Bool
 	fs := errorfs.Wrap(base, errorfs.InjectorFunc(func(op errorfs.Op) error {

@@ -17,7 +17,7 @@ import (
 )
 
 // onFakeDisk returns a reserve on a fake disk, and a pointer to the disk's free space.
-func on(t *testing.T, size, total uint64) (*Reserve, *uint64) {
+func onFakeDisk(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 	t.Helper()
 	r := New(filepath.Join(t.TempDir(), "reserve"), size, slog.New(slog.DiscardHandler))
 	free := total
@@ -32,7 +32,7 @@ func on(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 // The reserve is created when there is space, released when the disk is full, and recreated later.
 func TestReserve(t *testing.T) {
 	const mib = 1 << 20
-	r, free := on(t, 4*mib, 1<<30)
+	r, free := onFakeDisk(t, 4*mib, 1<<30)
 	holds := func(when string, want uint64, full bool) {
 		t.Helper()
 		if got := r.Held(); got < want || got > want+want/8 {
@@ -41,8 +41,8 @@ func TestReserve(t *testing.T) {
 		if missing := r.Missing(filepath.Dir(r.path)); missing != 4*mib-min(4*mib, r.Held()) {
 			t.Errorf("%s %d bytes are missing", when, missing)
 		}
-		if told := r.Conditions(); full != (len(told) == 1) || full && !strings.Contains(told[0].Message, "filled to the last byte") {
-			t.Errorf("%s it tells %+v", when, told)
+		if alerts := r.Conditions(); full != (len(alerts) == 1) || full && !strings.Contains(alerts[0].Message, "is full") {
+			t.Errorf("%s it tells %+v", when, alerts)
 		}
 	}
 	holds("at the start", 4*mib, false)
@@ -66,7 +66,7 @@ func TestReserve(t *testing.T) {
 
 // The reserve takes only a fraction of a small disk.
 func TestSmallDisk(t *testing.T) {
-	r, _ := on(t, 256<<20, 100<<20)
+	r, _ := onFakeDisk(t, 256<<20, 100<<20)
 	if got := r.Held(); got > 11<<20 {
 		t.Errorf("of a disk of 100 MiB it takes %d bytes", got)
 	}
@@ -76,7 +76,7 @@ func TestSmallDisk(t *testing.T) {
 // accepting blocks at the normal limit.
 func TestDiskFullOfBlocks(t *testing.T) {
 	const size, total = 64 << 20, 16 << 30
-	r, free := on(t, size, total)
+	r, free := onFakeDisk(t, size, total)
 	*free = 0
 	r.Give()
 	*free = NotForBlocks(total)
@@ -95,7 +95,7 @@ func TestDiskFullOfBlocks(t *testing.T) {
 // left.
 func TestSmallerReserve(t *testing.T) {
 	const mib = 1 << 20
-	r, free := on(t, 16*mib, 1<<30)
+	r, free := onFakeDisk(t, 16*mib, 1<<30)
 	r.size = 4 * mib
 	r.Look()
 	if got := r.Held(); got < 4*mib || got > 5*mib {
@@ -126,7 +126,7 @@ func TestSmallerReserve(t *testing.T) {
 // On a nearly full disk a smaller setting leaves a smaller reserve.
 func TestSmallerOnAFullDisk(t *testing.T) {
 	const mib = 1 << 20
-	r, free := on(t, 16*mib, 1<<30)
+	r, free := onFakeDisk(t, 16*mib, 1<<30)
 	r.size, *free = 4*mib, 16*mib+lowSpace
 	r.Look()
 	if got := r.Held(); got < 4*mib || got > 5*mib {
@@ -137,7 +137,7 @@ func TestSmallerOnAFullDisk(t *testing.T) {
 // If the quota does not allow a larger reserve, the old one is kept.
 func TestLargerThanTheQuota(t *testing.T) {
 	const mib = 1 << 20
-	r, _ := on(t, 4*mib, 1<<30)
+	r, _ := onFakeDisk(t, 4*mib, 1<<30)
 	var log strings.Builder
 	r.logger = slog.New(slog.NewTextHandler(&log, nil))
 	r.size = 16 * mib
@@ -160,12 +160,12 @@ func TestLargerThanTheQuota(t *testing.T) {
 // An exceeded quota, which free space does not show, is retried with backoff.
 func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, _ := on(t, 4<<20, 1<<30)
+		r, _ := onFakeDisk(t, 4<<20, 1<<30)
 		for _, pause := range []time.Duration{minBackoff, 2 * minBackoff} {
 			r.Give() // a write has failed
 			r.Give() // and another one
-			if told := r.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "quota") {
-				t.Errorf("it tells %+v", told)
+			if alerts := r.Conditions(); len(alerts) != 1 || !strings.Contains(alerts[0].Message, "quota") {
+				t.Errorf("it tells %+v", alerts)
 			}
 			time.Sleep(pause - 1)
 			if r.Look(); r.Held() != 0 {
@@ -188,7 +188,7 @@ func TestQuota(t *testing.T) {
 // A failed creation is retried with backoff.
 func TestMakeFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, _ := on(t, 4<<20, 1<<30)
+		r, _ := onFakeDisk(t, 4<<20, 1<<30)
 		dir := filepath.Dir(r.path)
 		r.path = filepath.Join(dir, "none", "reserve")
 		r.Look()
@@ -207,7 +207,7 @@ func TestMakeFails(t *testing.T) {
 
 // A file system that counts replicas reports more than the requested size.
 func TestReplicas(t *testing.T) {
-	r, _ := on(t, 4<<20, 1<<30)
+	r, _ := onFakeDisk(t, 4<<20, 1<<30)
 	file, err := vfs.Default.OpenReadWrite(r.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 )
 
 // httpRequest sends one request to an API of a peer and returns the status and body.
-func (c *Cluster) ask(p *Peer, make func(*cluster.Cluster) http.Handler, method, target, body string) (status int, text string) {
+func (c *Cluster) httpRequest(p *Peer, make func(*cluster.Cluster) http.Handler, method, target, body string) (status int, text string) {
 	c.t.Helper()
 	err := c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
 		w := httptest.NewRecorder()
@@ -60,7 +60,7 @@ func TestBalancer(t *testing.T) {
 		want := func(api func(*cluster.Cluster) http.Handler, method, target, body string, status int, shows string) {
 			t.Helper()
 			p := next()
-			if got, text := c.ask(p, api, method, target, body); got != status || !strings.Contains(text, shows) {
+			if got, text := c.httpRequest(p, api, method, target, body); got != status || !strings.Contains(text, shows) {
 				c.fail("INV-MINE", "%s %s of %s: %d %s, want %d and %q", method, target, p.Name, got, text, status, shows)
 			}
 		}
@@ -97,7 +97,7 @@ func TestPinAddWaits(t *testing.T) {
 		via := c.Follower()
 		want := func(target string, status int, shows ...string) {
 			t.Helper()
-			got, text := c.ask(via, kuboAPI, "POST", target, "")
+			got, text := c.httpRequest(via, kuboAPI, "POST", target, "")
 			for _, part := range shows {
 				if got != status || !strings.Contains(text, part) {
 					t.Errorf("%s: %d %s, want %d and %q", target, got, text, status, part)
@@ -141,7 +141,7 @@ func TestUpdateIsSafe(t *testing.T) {
 		via := c.Follower()
 		do := func(api func(*cluster.Cluster) http.Handler, target, body string) {
 			t.Helper()
-			if status, text := c.ask(via, api, "POST", target, body); status >= 300 {
+			if status, text := c.httpRequest(via, api, "POST", target, body); status >= 300 {
 				t.Errorf("%s: %d %s", target, status, text)
 			}
 		}
@@ -167,7 +167,7 @@ func TestUpdateIsSafe(t *testing.T) {
 				copies++
 			}
 		}
-		if status, text := c.ask(via, kuboAPI, "POST", "/api/v0/pin/ls?type=recursive&arg="+Cid(old).String(), ""); status == http.StatusOK || copies < 2 {
+		if status, text := c.httpRequest(via, kuboAPI, "POST", "/api/v0/pin/ls?type=recursive&arg="+Cid(old).String(), ""); status == http.StatusOK || copies < 2 {
 			t.Errorf("the new pin has %d copies, the old one: %d %s", copies, status, text)
 		}
 	})
@@ -189,7 +189,7 @@ func TestPinnedAgainThroughAnyEdge(t *testing.T) {
 		}
 		do := func(api func(*cluster.Cluster) http.Handler, target, body string) {
 			t.Helper()
-			if status, text := c.ask(via, api, "POST", target, body); status >= 300 {
+			if status, text := c.httpRequest(via, api, "POST", target, body); status >= 300 {
 				t.Fatalf("%s: %d %s", target, status, text)
 			}
 		}

@@ -79,7 +79,7 @@ func TestPinAddWaitsForTwoCopies(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		via := c.Follower()
 		slowFetches(c.others(via)...)
-		if status, text := c.ask(via, kuboAPI, "POST", c.pinAdd(1, "&user-allocations="+via.ID.String()), ""); status != http.StatusOK {
+		if status, text := c.httpRequest(via, kuboAPI, "POST", c.pinAdd(1, "&user-allocations="+via.ID.String()), ""); status != http.StatusOK {
 			t.Fatal(status, text)
 		}
 		c.wantCopies(1, 2)
@@ -90,7 +90,7 @@ func TestPinAddWaitsForTwoCopies(t *testing.T) {
 func TestDeadHolderIsReplaced(t *testing.T) {
 	for name, write := range map[string]func(c *Cluster, via *Peer, query string) error{
 		"pin add": func(c *Cluster, via *Peer, query string) error {
-			if status, text := c.ask(via, kuboAPI, "POST", c.pinAdd(1, query), ""); status != http.StatusOK {
+			if status, text := c.httpRequest(via, kuboAPI, "POST", c.pinAdd(1, query), ""); status != http.StatusOK {
 				return fmt.Errorf("%d %s", status, text)
 			}
 			return nil
@@ -173,7 +173,7 @@ func TestOneCopyWhenNoOtherPeerCan(t *testing.T) {
 				if out, err := c.restAdd(via, 1, ""); err != nil || out.Copies != 1 {
 					t.Errorf("%+v, %v", out, err)
 				}
-				if status, text := c.ask(via, kuboAPI, "POST", c.pinAdd(2, ""), ""); status != http.StatusOK {
+				if status, text := c.httpRequest(via, kuboAPI, "POST", c.pinAdd(2, ""), ""); status != http.StatusOK {
 					t.Error(status, text)
 				}
 				if took := time.Since(begun); took > time.Second {

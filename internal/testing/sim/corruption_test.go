@@ -18,16 +18,16 @@ import (
 )
 
 // corruptFiles flips a byte in the middle of each selected file under a directory of a stopped peer.
-func (p *Peer) spoilFiles(folder string, selected func(name string) bool) (spoilt int) {
+func (p *Peer) corruptFiles(dirPath string, selected func(name string) bool) (corrupted int) {
 	on := p.world
 	on.t.Helper()
-	names, err := p.fs.List(folder)
+	names, err := p.fs.List(dirPath)
 	on.must(err)
 	for _, name := range names {
-		file := path.Join(folder, name)
+		file := path.Join(dirPath, name)
 		if info, err := p.fs.Stat(file); err != nil || info.IsDir() {
 			on.must(err)
-			spoilt += p.spoilFiles(file, selected)
+			corrupted += p.corruptFiles(file, selected)
 			continue
 		}
 		if !selected(file) {
@@ -42,9 +42,9 @@ func (p *Peer) spoilFiles(folder string, selected func(name string) bool) (spoil
 		on.must(err)
 		_, err = w.Write(data)
 		on.must(errors.Join(err, w.Sync(), w.Close()))
-		spoilt++
+		corrupted++
 	}
-	return spoilt
+	return corrupted
 }
 
 // alerts returns the alerts that via reports about a peer.
@@ -58,13 +58,13 @@ func (c *Cluster) alerts(via, about *Peer) (alerts []api.Alert) {
 }
 
 // manySnapshots configures frequent snapshots without truncating the log.
-func manySnapshots(pace *consensus.Config) {
-	pace.SnapshotThreshold, pace.TrailingLogs, pace.SnapshotInterval = 16, 10_000, time.Second
+func manySnapshots(cfg *consensus.Config) {
+	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 16, 10_000, time.Second
 }
 
 // A peer with a corrupt pinset or snapshot recovers from its intact data, and every peer raises an
 // alert with advice.
-func TestDamageIsTold(t *testing.T) {
+func TestCorruptionRaisesAlerts(t *testing.T) {
 	for alert, files := range map[string]struct {
 		folder   string
 		selected func(file string) bool
@@ -80,7 +80,7 @@ func TestDamageIsTold(t *testing.T) {
 				c.churn(c.Leader(), 0)
 				c.AwaitSettled()
 				p.Stop()
-				if p.spoilFiles(files.folder, files.selected) == 0 {
+				if p.corruptFiles(files.folder, files.selected) == 0 {
 					t.Fatal("there is nothing to damage")
 				}
 				c.Start(p)

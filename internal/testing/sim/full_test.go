@@ -15,10 +15,12 @@ import (
 )
 
 // limitSpace leaves a peer space for the given number of additional blocks.
-func (p *Peer) full(blocks int) { p.Disk.SetCapacity(uint64(len(p.Disk.Pins())+blocks) * blockBytes) }
+func (p *Peer) limitSpace(blocks int) {
+	p.Disk.SetCapacity(uint64(len(p.Disk.Pins())+blocks) * blockBytes)
+}
 
 // rejectWrites makes a peer reject new blocks while it reports free space.
-func (p *Peer) refuse() {
+func (p *Peer) rejectWrites() {
 	fault := func(op fake.Op) error {
 		if op.Name == "write" {
 			return api.Errorf(api.CodeNoSpace, "a quota of the disk is reached")
@@ -34,7 +36,7 @@ func TestDrainOntoFullDisks(t *testing.T) {
 		c.slowFetches(500 * time.Millisecond)
 		p, stop := c.beginDrain(2, 2)
 		for i, other := range c.others(p)[:3] {
-			other.full(i)
+			other.limitSpace(i)
 		}
 		c.awaitDrained(p)
 		stop()
@@ -44,12 +46,12 @@ func TestDrainOntoFullDisks(t *testing.T) {
 
 // If no disk has enough space, the draining peer keeps the remaining pins, reports that, and
 // continues when space is freed.
-func TestDrainWithoutRoom(t *testing.T) {
+func TestDrainWithoutSpace(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		c.slowFetches(500 * time.Millisecond)
 		p, stop := c.beginDrain(2, 2)
 		for _, other := range c.others(p) {
-			other.full(1)
+			other.limitSpace(1)
 		}
 		var now api.Drain
 		c.until("the drain to say what it cannot place", func() error {
@@ -89,7 +91,7 @@ func TestRebalanceOntoFullDisks(t *testing.T) {
 		}
 		c.AwaitSettled()
 		time.Sleep(5 * time.Second) // let all peers report their disk usage
-		peers[4].refuse()
+		peers[4].rejectWrites()
 		stop := c.watchCopies(balancedPins, 2)
 		c.until("the rebalance to begin", func() error {
 			out, err := c.rebalance(api.RebalanceRequest{Begin: true})

@@ -44,7 +44,7 @@ func (c *Cluster) pinLarge(id api.Cid, options api.PinOptions) {
 }
 
 // pinAndStatus returns a pin and its status on its holder.
-func (c *Cluster) whatOf(id api.Cid) (pin api.Pin, held api.PinInfoShort, err error) {
+func (c *Cluster) pinAndStatus(id api.Cid) (pin api.Pin, held api.PinInfoShort, err error) {
 	err = c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 		if pin, err = via.Allocation(ctx, id); err != nil {
 			return err
@@ -58,7 +58,7 @@ func (c *Cluster) whatOf(id api.Cid) (pin api.Pin, held api.PinInfoShort, err er
 
 // runGCPeriodically runs GC on every node every two minutes until end is called, as the embedded
 // node does when its disk is full.
-func (c *Cluster) collects() (end func()) {
+func (c *Cluster) runGCPeriodically() (end func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -83,7 +83,7 @@ func (c *Cluster) collects() (end func()) {
 func TestLargerThanEveryDisk(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const size = 60
-		defer c.collects()()
+		defer c.runGCPeriodically()()
 		var written atomic.Int64
 		for _, p := range c.Peers() {
 			p.Disk.SetCapacity(size * 2 / 3 * blockBytes)
@@ -112,7 +112,7 @@ func TestLargerThanEveryDisk(t *testing.T) {
 		}
 		small(0, 20)
 		c.until("the large pin to say what it lacks", func() error {
-			_, held, err := c.whatOf(large)
+			_, held, err := c.pinAndStatus(large)
 			if err == nil && (held.ErrorCode != api.CodeNoSpace || held.NextAttempt != nil || !strings.Contains(held.Error, "the emptiest other peer has")) {
 				err = fmt.Errorf("%+v", held)
 			}
@@ -126,7 +126,7 @@ func TestLargerThanEveryDisk(t *testing.T) {
 		roomy := c.Peers()[3]
 		roomy.Disk.SetCapacity(10 * size * blockBytes)
 		c.until("the large pin to be where there is room", func() error {
-			pin, held, err := c.whatOf(large)
+			pin, held, err := c.pinAndStatus(large)
 			if err == nil && (held.Status != api.StatusPinned || !pin.AllocatedTo(roomy.ID)) {
 				err = errors.New(held.Status.String() + ": " + held.Error)
 			}
@@ -163,7 +163,7 @@ func TestRefusedPin(t *testing.T) {
 			options.Name = fmt.Sprint("night ", i)
 			ask(20 * blockBytes)
 		}
-		pin, held, err := c.whatOf(large)
+		pin, held, err := c.pinAndStatus(large)
 		if n := fetches.Load(); err != nil || held.Reason != api.ReasonTooLarge || n != 2 {
 			t.Fatalf("after %d fetches: %+v, %v", n, held, err)
 		}
@@ -208,7 +208,7 @@ func TestLastCopyOfRefusedPin(t *testing.T) {
 				}
 				ask(0)
 				time.Sleep(time.Minute)
-				pin, held, err := c.whatOf(large)
+				pin, held, err := c.pinAndStatus(large)
 				if err != nil || held.Status != api.StatusPinned {
 					t.Fatalf("%+v, %v", held, err)
 				}
@@ -225,7 +225,7 @@ func TestLastCopyOfRefusedPin(t *testing.T) {
 				}
 				c.until("the drain to begin", func() error { return c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) })
 				c.awaitDrained(p)
-				pin, held, err = c.whatOf(large)
+				pin, held, err = c.pinAndStatus(large)
 				if err != nil || held.Status != api.StatusPinned || pin.MaxSize != 0 || pin.AllocatedTo(p.ID) {
 					t.Errorf("%+v of %+v, %v", held, pin, err)
 				}

@@ -19,7 +19,7 @@ import (
 )
 
 // inlineCid returns an identity CID, which every peer can pin without using space.
-func (c *Cluster) inside(number int) api.Cid {
+func (c *Cluster) inlineCid(number int) api.Cid {
 	digest, err := multihash.Sum(binary.BigEndian.AppendUint64(nil, uint64(number)), multihash.IDENTITY, -1)
 	c.must(err)
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
@@ -33,7 +33,7 @@ func (c *Cluster) pinMany(pins int, on func(number int) []peer.ID) {
 			for i := range pins {
 				options := replicas(2, 2)
 				options.UserAllocations = on(i)
-				if !yield(api.BulkLine{Line: i + 1, Cid: c.inside(i), Options: options}) {
+				if !yield(api.BulkLine{Line: i + 1, Cid: c.inlineCid(i), Options: options}) {
 					return
 				}
 			}
@@ -72,10 +72,10 @@ func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 // pin gets exactly one new holder, and no other pin changes. SIM_LOST sets the number of pins.
 func TestRepairOfMany(t *testing.T) {
 	t.Parallel()
-	held := int(number(t, "SIM_LOST", 2000))
+	held := int(envNumber(t, "SIM_LOST", 2000))
 	synctest.Test(t, func(t *testing.T) {
-		pace := func(c *config.Config) { c.RepairRate = max(1, held/20) }
-		c := New(t, Options{Peers: 5, Seed: number(t, "SIM_SEED", 1), Configure: pace})
+		cfg := func(c *config.Config) { c.RepairRate = max(1, held/20) }
+		c := New(t, Options{Peers: 5, Seed: envNumber(t, "SIM_SEED", 1), Configure: cfg})
 		defer c.Close()
 		lost := c.Follower()
 		others := c.others(lost)
@@ -112,7 +112,7 @@ func TestRepairOfMany(t *testing.T) {
 			t.Errorf("%d changes of %d pins, for %d that the lost peer held", len(changes), len(moved), held)
 		}
 		for i := range all {
-			pin, _, err := leader.Pinset().Get(c.inside(i).Cid)
+			pin, _, err := leader.Pinset().Get(c.inlineCid(i).Cid)
 			c.must(err)
 			if moved[pin.Cid.Cid] != (i < held) || len(pin.Allocations) != 2 || slices.Contains(pin.Allocations, lost.ID) {
 				t.Fatalf("pin %d of %d on the lost peer, which is %s: moved: %t, now on %v", i, held, lost.ID, moved[pin.Cid.Cid], pin.Allocations)

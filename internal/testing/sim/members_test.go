@@ -84,13 +84,13 @@ func TestRemovedPeer(t *testing.T) {
 
 // While a peer is down, a new one joins and becomes the leader. The returning peer must accept this
 // unknown leader.
-func TestStrangeLeader(t *testing.T) {
+func TestUnknownLeader(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		away := c.Follower()
 		away.Crash(0)
 		fresh := c.Join()
 		c.until("a vote for the new peer", func() error {
-			if !slices.Contains(c.votes(), fresh) {
+			if !slices.Contains(c.voters(), fresh) {
 				return errors.New("it has none")
 			}
 			return nil
@@ -141,7 +141,7 @@ func TestDrainedVoters(t *testing.T) {
 			}))
 			p.removed = true
 			p.Stop()
-			c.awaitVotes(3)
+			c.awaitVoters(3)
 		}
 		for number := 10; number < 20; number++ {
 			c.Pin(c.members()[number%3], number, replicas(2, 3))

@@ -108,8 +108,8 @@ func (p *Peer) start() error {
 	if err := fs.MkdirAll(fs.PathJoin(dir, "raft"), 0o700); err != nil {
 		return err
 	}
-	for _, folder := range []string{"/", dir} {
-		if err := atomicfile.SyncDir(fs, folder); err != nil {
+	for _, dirPath := range []string{"/", dir} {
+		if err := atomicfile.SyncDir(fs, dirPath); err != nil {
 			return err
 		}
 	}

@@ -31,7 +31,7 @@ func TestNewDefaultsUnderFaults(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins, asked = 90, 5 // more than are moved at once
 		c.until("all to know what a pin inherits", func() error {
-			for _, version := range c.agreed() {
+			for _, version := range c.enabledVersions() {
 				if version < state.CommandVersion {
 					return fmt.Errorf("they agreed on version %d", version)
 				}

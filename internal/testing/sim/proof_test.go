@@ -17,7 +17,7 @@ import (
 )
 
 // failProofs makes a peer report its pins as pinned but fail every storage proof.
-func (p *Peer) lies(does bool) {
+func (p *Peer) failProofs(does bool) {
 	if !does {
 		p.fault.Store(nil)
 		return
@@ -32,7 +32,7 @@ func (p *Peer) lies(does bool) {
 }
 
 // untilHours is like until but waits for hours, because repair reacts slowly to failed proofs.
-func (c *Cluster) patiently(what string, try func() error) {
+func (c *Cluster) untilHours(what string, try func() error) {
 	c.t.Helper()
 	for begun := time.Now(); ; time.Sleep(10 * time.Second) {
 		err := try()
@@ -47,7 +47,7 @@ func (c *Cluster) patiently(what string, try func() error) {
 
 // A peer reports its pins but fails every proof. Each pin gets enough other replicas, even if the
 // leader crashes meanwhile.
-func TestLiar(t *testing.T) {
+func TestFailedProofs(t *testing.T) {
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins = 10
 		liar := c.Follower()
@@ -58,14 +58,14 @@ func TestLiar(t *testing.T) {
 			c.Pin(c.Leader(), drained+i, options)
 		}
 		c.AwaitSettled()
-		liar.lies(true)
+		liar.failProofs(true)
 		begun, moved := time.Now(), func() (n int) {
 			for i := range pins {
 				n += oneIf(!slices.Contains(c.Allocations(drained+i), liar.ID))
 			}
 			return n
 		}
-		c.patiently("the first to move", func() error {
+		c.untilHours("the first to move", func() error {
 			if moved() == 0 {
 				return errors.New("none")
 			}
@@ -74,14 +74,14 @@ func TestLiar(t *testing.T) {
 		leader := c.Leader()
 		leader.Crash(50)
 		c.Start(leader)
-		c.patiently("two copies of each pin elsewhere", func() error { return c.onTwo(pins, liar) })
+		c.untilHours("two copies of each pin elsewhere", func() error { return c.onTwo(pins, liar) })
 		t.Logf("after %s", time.Since(begun))
 	})
 }
 
 // If proofs fail and no other peer can take the pins, no allocation is removed and every peer
 // reports the problem. It clears when the proofs succeed again.
-func TestDoubtWithoutRemedy(t *testing.T) {
+func TestFailedProofsWithoutSparePeer(t *testing.T) {
 	simulate(t, Options{Peers: 2}, func(c *Cluster) {
 		const pins = 3
 		for i := range pins {
@@ -89,12 +89,12 @@ func TestDoubtWithoutRemedy(t *testing.T) {
 		}
 		c.AwaitSettled()
 		before, liar := c.revisions(), c.Follower()
-		liar.lies(true)
-		c.patiently("all copies to be doubted", func() error { return c.doubted(pins, liar, true) })
+		liar.failProofs(true)
+		c.untilHours("all copies to be doubted", func() error { return c.wantUnproven(pins, liar, true) })
 		time.Sleep(20 * time.Minute)
-		c.must(c.doubted(pins, liar, true))
-		liar.lies(false)
-		c.patiently("all copies to be believed", func() error { return c.doubted(pins, liar, false) })
+		c.must(c.wantUnproven(pins, liar, true))
+		liar.failProofs(false)
+		c.untilHours("all copies to be believed", func() error { return c.wantUnproven(pins, liar, false) })
 		for id, revision := range c.revisions() {
 			if before[id] != revision {
 				t.Errorf("%s has moved", id)
@@ -104,7 +104,7 @@ func TestDoubtWithoutRemedy(t *testing.T) {
 }
 
 // wantUnproven checks that all peers agree on whether a peer is failing its proofs.
-func (c *Cluster) doubted(pins int, liar *Peer, want bool) error {
+func (c *Cluster) wantUnproven(pins int, liar *Peer, want bool) error {
 	for _, via := range c.Peers() {
 		err := c.Use(via, requestTimeout, func(ctx context.Context, cl *cluster.Cluster) error {
 			repair, err := cl.Repair(ctx)
@@ -137,7 +137,7 @@ func (c *Cluster) doubted(pins int, liar *Peer, want bool) error {
 }
 
 // A peer that falsely reports failed proofs for all others moves no pins.
-func TestSlander(t *testing.T) {
+func TestFalseProofReports(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const pins = 10
 		for i := range pins {

@@ -32,14 +32,14 @@ func (c *Cluster) rebalance(req api.RebalanceRequest) (out api.Rebalance, err er
 }
 
 // watchCopies fails the test if a pin has too few intact copies at any time until stop is called.
-func (c *Cluster) watchCopies(pins, least int) (stop func()) {
+func (c *Cluster) watchCopies(pins, minCopies int) (stop func()) {
 	done := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
 			for i := range pins {
-				if copies := c.copies(drained + i); copies < least {
-					c.fail("INV-DRAIN", "pin %d has %d whole copies of %d", drained+i, copies, least)
+				if copies := c.copies(drained + i); copies < minCopies {
+					c.fail("INV-DRAIN", "pin %d has %d whole copies of %d", drained+i, copies, minCopies)
 					return
 				}
 			}

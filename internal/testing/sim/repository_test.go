@@ -12,7 +12,7 @@ import (
 )
 
 // watchPinned checks INV-PINNED continuously until done: a pin reported as pinned on p really is.
-func (c *Cluster) neverHollow(p *Peer, numbers int, done func() bool) {
+func (c *Cluster) watchPinned(p *Peer, numbers int, done func() bool) {
 	c.t.Helper()
 	c.until("all to be pinned again", func() error {
 		for number := range numbers {
@@ -48,7 +48,7 @@ func TestRepositoryLost(t *testing.T) {
 				}
 				p.Disk.Wipe()
 				c.Start(p)
-				c.neverHollow(p, pins, func() bool { return len(p.Disk.Pins()) == pins })
+				c.watchPinned(p, pins, func() bool { return len(p.Disk.Pins()) == pins })
 				c.AwaitSettled()
 			})
 		})
@@ -56,7 +56,7 @@ func TestRepositoryLost(t *testing.T) {
 }
 
 // A corrupt block is refetched from another peer automatically, and is reported while no peer has it.
-func TestDamagedBlockIsFetched(t *testing.T) {
+func TestCorruptBlockIsRefetched(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		number := originContent // the origin has it only while it is needed
 		c.Publish(number)
@@ -64,7 +64,7 @@ func TestDamagedBlockIsFetched(t *testing.T) {
 		c.AwaitSettled()
 		for _, p := range c.Peers() {
 			p.Disk.Damage(Cid(number).Cid)
-			c.neverHollow(p, 0, func() bool { return p.Disk.Has(Cid(number).Cid) })
+			c.watchPinned(p, 0, func() bool { return p.Disk.Has(Cid(number).Cid) })
 		}
 		c.AwaitSettled()
 		for _, p := range c.Peers() {

@@ -39,7 +39,7 @@ func TestLeaderDiesBeforeReply(t *testing.T) {
 }
 
 // A retry of a completed request returns the first result, even if the pin could not be allocated now.
-func TestRepeatWithoutRoom(t *testing.T) {
+func TestRetryWithoutCapacity(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()
 		rest := c.others(leader)

@@ -14,6 +14,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // TestMain raises the GC percentage: a bubble keeps a few megabytes live and allocates a hundred,
@@ -31,14 +32,14 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 	t.Helper()
 	t.Parallel()
 	if o.Seed == 0 {
-		o.Seed = number(t, "SIM_SEED", 1)
+		o.Seed = envNumber(t, "SIM_SEED", 1)
 	}
 	var c *Cluster
 	var suspects []*operation // if empty, all operations are printed
 	finished := false         // stays false after t.Fatal or a deadlock panic
 	defer func() {
 		if t.Failed() || !finished {
-			tell(t, o.Seed, c, suspects)
+			logFailure(t, o.Seed, c, suspects)
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
@@ -61,7 +62,7 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 }
 
 // logFailure logs the events that led to a failure. c is nil if the cluster did not start.
-func tell(t *testing.T, seed uint64, c *Cluster, suspects []*operation) {
+func logFailure(t *testing.T, seed uint64, c *Cluster, suspects []*operation) {
 	t.Logf("repeat with SIM_SEED=%d", seed)
 	if c == nil {
 		return
@@ -95,7 +96,7 @@ func TestFatal(t *testing.T) {
 }
 
 // envNumber reads a number from the environment.
-func number(t *testing.T, variable string, otherwise uint64) uint64 {
+func envNumber(t *testing.T, variable string, otherwise uint64) uint64 {
 	t.Helper()
 	text, set := os.LookupEnv(variable)
 	if !set {
@@ -109,18 +110,21 @@ func number(t *testing.T, variable string, otherwise uint64) uint64 {
 }
 
 // smallSnapshots truncates the log after a few entries.
-func smallSnapshots(pace *consensus.Config) {
-	pace.SnapshotThreshold, pace.TrailingLogs, pace.SnapshotInterval = 16, 4, time.Second
+func smallSnapshots(cfg *consensus.Config) {
+	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 16, 4, time.Second
 }
 
 // TestSeeds runs a workload under random faults. SIM_SEED is the first seed and SIM_RUNS the number of
 // seeds.
 func TestSeeds(t *testing.T) {
 	runs := uint64(20)
-	if raced {
+	switch {
+	case !slow.Enabled():
+		runs = 2
+	case raced:
 		runs = 6
 	}
-	first, runs := number(t, "SIM_SEED", 1), number(t, "SIM_RUNS", runs)
+	first, runs := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", runs)
 	for seed := first; seed < first+runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := Options{Peers: 3 + 2*int(seed%2), Seed: seed}

@@ -12,7 +12,7 @@ import (
 )
 
 // enabledVersions returns the enabled command version of each running peer.
-func (c *Cluster) agreed() []uint32 {
+func (c *Cluster) enabledVersions() []uint32 {
 	var out []uint32
 	for _, p := range c.Peers() {
 		if p.up() {
@@ -30,7 +30,7 @@ func TestRollingUpgrade(t *testing.T) {
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
 		for i, p := range c.Peers() {
-			for _, version := range c.agreed() {
+			for _, version := range c.enabledVersions() {
 				if version != state.CommandVersion {
 					t.Errorf("%d of 3 peers are upgraded, and version %d is allowed", i, version)
 				}
@@ -42,7 +42,7 @@ func TestRollingUpgrade(t *testing.T) {
 			c.Pin(c.Peers()[(i+1)%3], 100+i, api.PinOptions{})
 		}
 		c.until("the newer version", func() error {
-			if got := c.agreed(); fmt.Sprint(got) != fmt.Sprint([]uint32{next, next, next}) {
+			if got := c.enabledVersions(); fmt.Sprint(got) != fmt.Sprint([]uint32{next, next, next}) {
 				return fmt.Errorf("it is %v", got)
 			}
 			return nil
@@ -50,7 +50,7 @@ func TestRollingUpgrade(t *testing.T) {
 		w.End()
 
 		old := c.addPeer()
-		if err := c.admit(old); !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "install the version") {
+		if err := c.admit(old); !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "install the release") {
 			t.Errorf("an older program joins: %v", err)
 		}
 		old.removed = true

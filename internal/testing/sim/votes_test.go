@@ -14,7 +14,7 @@ import (
 )
 
 // voters returns the voters known to the leader, in peer order.
-func (c *Cluster) votes() []*Peer {
+func (c *Cluster) voters() []*Peer {
 	var out []*Peer
 	for _, m := range c.Leader().proc.Load().daemon.Log().Members() {
 		if m.Voter {
@@ -26,12 +26,12 @@ func (c *Cluster) votes() []*Peer {
 }
 
 // awaitVoters waits until there are want voters and all are running.
-func (c *Cluster) awaitVotes(want int) {
+func (c *Cluster) awaitVoters(want int) {
 	c.t.Helper()
 	c.until(fmt.Sprint(want, " votes"), func() error {
 		names := []string{}
 		living := 0
-		for _, p := range c.votes() {
+		for _, p := range c.voters() {
 			names = append(names, p.Name)
 			if p.up() {
 				living++
@@ -58,12 +58,12 @@ func voting(n int) func(*config.Config) {
 // outlives five fixed voters.
 func TestVotersDieOneAfterAnother(t *testing.T) {
 	simulate(t, Options{Peers: 7, Configure: voting(5)}, func(c *Cluster) {
-		c.awaitVotes(5)
+		c.awaitVoters(5)
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
 		var dead []*Peer
 		for _, want := range []int{5, 5, 3, 3} {
-			living := slices.DeleteFunc(c.votes(), func(p *Peer) bool { return !p.up() })
+			living := slices.DeleteFunc(c.voters(), func(p *Peer) bool { return !p.up() })
 			voter := living[c.newRand().IntN(len(living))]
 			voter.Crash(50)
 			dead = append(dead, voter)
@@ -72,26 +72,26 @@ func TestVotersDieOneAfterAnother(t *testing.T) {
 				time.Sleep(time.Minute)
 				continue
 			}
-			c.awaitVotes(want)
+			c.awaitVoters(want)
 		}
 		w.End()
 		c.Pin(c.Leader(), 150, replicas(1, 2))
 		c.Start(dead...)
-		c.awaitVotes(5)
+		c.awaitVoters(5)
 	})
 }
 
 // A dead voter of three is replaced by a learner, twice, and returns as a learner.
 func TestThreeAndTwo(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
-		c.awaitVotes(3)
+		c.awaitVoters(3)
 		for range 2 {
-			dead := c.votes()[0]
+			dead := c.voters()[0]
 			dead.Crash(0)
-			c.awaitVotes(3)
+			c.awaitVoters(3)
 			c.Start(dead)
 			time.Sleep(time.Minute)
-			if slices.Contains(c.votes(), dead) {
+			if slices.Contains(c.voters(), dead) {
 				t.Errorf("%s took its vote back from one that worked", dead.Name)
 			}
 		}
@@ -101,36 +101,36 @@ func TestThreeAndTwo(t *testing.T) {
 // A voter that is only briefly down stays a voter.
 func TestFlappingVoter(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
-		c.awaitVotes(3)
-		before := c.votes()
+		c.awaitVoters(3)
+		before := c.voters()
 		for range 5 {
-			p := c.votes()[c.newRand().IntN(3)]
+			p := c.voters()[c.newRand().IntN(3)]
 			c.Isolate(p, true)
 			time.Sleep(15 * time.Second)
 			c.Isolate(p, false)
 			time.Sleep(15 * time.Second)
 		}
-		if after := c.votes(); !slices.Equal(before, after) {
+		if after := c.voters(); !slices.Equal(before, after) {
 			t.Errorf("the votes moved from %v to %v", before, after)
 		}
 	})
 }
 
 // Promotions and demotions by an operator persist, also under another leader.
-func TestWishedRoles(t *testing.T) {
+func TestRequestedRoles(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
-		c.awaitVotes(3)
+		c.awaitVoters(3)
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
-		learner := c.others(c.votes()...)[0]
+		learner := c.others(c.voters()...)[0]
 		c.must(c.setRole(learner, api.RoleVoter))
-		c.awaitVotes(3)
+		c.awaitVoters(3)
 		demoted := c.Leader() // the hard case
 		c.must(c.setRole(demoted, api.RoleLearner))
-		c.awaitVotes(3)
+		c.awaitVoters(3)
 		time.Sleep(2 * time.Minute)
 		for range 2 {
-			votes := c.votes()
+			votes := c.voters()
 			if !slices.Contains(votes, learner) || slices.Contains(votes, demoted) || len(votes) != 3 {
 				t.Errorf("the votes are %v; %s was promoted and %s demoted", votes, learner.Name, demoted.Name)
 			}

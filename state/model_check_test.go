@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -65,9 +66,9 @@ func drawCommand(t *rapid.T, m *model) command {
 	case 1:
 		return state.RemoveMemberCommand{ID: member.ID}
 	case 2:
-		return state.CreateTokenCommand{Hash: hash, ExpiresAt: whole(at).Add(time.Second)}
+		return state.CreateTokenCommand{Hash: hash, ExpiresAt: truncateToSecond(at).Add(time.Second)}
 	case 3:
-		return state.JoinCommand{Hash: hash, At: whole(at), Member: member}
+		return state.JoinCommand{Hash: hash, At: truncateToSecond(at), Member: member}
 	case 4:
 		return state.InitClusterCommand{ClusterID: "cluster", Member: member}
 	case 5:
@@ -99,7 +100,7 @@ func drawCommand(t *rapid.T, m *model) command {
 	}
 	if small("old", 3) == 0 {
 		if pin.Timestamp = epoch.Add(time.Duration(small("age", 6)-3) * 500 * time.Millisecond); !m.agreed {
-			pin.Timestamp = whole(pin.Timestamp)
+			pin.Timestamp = truncateToSecond(pin.Timestamp)
 		}
 	}
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: request, At: at}
@@ -162,7 +163,7 @@ func compareListings(t testingT, p *state.Pinset, order []api.Pin) {
 	for n := range 6 {
 		filters = append(filters, api.PinFilter{Peer: testPeer(n)})
 	}
-	p.SetNarrow(int(p.Applied()) % 8)
+	p.SetSortLimit(int(p.Applied()) % 8)
 	for i, filter := range append(filters, modelFilters()...) {
 		if i%7 == int(p.Applied())%7 {
 			compareFilter(t, p, order, filter)
@@ -240,14 +241,20 @@ func (w *world) replay(t testingT) {
 	compare(t, w.p, w.m)
 }
 
+// TestMain lowers rapid's default number of checks, except in the slow suite without the race
+// detector. The -rapid.checks flag still overrides it.
+func TestMain(m *testing.M) {
+	if raced || !slow.Enabled() {
+		if err := flag.Set("rapid.checks", "10"); err != nil {
+			panic(err)
+		}
+	}
+	m.Run()
+}
+
 // TestModel runs random operations, restarts, crashes, checkpoints and
 // restores. (rapid prints the seed of a failure and takes it with -rapid.seed.)
 func TestModel(t *testing.T) {
-	if raced && flag.Lookup("rapid.checks").Value.String() == "100" { // rapid's default
-		if err := flag.Set("rapid.checks", "10"); err != nil {
-			t.Fatal(err)
-		}
-	}
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{fs: vfs.NewCrashableMem(), m: newModel()}
 		w.rng = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "crash seed"), 0))
@@ -279,8 +286,8 @@ func TestModel(t *testing.T) {
 				compare(t, w.p, w.m)
 			},
 			"survey": func(t *rapid.T) {
-				if err := w.p.SurveyNow(context.Background()); err != nil || !w.p.Surveyed() {
-					t.Fatalf("survey: %v, surveyed %v", err, w.p.Surveyed())
+				if err := w.p.BuildFilter(context.Background()); err != nil || !w.p.FilterComplete() {
+					t.Fatalf("survey: %v, surveyed %v", err, w.p.FilterComplete())
 				}
 			},
 			"checkpoint": func(t *rapid.T) {
@@ -316,7 +323,7 @@ func TestModel(t *testing.T) {
 				w.replay(t)
 			},
 		})
-		same := open2(t, w.log)
+		same := openReplica(t, w.log)
 		a, _, err := w.p.Hash()
 		b, _, err2 := same.Hash()
 		if err != nil || err2 != nil || a != b {
@@ -330,7 +337,7 @@ func TestModel(t *testing.T) {
 }
 
 // openReplica returns a second pinset that has applied the complete log.
-func open2(t testingT, log []entry) *state.Pinset {
+func openReplica(t testingT, log []entry) *state.Pinset {
 	p, err := state.Open(vfs.NewMem(), "other")
 	if err != nil {
 		t.Fatalf("open: %v", err)

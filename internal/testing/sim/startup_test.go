@@ -10,22 +10,22 @@ import (
 )
 
 // pinOnce pins through a peer that has just become ready, with the given minimum of replicas and no retry.
-func (c *Cluster) atOnce(p *Peer, number, least int) {
+func (c *Cluster) pinOnce(p *Peer, number, minCopies int) {
 	c.t.Helper()
 	err := c.Use(p, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
-		_, err := via.Allocate(ctx, replicas(least, least))
+		_, err := via.Allocate(ctx, replicas(minCopies, minCopies))
 		if err == nil {
-			_, err = via.Pin(ctx, api.PinRequest{Cid: Cid(number), Options: api.PinOptions{ReplicationFactorMin: least, ReplicationFactorMax: least, Origins: c.Origin.addresses()}})
+			_, err = via.Pin(ctx, api.PinRequest{Cid: Cid(number), Options: api.PinOptions{ReplicationFactorMin: minCopies, ReplicationFactorMax: minCopies, Origins: c.Origin.addresses()}})
 		}
 		return err
 	})
 	if err != nil {
-		c.t.Errorf("seed %d: %d replicas through %s: %v", c.options.Seed, least, p.Name, err)
+		c.t.Errorf("seed %d: %d replicas through %s: %v", c.options.Seed, minCopies, p.Name, err)
 	}
 }
 
 // wantLeaderFor checks for the duration d that no peer reports a missing leader.
-func (c *Cluster) quiet(d time.Duration) {
+func (c *Cluster) wantLeaderFor(d time.Duration) {
 	c.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		for _, p := range c.Peers() {
@@ -45,34 +45,34 @@ func (c *Cluster) quiet(d time.Duration) {
 }
 
 // A ready peer accepts writes even if the IPFS nodes started long after Raft, and so does a new leader.
-func TestWriteAtOnce(t *testing.T) {
+func TestWriteRightAfterReady(t *testing.T) {
 	for name, opening := range map[string]time.Duration{"at once": 0, "slow": 1500 * time.Millisecond, "slower": 6 * time.Second} {
 		for _, n := range []int{1, 3} {
 			t.Run(name, func(t *testing.T) {
 				simulate(t, Options{Peers: n, NodeStartDelay: opening}, func(c *Cluster) {
 					all := c.Peers()
-					c.atOnce(all[0], 0, n)
+					c.pinOnce(all[0], 0, n)
 					for _, p := range all {
 						p.Stop()
 					}
 					time.Sleep(time.Minute)
 					c.Start()
-					c.atOnce(all[n-1], 1, n)
-					c.quiet(10 * time.Second)
+					c.pinOnce(all[n-1], 1, n)
+					c.wantLeaderFor(10 * time.Second)
 					if n == 1 {
 						return
 					}
 					leader := c.Leader()
 					leader.Crash(0)
 					next := c.others(leader)
-					c.atOnce(next[0], 2, 2)
+					c.pinOnce(next[0], 2, 2)
 					time.Sleep(30 * time.Second) // it is down
 					c.Start(leader)
-					c.atOnce(leader, 3, 3)
+					c.pinOnce(leader, 3, 3)
 					second := c.Leader()
 					second.Crash(0)
 					c.Start(second)
-					c.atOnce(second, 4, 3)
+					c.pinOnce(second, 4, 3)
 				})
 			})
 		}
@@ -81,7 +81,7 @@ func TestWriteAtOnce(t *testing.T) {
 
 // Once a restarted peer is ready, the leader allocates to it, whichever peer a client uses. With
 // nothing to catch up on, it is ready quickly.
-func TestReturnIsKnown(t *testing.T) {
+func TestRestartedPeerIsAllocatable(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		for number := range 4 {
 			away := c.Follower()
@@ -89,7 +89,7 @@ func TestReturnIsKnown(t *testing.T) {
 			time.Sleep(30*time.Second + time.Duration(number)*170*time.Millisecond) // anywhere between two heartbeats
 			leader := c.Leader()
 			c.Start(away)
-			c.atOnce(leader, number, 3)
+			c.pinOnce(leader, number, 3)
 			c.AwaitSettled()
 		}
 	})

@@ -15,7 +15,7 @@ import (
 
 // GC keeps blocks that the cluster's pinset needs but the node has not pinned yet, as right after
 // an add, even if the local pinset is stale.
-func TestCollectionWithAnOldPinset(t *testing.T) {
+func TestGCWithStalePinset(t *testing.T) {
 	const garbage, added = 0, 1
 	for name, test := range map[string]struct{ before, after func(*Cluster, *Peer) }{
 		"cut off": {before: func(c *Cluster, p *Peer) { c.Isolate(p, true) }, after: func(*Cluster, *Peer) {}},
@@ -30,7 +30,7 @@ func TestCollectionWithAnOldPinset(t *testing.T) {
 			simulate(t, three, func(c *Cluster) {
 				p, alone := c.Follower(), replicas(1, 1)
 				alone.UserAllocations = []peer.ID{p.ID}
-				c.litter(p, alone, garbage, added)
+				c.storeUnpinned(p, alone, garbage, added)
 				fault := func(op fake.Op) error {
 					if op.Name == "pin" {
 						return errors.New("not yet")
@@ -62,7 +62,7 @@ func TestCollectionWithAnOldPinset(t *testing.T) {
 }
 
 // storeUnpinned leaves the blocks of some contents on a peer's disk without pins.
-func (c *Cluster) litter(p *Peer, options api.PinOptions, numbers ...int) {
+func (c *Cluster) storeUnpinned(p *Peer, options api.PinOptions, numbers ...int) {
 	c.t.Helper()
 	for _, number := range numbers {
 		c.Pin(p, number, options)

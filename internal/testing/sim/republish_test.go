@@ -56,7 +56,7 @@ func only(holder *Peer) api.PinOptions {
 }
 
 // retry repeats a request, through any peer, until it succeeds.
-func (s *site) ask(what string, request func(context.Context, *cluster.Cluster) error) {
+func (s *site) retry(what string, request func(context.Context, *cluster.Cluster) error) {
 	s.t.Helper()
 	s.until(what, func() error { return s.Use(s.Leader(), requestTimeout, request) })
 }
@@ -70,21 +70,21 @@ func (s *site) pinNext(options api.PinOptions, links ...cid.Cid) {
 	}
 	s.must(s.Origin.PutBlocks(context.Background(), []blocks.Block{root}))
 	s.current, options.Origins = api.NewCid(root.Cid()), s.Origin.addresses()
-	s.ask("a pin", func(ctx context.Context, via *cluster.Cluster) error {
+	s.retry("a pin", func(ctx context.Context, via *cluster.Cluster) error {
 		_, err := via.Pin(ctx, api.PinRequest{Cid: s.current, Options: options})
 		return err
 	})
 }
 
 func (s *site) unpin(id api.Cid) {
-	s.ask("an unpin", func(ctx context.Context, via *cluster.Cluster) error {
+	s.retry("an unpin", func(ctx context.Context, via *cluster.Cluster) error {
 		_, err := via.Unpin(ctx, api.UnpinRequest{Cid: id, RequestID: "unpin " + id.String()})
 		return err
 	})
 }
 
 func (s *site) expire(id api.Cid) {
-	s.ask("an expiry", func(ctx context.Context, via *cluster.Cluster) error {
+	s.retry("an expiry", func(ctx context.Context, via *cluster.Cluster) error {
 		_, err := via.Pin(ctx, api.PinRequest{Cid: id, Options: api.PinOptions{ExpireAt: time.Now().Add(3 * time.Second)}})
 		return err
 	})
@@ -134,7 +134,7 @@ func (s *site) expectFreed() {
 // TestRepublishUnderRandomGC replaces a pin again and again, often before it is complete, while
 // every peer runs GC at random times and peers crash or are cut off.
 func TestRepublishUnderRandomGC(t *testing.T) {
-	for seed := range number(t, "SIM_REPUBLISH", 4) {
+	for seed := range envNumber(t, "SIM_REPUBLISH", 4) {
 		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Seed: seed + 1}, func(c *Cluster) {
 				s, rng := c.publishSite(c.Peers()[0], 4*time.Second), c.newRand()
