@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -16,6 +17,10 @@ import (
 // Under read faults a listing is correct, fails, or marks the snapshot corrupt, and Any still finds
 // the snapshot.
 func TestSnapshotReadFaults(t *testing.T) {
+	synctest.Test(t, testSnapshotReadFaults) // skips the missingDelay of each failed listing
+}
+
+func testSnapshotReadFaults(t *testing.T) {
 	mem := vfs.NewMem()
 	store := openSnapshots(t, mem)
 	var want []raft.SnapshotMeta
