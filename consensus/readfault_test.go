@@ -99,15 +99,15 @@ func TestCorruptLogFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	full := make([]byte, 4096)
-	if _, err := file.ReadAt(full, 0); err != nil {
+	original := make([]byte, 4096)
+	if _, err := file.ReadAt(original, 0); err != nil {
 		t.Fatal(err)
 	}
-	used := len(bytes.TrimRight(full, "\x00"))
+	used := len(bytes.TrimRight(original, "\x00"))
 	dice := rand.New(rand.NewPCG(4, 4))
 	found := 0
 	for at := 0; at < used; at += 1 + dice.IntN(12) {
-		wrong := bytes.Clone(full)
+		wrong := bytes.Clone(original)
 		wrong[at] ^= 1 << dice.IntN(8)
 		if _, err := file.WriteAt(wrong, 0); err != nil {
 			t.Fatal(err)

@@ -259,13 +259,13 @@ func TestCorruptionAnywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		complete, err := io.ReadAll(file)
+		original, err := io.ReadAll(file)
 		if err = errors.Join(err, file.Close()); err != nil {
 			t.Fatal(err)
 		}
 		for part := range 16 {
 			fs := base.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
-			wrong := slices.Clone(complete)
+			wrong := slices.Clone(original)
 			wrong[part*len(wrong)/16] ^= 1
 			file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 			if err != nil {
@@ -319,18 +319,18 @@ func TestTruncatedManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	complete, err := io.ReadAll(file)
+	original, err := io.ReadAll(file)
 	if err = errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
 	damaged := 0
-	for size := len(complete); size > 0; size -= 20 {
+	for size := len(original); size > 0; size -= 20 {
 		broken := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 		cut, err := broken.Create(list, vfs.WriteCategoryUnspecified)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = cut.Write(complete[:size])
+		_, err = cut.Write(original[:size])
 		if err = errors.Join(err, cut.Sync(), cut.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -340,10 +340,10 @@ func TestTruncatedManifest(t *testing.T) {
 			continue
 		}
 		if err != nil {
-			t.Fatalf("%d bytes of %d: %v", size, len(complete), err)
+			t.Fatalf("%d bytes of %d: %v", size, len(original), err)
 		}
 		if hash := mustHash(t, p); hash != hashes[p.Applied()] {
-			t.Errorf("%d bytes of %d: another pinset at index %d", size, len(complete), p.Applied())
+			t.Errorf("%d bytes of %d: another pinset at index %d", size, len(original), p.Applied())
 		}
 		if err := p.Close(); err != nil {
 			t.Error(err)

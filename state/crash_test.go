@@ -276,12 +276,12 @@ func TestFailedWriteIsACrash(t *testing.T) {
 		next[pin.Cid] = n + 1
 		revisions = append(revisions, next)
 	}
-	stopped, runs := 0, 2
+	stopped, runs, writes := 0, 2, 300
 	if slow.Enabled() {
-		runs = 8
+		runs, writes = 8, 1500
 	}
 	for range runs {
-		at := 12 + rng.IntN(1500)
+		at := 12 + rng.IntN(writes)
 		synctest.Test(t, func(t *testing.T) {
 			mem := vfs.NewCrashableMem()
 			tr := &trap{left: at, fire: injected}

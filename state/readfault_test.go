@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -187,12 +188,16 @@ var readers = map[string]func(*state.Pinset) (string, error){
 // eachFault calls try for each kind of fault and each read position, until the fault is not
 // reached. After the first few reads, which are similar, each kind samples different positions.
 func eachFault(t *testing.T, lasting bool, try func(t *testing.T, plan faultfs.Plan) (reached bool)) {
+	first, stride := 1, 4*len(faultfs.Kinds)
+	if slow.Enabled() {
+		first, stride = 8, len(faultfs.Kinds)
+	}
 	for _, kind := range faultfs.Kinds {
 		for n := 0; ; n++ {
 			if n == 2000 {
 				t.Fatalf("%s: no end", kind)
 			}
-			if n >= 8 && n%len(faultfs.Kinds) != int(kind) {
+			if n >= first && n%stride != int(kind)*stride/len(faultfs.Kinds) {
 				continue
 			}
 			if !try(t, faultfs.Plan{Kind: kind, After: n, Seed: uint64(n)*7 + 1, Lasting: lasting}) || t.Failed() {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files; read the difference before committing it")
@@ -196,7 +197,7 @@ func TestOtherListsAreImported(t *testing.T) {
 			t.Errorf("%q: %+v, %v", text, pins, err)
 		}
 	}
-	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: the key", "/ipns/example.com": "line 1: an import cannot resolve a path"} {
+	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: duplicate key", "/ipns/example.com": "line 1: an import cannot resolve a path"} {
 		if _, _, err := read([]byte(text), backup.Rules{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
 		}
@@ -272,7 +273,11 @@ func TestEveryBitOfACompressedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 8 * packed.Len() {
+	step := 9 // one bit of nearly every byte, at rotating positions
+	if slow.Enabled() {
+		step = 1
+	}
+	for i := 0; i < 8*packed.Len(); i += step {
 		flipped := bytes.Clone(packed.Bytes())
 		flipped[i/8] ^= 1 << (i % 8)
 		if got, _, err := read(flipped, backup.Rules{}); err == nil && !reflect.DeepEqual(got, want) {
@@ -404,26 +409,26 @@ func TestTruncatedExportIsRejected(t *testing.T) {
 		"one pin":                     {export(t, testPins()[:1]), 1, 1, ""},
 		"cut after a line":            {join(lines[0], lines[1]), 0, 2, "cut off"},
 		"cut after the first":         {lines[0], 0, 1, "cut off"},
-		"a line in the middle is out": {join(lines[0], lines[2]), 0, 2, "had 3 pins when it was written, and here are 2"},
+		"a line in the middle is out": {join(lines[0], lines[2]), 0, 2, "had 3 pins when it was written, but has 2 now"},
 		"the first is out":            {join(lines[1], lines[2]), 2, 2, ""},
 		"two, one behind the other":   {join(whole, whole), 6, 6, ""},
-		"two, the first is cut":       {join(lines[0], lines[1], whole), 0, 5, "line 3: the export does not end"},
+		"two, the first is cut":       {join(lines[0], lines[1], whole), 0, 5, "line 3: the export has no end marker"},
 		"what states nothing":         {foreign, 1, 1, ""},
 		"a list that states its end":  {join(foreign, mark), 1, 1, ""},
 		"a list that failed":          {join(foreign, failed), 0, 0, "it broke"},
 	} {
-		for _, chunk := range []bool{false, true} {
-			pins, summary, err := read(test.data, backup.Rules{Part: chunk})
+		for _, part := range []bool{false, true} {
+			pins, summary, err := read(test.data, backup.Rules{Part: part})
 			wrong, n := test.want, test.pins
-			if chunk && name != "a list that failed" {
+			if part && name != "a list that failed" {
 				wrong, n = "", test.part
 			}
 			if wrong != "" {
 				if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), wrong) {
-					t.Errorf("%s, part %t: %v", name, chunk, err)
+					t.Errorf("%s, part %t: %v", name, part, err)
 				}
 			} else if err != nil || len(pins) != n || (len(summary.Warnings) > 0) != (n == 0) {
-				t.Errorf("%s, part %t: %d pins, %v, %v", name, chunk, len(pins), err, summary.Warnings)
+				t.Errorf("%s, part %t: %d pins, %v, %v", name, part, len(pins), err, summary.Warnings)
 			}
 		}
 	}

@@ -38,12 +38,12 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		secondRead, _, err := read(export(t, pins), backup.Rules{Now: epoch})
-		if err != nil || len(secondRead) != len(pins) {
-			t.Fatalf("written again, %d pins became %d: %v", len(pins), len(secondRead), err)
+		again, _, err := read(export(t, pins), backup.Rules{Now: epoch})
+		if err != nil || len(again) != len(pins) {
+			t.Fatalf("written again, %d pins became %d: %v", len(pins), len(again), err)
 		}
 		for i := range pins {
-			if first, second := comparable(pins[i]), comparable(secondRead[i]); !reflect.DeepEqual(first, second) {
+			if first, second := comparable(pins[i]), comparable(again[i]); !reflect.DeepEqual(first, second) {
 				t.Errorf("%+v became %+v", first, second)
 			}
 		}

@@ -24,12 +24,12 @@ func FuzzStream(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	full, err := io.ReadAll(reader)
+	original, err := io.ReadAll(reader)
 	if err != nil {
 		f.Fatal(err)
 	}
 	for _, piece := range []uint16{1, 13, 1000} {
-		f.Add(full, piece)
+		f.Add(original, piece)
 	}
 	header := func(text string) []byte {
 		return append(binary.BigEndian.AppendUint32([]byte(streamMagic), uint32(len(text))), text...)
