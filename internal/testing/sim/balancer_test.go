@@ -113,7 +113,7 @@ func TestPinAddWaits(t *testing.T) {
 			return peers
 		}
 		begun := time.Now()
-		want(c.pinAdd(number, "&replication=2&timeout=5s"), 500, "context deadline exceeded", "still wants "+Cid(number).String())
+		want(c.pinAdd(number, "&replication=2&timeout=5s"), 500, "context deadline exceeded", Cid(number).String()+" stays in the pinset")
 		if took := time.Since(begun); took < 4*time.Second || took > 5*time.Second {
 			t.Errorf("it waited for %s", took)
 		}
@@ -123,8 +123,8 @@ func TestPinAddWaits(t *testing.T) {
 		if n := have(number); n < 2 {
 			t.Errorf("%d peers have it", n)
 		}
-		want(c.pinAdd(other, "&recursive=false&timeout=1s"), 500, "still wants")
-		want(c.pinAdd(other, "&timeout=1s"), 500, "pinned directly, as before")
+		want(c.pinAdd(other, "&recursive=false&timeout=1s"), 500, "stays in the pinset")
+		want(c.pinAdd(other, "&timeout=1s"), 500, "is still pinned directly")
 		want("/api/v0/pin/ls?arg="+Cid(other).String(), 200, "direct")
 		want("/api/v0/pin/update?timeout=1s&arg="+Cid(number).String()+"&arg="+Cid(other).String(), 500, "context deadline exceeded")
 		want("/api/v0/pin/ls?arg="+Cid(number).String(), 200, "recursive") // the old pin is kept while the new content is missing

@@ -81,16 +81,16 @@ func TestCorruptionRaisesAlerts(t *testing.T) {
 				c.AwaitSettled()
 				p.Stop()
 				if p.corruptFiles(files.folder, files.selected) == 0 {
-					t.Fatal("there is nothing to damage")
+					t.Fatal("there is nothing to corrupt")
 				}
 				c.Start(p)
 				for _, via := range c.Peers() {
 					c.until("alert "+alert, func() error {
 						alerts := c.alerts(via, p)
 						if !slices.ContainsFunc(alerts, func(a api.Alert) bool {
-							return a.Name == alert && strings.Contains(a.Message, "look at the disk")
+							return a.Name == alert && strings.Contains(a.Message, "check the disk")
 						}) {
-							return errors.New("it is not told")
+							return errors.New("the alert is missing")
 						}
 						return nil
 					})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -73,6 +74,7 @@ func (c *Cluster) awaitDrained(p *Peer) {
 // A drain completes while peers crash, including the drained one, and the leader changes. Removing
 // the peer then loses nothing.
 func TestDrainUnderFaults(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		slow := c.slowFetches(500 * time.Millisecond)
 		p, stop := c.beginDrain(2, 2)
@@ -125,6 +127,7 @@ func (c *Cluster) slowFetches(takes time.Duration) (again func()) {
 
 // After a cancelled drain the peer keeps its remaining pins, and no pin is over-replicated.
 func TestDrainCancelled(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		p, stop := c.beginDrain(1, 2)
 		c.slowFetches(10 * time.Second)

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -47,6 +48,7 @@ func TestDrainOntoFullDisks(t *testing.T) {
 // If no disk has enough space, the draining peer keeps the remaining pins, reports that, and
 // continues when space is freed.
 func TestDrainWithoutSpace(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		c.slowFetches(500 * time.Millisecond)
 		p, stop := c.beginDrain(2, 2)
@@ -79,6 +81,7 @@ func TestDrainWithoutSpace(t *testing.T) {
 
 // If a peer reports free space but rejects pins, the rebalance moves them elsewhere and finishes.
 func TestRebalanceOntoFullDisks(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		peers := c.Peers()
 		for _, p := range peers {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -81,6 +82,7 @@ func (c *Cluster) runGCPeriodically() (end func()) {
 // A pin that fits nowhere does not keep any disk full and reports the missing space, while small
 // pins succeed. It moves to a peer once one has enough space.
 func TestLargerThanEveryDisk(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const size = 60
 		defer c.runGCPeriodically()()
@@ -141,6 +143,7 @@ func TestLargerThanEveryDisk(t *testing.T) {
 // Each peer fetches a pin that exceeds its max-size only once, however often it is requested, and a
 // holder can be drained.
 func TestRefusedPin(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		large := c.publishLarge(60)
 		var fetches atomic.Int64

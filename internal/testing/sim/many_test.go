@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // inlineCid returns an identity CID, which every peer can pin without using space.
@@ -71,6 +72,7 @@ func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 // A peer with many pins is lost, and the leader crashes repeatedly during the repair. Each affected
 // pin gets exactly one new holder, and no other pin changes. SIM_LOST sets the number of pins.
 func TestRepairOfMany(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	held := int(envNumber(t, "SIM_LOST", 2000))
 	synctest.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // The pins of a dead peer move after the grace period, and the peer drops its copies when it returns.
@@ -108,6 +109,7 @@ func TestUnknownLeader(t *testing.T) {
 
 // All peers repeatedly lose power at once under load.
 func TestAllCrash(t *testing.T) {
+	slow.Test(t)
 	for _, unsynced := range []int{0, 50, 100} {
 		t.Run(fmt.Sprint(unsynced), func(t *testing.T) {
 			simulate(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c *Cluster) {

@@ -10,12 +10,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // During a rolling upgrade under load, every peer rejects a newer option until the last one is
 // upgraded. After that every option is kept, also across restarts.
 func TestOptionsInAMixedCluster(t *testing.T) {
+	slow.Test(t)
 	every := apitest.EveryOption(t)
 	every.Mode, every.ReplicationFactorMin, every.ReplicationFactorMax = api.ModeRecursive, 2, 3
 	every.UserAllocations, every.PinUpdate, every.ExpireAt = nil, api.Cid{}, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -28,6 +29,7 @@ func (c *Cluster) policy(req api.PolicyRequest) (out api.PolicyChange, err error
 // New defaults give pins a third replica while the leader crashes repeatedly. Each pin changes
 // once, and pins that explicitly asked for two replicas do not.
 func TestNewDefaultsUnderFaults(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins, asked = 90, 5 // more than are moved at once
 		c.until("all to know what a pin inherits", func() error {

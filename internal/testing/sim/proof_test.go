@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -48,6 +49,7 @@ func (c *Cluster) untilHours(what string, try func() error) {
 // A peer reports its pins but fails every proof. Each pin gets enough other replicas, even if the
 // leader crashes meanwhile.
 func TestFailedProofs(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins = 10
 		liar := c.Follower()
@@ -82,6 +84,7 @@ func TestFailedProofs(t *testing.T) {
 // If proofs fail and no other peer can take the pins, no allocation is removed and every peer
 // reports the problem. It clears when the proofs succeed again.
 func TestFailedProofsWithoutSparePeer(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 2}, func(c *Cluster) {
 		const pins = 3
 		for i := range pins {
@@ -90,11 +93,11 @@ func TestFailedProofsWithoutSparePeer(t *testing.T) {
 		c.AwaitSettled()
 		before, liar := c.revisions(), c.Follower()
 		liar.failProofs(true)
-		c.untilHours("all copies to be doubted", func() error { return c.wantUnproven(pins, liar, true) })
+		c.untilHours("all copies to be unproven", func() error { return c.wantUnproven(pins, liar, true) })
 		time.Sleep(20 * time.Minute)
 		c.must(c.wantUnproven(pins, liar, true))
 		liar.failProofs(false)
-		c.untilHours("all copies to be believed", func() error { return c.wantUnproven(pins, liar, false) })
+		c.untilHours("all copies to be proven", func() error { return c.wantUnproven(pins, liar, false) })
 		for id, revision := range c.revisions() {
 			if before[id] != revision {
 				t.Errorf("%s has moved", id)
@@ -112,7 +115,7 @@ func (c *Cluster) wantUnproven(pins int, liar *Peer, want bool) error {
 				return err
 			}
 			i := slices.IndexFunc(repair.Sources, func(s api.RepairSource) bool { return s.Reason == api.RepairDoubt })
-			if source := repair.Sources[i]; *source.PinsLeft > 0 != want || want && !strings.Contains(source.Blocked[0], "has not shown that it has") {
+			if source := repair.Sources[i]; *source.PinsLeft > 0 != want || want && !strings.Contains(source.Blocked[0], "has failed storage proofs") {
 				return fmt.Errorf("repair says %+v", source)
 			}
 			for i := range pins {
@@ -120,7 +123,7 @@ func (c *Cluster) wantUnproven(pins int, liar *Peer, want bool) error {
 				if err != nil {
 					return err
 				}
-				if text := explanation.Summary; strings.Contains(text, "has not shown that it has it since") != want {
+				if text := explanation.Summary; strings.Contains(text, "failing storage proofs since") != want {
 					return fmt.Errorf("%s says: %s", via.Name, text)
 				}
 				if got := c.status(via, liar, drained+i); (got.UnprovenSince != nil) != want || got.Status != api.StatusPinned {
@@ -138,6 +141,7 @@ func (c *Cluster) wantUnproven(pins int, liar *Peer, want bool) error {
 
 // A peer that falsely reports failed proofs for all others moves no pins.
 func TestFalseProofReports(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const pins = 10
 		for i := range pins {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // balancedPins is the number of pins to rebalance. The first two peers start with all of them.
@@ -119,6 +120,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 
 // Every new leader knows that a peer is in maintenance, and until when.
 func TestMaintenanceThroughElections(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		const pins = 12
 		for i := range pins {
@@ -167,6 +169,7 @@ func TestMaintenanceThroughElections(t *testing.T) {
 
 // A peer that restarts within the grace period, however often, causes no moves.
 func TestRestartingPeer(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		for i := range 12 {
 			c.Pin(c.Leader(), drained+i, replicas(1, 2))

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // onTwo checks that the pins have two holders that are not lost, and exactly two intact copies on such
@@ -75,6 +76,7 @@ func TestRepairUnderFaults(t *testing.T) {
 // Two of five peers, including the leader, are partitioned until the others have replaced their
 // replicas. After healing, no pin stays over-replicated and nothing else moves.
 func TestHealedPartition(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		const pins = 40
 		for i := range pins {

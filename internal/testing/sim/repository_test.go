@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
@@ -74,8 +75,8 @@ func TestCorruptBlockIsRefetched(t *testing.T) {
 			p.Disk.Damage(Cid(number).Cid)
 		}
 		p := c.Follower()
-		c.until("the damage to be seen", func() error {
-			if got := c.status(c.Leader(), p, number); got.Status != api.StatusPinError || !strings.Contains(got.Error, "damaged block") {
+		c.until("the corruption to be reported", func() error {
+			if got := c.status(c.Leader(), p, number); got.Status != api.StatusPinError || !strings.Contains(got.Error, "corrupt block") {
 				return fmt.Errorf("%s (%s)", got.Status, got.Error)
 			}
 			return nil
@@ -93,6 +94,7 @@ func TestCorruptBlockIsRefetched(t *testing.T) {
 
 // The periodic scrub finds a block that was lost silently.
 func TestSilentLoss(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 3, TuneTracker: func(c *pintracker.Config) { c.ScrubEvery = 10 * time.Minute }}, func(c *Cluster) {
 		const pins = 20
 		for number := range pins {

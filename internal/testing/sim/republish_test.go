@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -134,6 +135,7 @@ func (s *site) expectFreed() {
 // TestRepublishUnderRandomGC replaces a pin again and again, often before it is complete, while
 // every peer runs GC at random times and peers crash or are cut off.
 func TestRepublishUnderRandomGC(t *testing.T) {
+	slow.Test(t)
 	for seed := range envNumber(t, "SIM_REPUBLISH", 4) {
 		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Seed: seed + 1}, func(c *Cluster) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -208,6 +209,7 @@ func TestAllFull(t *testing.T) {
 // INV-EXPIRY: a leader whose clock jumps two days ahead does not expire pins early. Once the clock
 // is right, due pins expire.
 func TestLeaderWithWrongClock(t *testing.T) {
+	slow.Test(t)
 	simulate(t, three, func(c *Cluster) {
 		leader := c.Leader()
 		options := replicas(2, 2)

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // voters returns the voters known to the leader, in peer order.
@@ -57,6 +58,7 @@ func voting(n int) func(*config.Config) {
 // As voters die one by one, learners replace them and then the voter set shrinks, so the cluster
 // outlives five fixed voters.
 func TestVotersDieOneAfterAnother(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 7, Configure: voting(5)}, func(c *Cluster) {
 		c.awaitVoters(5)
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
@@ -118,6 +120,7 @@ func TestFlappingVoter(t *testing.T) {
 
 // Promotions and demotions by an operator persist, also under another leader.
 func TestRequestedRoles(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5, Configure: voting(3)}, func(c *Cluster) {
 		c.awaitVoters(3)
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
