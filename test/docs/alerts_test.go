@@ -15,7 +15,7 @@ import (
 )
 
 // TestAlertsAreDocumented compares the names of alerts in the code with the
-// table that says what to do.
+// table in the manual.
 func TestAlertsAreDocumented(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "../../api/alert.go", nil, 0)
 	if err != nil {
@@ -39,14 +39,14 @@ func TestAlertsAreDocumented(t *testing.T) {
 	if len(coded) < 3 {
 		t.Fatalf("only %v found in the code", coded)
 	}
-	page, err := os.ReadFile("../../docs/deployment.md")
+	page, err := os.ReadFile("../../docs/operations/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(page), "| alert | means | what to do |\n")
+	_, table, found := strings.Cut(string(page), "| alert | meaning | action |\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	if !found {
-		t.Fatal("docs/deployment.md has no table of alerts")
+		t.Fatal("the page has no table of alerts")
 	}
 	var written []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(table, -1) {
@@ -55,23 +55,23 @@ func TestAlertsAreDocumented(t *testing.T) {
 	slices.Sort(coded)
 	slices.Sort(written)
 	if !slices.Equal(coded, written) {
-		t.Errorf("alerts in api/alert.go: %v\nin docs/deployment.md:  %v", coded, written)
+		t.Errorf("alerts in api/alert.go: %v\nin the manual: %v", coded, written)
 	}
 }
 
-// TestReasonsAreDocumented compares why pins fail with the table that says what to do.
+// TestReasonsAreDocumented compares the failure reasons of pins with their table in the manual.
 func TestReasonsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/deployment.md")
+	page, err := os.ReadFile("../../docs/operations/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(page), "| reason | means | what the peer does | what you can do |\n")
+	_, table, _ := strings.Cut(string(page), "| reason | meaning | action |\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	var written []api.PinReason
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [^|]+ \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(table, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(table, -1) {
 		written = append(written, api.PinReason(row[1]))
 	}
 	if !slices.Equal(api.PinReasons(), written) {
-		t.Errorf("reasons in api/errors.go: %v\nin docs/deployment.md:  %v", api.PinReasons(), written)
+		t.Errorf("reasons in package api: %v\nin the manual: %v", api.PinReasons(), written)
 	}
 }
