@@ -5,38 +5,38 @@
 #     docker compose --profile five up -d --wait      two more peers, which join by themselves
 #
 # The HTTP APIs are on this machine's loopback only: peer0's on the usual ports, peer1's ten above, and so on.
-# They want the user that was made on the first start:
+# They require the user that the first start creates:
 #
 #     docker compose exec peer0 cluster-service secret show http_users
 #
-# docs/deployment.md says how to upgrade, replace a peer, back up, and go public.
+# See docs/install.md for settings and upgrades.
 
 name: holdfast
 
 x-settings: &settings
   CLUSTER_INIT: "true"
   CLUSTER_SECRET_FILE: /run/secrets/cluster_secret
-  CLUSTER_FOUNDER: peer0 # founds the cluster if none of these is a member of one; all others join
+  CLUSTER_FOUNDER: peer0 # bootstraps the cluster if no peer has one yet; all others join
   CLUSTER_JOIN: /dns4/peer0/tcp/9096,/dns4/peer1/tcp/9096,/dns4/peer2/tcp/9096
   CLUSTER_CLUSTER_LISTEN: /ip4/0.0.0.0/tcp/9096
   CLUSTER_RESTAPI_LISTEN: /ip4/0.0.0.0/tcp/9094
   CLUSTER_IPFSPROXY_LISTEN: /ip4/0.0.0.0/tcp/9095
   CLUSTER_PINSVC_LISTEN: /ip4/0.0.0.0/tcp/9097
   CLUSTER_IPFS_GATEWAY_LISTEN: /ip4/0.0.0.0/tcp/8080
-  CLUSTER_IPFS_GATEWAY_AUTH: ${HOLDFAST_GATEWAY_AUTH:-true} # false: whoever reaches the gateway reads what the cluster has
+  CLUSTER_IPFS_GATEWAY_AUTH: ${HOLDFAST_GATEWAY_AUTH:-true} # false makes all content readable through the gateway
   CLUSTER_IPFS_SWARM: /ip4/0.0.0.0/tcp/4001
   CLUSTER_IPFS_PUBLIC: ${HOLDFAST_PUBLIC:-false} # true: fetch from and serve to the public IPFS network
   CLUSTER_HTTP_USERS_FILE: /run/secrets/http_users
   CLUSTER_LOG_LEVEL: ${HOLDFAST_LOG_LEVEL:-info}
   CLUSTER_LOG_FORMAT: ${HOLDFAST_LOG_FORMAT:-text}
-  CLUSTER_CREDENTIALS_FILE: /run/secrets/http_users # of cluster-ctl inside the container, over its loopback
+  CLUSTER_CREDENTIALS_FILE: /run/secrets/http_users # for cluster-ctl inside the container
   CLUSTER_FORCE_HTTP: "true"
 
 x-peer: &peer
   image: holdfast:${HOLDFAST_TAG:-latest}
   pull_policy: never # the service "secrets" builds it
   command: [daemon]
-  depends_on: # on no other peer: whoever starts first waits for the rest
+  depends_on: # peers do not depend on one another and may start in any order
     secrets: { condition: service_completed_successfully }
   restart: unless-stopped
   stop_grace_period: 60s
@@ -44,12 +44,12 @@ x-peer: &peer
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  mem_limit: ${HOLDFAST_MEMORY:-2g} # the peer keeps its heap below
-  pids_limit: 4096 # whether it is healthy, the image asks: "cluster-service health ready", that is, it can take writes
+  mem_limit: ${HOLDFAST_MEMORY:-2g} # the peer keeps its heap within this limit
+  pids_limit: 4096 # the health check is in the image: "cluster-service health ready"
   logging: { driver: json-file, options: { max-size: 10m, max-file: "5" } }
 
 services:
-  # Makes the secrets on the first start, and nothing later.
+  # Creates the secrets on the first start.
   secrets:
     image: holdfast:${HOLDFAST_TAG:-latest}
     build:
@@ -61,7 +61,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     healthcheck: { disable: true }
-    tmpfs: [/data] # instead of a volume that nobody would remove
+    tmpfs: [/data] # avoids leaving an anonymous volume behind
     volumes: ["secrets:/run/secrets"]
 
   peer0:
@@ -102,7 +102,7 @@ services:
     volumes: ["peer4:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9134:9094", "127.0.0.1:9135:9095", "127.0.0.1:9137:9097", "127.0.0.1:8120:8080"]
 
-# Named, so that they survive `docker compose down`. `down --volumes` deletes them, and all content.
+# Named volumes survive `docker compose down`. `down --volumes` deletes them, and all content.
 volumes:
   secrets:
   peer0:

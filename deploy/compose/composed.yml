@@ -5,9 +5,9 @@
 #     docker compose -f deploy/compose/composed.yml exec peer0 cluster-ctl peers ls
 #
 # The lower clusters have one peer each. More of them join as in docker-compose.yml, with CLUSTER_JOIN, in the
-# network of their cluster. Whatever speaks Kubo's RPC API can stand in the place of a lower cluster: a Kubo, too.
+# network of their cluster. A Kubo can replace a lower cluster.
 #
-# peer0's APIs are on this machine's loopback. docs/deployment.md says more.
+# peer0's APIs are on this machine's loopback. See docs/guides/external-node.md.
 
 name: holdfast-composed
 
@@ -17,7 +17,7 @@ x-settings: &settings
   CLUSTER_CLUSTER_LISTEN: /ip4/0.0.0.0/tcp/9096
   CLUSTER_IPFSPROXY_LISTEN: /ip4/0.0.0.0/tcp/9095
   CLUSTER_HTTP_USERS_FILE: /run/secrets/http_users
-  CLUSTER_CREDENTIALS_FILE: /run/secrets/http_users # of cluster-ctl inside the container, over its loopback
+  CLUSTER_CREDENTIALS_FILE: /run/secrets/http_users # for cluster-ctl inside the container
   CLUSTER_FORCE_HTTP: "true"
 
 # A peer of the upper cluster. It has no repository, and no IPFS swarm.
@@ -28,7 +28,7 @@ x-upper: &upper
   CLUSTER_RESTAPI_LISTEN: /ip4/0.0.0.0/tcp/9094
   CLUSTER_IPFS_NODE_AUTH_FILE: /run/secrets/http_users
 
-# The peer of a lower cluster. What goes here was decided above, so nobody has to confirm that much of it goes.
+# The peer of a lower cluster. The upper cluster already guards against mass unpins.
 x-lower: &lower
   <<: *settings
   CLUSTER_IPFS_PUBLIC: "false"

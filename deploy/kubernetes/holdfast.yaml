@@ -1,4 +1,4 @@
-# Three peers with stable names and volumes. They want a secret named holdfast; docs/deployment.md says how to make
+# Three peers with stable names and volumes. They need a secret named holdfast; docs/install.md says how to create
 # it, and how to scale and upgrade.
 #
 # Each peer finds the others by the names of the headless service, whatever addresses they have.
@@ -29,7 +29,7 @@ spec:
     - { name: pinsvc, port: 9097 }
     - { name: gateway, port: 8080 }
 ---
-# A drain of nodes, and rollout.sh, take one peer at a time, so that a majority of the voters stays.
+# Node drains and rollout.sh evict one peer at a time, which keeps the quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -40,7 +40,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
 ---
-# A pod that is stopped may ask whether its StatefulSet was scaled down, and nothing else.
+# Lets a stopping pod check whether its StatefulSet was scaled down.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -72,7 +72,7 @@ metadata:
   labels: { app.kubernetes.io/name: holdfast }
 spec:
   serviceName: holdfast-peers
-  replicas: 3 # who scales by command changes it here, too: the next apply would scale down again
+  replicas: 3 # update this after "kubectl scale", or the next apply undoes it
   podManagementPolicy: Parallel # a peer that waits for others must not keep them from starting
   # With Parallel, a RollingUpdate stops a pod although another is down, which loses the quorum of three.
   # rollout.sh replaces the pods through the disruption budget instead.
@@ -87,7 +87,7 @@ spec:
       serviceAccountName: holdfast
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # A restart takes seconds. A pod that was scaled down has this long to give its pins to others.
+      # A restart takes seconds. A pod that was scaled down has this long to drain.
       terminationGracePeriodSeconds: 86400
       securityContext:
         runAsNonRoot: true
@@ -123,7 +123,7 @@ spec:
             - { name: CLUSTER_IPFSPROXY_LISTEN, value: /ip4/0.0.0.0/tcp/9095 }
             - { name: CLUSTER_PINSVC_LISTEN, value: /ip4/0.0.0.0/tcp/9097 }
             - { name: CLUSTER_IPFS_GATEWAY_LISTEN, value: /ip4/0.0.0.0/tcp/8080 }
-            - { name: CLUSTER_IPFS_GATEWAY_AUTH, value: "true" } # false: whoever reaches the gateway reads what the cluster has
+            - { name: CLUSTER_IPFS_GATEWAY_AUTH, value: "true" } # false makes all content readable through the gateway
             - { name: CLUSTER_IPFS_SWARM, value: /ip4/0.0.0.0/tcp/4001 }
             - { name: CLUSTER_IPFS_ANNOUNCE, value: /dns4/$(POD_NAME).holdfast-peers/tcp/4001 }
             - { name: CLUSTER_IPFS_PUBLIC, value: "false" }
@@ -137,14 +137,14 @@ spec:
             - { name: pinsvc, containerPort: 9097 }
             - { name: gateway, containerPort: 8080 }
             - { name: ipfs, containerPort: 4001 }
-          # A new peer waits for its cluster as long as it takes. "alive" asks the process alone: a restart would not
-          # give it a leader. "ready" keeps requests away from a peer that cannot take writes.
+          # "alive" checks only the process, because a restart cannot bring back a leader. "ready" keeps requests
+          # away from a peer that cannot accept writes.
           startupProbe:
             exec: { command: [cluster-service, health, alive] }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 720
-            terminationGracePeriodSeconds: 90 # a peer that hangs would not stop by itself
+            terminationGracePeriodSeconds: 90 # a hung peer must be killed
           readinessProbe:
             exec: { command: [cluster-service, health, ready] }
             periodSeconds: 5
@@ -156,13 +156,13 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 6
             terminationGracePeriodSeconds: 90
-          # Scaled down, the peer stops when others have all its pins and it has left the cluster; else at once.
+          # After a scale-down, drain and leave the cluster first. Otherwise this returns at once.
           lifecycle:
             preStop:
               exec: { command: [cluster-service, leave, --if-scaled-down] }
           resources:
             requests: { cpu: 250m, memory: 512Mi }
-            limits: { memory: 2Gi } # the peer keeps its heap below
+            limits: { memory: 2Gi } # the peer keeps its heap within this limit
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
