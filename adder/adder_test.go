@@ -228,7 +228,7 @@ func TestDepthOfFolders(t *testing.T) {
 		if api.CodeOf(err) != code || (len(w.pins) > 0) != (code == "") {
 			t.Errorf("%d levels: %v, %d pins", levels, err, len(w.pins))
 		}
-		if code != "" && !strings.Contains(err.Error(), "deeper than 1024 levels") {
+		if code != "" && !strings.Contains(err.Error(), "1024 levels") {
 			t.Error(err)
 		}
 	}

@@ -35,12 +35,12 @@ type autoscaler struct {
 
 // workerRange returns the minimum and maximum number of workers for a memory limit in bytes (0 if
 // unknown). Workers may use a quarter of the memory.
-func workerRange(memory int64) (least, limit int) {
+func workerRange(memory int64) (initial, limit int) {
 	if memory == 0 {
 		return defaultWorkers, defaultWorkers
 	}
-	least = int(min(defaultWorkers, max(minWorkers, memory/4/workerMemory)))
-	return least, int(min(maxWorkers, max(int64(least), memory/4/extraWorkerMemory)))
+	initial = int(min(defaultWorkers, max(minWorkers, memory/4/workerMemory)))
+	return initial, int(min(maxWorkers, max(int64(initial), memory/4/extraWorkerMemory)))
 }
 
 // workersFor returns a pool of cfg.Workers workers, or an autoscaling pool if that is 0.
@@ -48,8 +48,8 @@ func workersFor(cfg Config, held func() int64) *workerPool {
 	if cfg.Workers > 0 {
 		return newWorkerPool(cfg.Workers, cfg.Patience)
 	}
-	least, limit := workerRange(cfg.Memory)
-	w := newWorkerPool(least, cfg.Patience)
+	initial, limit := workerRange(cfg.Memory)
+	w := newWorkerPool(initial, cfg.Patience)
 	w.scaler.max, w.scaler.unwritten = limit, held
 	return w
 }
@@ -88,10 +88,10 @@ func (w *workerPool) rescale(now time.Time) {
 		c.unwritten != nil && c.unwritten() >= busyUnwritten
 	c.measuredAt, c.blocks, c.bytes = now, 0, 0
 	taken, background := w.active[stageWorking].sum()
-	queued, _ := w.active[stageWaiting].sum()
+	waiting, _ := w.active[stageWaiting].sum()
 	full := taken >= c.current || background >= c.current-reserved(c.current) // background fetches are limited to three quarters
 	switch {
-	case !busy && full && queued > 0 && throttled <= taken/4:
+	case !busy && full && waiting > 0 && throttled <= taken/4:
 		c.current = min(c.max, c.current+c.current/8+1)
 	case busy || taken < w.limit:
 		c.current = max(w.limit, c.current-c.current/16)

@@ -89,22 +89,22 @@ type goroutinePool struct {
 	next chan func()
 }
 
-func (r *goroutinePool) run(ctx context.Context, work func()) {
+func (p *goroutinePool) run(ctx context.Context, work func()) {
 	select {
-	case r.next <- work:
+	case p.next <- work:
 	default: // no idle goroutine
-		r.Go(func() { r.serve(ctx, work) })
+		p.Go(func() { p.serve(ctx, work) })
 	}
 }
 
-func (r *goroutinePool) serve(ctx context.Context, work func()) {
+func (p *goroutinePool) serve(ctx context.Context, work func()) {
 	idle := time.NewTimer(0)
 	defer idle.Stop()
 	for {
 		work()
 		idle.Reset(goroutineIdle)
 		select {
-		case work = <-r.next:
+		case work = <-p.next:
 		case <-idle.C:
 			return
 		case <-ctx.Done():
@@ -193,8 +193,8 @@ func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, s
 }
 
 // awaitWorker blocks until a fetch has a worker and may go beyond its first block.
-func (f *fetcher) awaitWorker(ctx context.Context, one *fetch) error {
-	turn := f.workers.request(one)
+func (f *fetcher) awaitWorker(ctx context.Context, waiter *fetch) error {
+	turn := f.workers.request(waiter)
 	f.wake.wake() // a probe slot is free now
 	select {
 	case <-turn:
@@ -202,7 +202,7 @@ func (f *fetcher) awaitWorker(ctx context.Context, one *fetch) error {
 		return ctx.Err()
 	}
 	for f.outage.detected() { // the fetch would only fail as well
-		one.progress(0, 0) // avoid parking, or all fetches would run at once when the node is back
+		waiter.progress(0, 0) // avoid parking, or all fetches would run at once when the node is back
 		if !backoff.Sleep(ctx, outagePollInterval) {
 			return ctx.Err()
 		}
@@ -213,22 +213,22 @@ func (f *fetcher) awaitWorker(ctx context.Context, one *fetch) error {
 // fetchBlocks has the node fetch a pin. If the pin updates one that is complete on this peer, only
 // the difference is fetched.
 func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
-	asked := false
+	called := false
 	more := func(ctx context.Context) error {
-		if asked {
+		if called {
 			return nil
 		}
-		asked = true
+		called = true
 		return f.awaitWorker(ctx, o.fetch)
 	}
 	holders := f.holders(o.pin)
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
 		losses := f.reconciler.lossCount()
-		was, whole, err := f.reconciler.basePinSize(o.pin.PinUpdate)
+		was, complete, err := f.reconciler.basePinSize(o.pin.PinUpdate)
 		if err != nil {
 			return err
 		}
-		if whole {
+		if complete {
 			if err := f.updater.FetchUpdate(ctx, o.pin, was, holders, o.fetch.progress, more); err != nil {
 				return err
 			}

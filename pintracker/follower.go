@@ -85,16 +85,16 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		if !ok {
 			f.requestDiff()
 		}
-		some := f.newBatch(min(len(changes), chunkSize))
+		batch := f.newBatch(min(len(changes), chunkSize))
 		for _, c := range changes {
 			since = max(since, c.Index)
-			some.index = since
-			if err := some.add(c.Cid.Cid); err != nil {
+			batch.index = since
+			if err := batch.add(c.Cid.Cid); err != nil {
 				return err
 			}
 		}
-		some.index = since
-		if err := some.flush(); err != nil {
+		batch.index = since
+		if err := batch.flush(); err != nil {
 			return err
 		}
 		select {

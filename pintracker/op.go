@@ -81,7 +81,7 @@ func (r *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*
 
 // basePinSize returns the size of the base of an updated pin, and whether it is pinned recursively
 // on this peer.
-func (r *reconciler) basePinSize(c api.Cid) (was api.Amount, whole bool, err error) {
+func (r *reconciler) basePinSize(c api.Cid) (was api.Amount, complete bool, err error) {
 	rec, known, err := r.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
 		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Blocks > 0, err

@@ -41,12 +41,12 @@ func (s *orphanScanner) run(ctx context.Context) error {
 		}
 	}
 	for {
-		found, failed, err := s.scan(ctx)
+		found, nodeErr, err := s.scan(ctx)
 		switch {
 		case err != nil || ctx.Err() != nil:
 			return err
-		case failed != nil:
-			s.logger.Warn("cannot list the pins of the IPFS node", "err", failed, "next_try", nodePollInterval)
+		case nodeErr != nil:
+			s.logger.Warn("cannot list the pins of the IPFS node", "err", nodeErr, "next_try", nodePollInterval)
 			if !backoff.Sleep(ctx, nodePollInterval) {
 				return nil
 			}
@@ -62,11 +62,11 @@ func (s *orphanScanner) run(ctx context.Context) error {
 
 // scan queues the orphans among the node's pins. nodeErr is an error of the node, which can be
 // retried; err is fatal.
-func (s *orphanScanner) scan(ctx context.Context) (found int, failed, err error) {
+func (s *orphanScanner) scan(ctx context.Context) (found int, nodeErr, err error) {
 	page := make([]cid.Cid, 0, chunkSize)
-	for c, failed := range s.node.ClusterPins(ctx) {
-		if failed != nil {
-			return found, failed, nil
+	for c, nodeErr := range s.node.ClusterPins(ctx) {
+		if nodeErr != nil {
+			return found, nodeErr, nil
 		}
 		if page = append(page, c); len(page) < chunkSize {
 			continue

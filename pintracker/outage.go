@@ -28,24 +28,24 @@ type nodeOutage struct {
 }
 
 // detected reports whether an outage has been recorded. It does not call the node.
-func (a *nodeOutage) detected() bool { return a.cause.Load() != nil }
+func (o *nodeOutage) detected() bool { return o.cause.Load() != nil }
 
 // ongoing reports whether a recorded outage continues, and clears it if the node responds.
-func (a *nodeOutage) ongoing(ctx context.Context) bool {
-	if !a.detected() {
+func (o *nodeOutage) ongoing(ctx context.Context) bool {
+	if !o.detected() {
 		return false
 	}
-	if _, err := a.node.RepoID(ctx); err != nil {
+	if _, err := o.node.RepoID(ctx); err != nil {
 		return true
 	}
-	a.cause.Store(nil)
+	o.cause.Store(nil)
 	return false
 }
 
 // annotate adds the outage to the statuses of pins that wait for the node. Their stored records do not
 // change.
-func (a *nodeOutage) annotate(infos []api.PinInfo) {
-	why := a.cause.Load()
+func (o *nodeOutage) annotate(infos []api.PinInfo) {
+	why := o.cause.Load()
 	if why == nil {
 		return
 	}
@@ -59,28 +59,28 @@ func (a *nodeOutage) annotate(infos []api.PinInfo) {
 // caused reports whether failure is due to an outage, and records the outage if so. A node that has
 // just gone down may take outageDetectTimeout to report it. If the node stays available, the
 // failure is an ordinary one.
-func (a *nodeOutage) caused(ctx context.Context, failure error) bool {
+func (o *nodeOutage) caused(ctx context.Context, failure error) bool {
 	if failure == nil {
 		return false
 	}
-	asking := context.WithoutCancel(ctx) // a cancelled fetch must not look like an outage
-	for begun := time.Now(); ; {
-		if _, err := a.node.RepoID(asking); err != nil {
-			a.cause.Store(api.AsError(err))
+	probeCtx := context.WithoutCancel(ctx) // a cancelled fetch must not look like an outage
+	for start := time.Now(); ; {
+		if _, err := o.node.RepoID(probeCtx); err != nil {
+			o.cause.Store(api.AsError(err))
 			return true
 		}
-		if !errors.Is(failure, api.ErrNodeAway) || time.Since(begun) >= outageDetectTimeout || !backoff.Sleep(ctx, outagePollInterval) {
+		if !errors.Is(failure, api.ErrNodeAway) || time.Since(start) >= outageDetectTimeout || !backoff.Sleep(ctx, outagePollInterval) {
 			return false
 		}
 	}
 }
 
-func (a *nodeOutage) causedAny(ctx context.Context, failed map[*op]error) bool {
-	var some error
+func (o *nodeOutage) causedAny(ctx context.Context, failed map[*op]error) bool {
+	var failure error
 	for _, err := range failed {
-		if some = err; errors.Is(err, api.ErrNodeAway) {
+		if failure = err; errors.Is(err, api.ErrNodeAway) {
 			break
 		}
 	}
-	return a.caused(ctx, some)
+	return o.caused(ctx, failure)
 }

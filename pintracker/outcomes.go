@@ -25,36 +25,36 @@ func newOutcomes(self peer.ID, events Events) *outcomes {
 }
 
 // report counts finished operations and emits their events.
-func (c *outcomes) report(ops []*op) error {
-	c.mu.Lock()
+func (s *outcomes) report(ops []*op) error {
+	s.mu.Lock()
 	for _, o := range ops {
 		switch o.rec.Status {
 		case api.StatusPinned:
-			c.pinned++
+			s.pinned++
 		case api.StatusUnpinned:
-			c.unpinned++
+			s.unpinned++
 		case api.StatusPinError, api.StatusUnpinError:
-			c.failed[o.rec.Reason]++
+			s.failed[o.rec.Reason]++
 		}
 	}
-	c.mu.Unlock()
+	s.mu.Unlock()
 	for _, o := range ops {
-		if err := c.emit(o); err != nil {
+		if err := s.emit(o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *outcomes) emit(o *op) error {
+func (s *outcomes) emit(o *op) error {
 	var event func(api.PinInfo)
 	switch o.rec.Status {
 	case api.StatusPinned:
-		event = c.events.Pinned
+		event = s.events.Pinned
 	case api.StatusPinError, api.StatusUnpinError:
-		event = c.events.Failed
+		event = s.events.Failed
 	case api.StatusUnpinned:
-		if unpinned := c.events.Unpinned; unpinned != nil {
+		if unpinned := s.events.Unpinned; unpinned != nil {
 			event = func(info api.PinInfo) { unpinned(info.Cid.Cid) }
 		}
 	}
@@ -65,26 +65,26 @@ func (c *outcomes) emit(o *op) error {
 	if err != nil {
 		return err
 	}
-	event(o.rec.Info(api.NewCid(at), c.self))
+	event(o.rec.Info(api.NewCid(at), s.self))
 	return nil
 }
 
 // reportQueued calls Events.QueueChanged if the queue length has changed.
-func (c *outcomes) reportQueued(queued uint64) {
-	if c.events.QueueChanged == nil {
+func (s *outcomes) reportQueued(queued uint64) {
+	if s.events.QueueChanged == nil {
 		return
 	}
-	c.mu.Lock()
-	changed := queued != c.queued
-	c.queued = queued
-	c.mu.Unlock()
+	s.mu.Lock()
+	changed := queued != s.queued
+	s.queued = queued
+	s.mu.Unlock()
 	if changed {
-		c.events.QueueChanged(queued)
+		s.events.QueueChanged(queued)
 	}
 }
 
-func (c *outcomes) stats() Stats {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return Stats{Pinned: c.pinned, Unpinned: c.unpinned, Failed: maps.Clone(c.failed)}
+func (s *outcomes) stats() Stats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return Stats{Pinned: s.pinned, Unpinned: s.unpinned, Failed: maps.Clone(s.failed)}
 }

@@ -31,7 +31,7 @@ func (p pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
 // Lookup returns the pin of a pinned record. It reports false if the record no longer matches the
 // pinset and is about to change. While the pinset lags, records do not change, so the pin is built
 // from the record alone.
-func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, is bool, err error) {
+func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, err error) {
 	rec, known, err := p.store.Get(key)
 	if err != nil || !known || rec.Status != api.StatusPinned {
 		return api.Pin{}, 0, false, err

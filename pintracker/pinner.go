@@ -123,24 +123,24 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 // retries all fail, the cause is not a single pin, and the rest fail without a retry. After ctx is
 // done, f gets shutdownGrace to finish, since its result would otherwise be unknown.
 func runBatch(ctx context.Context, ops []*op, f func(ctx context.Context, from, to int) error) map[*op]error {
-	const enough = 8
+	const maxFailedRetries = 8
 	fctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(shutdownGrace, cancel) })
 	defer stop()
-	whole := f(fctx, 0, len(ops))
-	if whole == nil {
+	batchErr := f(fctx, 0, len(ops))
+	if batchErr == nil {
 		return nil
 	}
 	if len(ops) == 1 {
-		return map[*op]error{ops[0]: whole}
+		return map[*op]error{ops[0]: batchErr}
 	}
 	failed := make(map[*op]error, len(ops))
 	succeeded := false
 	for i, o := range ops {
 		var err error
-		if ctx.Err() != nil || i >= enough && !succeeded {
-			err = errors.Join(whole, ctx.Err())
+		if ctx.Err() != nil || i >= maxFailedRetries && !succeeded {
+			err = errors.Join(batchErr, ctx.Err())
 		} else {
 			err = f(fctx, i, i+1)
 			succeeded = succeeded || err == nil

@@ -86,10 +86,10 @@ func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	begun, _ := w.active[stageProbing].sum()
-	queued, _ := w.active[stageWaiting].sum()
+	probing, _ := w.active[stageProbing].sum()
+	waiting, _ := w.active[stageWaiting].sum()
 	s := w.usage(record.Fresh, lane)
-	return s.active[stageProbing], begun+queued < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots()
+	return s.active[stageProbing], probing+waiting < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots()
 }
 
 // takeNewest reports whether the next fetch of a lane should take its newest pin.

@@ -160,16 +160,16 @@ func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, 
 	if now.Sub(w.pausedUntil) > diskFullPause { // otherwise the disk was full a moment ago
 		slots = max(slots, probesPerWorker*w.limit-w.parked)
 	}
-	begun, probingBackground := w.active[stageProbing].sum()
-	queued, waitingBackground := w.active[stageWaiting].sum()
-	all := begun < slots && begun+queued < limit
+	probing, probingBackground := w.active[stageProbing].sum()
+	waiting, waitingBackground := w.active[stageWaiting].sum()
+	all := probing < slots && probing+waiting < limit
 	background := probingBackground < slots-reserved(slots) && probingBackground+waitingBackground < limit-reserved(limit)
 	for c := range allowed {
 		class := record.Class(c)
 		unfinished := w.active[stageProbing][c] + w.active[stageWaiting][c]
 		allowed[c] = all && (background || urgent(class)) && unfinished+w.active[stageWorking][c] < w.classLimit(class) ||
 			class == record.High && unfinished < w.extraSlots() || // a few slots are always available
-			class == record.Fresh && begun < slots && begun+queued < limit+reserved(limit) // subject to laneLoad
+			class == record.Fresh && probing < slots && probing+waiting < limit+reserved(limit) // subject to laneLoad
 		some = some || allowed[c]
 	}
 	return allowed, some
@@ -233,7 +233,7 @@ func (w *workerPool) request(f *fetch) <-chan struct{} {
 func (w *workerPool) dispatch() {
 	for {
 		taken, background := w.active[stageWorking].sum()
-		if queued, _ := w.active[stageWaiting].sum(); queued == 0 || taken >= w.scaler.current || time.Now().Before(w.pausedUntil) {
+		if waiting, _ := w.active[stageWaiting].sum(); waiting == 0 || taken >= w.scaler.current || time.Now().Before(w.pausedUntil) {
 			return
 		}
 		f := w.dequeue(background < w.scaler.current-reserved(w.scaler.current))

@@ -169,9 +169,9 @@ type Handlers interface {
 
 // Mounter mounts the node's content in the local file system.
 type Mounter interface {
-	// Mount mounts ipfs, ipns and mfs in the directory folder, which must contain nothing else, until
-	// Unmount or shutdown. An empty folder means the configured one, or /. Earlier mounts are removed.
-	Mount(ctx context.Context, folder string) (api.Mounts, error)
+	// Mount mounts ipfs, ipns and mfs in the directory dir, which must contain nothing else, until
+	// Unmount or shutdown. If dir is "", it uses the configured one, or /. Earlier mounts are removed.
+	Mount(ctx context.Context, dir string) (api.Mounts, error)
 	Unmount(ctx context.Context) error
 }
 

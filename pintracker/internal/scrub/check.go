@@ -18,8 +18,8 @@ import (
 // were read earlier. nodeErr is set if the node could not check the pin; err is an error of the
 // records and is fatal.
 func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace paceFunc) (lost bool, nodeErr, err error) {
-	pin, since, is, err := s.records.Lookup(key)
-	if err != nil || !is {
+	pin, since, ok, err := s.records.Lookup(key)
+	if err != nil || !ok {
 		return false, nil, err
 	}
 	read := from
@@ -95,9 +95,9 @@ func (s *Scrubber) checkWithRetry(ctx context.Context, key string, from uint64, 
 			s.failing.Store(0)
 			return lost, err
 		}
-		away := errors.Is(nodeErr, api.ErrNodeAway)
+		outage := errors.Is(nodeErr, api.ErrNodeAway)
 		if at, err := cid.Cast([]byte(key)); err == nil && !logged {
-			s.logger.Warn("cannot verify pin", "cid", at, "err", nodeErr, "waits_for_the_node", away)
+			s.logger.Warn("cannot verify pin", "cid", at, "err", nodeErr, "waits_for_the_node", outage)
 		}
 		wait, limit := retryDelay, maxAttempts // long enough to detect an outage or outlast a transient error
 		if s.failing.Load() >= maxAttempts {

@@ -73,7 +73,7 @@ func (q *checkQueue) nextRequest() *request {
 }
 
 // nextBackground dequeues a background check and makes it the current one.
-func (q *checkQueue) nextBackground() (key string, from uint64, is bool) {
+func (q *checkQueue) nextBackground() (key string, from uint64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.background) == 0 {

@@ -26,7 +26,7 @@ type Records interface {
 	Pinned(after string) ([]Pinned, error)
 	// Lookup returns a pinned pin and the tick at which it was pinned. It reports false if there is no
 	// such record or it is about to change.
-	Lookup(key string) (pin api.Pin, since int64, is bool, err error)
+	Lookup(key string) (pin api.Pin, since int64, ok bool, err error)
 	// MarkLost requeues a pin, unless its record changed after since, and reports whether it did. why
 	// is shown to users.
 	MarkLost(key string, since int64, why error) (bool, error)
@@ -189,8 +189,8 @@ func (s *Scrubber) serve(ctx context.Context, req *request) (err error) {
 func (s *Scrubber) runBackground(ctx context.Context) error {
 	speed := &throttle{blocks: backgroundBlockRate, bytes: backgroundByteRate}
 	for ctx.Err() == nil {
-		key, begin, is := s.queue.nextBackground()
-		if !is {
+		key, begin, ok := s.queue.nextBackground()
+		if !ok {
 			await(ctx, s.queue.backgroundAdded)
 			continue
 		}

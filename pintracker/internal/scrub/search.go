@@ -116,8 +116,8 @@ type search struct {
 // searchPin marks a pin lost if it contains a corrupt block. It skips a pin that the disk corrupts
 // repeatedly, since its own reads would trigger new searches forever.
 func (s search) searchPin(ctx context.Context, key string) error {
-	pin, since, is, err := s.records.Lookup(key)
-	if err != nil || !is || s.holes.givenUp(key) || s.speed.wait(ctx, 1, 0) != nil {
+	pin, since, ok, err := s.records.Lookup(key)
+	if err != nil || !ok || s.holes.givenUp(key) || s.speed.wait(ctx, 1, 0) != nil {
 		return err
 	}
 	hit, err := s.findCorrupt(ctx, pin)
