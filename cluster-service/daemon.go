@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
@@ -47,8 +48,8 @@ func daemonCommand(p program) *cli.Command {
 			signal.Notify(hangup, syscall.SIGHUP)
 			defer signal.Stop(hangup)
 			level := &slog.LevelVar{}
-			level.Set(daemon.ParseLevel(settings.LogLevel))
-			logger := daemon.NewLeveledLogger(level, settings.LogFormat, p.err)
+			level.Set(logging.ParseLevel(settings.LogLevel))
+			logger := logging.New(level, settings.LogFormat, p.err)
 			for _, text := range warnings {
 				logger.Warn(text)
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/dev"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
 )
 
 func devCommand(p program) *cli.Command {
@@ -40,7 +40,7 @@ func (p program) dev(c *cli.Context) (err error) {
 		defer os.RemoveAll(dir)
 	}
 	cluster, err := dev.New(dev.Options{Peers: c.Int("peers"), Dir: dir, Public: c.Bool("public"), Shift: c.Int("shift"), Version: apiVersion(),
-		Logger: daemon.NewLogger(c.String("log"), "text", p.err), Environment: p.lookup})
+		Logger: logging.New(logging.ParseLevel(c.String("log")), "text", p.err), Environment: p.lookup})
 	if err != nil {
 		return err
 	}

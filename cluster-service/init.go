@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon"
+	"github.com/holdfast-ipfs/holdfast/internal/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -65,7 +65,7 @@ func newPeerFlags(flags ...cli.Flag) []cli.Flag {
 
 // warnSmallDisks warns about disks so small that the new peer would start but accept no pins.
 func (p program) warnSmallDisks(c *cli.Context, settings config.Config) {
-	for _, text := range daemon.Cramped(settings, c.String("dir")) {
+	for _, text := range diskmonitor.Preflight(settings, c.String("dir")) {
 		fmt.Fprintln(p.err, "warning:", text)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
@@ -167,7 +168,7 @@ func (p program) adopt(c *cli.Context) (map[string]any, error) {
 	if err := requireNoSettings(dir, "ipfs.repo"); err != nil {
 		return nil, err
 	}
-	adopted, err := daemon.Adopt(c.Context, path, p.lookup)
+	adopted, err := adopt.Inspect(c.Context, path, p.lookup)
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", ipfsRepoFlag, err)
 	}

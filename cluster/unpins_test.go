@@ -41,7 +41,7 @@ func (w *world) unpinSome(ctx context.Context, from, to int, confirm string) (in
 }
 
 func asUser(t *testing.T, user string) context.Context {
-	return api.WithAsker(t.Context(), api.Asker{User: user, From: "10.0.0.7"})
+	return api.WithCaller(t.Context(), api.Caller{User: user, From: "10.0.0.7"})
 }
 
 // A script that unpins everything is stopped at a quarter, is named in an alert, and continues

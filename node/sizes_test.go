@@ -9,7 +9,7 @@ import (
 )
 
 // A raw leaf counts once per link, adjacent equal links count as one, and any other block counts
-// once (api.UsageNote). The size is the same whether the pin is fetched or already local.
+// once (api.AmountNote). The size is the same whether the pin is fetched or already local.
 func TestRepeatedBlocksCountAlike(t *testing.T) {
 	a, b, plain := rawBlock(t, []byte("a")), rawBlock(t, []byte("leaf b")), parent(t)
 	inner := parent(t, a, b)

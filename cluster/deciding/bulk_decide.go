@@ -24,7 +24,7 @@ type bulkDecision struct {
 	place         placer
 	throttleUntil time.Time // until when the chunk yields to single writes
 	committed     bool      // some lines are committed
-	by            api.Asker
+	by            api.Caller
 	counted       []bool // per line: the unpin guard has counted it
 }
 

@@ -62,8 +62,8 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 }
 
 // caller returns the caller's identity from ctx, with this peer as the entry point.
-func (c *Pins) caller(ctx context.Context) api.Asker {
-	by := api.AskerOf(ctx)
+func (c *Pins) caller(ctx context.Context) api.Caller {
+	by := api.CallerOf(ctx)
 	by.Via = c.decider.deps.Peers.Self()
 	return by
 }

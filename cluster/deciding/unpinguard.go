@@ -53,7 +53,7 @@ func newUnpins(cfg Guard, deps Deps) *Unpins {
 }
 
 // account returns a user's account, decayed to now. The caller holds u.mu.
-func (u *Unpins) account(by api.Asker, now time.Time) *api.UnpinAccount {
+func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 	if u.users == nil {
 		u.users = map[string]*api.UnpinAccount{}
 	}
@@ -103,7 +103,7 @@ func (u *Unpins) baseline(a *api.UnpinAccount) float64 {
 
 // admit counts an unpin or rejects it with code unconfirmed. After a success, call release once the
 // unpin has been applied or has failed.
-func (u *Unpins) admit(by api.Asker, confirm string, now time.Time) error {
+func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	a := u.account(by, now)
@@ -127,7 +127,7 @@ func (u *Unpins) admit(by api.Asker, confirm string, now time.Time) error {
 
 // reject blocks the account and returns the error that carries its confirmation token. The caller holds
 // u.mu.
-func (u *Unpins) reject(a *api.UnpinAccount, by api.Asker, now time.Time) error {
+func (u *Unpins) reject(a *api.UnpinAccount, by api.Caller, now time.Time) error {
 	if a.Asked.IsZero() {
 		a.Asked, a.Refused = now, 0
 	}
@@ -150,7 +150,7 @@ func (u *Unpins) release(pins int) {
 }
 
 // credit subtracts a user's new pins from the account.
-func (u *Unpins) credit(by api.Asker, pins int, now time.Time) {
+func (u *Unpins) credit(by api.Caller, pins int, now time.Time) {
 	if pins == 0 {
 		return
 	}

@@ -89,7 +89,7 @@ type Daemon struct {
 	traffic       swarm.Traffic
 	issuer        join.Issuer
 
-	rest, proxy, pinsvc, gateway *httpserver.Front
+	rest, proxy, pinsvc, gateway *httpserver.Server
 
 	// These are nil in simulation.
 	host   host.Host

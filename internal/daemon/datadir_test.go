@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -236,7 +237,7 @@ func TestNoNewPeerInUsedDataDir(t *testing.T) {
 			"init":   func() error { _, err := datadir.Found(lost); return err },
 			"join":   func() error { _, err := datadir.EnsureIdentity(lost); return err },
 			"daemon --init": func() error {
-				_, err := join.Enter(t.Context(), lost, d, c, api.Version{}, NewLogger("error", "text", t.Output()))
+				_, err := join.Enter(t.Context(), lost, d, c, api.Version{}, logging.New(logging.ParseLevel("error"), "text", t.Output()))
 				return err
 			},
 		} {

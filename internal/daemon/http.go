@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
@@ -21,7 +22,7 @@ import (
 
 // openListeners opens the HTTP listeners and the admin socket.
 func (d *Daemon) openListeners(g *group) error {
-	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}, &httpserver.Front{}
+	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}
 	if d.opts.Seams.simulated() {
 		return nil
 	}
@@ -46,7 +47,7 @@ func (d *Daemon) openListeners(g *group) error {
 		return err
 	}
 	shared := httpserver.Shared{
-		Guard:    httpserver.NewGuard(rules, d.loggerFor("http")),
+		Guard:    auth.New(rules, d.loggerFor("http")),
 		Outside:  d.membership.Outside,
 		Events:   httpEvents(d.metrics),
 		Logger:   d.logger,
@@ -71,7 +72,7 @@ func (d *Daemon) openListeners(g *group) error {
 
 // listener is an HTTP API and the field that receives its server.
 type listener struct {
-	into **httpserver.Front
+	into **httpserver.Server
 	api  httpserver.API
 }
 

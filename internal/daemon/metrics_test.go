@@ -26,7 +26,7 @@ import (
 // url returns the URL of the REST API.
 func (v *testPeer) url(t testing.TB) string { return urlOf(t, v.daemon.rest) }
 
-func urlOf(t testing.TB, f *httpserver.Front) string {
+func urlOf(t testing.TB, f *httpserver.Server) string {
 	t.Helper()
 	addr, err := manet.ToNetAddr(multiaddr.StringCast(f.Addrs()[0]))
 	if err != nil {
@@ -238,7 +238,7 @@ func TestScrapesWhileItStops(t *testing.T) {
 func TestRoutesAreNamed(t *testing.T) {
 	v := startTestPeer(t)
 	for _, request := range []struct {
-		api                        *httpserver.Front
+		api                        *httpserver.Server
 		method, path, series, code string
 	}{
 		{v.daemon.rest, "GET", "/id", `listener="restapi",method="GET",route="/id"`, "200"},

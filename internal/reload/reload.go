@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/logging"
 )
@@ -24,7 +25,7 @@ type Settings struct {
 	mu          sync.Mutex
 	current     config.Config
 	sources     map[string]string       // source of each value in current, by key
-	guard       *httpserver.Guard       // nil until the APIs listen
+	guard       *auth.Authenticator     // nil until the APIs listen
 	certificate *httpserver.Certificate // nil without TLS
 	err         error                   // error of the last reload
 }
@@ -35,7 +36,7 @@ func New(c config.Config, sources map[string]string, secret []byte, level *slog.
 }
 
 // Attach sets the HTTP components that Reload updates.
-func (s *Settings) Attach(guard *httpserver.Guard, certificate *httpserver.Certificate) {
+func (s *Settings) Attach(guard *auth.Authenticator, certificate *httpserver.Certificate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.guard, s.certificate = guard, certificate
@@ -103,11 +104,11 @@ func (s *Settings) Conditions() []api.Condition {
 
 // Access returns the access rules of the HTTP APIs. Tokens are signed with the cluster secret, so
 // every peer accepts them.
-func Access(c config.Config, secret []byte) (httpserver.Access, error) {
-	a := httpserver.Access{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
+func Access(c config.Config, secret []byte) (auth.Config, error) {
+	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
 	if c.ClientCA != "" {
 		var err error
-		if a.Clients, err = httpserver.LoadAuthorities(c.ClientCA); err != nil {
+		if a.Clients, err = auth.LoadClientCAs(c.ClientCA); err != nil {
 			return a, fmt.Errorf("http.client_ca: %w", err)
 		}
 	}

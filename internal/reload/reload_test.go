@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/logging"
 )
 
@@ -23,7 +23,7 @@ func TestReload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Settings{level: level, current: old, logger: logger, guard: httpserver.NewGuard(rules, logger)}
+	r := &Settings{level: level, current: old, logger: logger, guard: auth.New(rules, logger)}
 	load := func(change func(*config.Config), err error) func() (config.Config, error) {
 		return func() (config.Config, error) {
 			next := old

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/daemon"
+	"github.com/holdfast-ipfs/holdfast/internal/logging"
 )
 
 // report collects the context that is printed when a scenario fails.
@@ -40,9 +40,9 @@ func (r *report) must(err error) {
 // newLogger keeps the last lines in memory, or logs to the test if SIM_LOG names a level.
 func (r *report) newLogger() *slog.Logger {
 	if level := os.Getenv("SIM_LOG"); level != "" {
-		return daemon.NewLogger(level, "text", testWriter{r.t})
+		return logging.New(logging.ParseLevel(level), "text", testWriter{r.t})
 	}
-	return daemon.NewLogger("debug", "text", &r.log)
+	return logging.New(logging.ParseLevel("debug"), "text", &r.log)
 }
 
 type testWriter struct{ t testing.TB }
