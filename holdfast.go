@@ -79,7 +79,7 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.inner, err = daemon.NewRunner(daemon.Options{Folder: own, Config: p.config, Logger: p.opts.Logger,
+	p.inner, err = daemon.NewRunner(daemon.Options{Peer: own, Config: p.config, Logger: p.opts.Logger,
 		Version: api.Version{Version: version.Version, Commit: version.Commit()}})
 	if err != nil {
 		return err
@@ -117,27 +117,27 @@ func (p *Peer) run(ctx context.Context) error {
 }
 
 // loadOrCreate loads the data directory, first creating a peer in it if there is none.
-func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Folder, error) {
+func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Peer, error) {
 	own, err := datadir.Load(p.opts.Dir)
 	if api.CodeOf(err) != api.CodeNotFound {
 		return own, err
 	}
 	if p.opts.Join == "" {
-		return datadir.Found(p.opts.Dir)
+		return datadir.Bootstrap(p.opts.Dir)
 	}
 	token, err := join.ParseToken(p.opts.Join)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	if err := datadir.MayJoin(p.opts.Dir); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	identity, err := datadir.EnsureIdentity(p.opts.Dir)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	if err := join.ByToken(ctx, p.opts.Dir, token, identity, p.config, api.Version{Version: version.Version}); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	return datadir.Load(p.opts.Dir)
 }

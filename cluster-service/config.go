@@ -57,7 +57,7 @@ func (p program) settingsToShow(c *cli.Context) (admin.Settings, error) {
 	if dir := c.String("dir"); !c.Bool("local") && !c.IsSet("set") {
 		ctx, cancel := context.WithTimeout(c.Context, 10*time.Second)
 		defer cancel()
-		running, err := admin.AskSettings(ctx, dir)
+		running, err := admin.GetSettings(ctx, dir)
 		if err == nil {
 			fmt.Fprintf(p.err, "note: showing the settings of the peer running in %s; use --local for those of this shell\n", dir)
 			return running, nil

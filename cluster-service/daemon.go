@@ -64,12 +64,12 @@ func daemonCommand(p program) *cli.Command {
 				return err
 			}
 			settings.Config.PeerAddresses = append(slices.Clone(settings.Config.PeerAddresses), joinAddresses(c)...)
-			d, err := daemon.NewRunner(daemon.Options{Folder: dataDir, Config: settings.Config, Deployment: secret, Version: apiVersion(),
+			d, err := daemon.NewRunner(daemon.Options{Peer: dataDir, Config: settings.Config, Deployment: secret, Version: apiVersion(),
 				Logger: logger, LogLevel: level})
 			if err != nil {
 				return err
 			}
-			alive := func(ctx context.Context) error { return admin.AskAlive(ctx, dataDir.Dir) }
+			alive := func(ctx context.Context) error { return admin.CheckAlive(ctx, dataDir.Dir) }
 			d.RecordSources(settings)
 			return runNotifying(c.Context, d, alive, hangup, func() { p.reload(c, d) })
 		},
@@ -145,7 +145,7 @@ func joinAddresses(c *cli.Context) (all []string) {
 
 // openDataDir loads the data directory, which --init first initializes if it is empty. The secret
 // is nil without --init.
-func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Folder, *join.Secret, error) {
+func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Peer, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {
 		loaded, err := datadir.Load(dir)
@@ -153,7 +153,7 @@ func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Log
 	}
 	secret, err := p.deploymentSecret()
 	if err != nil {
-		return datadir.Folder{}, nil, err
+		return datadir.Peer{}, nil, err
 	}
 	deployment := join.Deployment{Secret: secret, Founder: c.String("founder"), Join: joinAddresses(c)}
 	entered, err := join.Enter(c.Context, dir, deployment, cfg, apiVersion(), logger)

@@ -16,7 +16,7 @@ func healthCommand(p program) *cli.Command {
 		return check(ctx, c.String("dir"))
 	}
 	flags := []cli.Flag{dirFlag(), &cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "wait at most `DURATION` for a response"}}
-	ready := func(c *cli.Context) error { return probe(c, admin.AskReady) }
+	ready := func(c *cli.Context) error { return probe(c, admin.CheckReady) }
 	return &cli.Command{
 		Name:  "health",
 		Usage: "Check whether the local peer is running and can accept writes",
@@ -27,7 +27,7 @@ func healthCommand(p program) *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "ready", Usage: "Exit with 0 if the peer can accept writes", Flags: flags, Action: ready},
 			{Name: "alive", Usage: "Exit with 0 if the peer responds, even if it is starting or has no leader", Flags: flags,
-				Action: func(c *cli.Context) error { return probe(c, admin.AskAlive) }},
+				Action: func(c *cli.Context) error { return probe(c, admin.CheckAlive) }},
 		},
 	}
 }

@@ -27,7 +27,7 @@ func initCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			founded, err := datadir.Found(c.String("dir"))
+			founded, err := datadir.Bootstrap(c.String("dir"))
 			if err != nil {
 				return err
 			}

@@ -92,7 +92,7 @@ func tokenCommand(p program) *cli.Command {
 				encFlag(),
 			},
 			Action: func(c *cli.Context) error {
-				answer, err := admin.AskToken(c.Context, c.String("dir"), c.Duration("ttl"))
+				answer, err := admin.CreateToken(c.Context, c.String("dir"), c.Duration("ttl"))
 				if err != nil {
 					return err
 				}

@@ -60,7 +60,7 @@ func (p program) leave(c *cli.Context, in *kube.Pod) error {
 		ctx = limited
 	}
 	show, last, reported, at := p.progress("left to move:"), api.Drain{}, "", time.Time{}
-	stays, err := admin.AskLeave(ctx, c.String("dir"), in, func(now api.Drain) {
+	stays, err := admin.Leave(ctx, c.String("dir"), in, func(now api.Drain) {
 		for _, text := range now.Warnings {
 			fmt.Fprintln(p.err, "warning:", text)
 		}

@@ -30,7 +30,7 @@ func (e environment) tuneGC(peers int) (stop func()) {
 	if _, given := e.lookup("GOGC"); given {
 		return func() {}
 	}
-	return heaptuner.Room(uint64(peers) * heaptuner.Peer)
+	return heaptuner.Start(uint64(peers) * heaptuner.PeerHeadroom)
 }
 
 // cgroupMemory returns the memory limit of this process in bytes, and whether there is one. It

@@ -32,7 +32,7 @@ func mountCommand(p program) *cli.Command {
 					return err
 				}
 			}
-			mounts, err := admin.AskMount(c.Context, c.String("dir"), at)
+			mounts, err := admin.Mount(c.Context, c.String("dir"), at)
 			if err != nil {
 				return err
 			}
@@ -52,7 +52,7 @@ func unmountCommand() *cli.Command {
 		Description: "Programs that still use the mount get errors.",
 		Flags:       []cli.Flag{dirFlag()},
 		Action: func(c *cli.Context) error {
-			return admin.AskUnmount(c.Context, c.String("dir"))
+			return admin.Unmount(c.Context, c.String("dir"))
 		},
 	}
 }

@@ -289,7 +289,7 @@ func (i *importer) compare(ctx context.Context) error {
 // store sends the pins in concurrent batches while it reads the file.
 func (i *importer) store(ctx context.Context) error {
 	var mu sync.Mutex
-	var sum admin.ImportAnswer
+	var sum admin.ImportResult
 	show := i.progress("imported")
 	sending, ctx := errgroup.WithContext(ctx)
 	sending.SetLimit(importConcurrency)
@@ -366,8 +366,8 @@ func (i *importer) removeOthers(ctx context.Context) error {
 // sendWithRetry calls do with the batch and retries the pins that failed transiently, such as for
 // lack of a leader. do must be idempotent.
 func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines,
-	do func(context.Context, *admin.Lines) (admin.ImportAnswer, error)) (admin.ImportAnswer, error) {
-	var sum admin.ImportAnswer
+	do func(context.Context, *admin.Lines) (admin.ImportResult, error)) (admin.ImportResult, error) {
+	var sum admin.ImportResult
 	for try := 1; ; try++ {
 		answer, err := do(ctx, batch)
 		if err != nil && !isTransient(err) {
@@ -381,7 +381,7 @@ func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines,
 			}
 			first := answer.Failed[0]
 			err = fmt.Errorf("%d pins failed; the first is %s: %w", len(answer.Failed), first.Cid, first.Error)
-			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailed) bool { return isTransient(f.Error) }) {
+			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailure) bool { return isTransient(f.Error) }) {
 				return sum, err
 			}
 			var filterErr error
@@ -407,7 +407,7 @@ func isTransient(err error) bool {
 	return false
 }
 
-func failedCids(answer admin.ImportAnswer) map[api.Cid]bool {
+func failedCids(answer admin.ImportResult) map[api.Cid]bool {
 	names := map[api.Cid]bool{}
 	for _, f := range answer.Failed {
 		names[f.Cid] = true

@@ -22,14 +22,14 @@ type storedPins struct {
 	calls int
 }
 
-func (s *storedPins) Import(_ context.Context, pins *admin.Lines) (answer admin.ImportAnswer, err error) {
+func (s *storedPins) Import(_ context.Context, pins *admin.Lines) (answer admin.ImportResult, err error) {
 	s.calls++
 	for pin, err := range pins.All() {
 		if err != nil {
-			return admin.ImportAnswer{}, err
+			return admin.ImportResult{}, err
 		}
 		if pin.Name == "second" && s.calls <= s.busy {
-			answer.Failed = append(answer.Failed, admin.ImportFailed{Cid: pin.Cid, Error: api.Errorf(api.CodeNoLeader, "nobody leads")})
+			answer.Failed = append(answer.Failed, admin.ImportFailure{Cid: pin.Cid, Error: api.Errorf(api.CodeNoLeader, "nobody leads")})
 			continue
 		}
 		s.names = append(s.names, pin.Name)

@@ -110,7 +110,7 @@ type reserveVFS struct {
 }
 
 func (f reserveVFS) Create(dir, name string, size uint64) (file types.WritableFile, err error) {
-	err = reserve.Again(f.diskReserve.Give, func() error {
+	err = reserve.RetryIfFull(f.diskReserve.Release, func() error {
 		if file, err = f.VFS.Create(dir, name, size); reserve.Full(err) {
 			return errors.Join(err, os.Remove(filepath.Join(dir, name))) // free the partial allocation
 		}
@@ -126,5 +126,5 @@ type reserveMetaDB struct {
 }
 
 func (l reserveMetaDB) CommitState(s types.PersistentState) error {
-	return reserve.Again(l.diskReserve.Give, func() error { return l.BoltMetaDB.CommitState(s) })
+	return reserve.RetryIfFull(l.diskReserve.Release, func() error { return l.BoltMetaDB.CommitState(s) })
 }

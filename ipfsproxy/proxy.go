@@ -176,7 +176,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	call, ok := kuborpc.Resolve(r)
 	found, routed := routes[call.Name]
 	if ok {
-		httproute.Serves(w, kuborpc.Root+"/"+call.Name)
+		httproute.Report(w, kuborpc.Root+"/"+call.Name)
 	}
 	switch tooLarge := limitBody(r, call); {
 	case r.Method != http.MethodPost:

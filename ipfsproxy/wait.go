@@ -48,7 +48,7 @@ func (p *proxy) await(ctx context.Context, changes []pinChange, patient bool, re
 	}
 	var all pinProgress
 	for _, change := range changes {
-		write := writeack.Write{Pin: change.pin, Patient: patient}
+		write := writeack.Write{Pin: change.pin, NoStallTimeout: patient}
 		if report != nil {
 			write.Progress = func(blocks, bytes uint64) error { return report(all.plus(blocks, bytes)) }
 		}

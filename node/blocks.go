@@ -144,7 +144,7 @@ func (o *openNode) write(ctx context.Context, bs []blocks.Block) error {
 	if len(bs) == 0 {
 		return nil
 	}
-	release, err := o.gcLock.Touch(ctx)
+	release, err := o.gcLock.BeginWrite(ctx)
 	if err != nil {
 		return err
 	}

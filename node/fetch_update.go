@@ -27,7 +27,7 @@ func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, hol
 		return more(ctx)
 	}
 	err := n.fetchPin(ctx, pin, &was, holders, progress, once)
-	if errors.Is(err, dag.ErrFormer) {
+	if errors.Is(err, dag.ErrBase) {
 		n.logger.Info("cannot reuse the previous pin of an update; checking all blocks", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
 		return n.fetchPin(ctx, pin, nil, holders, progress, once)
 	}
@@ -36,7 +36,7 @@ func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, hol
 
 // basePin is the pin that an updated pin was derived from.
 type basePin struct {
-	dag          *dag.Former
+	dag          *dag.Base
 	size         api.Amount
 	corruptFound uint64 // count of corrupt blocks found when the fetch began
 }
@@ -61,8 +61,8 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 	}
 	if pinned && corrupt == 0 {
 		read := func(c cid.Cid) (blocks.Block, error) { return f.open.read(ctx, c) }
-		f.base = &basePin{size: was, corruptFound: corruptFound, dag: dag.NewFormer(from, read)}
-		f.walk.Beside(f.base.dag)
+		f.base = &basePin{size: was, corruptFound: corruptFound, dag: dag.NewBase(from, read)}
+		f.walk.SetBase(f.base.dag)
 	}
 	return release, nil
 }
@@ -75,14 +75,14 @@ const maxRemovedBlocks = 1 << 16
 // reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
 // the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
 func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
-	dropped, err := o.dag.Gone()
+	dropped, err := o.dag.Removed()
 	if err != nil || dropped == nil { // nothing was skipped
 		return err
 	}
 	blocks, bytes := f.walk.Progress()
 	for n := uint64(0); ; n++ {
 		if n > maxRemovedBlocks+4*blocks {
-			return fmt.Errorf("%w: the update drops more than %d blocks", dag.ErrFormer, n)
+			return fmt.Errorf("%w: the update drops more than %d blocks", dag.ErrBase, n)
 		}
 		if n%256 == 255 {
 			if err := f.checkpoint(ctx); err != nil {
@@ -96,11 +96,11 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 		if local, err := f.open.visitLocal(ctx, dropped, c); err != nil {
 			return err
 		} else if !local {
-			return fmt.Errorf("%w: block %s is missing", dag.ErrFormer, c)
+			return fmt.Errorf("%w: block %s is missing", dag.ErrBase, c)
 		}
 	}
 	if _, corruptFound, _ := f.open.corrupt.Counts(); corruptFound != o.corruptFound {
-		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrFormer)
+		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrBase)
 	}
 	droppedBlocks, droppedBytes := dropped.Progress()
 	f.progress(blocks+o.size.Blocks-min(droppedBlocks, o.size.Blocks), bytes+o.size.Bytes-min(droppedBytes, o.size.Bytes))

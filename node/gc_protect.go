@@ -16,7 +16,7 @@ const fetchedGrace = time.Hour
 
 // fetchRoots tracks the roots of fetches, which GC must keep although they are not pinned yet.
 type fetchRoots struct {
-	gcLock *gclock.Gate
+	gcLock *gclock.Lock
 
 	mu       sync.Mutex
 	fetching map[cid.Cid]int       // number of running fetches per root
@@ -46,7 +46,7 @@ func (n *Node) HoldOff(ctx context.Context) (release func(), err error) {
 // protect keeps the DAG under root from GC during a fetch. If unprotect is called with true,
 // protection continues until the root is pinned or fetchedGrace has passed.
 func (r *fetchRoots) protect(ctx context.Context, root cid.Cid) (unprotect func(fetched bool), err error) {
-	release, err := r.gcLock.Touch(ctx) // wait for a running batch of removals
+	release, err := r.gcLock.BeginWrite(ctx) // wait for a running batch of removals
 	if err != nil {
 		return nil, err
 	}

@@ -87,7 +87,7 @@ func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return cid.Undef, err
 	}
-	release, err := n.gcLock.Touch(ctx) // Kubo flushes its cached directories
+	release, err := n.gcLock.BeginWrite(ctx) // Kubo flushes its cached directories
 	if err != nil {
 		return cid.Undef, withCause(ctx, err)
 	}
@@ -104,7 +104,7 @@ func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
 	if err != nil {
 		return cid.Undef, fmt.Errorf("read MFS size: %w", err)
 	}
-	return inlinecid.Folder(o.core.Identity.String(), top.Cid(), size)
+	return inlinecid.Directory(o.core.Identity.String(), top.Cid(), size)
 }
 
 // mfsRootRetry is the delay between attempts to fetch the root block of MFS.

@@ -223,7 +223,7 @@ func (p *recordingProvider) StartProviding(_ bool, keys ...multihash.Multihash) 
 // The CID of the pin of MFS contains the link to all of a node's files.
 func TestMFSPinIsNotAnnounced(t *testing.T) {
 	file := rawBlock(t, []byte("a file")).Cid()
-	files, err := inlinecid.Folder("node", file, 6)
+	files, err := inlinecid.Directory("node", file, 6)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ type Node struct {
 
 	// Garbage collection.
 	gc           *gcScheduler
-	gcLock       *gclock.Gate
+	gcLock       *gclock.Lock
 	recentWrites *gclock.RecentWrites
 	fetchRoots   fetchRoots
 
@@ -66,7 +66,7 @@ type Node struct {
 type openNode struct {
 	core            *core.IpfsNode
 	api             coreiface.CoreAPI
-	gcLock          *gclock.Gate
+	gcLock          *gclock.Lock
 	space           *blockrepo.Space
 	store           *blockrepo.Store
 	corrupt         *blockrepo.CorruptBlocks

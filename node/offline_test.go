@@ -174,8 +174,8 @@ func TestBlocksOnAnotherDisk(t *testing.T) {
 			t.Cleanup(func() { _ = os.RemoveAll(elsewhere) })
 			c := testConfig(t)
 			c.Dir, c.Reserve = repo(), 1
-			here, _, err1 := reserve.Room(c.Dir)
-			there, _, err2 := reserve.Room(elsewhere)
+			here, _, err1 := reserve.DiskSpace(c.Dir)
+			there, _, err2 := reserve.DiskSpace(elsewhere)
 			if err := errors.Join(err1, err2, os.Symlink(elsewhere, filepath.Join(c.Dir, name))); err != nil {
 				t.Fatal(err)
 			}

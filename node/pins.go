@@ -35,7 +35,7 @@ func (n *Node) updatePins(ctx context.Context, what string, change func(context.
 		return err
 	}
 	defer done()
-	release, err := n.gcLock.Touch(ctx)
+	release, err := n.gcLock.BeginWrite(ctx)
 	if err != nil {
 		return withCause(ctx, err)
 	}

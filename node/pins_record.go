@@ -149,7 +149,7 @@ func (o *openNode) pinState(ctx context.Context, c cid.Cid) (recorded, kept bool
 	}
 	mode := modeOf(record)
 	if mode.MaxDepth() > 0 {
-		if _, inline := dag.Identity(c); inline || dag.Nothing(c) {
+		if _, inline := dag.Identity(c); inline || dag.IsEmpty(c) {
 			return true, true, nil
 		}
 		has, err := o.store.Datastore.Has(ctx, blockrepo.Key(c))

@@ -349,7 +349,7 @@ func (w *world) checkEnd() {
 	time.Sleep(2 * time.Hour)
 	synctest.Wait()
 	w.checkStore()
-	if !w.tracker.reconciler.store.Present.Whole() {
+	if !w.tracker.reconciler.store.Present.IsComplete() {
 		w.t.Error("which records there are is not known")
 	}
 	want, said := map[string]api.PinMode{}, map[string]api.PinMode{}

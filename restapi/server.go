@@ -68,7 +68,7 @@ func (s *server) register(operations []operation) {
 			methods = append(methods, http.MethodHead)
 		}
 		s.router.HandleFunc(o.Path, func(w http.ResponseWriter, r *http.Request) {
-			route.Serves(w, o.Path)
+			route.Report(w, o.Path)
 			o.serve(w, r, parseQuery(r, known))
 		}).Methods(methods...)
 	}
@@ -79,7 +79,7 @@ func (s *server) register(operations []operation) {
 // serve assigns a request ID, redirects paths with a trailing slash, and routes the request.
 func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	rec := &recorder.Answer{ResponseWriter: w}
+	rec := &recorder.Writer{ResponseWriter: w}
 	id := traceID(r)
 	rec.Header().Set(headerRequestID, id)
 	rec.Header().Set("Content-Type", "application/json")

@@ -39,5 +39,5 @@ func (p *Pinset) FilterComplete() bool {
 	g := p.current()
 	g.filter.mu.RLock()
 	defer g.filter.mu.RUnlock()
-	return g.filter.set.Whole()
+	return g.filter.set.IsComplete()
 }

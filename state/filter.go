@@ -81,7 +81,7 @@ func (s *filterBuilder) upToDate() bool {
 	pins := g.cached().meta.Pins
 	g.filter.mu.RLock()
 	defer g.filter.mu.RUnlock()
-	return g.filter.set.Whole() && !g.filter.set.Stale(pins)
+	return g.filter.set.IsComplete() && !g.filter.set.Stale(pins)
 }
 
 // recordMisses counts failed lookups and requests a build once it would pay off.

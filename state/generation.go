@@ -115,7 +115,7 @@ func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, kno
 		return nil, errors.Join(err, g.db.Close())
 	}
 	if err := g.load(); err != nil {
-		return nil, errors.Join(pebbledb.Damage(fmt.Errorf("read pinset database %s: %w", dir, err)), g.db.Close())
+		return nil, errors.Join(pebbledb.MarkCorrupt(fmt.Errorf("read pinset database %s: %w", dir, err)), g.db.Close())
 	}
 	if used := g.meta.CommandVersion; used > known {
 		return nil, errors.Join(api.Errorf(api.CodeInvalid, "the pinset in %s uses command version %d, but this release only supports "+
@@ -127,7 +127,7 @@ func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, kno
 func (g *generation) checkFormat(create bool) error {
 	value, found, err := layout.Get(g.db, layout.KeyFormat)
 	if err != nil {
-		return pebbledb.Damage(fmt.Errorf("read pinset format: %w", err))
+		return pebbledb.MarkCorrupt(fmt.Errorf("read pinset format: %w", err))
 	}
 	if found {
 		if len(value) != 4 {
@@ -161,10 +161,10 @@ func (g *generation) checkFormat(create bool) error {
 func (g *generation) isEmpty() (bool, error) {
 	it, err := g.db.NewIter(nil)
 	if err != nil {
-		return false, pebbledb.Damage(fmt.Errorf("read pinset: %w", err))
+		return false, pebbledb.MarkCorrupt(fmt.Errorf("read pinset: %w", err))
 	}
 	empty := !it.First()
-	return empty, pebbledb.Damage(errors.Join(it.Error(), it.Close()))
+	return empty, pebbledb.MarkCorrupt(errors.Join(it.Error(), it.Close()))
 }
 
 // load reads the in-memory state from the database.

@@ -29,7 +29,7 @@ type leaveLine struct {
 
 // Leave drains the peer running in dir and removes it from its cluster. With a pod, it does so only
 // if the pod was scaled down. stays is the reason if the peer remains a member.
-func AskLeave(ctx context.Context, dir string, in *kube.Pod, report func(api.Drain)) (stays string, err error) {
+func Leave(ctx context.Context, dir string, in *kube.Pod, report func(api.Drain)) (stays string, err error) {
 	body, err := json.Marshal(leaveRequest{Pod: in})
 	if err != nil {
 		return "", err
@@ -38,7 +38,7 @@ func AskLeave(ctx context.Context, dir string, in *kube.Pod, report func(api.Dra
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel(nil)
-	watching.Go(func() { cancel(awaitHang(ctx, func(ctx context.Context) error { return AskAlive(ctx, dir) })) })
+	watching.Go(func() { cancel(awaitHang(ctx, func(ctx context.Context) error { return CheckAlive(ctx, dir) })) })
 	response, err := send(ctx, dir, http.MethodPost, "/leave", bytes.NewReader(body))
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)

@@ -17,9 +17,9 @@ type Pinset interface {
 	// revision. notes are caveats for the user.
 	Dump(ctx context.Context, begin func(index uint64) error, each func(api.Pin) error) (notes []string, err error)
 	// Import stores exported pins. Identical ones are left unchanged.
-	Import(ctx context.Context, pins *Lines) (ImportAnswer, error)
+	Import(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Remove unpins the pins whose revision still matches.
-	Remove(ctx context.Context, pins *Lines) (ImportAnswer, error)
+	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
 	// Check verifies the derived data against the pins.
@@ -28,14 +28,14 @@ type Pinset interface {
 }
 
 // ImportResult is the outcome of Import or Remove.
-type ImportAnswer struct {
-	Changed   uint64         `json:"changed"`
-	Unchanged uint64         `json:"unchanged"`
-	Failed    []ImportFailed `json:"failed,omitempty"`
+type ImportResult struct {
+	Changed   uint64          `json:"changed"`
+	Unchanged uint64          `json:"unchanged"`
+	Failed    []ImportFailure `json:"failed,omitempty"`
 }
 
 // ImportFailure is a pin that was rejected.
-type ImportFailed struct {
+type ImportFailure struct {
 	Cid   api.Cid    `json:"cid"`
 	Error *api.Error `json:"error"`
 }
@@ -66,11 +66,11 @@ func (a *CheckResult) report(problem string) {
 }
 
 // OpenPinset opens the pinset of a running or stopped peer. The caller must close it.
-func OpenPinset(ctx context.Context, of datadir.Folder, defaults Replication) (Pinset, error) {
+func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pinset, error) {
 	unlock, err := datadir.Lock(of.Dir)
 	if errors.Is(err, datadir.ErrLocked) {
 		running := runningPinset{dir: of.Dir}
-		return running, AskAlive(ctx, of.Dir)
+		return running, CheckAlive(ctx, of.Dir)
 	}
 	if err != nil {
 		return nil, err
@@ -99,8 +99,8 @@ func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error)
 
 // changeAll submits one bulk line per pin. A result with a log index above before counts as
 // changed. After an error, some pins may already have been changed.
-func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *Lines, toLine func(api.Pin) api.BulkLine) (ImportAnswer, error) {
-	var out ImportAnswer
+func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *Lines, toLine func(api.Pin) api.BulkLine) (ImportResult, error) {
+	var out ImportResult
 	var unread error
 	lines := func(yield func(api.BulkLine) bool) {
 		var line api.BulkLine // reused, because validation makes it escape
@@ -123,7 +123,7 @@ func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *L
 		case result.Err != nil && result.Err.Code == api.CodeNotFound:
 			out.Unchanged++ // already unpinned
 		case result.Err != nil:
-			out.Failed = append(out.Failed, ImportFailed{Cid: result.Cid, Error: result.Err})
+			out.Failed = append(out.Failed, ImportFailure{Cid: result.Cid, Error: result.Err})
 		case result.Index > before:
 			out.Changed++
 		default:

@@ -42,7 +42,7 @@ func linesOf(t *testing.T, pins ...api.Pin) *Lines {
 	return lines
 }
 
-func openPinset(t *testing.T, peer datadir.Folder) Pinset {
+func openPinset(t *testing.T, peer datadir.Peer) Pinset {
 	t.Helper()
 	p, err := OpenPinset(t.Context(), peer, Replication{Min: 1, Max: 2})
 	if err != nil {
@@ -65,7 +65,7 @@ func dump(t *testing.T, p Pinset) (pins []api.Pin, index uint64) {
 
 // A peer that has never run imports pins through its own log, and keeps them.
 func TestImportIntoStoppedPeer(t *testing.T) {
-	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestImportIntoStoppedPeer(t *testing.T) {
 
 // A stopped peer with other members must not diverge from them.
 func TestStoppedMemberRefusesImport(t *testing.T) {
-	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestStoppedMemberRefusesImport(t *testing.T) {
 }
 
 func TestCheckOfStoppedPeerFindsDamage(t *testing.T) {
-	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func TestLongReportsAreCutShort(t *testing.T) {
 
 // A failed pin does not stop the others, and a concurrently changed pin is not removed.
 func TestEachPinCounts(t *testing.T) {
-	peer, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
+	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}

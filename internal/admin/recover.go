@@ -20,7 +20,7 @@ import (
 // Recovery is a stopped peer that is to continue alone because its cluster has permanently lost its
 // quorum. It must be closed.
 type Recovery struct {
-	Folder datadir.Folder
+	Folder datadir.Peer
 	// Lost are the other members. Recover removes them, and they must join again.
 	Lost []api.Member
 	Pins uint64
@@ -72,8 +72,8 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 // openReserve returns the stopped peer's disk reserve, for use if the disk is full. The peer
 // recreates it at startup. dir must be locked.
 func openReserve(dir string) *reserve.Reserve {
-	spare := reserve.Left(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
-	spare.Look()
+	spare := reserve.Existing(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
+	spare.Check()
 	return spare
 }
 

@@ -67,16 +67,16 @@ func (p runningPinset) Dump(ctx context.Context, begin func(uint64) error, each 
 	return nil, nil
 }
 
-func (p runningPinset) Import(ctx context.Context, pins *Lines) (ImportAnswer, error) {
+func (p runningPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
 	return p.change(ctx, "/pinset/import", pins)
 }
 
-func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportAnswer, error) {
+func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
 	return p.change(ctx, "/pinset/remove", pins)
 }
 
-func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportAnswer, error) {
-	var out ImportAnswer
+func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportResult, error) {
+	var out ImportResult
 	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
 	if err != nil {
 		return out, err

@@ -24,7 +24,7 @@ import (
 // Peer is the running peer behind the admin socket.
 type Peer interface {
 	restapi.Health
-	CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error)
+	CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error)
 	Settings() Settings
 	Ready() <-chan struct{}
 	// Cluster and Pinset are valid once Ready is closed.
@@ -50,7 +50,7 @@ func serve(ctx context.Context, dir string, handler http.Handler) error {
 		return errors.Join(fmt.Errorf("listen on the admin socket: %w", err), closePath())
 	}
 	// The path must stay valid until the socket file is removed.
-	return errors.Join(httpserver.ServeOwner(ctx, l, handler), closePath())
+	return errors.Join(httpserver.ServeAdmin(ctx, l, handler), closePath())
 }
 
 type server struct{ Peer }
@@ -118,7 +118,7 @@ func respond(w http.ResponseWriter, out any, err error) {
 		httpserver.DenyREST(w, api.AsError(err))
 		return
 	}
-	httpserver.WriteBody(w, http.StatusOK, out)
+	httpserver.WriteJSON(w, http.StatusOK, out)
 }
 
 // barrier waits until this peer has every acknowledged write.

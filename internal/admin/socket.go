@@ -78,8 +78,8 @@ type tokenRequest struct {
 }
 
 // CreateToken requests a join token from the peer running in dir.
-func AskToken(ctx context.Context, dir string, ttl time.Duration) (join.TokenAnswer, error) {
-	var out join.TokenAnswer
+func CreateToken(ctx context.Context, dir string, ttl time.Duration) (join.IssuedToken, error) {
+	var out join.IssuedToken
 	body, err := json.Marshal(tokenRequest{TTL: ttl})
 	if err != nil {
 		return out, err
@@ -89,23 +89,23 @@ func AskToken(ctx context.Context, dir string, ttl time.Duration) (join.TokenAns
 
 // Mount makes the peer running in dir mount its content under the absolute path at. An empty path
 // means the configured one, or /.
-func AskMount(ctx context.Context, dir, at string) (api.Mounts, error) {
+func Mount(ctx context.Context, dir, at string) (api.Mounts, error) {
 	var out api.Mounts
 	return out, call(ctx, dir, http.MethodPost, "/mount?"+url.Values{"folder": {at}}.Encode(), "", &out)
 }
 
 // Unmount undoes Mount.
-func AskUnmount(ctx context.Context, dir string) error {
+func Unmount(ctx context.Context, dir string) error {
 	return call(ctx, dir, http.MethodPost, "/unmount", "", nil)
 }
 
 // CheckAlive returns nil if a peer runs in dir and responds.
-func AskAlive(ctx context.Context, dir string) error {
+func CheckAlive(ctx context.Context, dir string) error {
 	return call(ctx, dir, http.MethodGet, "/health", "", nil)
 }
 
 // CheckReady returns nil if the peer running in dir can accept writes.
-func AskReady(ctx context.Context, dir string) error {
+func CheckReady(ctx context.Context, dir string) error {
 	return call(ctx, dir, http.MethodGet, "/health/ready", "", nil)
 }
 
@@ -185,7 +185,7 @@ type Settings struct {
 }
 
 // GetSettings returns the settings of the peer running in dir. Numbers are json.Number.
-func AskSettings(ctx context.Context, dir string) (Settings, error) {
+func GetSettings(ctx context.Context, dir string) (Settings, error) {
 	response, err := send(ctx, dir, http.MethodGet, "/settings", nil)
 	if err != nil {
 		return Settings{}, err

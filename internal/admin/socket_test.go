@@ -32,7 +32,7 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 		defer tick.Stop()
 		var err error
 		for limit := time.Now().Add(10 * time.Second); time.Now().Before(limit); <-tick.C {
-			if err = AskAlive(ctx, dir); err == nil {
+			if err = CheckAlive(ctx, dir); err == nil {
 				break
 			}
 		}
@@ -50,7 +50,7 @@ func TestAdminSocketOfALongPath(t *testing.T) {
 		if _, err := os.Lstat(filepath.Join(dir, datadir.SocketFile)); !os.IsNotExist(err) {
 			t.Errorf("%d: the socket is left: %v", length, err)
 		}
-		if err := AskAlive(t.Context(), dir); api.CodeOf(err) != api.CodeUnavailable {
+		if err := CheckAlive(t.Context(), dir); api.CodeOf(err) != api.CodeUnavailable {
 			t.Errorf("%d: %v", length, err)
 		}
 	}

@@ -24,7 +24,7 @@ import (
 
 // stoppedPinset accesses the pinset in a locked data directory.
 type stoppedPinset struct {
-	peer     datadir.Folder
+	peer     datadir.Peer
 	defaults Replication
 	state    *state.Pinset
 	reserve  *reserve.Reserve // may be nil
@@ -34,7 +34,7 @@ type stoppedPinset struct {
 }
 
 // openStopped opens the pinset, or creates it if the peer has never run.
-func openStopped(of datadir.Folder, defaults Replication) (*stoppedPinset, error) {
+func openStopped(of datadir.Peer, defaults Replication) (*stoppedPinset, error) {
 	spare := openReserve(of.Dir)
 	pinset, err := state.Open(spare.On(vfs.Default), filepath.Join(of.Dir, "state"))
 	if err != nil {
@@ -101,16 +101,16 @@ func (p *stoppedPinset) Check(ctx context.Context) (CheckResult, error) {
 	return out, err
 }
 
-func (p *stoppedPinset) Import(ctx context.Context, pins *Lines) (ImportAnswer, error) {
+func (p *stoppedPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
 	if err := p.lead(ctx); err != nil {
-		return ImportAnswer{}, err
+		return ImportResult{}, err
 	}
 	return changeAll(ctx, p.solo.cluster, p.state.Applied(), pins, importLine)
 }
 
-func (p *stoppedPinset) Remove(ctx context.Context, pins *Lines) (ImportAnswer, error) {
+func (p *stoppedPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
 	if err := p.lead(ctx); err != nil {
-		return ImportAnswer{}, err
+		return ImportResult{}, err
 	}
 	return changeAll(ctx, p.solo.cluster, p.state.Applied(), pins, removeLine)
 }
@@ -153,7 +153,7 @@ type soloLog struct {
 
 const soloTimeout = time.Minute // to become leader, which normally takes a second
 
-func startSolo(ctx context.Context, of datadir.Folder, pinset *state.Pinset, spare *reserve.Reserve, defaults Replication) (*soloLog, error) {
+func startSolo(ctx context.Context, of datadir.Peer, pinset *state.Pinset, spare *reserve.Reserve, defaults Replication) (*soloLog, error) {
 	dir, self := filepath.Join(of.Dir, "raft"), of.Identity.ID
 	logs, stable, closeStores, err := consensus.OpenStores(dir, spare)
 	if err != nil {

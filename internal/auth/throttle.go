@@ -169,5 +169,5 @@ func remoteAddress(r *http.Request) netip.Prefix {
 	if err != nil {
 		return netip.Prefix{} // a Unix socket
 	}
-	return iplimit.Near(addr.Addr())
+	return iplimit.ClientPrefix(addr.Addr())
 }

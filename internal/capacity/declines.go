@@ -37,8 +37,8 @@ type Deps struct {
 	GiveUp func(c cid.Cid, why string) (given bool, _ error) // abandons a pin; its local blocks become garbage
 
 	Free        func(context.Context) (bytes uint64, _ error)
-	Collections func() uint64 // counts the node's GC runs; always 0 if unknown
-	Littered    func()        // notifies the node that there is garbage
+	GCRuns      func() uint64 // counts the node's GC runs; always 0 if unknown
+	NoteGarbage func()        // notifies the node that there is garbage
 
 	Decline func(context.Context, api.DeclineRequest) error
 	Size    func(context.Context, api.Cid) (bytes uint64) // of a complete copy on any peer; 0 if unknown

@@ -77,13 +77,13 @@ func newDisk(t *testing.T, size, other, garbage uint64, pins ...*pin) (*disk, *D
 			return true, nil
 		},
 		Free: func(context.Context) (uint64, error) { return k.free(), nil },
-		Collections: func() uint64 {
+		GCRuns: func() uint64 {
 			if k.external {
 				return 0
 			}
 			return k.collections
 		},
-		Littered: func() { k.littered = true },
+		NoteGarbage: func() { k.littered = true },
 		Decline: func(_ context.Context, req api.DeclineRequest) error {
 			k.mu.Lock()
 			defer k.mu.Unlock()

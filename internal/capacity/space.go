@@ -52,7 +52,7 @@ func (r *spaceManager) observe(free uint64, waiting bool) {
 	if r.baseline == 0 { // just started: data abandoned earlier is already gone
 		r.baseline = max(free, 1)
 	}
-	count := r.deps.Collections()
+	count := r.deps.GCRuns()
 	if count == r.gcRuns {
 		return
 	}
@@ -80,7 +80,7 @@ func (r *spaceManager) abandonLargest(partial []api.PinInfo) (*api.PinInfo, erro
 		}
 		if given {
 			r.waitingSince, r.collectedAt, r.hasGarbage = time.Now(), time.Time{}, true
-			r.deps.Littered()
+			r.deps.NoteGarbage()
 			return &partial[i], nil
 		}
 	}

@@ -66,10 +66,10 @@ func aborted(listener, path string, seed uint64, size int) error {
 // Aborted uploads leave behind no goroutines, memory, spool space or uncollectable blocks.
 func TestAbortedUploads(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
-	if _, err := datadir.Found(dir); err != nil {
+	if _, err := datadir.Bootstrap(dir); err != nil {
 		t.Fatal(err)
 	}
-	embedded := func(_ datadir.Folder, wanted contract.Wanted) (Node, error) {
+	embedded := func(_ datadir.Peer, wanted contract.Wanted) (Node, error) {
 		return node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Wanted: func() contract.Wanted { return wanted }, LeaseLinger: time.Millisecond}, nil)
 	}
 	if err := runWith(t, dir, embedded, func(d *Daemon) error { return abortUploads(t, d) }); err != nil {

@@ -31,7 +31,7 @@ func (d *Daemon) Adder() *adder.Adder { return d.adder }
 func (d *Daemon) Pinset() *state.Pinset { return d.state }
 
 // CreateToken creates a join token that is valid for ttl.
-func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
+func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error) {
 	select {
 	case <-d.ready:
 		// The token contains the members' addresses, and this peer's may have changed at startup.
@@ -40,7 +40,7 @@ func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.Token
 		}
 		return d.issuer.CreateToken(ctx, ttl)
 	default:
-		return join.TokenAnswer{}, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
+		return join.IssuedToken{}, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
 	}
 }
 
@@ -99,7 +99,7 @@ func addrStrings(addrs []multiaddr.Multiaddr) []string {
 }
 
 // WaitMembers waits until the given peers are members and up, and enough of them are voters.
-func (d *Daemon) WaitWhole(ctx context.Context, ids []peer.ID) error {
+func (d *Daemon) WaitMembers(ctx context.Context, ids []peer.ID) error {
 	for {
 		changed := d.monitor.Changed()
 		if membersReady(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters) {

@@ -40,8 +40,8 @@ import (
 
 // Options configure a peer.
 type Options struct {
-	datadir.Folder // the data directory, which must exist
-	Config         config.Config
+	datadir.Peer // the data directory, which must exist
+	Config       config.Config
 	// Deployment, if set, is the secret with which the bootstrap peer's cluster admits new peers.
 	Deployment *join.Secret
 	Version    api.Version
@@ -119,7 +119,7 @@ func New(opts Options) (*Daemon, error) {
 		logger:     logger,
 		ready:      make(chan struct{}),
 		metrics:    telemetry.New(),
-		membership: join.NewMembership(opts.Folder, !opts.Seams.simulated(), logger),
+		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),
 	}, nil
 }

@@ -28,9 +28,9 @@ import (
 )
 
 // usedDataDir returns the data directory of a stopped bootstrap peer, with content in every file.
-func usedDataDir(t *testing.T) datadir.Folder {
+func usedDataDir(t *testing.T) datadir.Peer {
 	t.Helper()
-	used, err := datadir.Found(filepath.Join(t.TempDir(), "peer"))
+	used, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,13 +75,13 @@ func numbered(t *testing.T, i int) api.Cid {
 // startup error.
 func runDataDir(t *testing.T, dir string, do func(*Daemon) error) error {
 	t.Helper()
-	return runWith(t, dir, func(of datadir.Folder, wanted contract.Wanted) (Node, error) {
+	return runWith(t, dir, func(of datadir.Peer, wanted contract.Wanted) (Node, error) {
 		return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted})
 	}, do)
 }
 
 // runWith is runDataDir with a custom IPFS node; nil selects the embedded one.
-func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
+func runWith(t *testing.T, dir string, node func(of datadir.Peer, wanted contract.Wanted) (Node, error), do func(*Daemon) error) error {
 	t.Helper()
 	effective, err := config.Load(filepath.Join(dir, datadir.ConfigFile), func(string) (string, bool) { return "", false }, map[string]string{
 		"cluster.listen": "/ip4/127.0.0.1/tcp/0", "restapi.listen": "/ip4/127.0.0.1/tcp/0", "ipfsproxy.listen": "/ip4/127.0.0.1/tcp/0",
@@ -93,14 +93,14 @@ func runWith(t *testing.T, dir string, node func(of datadir.Folder, wanted contr
 	if err != nil {
 		return err
 	}
-	seams := Seams{Pace: func(c *consensus.Config) {
+	seams := Seams{TuneRaft: func(c *consensus.Config) {
 		c.SnapshotThreshold, c.SnapshotInterval = 8, 50*time.Millisecond
 		c.HeartbeatTimeout = 50 * time.Millisecond // single peer
 	}}
 	if node != nil {
 		seams.Node = func(wanted contract.Wanted) (Node, error) { return node(loaded, wanted) }
 	}
-	d, err := New(Options{Folder: loaded, Config: effective.Config, Seams: seams})
+	d, err := New(Options{Peer: loaded, Config: effective.Config, Seams: seams})
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func TestCorruptDataDirFiles(t *testing.T) {
 }
 
 // sameAs reports how a restarted peer differs from the original.
-func sameAs(t *testing.T, d *Daemon, used datadir.Folder) error {
+func sameAs(t *testing.T, d *Daemon, used datadir.Peer) error {
 	if d.ID() != used.Identity.ID {
 		t.Errorf("it is another peer: %s", d.ID())
 	}
@@ -234,7 +234,7 @@ func TestNoNewPeerInUsedDataDir(t *testing.T) {
 		d := join.Deployment{Secret: join.NewSecret(), Founder: "used", Join: []string{"/ip4/127.0.0.1/tcp/1"}}
 		for way, enter := range map[string]func() error{
 			"daemon": func() error { _, err := datadir.Load(lost); return err },
-			"init":   func() error { _, err := datadir.Found(lost); return err },
+			"init":   func() error { _, err := datadir.Bootstrap(lost); return err },
 			"join":   func() error { _, err := datadir.EnsureIdentity(lost); return err },
 			"daemon --init": func() error {
 				_, err := join.Enter(t.Context(), lost, d, c, api.Version{}, logging.New(logging.ParseLevel("error"), "text", t.Output()))
@@ -267,7 +267,7 @@ func TestExitReasonIsRecorded(t *testing.T) {
 	if err := runDataDir(t, used.Dir, func(*Daemon) error { return nil }); err == nil {
 		t.Fatal("it runs with half a vote")
 	}
-	if err := admin.AskReady(t.Context(), used.Dir); api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), path) {
+	if err := admin.CheckReady(t.Context(), used.Dir); api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), path) {
 		t.Errorf("who asks for it hears: %v", err)
 	}
 	if err := os.WriteFile(path, vote, 0o600); err != nil {

@@ -90,7 +90,7 @@ func startFetcher(t *testing.T, h *fakeHolders, count int) (Node, []peer.AddrInf
 	others := func() blocktransfer.Peers {
 		return blocktransfer.Peers{Fetch: h.ask, ByNode: func(node peer.ID) peer.ID { return node }}
 	}
-	d := &Daemon{opts: Options{Folder: datadir.Folder{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}}
+	d := &Daemon{opts: Options{Peer: datadir.Peer{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)}}
 	n, err := d.openEmbeddedNode(others)
 	if err != nil {
 		t.Fatal(err)

@@ -47,7 +47,7 @@ func startTestPeer(t testing.TB) *testPeer { return startPeer(t, nil) }
 // startPeer starts a peer whose node fails as fault decides.
 func startPeer(t testing.TB, fault func(fake.Op) error) *testPeer {
 	t.Helper()
-	of, err := datadir.Found(t.TempDir())
+	of, err := datadir.Bootstrap(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func startPeer(t testing.TB, fault func(fake.Op) error) *testPeer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := New(Options{Folder: of, Config: effective.Config,
+	d, err := New(Options{Peer: of, Config: effective.Config,
 		Seams: Seams{Node: func(wanted contract.Wanted) (Node, error) {
 			return fake.New(fake.Config{World: fake.NewWorld(0), Disk: fake.NewDisk(of.Identity.ID), Wanted: wanted, Fault: fault})
 		}}})

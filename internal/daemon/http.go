@@ -47,12 +47,12 @@ func (d *Daemon) openListeners(g *group) error {
 		return err
 	}
 	shared := httpserver.Shared{
-		Guard:    auth.New(rules, d.loggerFor("http")),
-		Outside:  d.membership.Outside,
-		Events:   httpEvents(d.metrics),
-		Logger:   d.logger,
-		Limits:   httpserver.Limits{Connections: d.fds.PerAPI},
-		Timeouts: httpserver.Timeouts{Pause: c.UploadPause},
+		Auth:        auth.New(rules, d.loggerFor("http")),
+		Unavailable: d.membership.Outside,
+		Events:      httpEvents(d.metrics),
+		Logger:      d.logger,
+		Limits:      httpserver.Limits{Connections: d.fds.PerAPI},
+		Timeouts:    httpserver.Timeouts{Pause: c.UploadPause},
 	}
 	if c.TLSCert != "" {
 		certificate, err := httpserver.LoadCertificate(c.TLSCert, c.TLSKey, d.loggerFor("http"))
@@ -62,7 +62,7 @@ func (d *Daemon) openListeners(g *group) error {
 		shared.Certificate = certificate
 		d.alertSources = append(d.alertSources, certificate.Conditions)
 	}
-	d.settings.Attach(shared.Guard, shared.Certificate)
+	d.settings.Attach(shared.Auth, shared.Certificate)
 	if err := d.openAPIs(g, shared); err != nil {
 		return errors.Join(err, g.stop())
 	}
@@ -82,42 +82,42 @@ func (d *Daemon) listeners() []listener {
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
 	restricted := c.GatewayDefault == config.GatewayRestricted
 	return []listener{{&d.rest, httpserver.API{
-		Name:   "restapi",
-		Listen: c.RESTListen,
-		Libp2p: httpserver.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()},
-		Tokens: true,
-		Pages:  c.RESTOrigins,
-		Deny:   httpserver.DenyREST,
-		Open:   func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
-		Health: restapi.NewHealth(d),
-		Public: public,
-		Tells:  func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
+		Name:           "restapi",
+		Listen:         c.RESTListen,
+		Libp2p:         httpserver.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()},
+		Tokens:         true,
+		AllowedOrigins: c.RESTOrigins,
+		Deny:           httpserver.DenyREST,
+		Open:           func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
+		Health:         restapi.NewHealth(d),
+		Public:         public,
+		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
 		// An idle bulk write holds no resources, so it needs no body timeout.
-		Patient: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" },
+		NoBodyTimeout: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" },
 	}}, {&d.proxy, httpserver.API{
-		Name:        "ipfsproxy",
-		Listen:      c.ProxyListen,
-		Pages:       c.ProxyOrigins,
-		Deny:        httpserver.DenyKubo,
-		Open:        health,
-		Public:      public,
-		ChecksPages: true,
+		Name:            "ipfsproxy",
+		Listen:          c.ProxyListen,
+		AllowedOrigins:  c.ProxyOrigins,
+		Deny:            httpserver.DenyKubo,
+		Open:            health,
+		Public:          public,
+		SkipOriginCheck: true,
 	}}, {&d.pinsvc, httpserver.API{
-		Name:   "pinsvc",
-		Listen: c.PinsvcListen,
-		Tokens: true,
-		Pages:  c.PinsvcOrigins,
-		Deny:   httpserver.DenyPinning,
-		Open:   health,
-		Public: public,
+		Name:           "pinsvc",
+		Listen:         c.PinsvcListen,
+		Tokens:         true,
+		AllowedOrigins: c.PinsvcOrigins,
+		Deny:           httpserver.DenyPinning,
+		Open:           health,
+		Public:         public,
 	}}, {&d.gateway, httpserver.API{
-		Name:        "ipfs.gateway",
-		Listen:      c.IPFSGatewayListen,
-		Deny:        httpserver.DenyREST,
-		Everybody:   !c.GatewayAuth && !restricted,
-		ChecksPages: !restricted,
-		PerClient:   c.GatewayPerClient,
-		AtOnce:      gatewayConcurrency(debug.SetMemoryLimit(-1)),
+		Name:            "ipfs.gateway",
+		Listen:          c.IPFSGatewayListen,
+		Deny:            httpserver.DenyREST,
+		Anonymous:       !c.GatewayAuth && !restricted,
+		SkipOriginCheck: !restricted,
+		PerClient:       c.GatewayPerClient,
+		MaxConcurrent:   gatewayConcurrency(debug.SetMemoryLimit(-1)),
 	}}}
 }
 
@@ -153,7 +153,7 @@ func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4
 // openHandlers installs the handlers of the HTTP APIs.
 func (d *Daemon) openHandlers() {
 	d.metrics.SetSource(d.snapshot)
-	d.rest.Ready(restapi.New(d.cluster, d.adder, restapi.Config{
+	d.rest.SetHandler(restapi.New(d.cluster, d.adder, restapi.Config{
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),
 		Spools:   d.spools,
@@ -168,7 +168,7 @@ func (d *Daemon) openHandlers() {
 		}),
 		AlertHistory: d.alerts.Records,
 	}))
-	d.proxy.Ready(ipfsproxy.New(ipfsproxy.Deps{
+	d.proxy.SetHandler(ipfsproxy.New(ipfsproxy.Deps{
 		Service:      d.cluster,
 		Adder:        d.adder,
 		Node:         d.node.RPC(),
@@ -179,6 +179,6 @@ func (d *Daemon) openHandlers() {
 		Spools:       d.spools,
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.pinsvc.Ready(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates}))
-	d.gateway.Ready(d.node.Gateway(d.blockSources().NewSession))
+	d.pinsvc.SetHandler(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates}))
+	d.gateway.SetHandler(d.node.Gateway(d.blockSources().NewSession))
 }

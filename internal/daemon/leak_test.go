@@ -39,7 +39,7 @@ func currentUsage(t *testing.T) usage {
 // Repeated starts and stops leak nothing.
 func TestStartsAndStops(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "peer")
-	if _, err := datadir.Found(dir); err != nil {
+	if _, err := datadir.Bootstrap(dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := datadir.WriteSettings(dir, map[string]any{"peername": "again", "ipfs.public": false}); err != nil {
@@ -50,7 +50,7 @@ func TestStartsAndStops(t *testing.T) {
 		for range times {
 			round++
 			if err := runWith(t, dir, nil, func(d *Daemon) error {
-				if err := d.WaitWhole(t.Context(), []peer.ID{d.ID()}); err != nil {
+				if err := d.WaitMembers(t.Context(), []peer.ID{d.ID()}); err != nil {
 					return err
 				}
 				_, err := d.cluster.Pin(t.Context(), api.PinRequest{Cid: numbered(t, round%5), RequestID: fmt.Sprint(round)})

@@ -83,7 +83,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 
 // openLog opens the Raft log, and bootstraps the cluster at the first start of its first peer.
 func (d *Daemon) openLog(g *group) error {
-	backend, err := d.seams.Agreement(d.trust.IsMember)
+	backend, err := d.seams.Raft(d.trust.IsMember)
 	if err != nil {
 		return err
 	}
@@ -95,8 +95,8 @@ func (d *Daemon) openLog(g *group) error {
 		ElectionTimeout:  d.opts.Config.ElectionTimeout,
 		Resync:           d.rescue.Resyncing(),
 	}
-	if d.seams.Pace != nil {
-		d.seams.Pace(&c)
+	if d.seams.TuneRaft != nil {
+		d.seams.TuneRaft(&c)
 	}
 	d.log, err = consensus.New(c, consensus.Deps{
 		Machine:   stateMachine{measuredPinset{d.state, d.metrics}, d.rescue},
@@ -136,8 +136,8 @@ func (d *Daemon) trackerConfig() pintracker.Config {
 	if c.Workers == 0 && d.opts.Config.IPFSNode != "" {
 		c.Workers = 32 // the load of an external node cannot be measured
 	}
-	if d.seams.TrackerPace != nil {
-		d.seams.TrackerPace(&c)
+	if d.seams.TuneTracker != nil {
+		d.seams.TuneTracker(&c)
 	}
 	return c
 }
@@ -153,8 +153,8 @@ func (d *Daemon) openTracker(g *group) (err error) {
 		Retry:       func(c cid.Cid) (bool, error) { return d.tracker.Recover(c) },
 		GiveUp:      func(c cid.Cid, why string) (bool, error) { return d.tracker.GiveUp(c, why) },
 		Free:        d.node.Free,
-		Collections: d.completedGCs,
-		Littered:    d.noteGarbage,
+		GCRuns:      d.completedGCs,
+		NoteGarbage: d.noteGarbage,
 		Decline:     func(ctx context.Context, req api.DeclineRequest) error { return d.cluster.Decline(ctx, req) },
 		Size:        func(ctx context.Context, id api.Cid) uint64 { return completeSize(ctx, d.cluster, id) },
 	}, d.logger)

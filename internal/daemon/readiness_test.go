@@ -18,7 +18,7 @@ import (
 
 // Readiness names the startup stage, and the reason why a removed peer is not ready.
 func TestReadinessBeforeAndOutside(t *testing.T) {
-	membership := join.NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
+	membership := join.NewMembership(datadir.Peer{}, false, slog.New(slog.DiscardHandler))
 	d := &Daemon{ready: make(chan struct{}), membership: membership}
 	if got := d.Readiness(t.Context()); got.Ready || got.Stage == "" || got.Reasons[0].Name != api.AlertStarting {
 		t.Errorf("a peer that does not even run is %+v", got)

@@ -45,7 +45,7 @@ func contents(t *testing.T) (out []blocks.Block) {
 func usedRepository(t *testing.T) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "peer")
-	_, err := datadir.Found(dir)
+	_, err := datadir.Bootstrap(dir)
 	if err = errors.Join(err, datadir.WriteSettings(dir, map[string]any{"peername": "used", "ipfs.public": false})); err != nil {
 		t.Fatal(err)
 	}

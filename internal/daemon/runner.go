@@ -46,7 +46,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		d.logger.Warn("restarting to replace the pinset")
 		opts := r.opts
 		opts.Config, opts.sources = d.settings.InUse()
-		if opts.Folder, err = datadir.Load(opts.Dir); err != nil {
+		if opts.Peer, err = datadir.Load(opts.Dir); err != nil {
 			return err
 		}
 		if d, err = New(opts); err != nil {
@@ -86,7 +86,7 @@ func (r *Runner) Reload(load func() (config.Config, error)) { r.current.Load().R
 func (r *Runner) RecordSources(loaded config.Effective) { r.current.Load().RecordSources(loaded) }
 
 // CreateToken is Daemon.CreateToken.
-func (r *Runner) CreateToken(ctx context.Context, ttl time.Duration) (join.TokenAnswer, error) {
+func (r *Runner) CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error) {
 	return r.current.Load().CreateToken(ctx, ttl)
 }
 

@@ -25,7 +25,7 @@ import (
 type Node = contract.Node
 
 // RaftBackend is the transport and the stores that Raft uses.
-type Agreement struct {
+type RaftBackend struct {
 	Transport raft.Transport
 	Logs      raft.LogStore
 	Stable    raft.StableStore
@@ -36,11 +36,11 @@ type Agreement struct {
 type Seams struct {
 	FS vfs.FS // for the pinset, the tracker and Raft snapshots
 	// Raft opens the backend. Its transport must accept only allowed peers.
-	Agreement func(allowed func(peer.ID) bool) (Agreement, error)
+	Raft func(allowed func(peer.ID) bool) (RaftBackend, error)
 	// TuneRaft adjusts the Raft settings, for example to take snapshots more often.
-	Pace func(*consensus.Config)
+	TuneRaft func(*consensus.Config)
 	// TuneTracker adjusts the tracker's settings.
-	TrackerPace func(*pintracker.Config)
+	TuneTracker func(*pintracker.Config)
 	// RPC starts serving services and returns the transport to other peers.
 	RPC  func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error)
 	Node func(wanted contract.Wanted) (Node, error)
@@ -63,8 +63,8 @@ func (d *Daemon) resolveSeams() Seams {
 	if s.FS == nil {
 		s.FS = o.reserve.On(vfs.Default)
 	}
-	if s.Agreement == nil {
-		s.Agreement = func(allowed func(peer.ID) bool) (Agreement, error) { return openRaftBackend(o, h, allowed) }
+	if s.Raft == nil {
+		s.Raft = func(allowed func(peer.ID) bool) (RaftBackend, error) { return openRaftBackend(o, h, allowed) }
 	}
 	if s.RPC == nil {
 		s.RPC = func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {
@@ -84,15 +84,15 @@ func (d *Daemon) resolveSeams() Seams {
 	return s
 }
 
-func openRaftBackend(o Options, h host.Host, allowed func(peer.ID) bool) (Agreement, error) {
+func openRaftBackend(o Options, h host.Host, allowed func(peer.ID) bool) (RaftBackend, error) {
 	logs, stable, closeStores, err := consensus.OpenStores(filepath.Join(o.Dir, "raft"), o.reserve)
 	if err != nil {
-		return Agreement{}, fmt.Errorf("open the Raft log: %w", err)
+		return RaftBackend{}, fmt.Errorf("open the Raft log: %w", err)
 	}
 	layer, err := libp2ptransport.Listen(h, allowed)
 	if err != nil {
-		return Agreement{}, fmt.Errorf("open the Raft transport: %w", err)
+		return RaftBackend{}, fmt.Errorf("open the Raft transport: %w", err)
 	}
 	transport := consensus.NewTransport(consensus.TransportConfig{Layer: layer, Logger: logging.ForRaft(o.Logger)})
-	return Agreement{Transport: transport, Logs: logs, Stable: stable, Close: closeStores}, nil
+	return RaftBackend{Transport: transport, Logs: logs, Stable: stable, Close: closeStores}, nil
 }

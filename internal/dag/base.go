@@ -20,7 +20,7 @@ const (
 
 // ErrBase reports that the base DAG cannot be used for comparison. The caller should walk the new
 // DAG in full.
-var ErrFormer = errors.New("cannot compare with the base DAG")
+var ErrBase = errors.New("cannot compare with the base DAG")
 
 // Base is a complete local DAG from which a new DAG was derived. A walk of the new DAG skips the
 // inner blocks that both share, with their subtrees, so its cost is proportional to the change.
@@ -28,7 +28,7 @@ var ErrFormer = errors.New("cannot compare with the base DAG")
 // The DAGs are compared from the roots down, pairing blocks by their position among siblings. A
 // block is skipped only if the base links to the same CID, so a wrong pairing costs time but not
 // correctness.
-type Former struct {
+type Base struct {
 	root       cid.Cid
 	read       func(cid.Cid) (blocks.Block, error)
 	readBudget int // bytes that may still be read from the base
@@ -39,13 +39,13 @@ type Former struct {
 }
 
 // NewBase returns a Base for one walk. read must read a local block.
-func NewFormer(root cid.Cid, read func(cid.Cid) (blocks.Block, error)) *Former {
-	return &Former{root: root, read: read, readBudget: baseReadAllowance, limit: baseLimit}
+func NewBase(root cid.Cid, read func(cid.Cid) (blocks.Block, error)) *Base {
+	return &Base{root: root, read: read, readBudget: baseReadAllowance, limit: baseLimit}
 }
 
 // SetBase makes the walk skip what it shares with a base DAG. The walk must be of unlimited depth
 // and not yet started.
-func (w *Walk) Beside(f *Former) {
+func (w *Walk) SetBase(f *Base) {
 	w.base = f
 	f.counterparts = map[string][]cid.Cid{Key(w.root): {f.root}}
 }
@@ -54,7 +54,7 @@ func (w *Walk) Beside(f *Former) {
 // Call it after the walk of the new DAG has ended. The size of the new DAG is that of the base,
 // minus this walk, plus that walk. The result is exact unless a shared subtree also appears under a
 // changed block.
-func (f *Former) Gone() (*Walk, error) {
+func (f *Base) Removed() (*Walk, error) {
 	if f.shared.Len() == 0 {
 		return nil, nil
 	}
@@ -67,7 +67,7 @@ func (f *Former) Gone() (*Walk, error) {
 }
 
 // compare finds the links that a block of the new DAG shares with its counterpart in the base.
-func (f *Former) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
+func (f *Base) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 	f.readBudget += baseReadFactor * len(from.RawData())
 	candidates := f.counterparts[Key(from.Cid())]
 	if len(candidates) == 0 {
@@ -84,7 +84,7 @@ func (f *Former) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 	for _, c := range candidates {
 		found, err := f.links(c)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrFormer, err)
+			return fmt.Errorf("%w: %w", ErrBase, err)
 		}
 		common := 0
 		for _, l := range found {
@@ -115,7 +115,7 @@ func (f *Former) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 	return nil
 }
 
-func (f *Former) links(c cid.Cid) ([]cid.Cid, error) {
+func (f *Base) links(c cid.Cid) ([]cid.Cid, error) {
 	b, ok := Identity(c)
 	if !ok {
 		var err error
@@ -129,7 +129,7 @@ func (f *Former) links(c cid.Cid) ([]cid.Cid, error) {
 
 // pair records which removed blocks each changed block may replace. Insertions and deletions shift
 // positions, so it aligns the lists from both ends.
-func (f *Former) pair(changed, removed []cid.Cid) {
+func (f *Base) pair(changed, removed []cid.Cid) {
 	for i, c := range changed {
 		if len(f.counterparts) > f.limit {
 			return

@@ -156,8 +156,8 @@ func TestFormer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		former := NewFormer(before, s.read)
-		w.Beside(former)
+		former := NewBase(before, s.read)
+		w.SetBase(former)
 		visited := map[cid.Cid]bool{}
 		for _, c := range s.walk(t, w) {
 			visited[c] = true
@@ -168,7 +168,7 @@ func TestFormer(t *testing.T) {
 			}
 		}
 		blocks, bytes := w.Progress()
-		removed, err := former.Gone()
+		removed, err := former.Removed()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -198,10 +198,10 @@ func TestBaseCost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	former := NewFormer(before, s.read)
-	w.Beside(former)
+	former := NewBase(before, s.read)
+	w.SetBase(former)
 	s.walk(t, w)
-	if removed, err := former.Gone(); err != nil {
+	if removed, err := former.Removed(); err != nil {
 		t.Fatal(err)
 	} else if s.walk(t, removed); s.reads > 50 {
 		t.Errorf("%d reads", s.reads)
@@ -216,8 +216,8 @@ func TestBaseMissing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Beside(NewFormer(numbered(cid.DagProtobuf, 1), s.read))
-	if err := w.Visit(root); !errors.Is(err, ErrFormer) {
+	w.SetBase(NewBase(numbered(cid.DagProtobuf, 1), s.read))
+	if err := w.Visit(root); !errors.Is(err, ErrBase) {
 		t.Error(err)
 	}
 }
@@ -253,7 +253,7 @@ func TestBaseCrafted(t *testing.T) {
 		t.Fatal(err)
 	}
 	reads := 0
-	w.Beside(NewFormer(old.Cid(), func(c cid.Cid) (blocks.Block, error) {
+	w.SetBase(NewBase(old.Cid(), func(c cid.Cid) (blocks.Block, error) {
 		reads++
 		return s.read(c)
 	}))

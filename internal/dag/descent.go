@@ -46,7 +46,7 @@ func (p *revisitGuard) skip(c cid.Cid, limit int) bool {
 	if p.visits++; p.visits <= limit {
 		return false
 	}
-	if !p.known.Whole() {
+	if !p.known.IsComplete() {
 		p.known.Begin(0)
 		p.known.Complete()
 	}

@@ -17,7 +17,7 @@ func LevelsOf(depth int) uint8 { return uint8(min(max(depth+1, AllLevels), math.
 // LevelSet records for each CID the most levels requested below it. A block reached by several
 // paths is revisited only if a path needs more levels, so at most once per level. An entry takes
 // two bytes more than in a Set. AllLevels is not a valid count here.
-type Reach struct {
+type LevelSet struct {
 	kinds map[kind]map[digest]levelState
 	count int
 }
@@ -27,7 +27,7 @@ type levelState struct{ requested, followed uint8 }
 
 // Request records that levels are needed from c. It reports false if at least as many were
 // requested before.
-func (r *Reach) Ask(c cid.Cid, levels uint8) bool {
+func (r *LevelSet) Request(c cid.Cid, levels uint8) bool {
 	k, d := entry(c)
 	of, known := r.kinds[k]
 	if !known {
@@ -50,14 +50,14 @@ func (r *Reach) Ask(c cid.Cid, levels uint8) bool {
 }
 
 // Requested returns the levels needed from c, or 0 if it was never requested.
-func (r *Reach) Asked(c cid.Cid) uint8 {
+func (r *LevelSet) Requested(c cid.Cid) uint8 {
 	k, d := entry(c)
 	return r.kinds[k][d].requested
 }
 
 // Follow marks the requested levels of c as followed. It returns that count and the previously
 // followed one, which is 0 the first time.
-func (r *Reach) Follow(c cid.Cid) (now, before uint8) {
+func (r *LevelSet) Follow(c cid.Cid) (now, before uint8) {
 	k, d := entry(c)
 	at := r.kinds[k][d]
 	if at.requested == 0 {
@@ -68,4 +68,4 @@ func (r *Reach) Follow(c cid.Cid) (now, before uint8) {
 }
 
 // Len returns the number of CIDs.
-func (r *Reach) Len() int { return r.count }
+func (r *LevelSet) Len() int { return r.count }

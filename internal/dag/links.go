@@ -124,7 +124,7 @@ func IsLeaf(b blocks.Block) bool {
 	case cid.Raw:
 		return true
 	case cid.DagProtobuf:
-		return len(data) == 0 || DataAlone(data, len(data))
+		return len(data) == 0 || IsDataOnly(data, len(data))
 	}
 	return false
 }
@@ -134,7 +134,7 @@ const HeadBytes = 1 + binary.MaxVarintLen64
 
 // IsDataOnly reports whether a dag-pb block with the given prefix and size has only a data field,
 // and so no links.
-func DataAlone(head []byte, size int) bool {
+func IsDataOnly(head []byte, size int) bool {
 	const dataField = 1<<3 | 2
 	if len(head) == 0 || head[0] != dataField {
 		return false
@@ -151,7 +151,7 @@ var EmptyRaw = cid.NewCidV1(cid.Raw, multihash.Multihash("\x12\x20\xe3\xb0\xc4\x
 
 // IsEmpty reports whether c, under any codec and hash, is the CID of zero bytes. Every store is
 // considered to have that block, because Bitswap does not send it.
-func Nothing(c cid.Cid) bool {
+func IsEmpty(c cid.Cid) bool {
 	sum, err := c.Prefix().Sum(nil)
 	return err == nil && string(sum.Hash()) == string(c.Hash())
 }

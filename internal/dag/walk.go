@@ -29,11 +29,11 @@ const (
 // continues deeper from there. It counts the block once.
 type Walk struct {
 	root     cid.Cid
-	levels   uint8   // see LevelsOf
-	stack    []byte  // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
-	seen     Set     // unlimited walks only
-	base     *Former // unlimited walks only; may be nil
-	levelSet Reach   // depth-limited walks only
+	levels   uint8    // see LevelsOf
+	stack    []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
+	seen     Set      // unlimited walks only
+	base     *Base    // unlimited walks only; may be nil
+	levelSet LevelSet // depth-limited walks only
 	blocks   uint64
 	bytes    uint64
 
@@ -106,13 +106,13 @@ func (w *Walk) markSeen(c cid.Cid, levels uint8) bool {
 	if w.levels == AllLevels {
 		return w.seen.Visit(c)
 	}
-	return w.levelSet.Ask(c, levels)
+	return w.levelSet.Request(c, levels)
 }
 
 // NeedsContent reports whether the block of c may have links to follow. If not, Leaf can be called
 // instead of Visit.
 func (w *Walk) NeedsContent(c cid.Cid) bool {
-	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.levelSet.Asked(c) > 1)
+	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.levelSet.Requested(c) > 1)
 }
 
 // Leaf counts a stored block whose content is not needed.

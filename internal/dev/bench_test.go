@@ -177,7 +177,7 @@ func freeShift(t testing.TB, peers int) int {
 }
 
 func startCluster(b *testing.B, peers int) *client.Client {
-	b.Cleanup(heaptuner.Room(heaptuner.Peer * uint64(peers))) // as in 'cluster-service dev'
+	b.Cleanup(heaptuner.Start(heaptuner.PeerHeadroom * uint64(peers))) // as in 'cluster-service dev'
 	startPeers(b, peers, 0)
 	c, err := client.New(client.Config{Addrs: []string{"/ip4/127.0.0.1/tcp/9094"}})
 	if err != nil {

@@ -219,7 +219,7 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, err
 	case first == nil:
-		if _, err := datadir.Found(dir); err != nil {
+		if _, err := datadir.Bootstrap(dir); err != nil {
 			return nil, err
 		}
 	default:
@@ -231,7 +231,7 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 	if err != nil {
 		return nil, err
 	}
-	return daemon.New(daemon.Options{Folder: loaded, Config: c.cfgs[k],
+	return daemon.New(daemon.Options{Peer: loaded, Config: c.cfgs[k],
 		Peers: len(c.peers), Version: c.opts.Version, Logger: c.opts.Logger})
 }
 
@@ -267,5 +267,5 @@ func (c *Cluster) waitReady(ctx context.Context, daemons []*daemon.Daemon) error
 		}
 		want = append(want, id)
 	}
-	return daemons[0].WaitWhole(ctx, want)
+	return daemons[0].WaitMembers(ctx, want)
 }

@@ -61,9 +61,9 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 		storageMax: uint64(c.IPFSStorageMax),
 		free:       n.Free,
 		used:       n.RepoSize,
-		space:      reserve.Room,
-		noInodes:   reserve.NoFiles,
-		write:      func(dir string) error { return reserve.Again(r.Give, func() error { return tryWrite(dir) }) },
+		space:      reserve.DiskSpace,
+		noInodes:   reserve.OutOfInodes,
+		write:      func(dir string) error { return reserve.RetryIfFull(r.Release, func() error { return tryWrite(dir) }) },
 		reserve:    r,
 	}
 	if c.IPFSNode == "" {
@@ -86,7 +86,7 @@ func ReserveSize(c config.Config, dir string) uint64 {
 
 // Preflight returns a warning for each disk that is too full for a new peer in dir to accept blocks.
 func Preflight(c config.Config, dir string) []string {
-	return preflight(c, dir, reserve.Room)
+	return preflight(c, dir, reserve.DiskSpace)
 }
 
 func preflight(c config.Config, dir string, space func(path string) (free, total uint64, err error)) (out []string) {
@@ -97,7 +97,7 @@ func preflight(c config.Config, dir string, space func(path string) (free, total
 	}
 	for _, place := range places {
 		free, total, err := space(place)
-		if needs := reserve.Before(total, ReserveSize(c, dir)); err == nil && free <= needs {
+		if needs := reserve.RequiredFree(total, ReserveSize(c, dir)); err == nil && free <= needs {
 			out = append(out, fmt.Sprintf("%s has %s free, but a peer needs %s there before it accepts any blocks: "+
 				"free some space or choose a larger disk before you start it", place, humanize.IBytes(free), humanize.IBytes(needs)))
 		}
@@ -108,7 +108,7 @@ func preflight(c config.Config, dir string, space func(path string) (free, total
 // InitReserve creates the reserve file in the locked directory dir, or removes it if r is nil.
 func InitReserve(r *reserve.Reserve, dir string, logger *slog.Logger) {
 	if r != nil {
-		r.Look()
+		r.Check()
 	} else if err := reserve.Drop(filepath.Join(dir, datadir.ReserveFile)); err != nil {
 		logger.Warn("cannot remove the unused disk reserve", "err", err)
 	}
@@ -241,7 +241,7 @@ func (m *Monitor) limit(ctx context.Context) (uint64, string, error) {
 func (m *Monitor) limitingDir() string {
 	blocks, database := node.DataDirs(m.repository)
 	free, total, err := m.space(database)
-	if err == nil && free <= reserve.NotForBlocks(total)+m.reserve.Missing(database) || m.noInodes(database) {
+	if err == nil && free <= reserve.Headroom(total)+m.reserve.Missing(database) || m.noInodes(database) {
 		return database
 	}
 	return blocks

@@ -110,7 +110,7 @@ func TestTryWrite(t *testing.T) {
 	if tryWrite(filepath.Join(dir, "none")) == nil {
 		t.Error("a folder that is not there can be written")
 	}
-	if free, total, err := reserve.Room(dir); err != nil || free == 0 || total < free {
+	if free, total, err := reserve.DiskSpace(dir); err != nil || free == 0 || total < free {
 		t.Errorf("%d of %d bytes are free, %v", free, total, err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // checkAccess is middleware that checks the Host, the Origin and the credentials of a
 // request before anything else is parsed. It also serves POST /token.
 func (a API) checkAccess(authenticator *auth.Authenticator, next http.Handler) http.Handler {
-	if a.Everybody {
+	if a.Anonymous {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -24,7 +24,7 @@ func (a API) checkAccess(authenticator *auth.Authenticator, next http.Handler) h
 		var err *api.Error
 		if !open && !policy.Required() && !isSafeHost(policy, r) {
 			err = api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
-		} else if !a.ChecksPages {
+		} else if !a.SkipOriginCheck {
 			err = a.checkOrigin(r)
 		}
 		switch {
@@ -96,5 +96,5 @@ func (a *API) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.Po
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	WriteBody(w, http.StatusOK, token)
+	WriteJSON(w, http.StatusOK, token)
 }

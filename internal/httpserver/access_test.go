@@ -71,7 +71,7 @@ func TestHosts(t *testing.T) {
 
 // An API that checks origins itself sees every origin, but the Host check still applies.
 func TestSkipOriginCheck(t *testing.T) {
-	h := protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyKubo, ChecksPages: true}, http.HandlerFunc(hello))
+	h := protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyKubo, SkipOriginCheck: true}, http.HandlerFunc(hello))
 	for host, want := range map[string]int{"localhost:9095": http.StatusOK, "evil.example:9095": http.StatusForbidden} {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
 		r.Host = host
@@ -150,7 +150,7 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 // Changing the users takes effect immediately.
 func TestUsersChange(t *testing.T) {
 	g := auth.New(auth.Config{Users: map[string]string{"ann": "old"}}, slog.New(slog.DiscardHandler))
-	f := open(t, hello, func(_ *API, s *Shared) { s.Guard = g })
+	f := open(t, hello, func(_ *API, s *Shared) { s.Auth = g })
 	_, addr := address(f, 0)
 	ask := func(password string) int {
 		r, err := http.NewRequest(http.MethodGet, "http://"+addr+"/", nil)

@@ -110,7 +110,7 @@ func TestClientCertificates(t *testing.T) {
 	ours, theirs := newAuthority(t, "ours"), newAuthority(t, "theirs")
 	own := newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
 	guard := auth.New(auth.Config{Clients: ours.load(t)}, slog.New(slog.DiscardHandler))
-	f := open(t, hello, func(_ *API, s *Shared) { s.Guard, s.Certificate = guard, own })
+	f := open(t, hello, func(_ *API, s *Shared) { s.Auth, s.Certificate = guard, own })
 	_, addr := address(f, 0)
 	newClient := func(shows *tls.Certificate) func(path, password string) int {
 		config := &tls.Config{InsecureSkipVerify: true}

@@ -224,7 +224,7 @@ func (l *limitListener) recentRejections(now time.Time) int {
 // have only the listener's total limit.
 func addressOf(a net.Addr) netip.Prefix {
 	if tcp, ok := a.(*net.TCPAddr); ok {
-		return iplimit.Near(tcp.AddrPort().Addr())
+		return iplimit.ClientPrefix(tcp.AddrPort().Addr())
 	}
 	return netip.Prefix{}
 }

@@ -21,13 +21,13 @@ const (
 // handleCORS sets the CORS headers for allowed origins and responds to preflight requests. It must
 // run before authentication, because preflights carry no credentials.
 func (a *API) handleCORS(w http.ResponseWriter, r *http.Request) (answered bool) {
-	if len(a.Pages) == 0 {
+	if len(a.AllowedOrigins) == 0 {
 		return false
 	}
 	h := w.Header()
 	h.Add("Vary", "Origin")
 	origin := r.Header.Get("Origin")
-	if !slices.Contains(a.Pages, origin) {
+	if !slices.Contains(a.AllowedOrigins, origin) {
 		return false
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
@@ -50,7 +50,7 @@ func (a *API) handleCORS(w http.ResponseWriter, r *http.Request) (answered bool)
 // headers would only hide the response; the request would still be executed.
 func (a *API) checkOrigin(r *http.Request) *api.Error {
 	origin := r.Header.Get("Origin")
-	if origin == "" || slices.Contains(a.Pages, origin) {
+	if origin == "" || slices.Contains(a.AllowedOrigins, origin) {
 		return nil
 	}
 	// An http origin on a TLS connection could be forged. The reverse case is a proxy that terminates TLS.

@@ -14,7 +14,7 @@ import (
 // response, including errors.
 func TestAllowedOrigins(t *testing.T) {
 	const page = "https://console.example"
-	a := API{Name: "test", Deny: DenyREST, Pages: []string{page}}
+	a := API{Name: "test", Deny: DenyREST, AllowedOrigins: []string{page}}
 	h := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 	ask := func(method, origin, password string, headers ...string) (int, http.Header) {
 		r := httptest.NewRequest(method, "https://peer0.example:9094/pins/x", nil)
@@ -57,7 +57,7 @@ func TestAllowedOrigins(t *testing.T) {
 
 // An anonymous API accepts any caller, Origin and Host.
 func TestAnonymousAPI(t *testing.T) {
-	a := API{Name: "test", Deny: DenyREST, Everybody: true}
+	a := API{Name: "test", Deny: DenyREST, Anonymous: true}
 	h := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.DiscardHandler)), a, http.HandlerFunc(hello))
 	r := httptest.NewRequest(http.MethodGet, "http://docs.example/", nil)
 	r.Header.Set("Origin", "https://elsewhere.example")

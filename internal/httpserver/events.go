@@ -41,7 +41,7 @@ func (a *API) reportRefused(reason string) {
 
 // routeRecorder records a response and the route that produced it.
 type routeRecorder struct {
-	recorder.Answer
+	recorder.Writer
 	route string
 }
 
@@ -61,7 +61,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		if events.Begun != nil {
 			events.Begun(s.api.Name)
 		}
-		answer := &routeRecorder{Answer: recorder.Answer{ResponseWriter: w}}
+		answer := &routeRecorder{Writer: recorder.Writer{ResponseWriter: w}}
 		returned := false
 		defer func() { // also runs if the handler panics
 			if answer.Status == 0 {

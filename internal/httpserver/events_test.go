@@ -18,7 +18,7 @@ func TestEvents(t *testing.T) {
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/named":
-			route.Serves(w, "/{name}")
+			route.Report(w, "/{name}")
 		case "/wrong":
 			DenyREST(w, api.Errorf(api.CodeConflict, "no"))
 			return
@@ -29,7 +29,7 @@ func TestEvents(t *testing.T) {
 			t.Error("nothing was sent", err)
 		}
 	}, func(a *API, s *Shared) {
-		s.Guard = auth.New(auth.Config{Users: users}, s.Logger)
+		s.Auth = auth.New(auth.Config{Users: users}, s.Logger)
 		s.Limits = Limits{Connections: 1, PerAddress: 1}
 		s.Events = Events{Begun: func(string) { told <- "begun" }, Refused: func(api, reason string) { told <- "refused " + reason },
 			Answered: func(api, route, method string, status int, took time.Duration) {

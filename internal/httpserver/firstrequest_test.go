@@ -48,7 +48,7 @@ func (p pipes) dial() net.Conn {
 func inMemory(t *testing.T, secure bool, handler http.HandlerFunc) pipes {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	s := Shared{Guard: auth.New(auth.Config{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
+	s := Shared{Auth: auth.New(auth.Config{}, logger), Unavailable: func() *api.Error { return nil }, Logger: logger}
 	if secure {
 		s.Certificate = newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
 	}
@@ -58,7 +58,7 @@ func inMemory(t *testing.T, secure bool, handler http.HandlerFunc) pipes {
 	}
 	p := pipes{make(chan net.Conn), make(chan struct{})}
 	f.listeners = []*limitListener{newLimitListener(p, Limits{}.orDefaults(), time.Minute, func(net.Conn) {})}
-	f.Ready(handler)
+	f.SetHandler(handler)
 	run(t, f)
 	return p
 }

@@ -15,11 +15,11 @@ func TestHealthWhileUnavailable(t *testing.T) {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write([]byte(text)) })
 	}
 	var outside *api.Error
-	f := &Server{shared: Shared{Outside: func() *api.Error { return outside }}, api: API{Deny: DenyREST, Health: says("health"),
+	f := &Server{shared: Shared{Unavailable: func() *api.Error { return outside }}, api: API{Deny: DenyREST, Health: says("health"),
 		Open: func(r *http.Request) bool {
 			return strings.HasPrefix(r.URL.Path, "/health") && r.URL.Path != "/health/alerts"
 		},
-		Tells: func(r *http.Request) bool { return r.URL.Path == "/health/alerts" }}}
+		AlwaysServe: func(r *http.Request) bool { return r.URL.Path == "/health/alerts" }}}
 	expect := func(when, path string, status int, word string) {
 		t.Helper()
 		w := httptest.NewRecorder()
@@ -36,7 +36,7 @@ func TestHealthWhileUnavailable(t *testing.T) {
 	outside = api.Errorf(api.CodeUnavailable, "it was removed")
 	expect("outside at the start", "/health/ready", 200, "health")
 	expect("outside at the start", "/health/alerts", 503, "it was removed")
-	f.Ready(says("the API"))
+	f.SetHandler(says("the API"))
 	expect("outside", "/health/ready", 200, "health")
 	expect("outside", "/health/alerts", 200, "the API")
 	expect("outside", "/id", 503, "it was removed")

@@ -30,12 +30,12 @@ func TestThroughLibp2p(t *testing.T) {
 	secret := bytes.Repeat([]byte{7}, 32)
 	from := make(chan string, 1)
 	f := open(t, func(w http.ResponseWriter, r *http.Request) {
-		from <- iplimit.Near(netip.MustParseAddrPort(r.RemoteAddr).Addr()).String()
+		from <- iplimit.ClientPrefix(netip.MustParseAddrPort(r.RemoteAddr).Addr()).String()
 		_, _ = io.Copy(w, r.Body)
 	}, func(a *API, s *Shared) {
 		a.Libp2p = Libp2p{Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Key: key, Secret: secret}
 		s.Certificate = newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day).load(t)
-		s.Guard.Set(auth.Config{Users: map[string]string{"ann": "right"}})
+		s.Auth.Set(auth.Config{Users: map[string]string{"ann": "right"}})
 	})
 	addrs := f.Addrs()
 	at, err := peer.AddrInfoFromString(addrs[len(addrs)-1])

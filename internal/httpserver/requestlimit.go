@@ -23,8 +23,8 @@ type clientLimiter struct {
 
 // limitRequests is middleware that enforces PerClient, with status 429, and MaxConcurrent.
 func (a *API) limitRequests(next http.Handler) http.Handler {
-	if a.AtOnce > 0 {
-		next = evictExcess(a.AtOnce, next)
+	if a.MaxConcurrent > 0 {
+		next = evictExcess(a.MaxConcurrent, next)
 	}
 	if a.PerClient <= 0 {
 		return next
@@ -117,11 +117,11 @@ func clientAddress(r *http.Request) netip.Prefix {
 	if forwarded := r.Header.Values("X-Forwarded-For"); len(forwarded) > 0 && (own || from.Addr().Unmap().IsPrivate()) {
 		last := forwarded[len(forwarded)-1]
 		if client, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndex(last, ",")+1:])); err == nil {
-			return iplimit.Near(client)
+			return iplimit.ClientPrefix(client)
 		}
 	}
 	if own {
 		return netip.Prefix{}
 	}
-	return iplimit.Near(from.Addr())
+	return iplimit.ClientPrefix(from.Addr())
 }

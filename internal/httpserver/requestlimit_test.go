@@ -62,7 +62,7 @@ func TestPerClientLimit(t *testing.T) {
 // At the total limit, a new request evicts the oldest request of the busiest client, even if that
 // is blocked in a write.
 func TestOldestRequestIsEvicted(t *testing.T) {
-	a := API{AtOnce: 3, Deny: DenyREST}
+	a := API{MaxConcurrent: 3, Deny: DenyREST}
 	started := make(chan string)
 	server := httptest.NewServer(a.limitRequests(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/short" {

@@ -14,22 +14,22 @@ import (
 // DenyREST writes err in the error format of the REST API.
 func DenyREST(w http.ResponseWriter, err *api.Error) {
 	status := err.Code.HTTPStatus()
-	WriteBody(w, status, map[string]any{"code": status, "message": err.Message, "reason": err.Code})
+	WriteJSON(w, status, map[string]any{"code": status, "message": err.Message, "reason": err.Code})
 }
 
 // DenyKubo writes err in the error format of the Kubo RPC API.
 func DenyKubo(w http.ResponseWriter, err *api.Error) {
-	WriteBody(w, err.Code.HTTPStatus(), map[string]any{"Message": err.Message, "Code": 0, "Type": "error"})
+	WriteJSON(w, err.Code.HTTPStatus(), map[string]any{"Message": err.Message, "Code": 0, "Type": "error"})
 }
 
 // DenyPinning writes err in the error format of the Pinning Service API.
 func DenyPinning(w http.ResponseWriter, err *api.Error) {
 	reason := strings.ToUpper(string(err.Code))
-	WriteBody(w, err.Code.HTTPStatus(), map[string]any{"error": map[string]string{"reason": reason, "details": err.Message}})
+	WriteJSON(w, err.Code.HTTPStatus(), map[string]any{"error": map[string]string{"reason": reason, "details": err.Message}})
 }
 
 // WriteJSON writes a JSON response with the given status.
-func WriteBody(w http.ResponseWriter, status int, body any) {
+func WriteJSON(w http.ResponseWriter, status int, body any) {
 	data, err := json.Marshal(body)
 	if err != nil {
 		data = []byte("{}") // unreachable for the types that callers pass

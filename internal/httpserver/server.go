@@ -44,33 +44,33 @@ type API struct {
 	Health http.Handler
 	// AlwaysServe selects the requests that are served even while Shared.Unavailable returns an error.
 	// It may be nil.
-	Tells func(*http.Request) bool
+	AlwaysServe func(*http.Request) bool
 	// NoBodyTimeout selects the requests whose body may pause indefinitely, because they hold no
 	// resources. It may be nil.
-	Patient func(*http.Request) bool
+	NoBodyTimeout func(*http.Request) bool
 	// AllowedOrigins lists the cross-origin web pages that may use the API (CORS). SkipOriginCheck
 	// leaves the rejection of other origins to the handler.
-	Pages       []string
-	ChecksPages bool
+	AllowedOrigins  []string
+	SkipOriginCheck bool
 	// Tokens enables POST /token.
 	Tokens bool
 	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
-	Everybody bool
+	Anonymous bool
 	// PerClient limits the concurrent requests of one client; 0 means no limit. Clients behind a local
 	// or private reverse proxy are identified by X-Forwarded-For.
 	PerClient int
 	// MaxConcurrent limits the concurrent requests of all clients; 0 means no limit. Each request holds
 	// memory for as long as its client takes to read the response.
-	AtOnce int
+	MaxConcurrent int
 
 	onRefused func(reason string) // reports a rejection to Events; may be nil
 }
 
 // Shared is the configuration common to all APIs of a peer.
 type Shared struct {
-	Guard       *auth.Authenticator
+	Auth        *auth.Authenticator
 	Certificate *Certificate      // nil disables TLS
-	Outside     func() *api.Error // why the peer cannot serve requests, or nil if it can
+	Unavailable func() *api.Error // why the peer cannot serve requests, or nil if it can
 	Limits      Limits
 	Timeouts    Timeouts
 	Events      Events
@@ -97,9 +97,9 @@ func Open(a API, shared Shared) (*Server, error) {
 	if err := s.listen(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Guard, s)))
+	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s)))
 	s.server = &http.Server{
-		Handler:           s.observe(shared.Timeouts.wrap(a.Patient, inner)),
+		Handler:           s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner)),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -110,7 +110,7 @@ func Open(a API, shared Shared) (*Server, error) {
 	}
 	s.server.RegisterOnShutdown(sync.OnceFunc(func() { close(s.stopping) }))
 	if shared.Certificate != nil {
-		s.server.TLSConfig = shared.Certificate.tlsConfig(shared.Guard)
+		s.server.TLSConfig = shared.Certificate.tlsConfig(shared.Auth)
 	}
 	return s, nil
 }
@@ -148,9 +148,9 @@ func (s *Server) listen() error {
 
 // ServeHTTP serves a request that has passed the middleware or comes from this process.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	unavailable, handler := s.shared.Outside(), s.handler.Load()
+	unavailable, handler := s.shared.Unavailable(), s.handler.Load()
 	switch {
-	case handler != nil && (unavailable == nil || s.api.Tells != nil && s.api.Tells(r)):
+	case handler != nil && (unavailable == nil || s.api.AlwaysServe != nil && s.api.AlwaysServe(r)):
 		(*handler).ServeHTTP(w, r)
 	case s.api.Health != nil && s.api.Open(r):
 		s.api.Health.ServeHTTP(w, r)
@@ -163,7 +163,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // SetHandler sets the API's handler, which ends the 503 responses of startup.
-func (s *Server) Ready(handler http.Handler) { s.handler.Store(&handler) }
+func (s *Server) SetHandler(handler http.Handler) { s.handler.Store(&handler) }
 
 // Stopping returns a channel that is closed at shutdown, so that endless responses can finish.
 func (s *Server) Stopping() <-chan struct{} { return s.stopping }
@@ -267,7 +267,7 @@ const adminConnections = 32
 
 // ServeAdmin serves a listener that only the peer's owner can reach, until ctx is cancelled. It
 // applies a connection limit and the default timeouts, but no authentication.
-func ServeOwner(ctx context.Context, l net.Listener, handler http.Handler) error {
+func ServeAdmin(ctx context.Context, l net.Listener, handler http.Handler) error {
 	timeouts := Timeouts{}.orDefaults()
 	ll := newLimitListener(l, Limits{Connections: adminConnections, PerAddress: adminConnections}, timeouts.Idle, func(net.Conn) {})
 	server := &http.Server{Handler: timeouts.wrap(nil, handler), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout,

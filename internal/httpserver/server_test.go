@@ -41,7 +41,7 @@ func open(t *testing.T, handler http.HandlerFunc, change func(*API, *Shared)) *S
 	t.Helper()
 	a := API{Name: "test", Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Deny: DenyREST, Open: func(r *http.Request) bool { return r.URL.Path == "/health" }}
 	logger := slog.New(slog.DiscardHandler)
-	s := Shared{Guard: auth.New(auth.Config{}, logger), Outside: func() *api.Error { return nil }, Logger: logger}
+	s := Shared{Auth: auth.New(auth.Config{}, logger), Unavailable: func() *api.Error { return nil }, Logger: logger}
 	if change != nil {
 		change(&a, &s)
 	}
@@ -49,7 +49,7 @@ func open(t *testing.T, handler http.HandlerFunc, change func(*API, *Shared)) *S
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Ready(handler)
+	f.SetHandler(handler)
 	run(t, f)
 	return f
 }
@@ -368,7 +368,7 @@ func TestNoBodyTimeout(t *testing.T) {
 		fmt.Fprintf(w, "%s %v", got, err)
 	}, func(a *API, s *Shared) {
 		s.Timeouts = shortTimeouts
-		a.Patient = func(r *http.Request) bool { return r.URL.Path == "/bulk" }
+		a.NoBodyTimeout = func(r *http.Request) bool { return r.URL.Path == "/bulk" }
 	})
 	c := dial(t, f, "")
 	send(t, c, "POST /bulk HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 2\r\n\r\na")

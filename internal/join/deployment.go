@@ -39,27 +39,27 @@ type Deployment struct {
 // Enter prepares dir for a peer of the deployment. A new peer waits until a member admits it, or
 // bootstraps the cluster if it is the Founder. An existing peer is only checked against the secret,
 // unless it left after a scale-down, in which case it rejoins.
-func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Peer, error) {
 	if err := datadir.EnsureDir(dir); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	unlock, err := datadir.Await(ctx, dir, logger)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	entered, err := enter(ctx, dir, d, c, version, logger)
 	return entered, errors.Join(err, unlock())
 }
 
-func enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Folder, error) {
+func enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Peer, error) {
 	if err := datadir.CheckComplete(dir); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	e := candidate{deployment: d, cfg: c, version: version, logger: logger, ids: map[string]peer.ID{}}
 	info, err := datadir.LoadClusterInfo(dir)
 	if err == nil {
 		if !bytes.Equal(info.Secret, d.Secret.swarmKey()) {
-			return datadir.Folder{}, api.Errorf(api.CodeForbidden, "the deployment secret does not match the cluster of the peer in %s; "+
+			return datadir.Peer{}, api.Errorf(api.CodeForbidden, "the deployment secret does not match the cluster of the peer in %s; "+
 				"use the secret of its first start", dir)
 		}
 		if !info.ScaledDown || len(d.Join) == 0 {
@@ -68,14 +68,14 @@ func enter(ctx context.Context, dir string, d Deployment, c config.Config, versi
 		return e.rejoin(ctx, dir, info)
 	}
 	if !errors.Is(err, os.ErrNotExist) {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	if e.identity, err = datadir.EnsureIdentity(dir); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	bootstraps := d.Founder != "" && d.Founder == c.PeerName
 	if !bootstraps && len(d.Join) == 0 {
-		return datadir.Folder{}, api.Errorf(api.CodeInvalid, "%s holds no peer yet, and this peer (%q) is neither the bootstrap peer (--founder) "+
+		return datadir.Peer{}, api.Errorf(api.CodeInvalid, "%s holds no peer yet, and this peer (%q) is neither the bootstrap peer (--founder) "+
 			"nor has addresses to join (--join)", dir, c.PeerName)
 	}
 	return e.enterAndSave(ctx, dir, bootstraps)
@@ -105,12 +105,12 @@ const (
 	maxWrongSecrets = 2
 )
 
-func (e candidate) enterAndSave(ctx context.Context, dir string, bootstraps bool) (datadir.Folder, error) {
+func (e candidate) enterAndSave(ctx context.Context, dir string, bootstraps bool) (datadir.Peer, error) {
 	info, err := e.enter(ctx, bootstraps)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
-	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: info}, info.Save(dir)
+	return datadir.Peer{Dir: dir, Identity: e.identity, Cluster: info}, info.Save(dir)
 }
 
 func (e candidate) enter(ctx context.Context, bootstraps bool) (datadir.ClusterInfo, error) {

@@ -35,30 +35,30 @@ type Pinset interface {
 }
 
 // IssuedToken is a join token and its expiry.
-type TokenAnswer struct {
+type IssuedToken struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
 }
 
 // CreateToken creates a join token that is valid for ttl.
-func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (TokenAnswer, error) {
+func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (IssuedToken, error) {
 	if ttl <= 0 || ttl > maxTokenTTL {
-		return TokenAnswer{}, api.Errorf(api.CodeInvalid, "the lifetime of a join token must be positive and at most %s, not %s", maxTokenTTL, ttl)
+		return IssuedToken{}, api.Errorf(api.CodeInvalid, "the lifetime of a join token must be positive and at most %s, not %s", maxTokenTTL, ttl)
 	}
 	if err := i.waitBootstrapped(ctx); err != nil {
-		return TokenAnswer{}, err
+		return IssuedToken{}, err
 	}
 	members, err := i.Pinset.Members()
 	if err != nil {
-		return TokenAnswer{}, err
+		return IssuedToken{}, err
 	}
 	info := i.Info
 	info.ID = i.Pinset.ClusterID()
 	token, hash := newToken(info, members, time.Now().Add(ttl))
 	if err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: token.Expires}); err != nil {
-		return TokenAnswer{}, err
+		return IssuedToken{}, err
 	}
-	return TokenAnswer{Token: token.String(), Expires: token.Expires}, nil
+	return IssuedToken{Token: token.String(), Expires: token.Expires}, nil
 }
 
 // waitBootstrapped waits until the pinset has a cluster ID, which follows shortly after the first start.

@@ -74,7 +74,7 @@ func TestDepart(t *testing.T) {
 		{name: "a pod whose drain is cancelled", heirs: fakeDrainer{left: 5, cancelled: true}, scaledDown: always(true), err: "cancelled", note: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			own, err := datadir.Found(t.TempDir())
+			own, err := datadir.Bootstrap(t.TempDir())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -113,7 +113,7 @@ func TestDepart(t *testing.T) {
 
 // A peer that restarts before it has left cancels its drain.
 func TestCancelDeparture(t *testing.T) {
-	own, err := datadir.Found(t.TempDir())
+	own, err := datadir.Bootstrap(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // Membership tracks whether a running peer is still a member of its cluster.
 type Membership struct {
-	dir       datadir.Folder
+	dir       datadir.Peer
 	persist   bool // false in simulation
 	logger    *slog.Logger
 	saveMu    sync.Mutex                // guards dir.Cluster and dirty
@@ -32,7 +32,7 @@ type Membership struct {
 
 // NewMembership returns the Membership of a peer. If persist is set, changes are saved in its data
 // directory.
-func NewMembership(of datadir.Folder, persist bool, logger *slog.Logger) *Membership {
+func NewMembership(of datadir.Peer, persist bool, logger *slog.Logger) *Membership {
 	m := &Membership{dir: of, persist: persist, logger: logger, returning: of.Cluster.ScaledDown && !of.Cluster.Removed}
 	if of.Cluster.Removed {
 		m.markRemoved()

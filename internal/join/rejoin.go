@@ -16,10 +16,10 @@ import (
 
 // rejoin starts a peer whose pod was scaled down and up again. If it is still a member, it
 // continues; otherwise it joins under a new identity and keeps its blocks. It never bootstraps.
-func (e candidate) rejoin(ctx context.Context, dir string, info datadir.ClusterInfo) (datadir.Folder, error) {
+func (e candidate) rejoin(ctx context.Context, dir string, info datadir.ClusterInfo) (datadir.Peer, error) {
 	former, err := datadir.Load(dir)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	e.identity = former.Identity
 	if !info.Removed {
@@ -28,22 +28,22 @@ func (e candidate) rejoin(ctx context.Context, dir string, info datadir.ClusterI
 		}
 		info.Removed = true
 		if err := info.Save(dir); err != nil {
-			return datadir.Folder{}, err
+			return datadir.Peer{}, err
 		}
 	}
 	if e.identity, err = datadir.Renew(dir); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	e.logger.Info("this peer left the cluster when its pod was scaled down; it now joins as a new peer and keeps its blocks",
 		"was", former.Identity.ID, "is", e.identity.ID)
 	entered, err := e.enter(ctx, false)
 	if err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
 	if err := e.cleanUp(dir, info.ID, entered.ID); err != nil {
-		return datadir.Folder{}, err
+		return datadir.Peer{}, err
 	}
-	return datadir.Folder{Dir: dir, Identity: e.identity, Cluster: entered}, entered.Save(dir)
+	return datadir.Peer{Dir: dir, Identity: e.identity, Cluster: entered}, entered.Save(dir)
 }
 
 // cleanUp removes the archived state after a rejoin of the same cluster. In a different cluster, as

@@ -36,7 +36,7 @@ func (p oneMember) Member(id peer.ID) (api.Member, bool, error) {
 // A removed peer keeps running and reports its removal, also after a restart and while Raft still
 // remembers a leader.
 func TestRemovedPeerKeepsRunning(t *testing.T) {
-	own, err := datadir.Found(t.TempDir())
+	own, err := datadir.Bootstrap(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestRemovedPeerKeepsRunning(t *testing.T) {
 // A removed peer backs off its status queries, and resets the backoff once it has a leader.
 func TestRemovedPeerBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMembership(datadir.Folder{}, false, slog.New(slog.DiscardHandler))
+		m := NewMembership(datadir.Peer{}, false, slog.New(slog.DiscardHandler))
 		var asked atomic.Int32
 		var led atomic.Bool
 		others := Others{HasLeader: led.Load,

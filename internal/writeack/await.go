@@ -47,7 +47,7 @@ type Write struct {
 	// with free space, and no others are added.
 	NoRoom bool
 	// NoStallTimeout disables StallTimeout, for content that may appear on the network at any time.
-	Patient bool
+	NoStallTimeout bool
 	// Progress, unless nil, is called with the counts of the holder that is furthest. Its error
 	// ends the wait.
 	Progress func(blocks, bytes uint64) error
@@ -81,7 +81,7 @@ func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 		return w.result, nil
 	}
 	if _, bounded := ctx.Deadline(); bounded {
-		w.Patient = true
+		w.NoStallTimeout = true
 	}
 	longest := longestPoll
 	if write.Progress != nil {
@@ -171,7 +171,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	} else if !more && now.complete >= w.required && ctx.Err() == nil {
 		return true, nil
 	}
-	if !w.Patient && time.Since(w.progressed) >= StallTimeout {
+	if !w.NoStallTimeout && time.Since(w.progressed) >= StallTimeout {
 		return false, api.Errorf(api.CodeUnavailable, "no holder received a block for %s (%s)", StallTimeout, w.shortfall())
 	}
 	if w.Progress != nil && time.Since(w.reported) >= progressInterval {

@@ -214,7 +214,7 @@ func TestWaitWithoutStallTimeoutReportsProgress(t *testing.T) {
 		pin := api.Pin{Allocations: []peer.ID{a}}
 		cluster := &fakeCluster{members: map[peer.ID]member{a: stuck}, pin: pin, begun: time.Now()}
 		gone := errors.New("the client has gone")
-		_, err := Await(t.Context(), cluster, Write{Pin: pin, Patient: true, Progress: func(uint64, uint64) error {
+		_, err := Await(t.Context(), cluster, Write{Pin: pin, NoStallTimeout: true, Progress: func(uint64, uint64) error {
 			if time.Since(cluster.begun) > 2*StallTimeout {
 				return gone
 			}

@@ -61,7 +61,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 }
 
 func (n *Node) protect(ctx context.Context, c cid.Cid) (func(fetched bool), error) {
-	release, err := n.gate.Touch(ctx)
+	release, err := n.gate.BeginWrite(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (n *Node) local(c cid.Cid) (blocks.Block, bool, error) {
 		return b, true, nil
 	}
 	data, ok := n.disk.block(dag.Key(c))
-	if !ok && dag.Nothing(c) {
+	if !ok && dag.IsEmpty(c) {
 		ok = true
 	}
 	if !ok {
@@ -181,7 +181,7 @@ func (n *Node) local(c cid.Cid) (blocks.Block, bool, error) {
 
 // store writes blocks atomically.
 func (n *Node) store(ctx context.Context, bs []blocks.Block) error {
-	release, err := n.gate.Touch(ctx)
+	release, err := n.gate.BeginWrite(ctx)
 	if err != nil {
 		return err
 	}

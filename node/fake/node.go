@@ -49,7 +49,7 @@ type Config struct {
 type Node struct {
 	config Config
 	disk   *Disk
-	gate   *gclock.Gate
+	gate   *gclock.Lock
 	ready  chan struct{}
 	damage chan struct{} // capacity 1
 

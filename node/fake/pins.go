@@ -135,7 +135,7 @@ func (n *Node) change(ctx context.Context, name string, count int, apply func())
 		return err
 	}
 	defer done()
-	release, err := n.gate.Touch(ctx)
+	release, err := n.gate.BeginWrite(ctx)
 	if err != nil {
 		return withCause(ctx, err)
 	}

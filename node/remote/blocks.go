@@ -33,7 +33,7 @@ func (n *Node) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 		return err
 	}
 	defer done()
-	release, err := n.gate.Touch(ctx)
+	release, err := n.gate.BeginWrite(ctx)
 	if err != nil {
 		return withCause(ctx, err)
 	}

@@ -39,7 +39,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		}
 		return cid.Undef, withCause(ctx, err)
 	}
-	if pin.Mode == api.ModeDirect || dag.Nothing(c) { // dag/stat cannot encode its summary of 0 bytes
+	if pin.Mode == api.ModeDirect || dag.IsEmpty(c) { // dag/stat cannot encode its summary of 0 bytes
 		size, err := n.size(ctx, c)
 		if err == nil && size < 0 {
 			return c, nil

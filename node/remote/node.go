@@ -46,7 +46,7 @@ type conn struct {
 	client
 	config Config
 	logger *slog.Logger
-	gate   *gclock.Gate
+	gate   *gclock.Lock
 
 	healthMu sync.Mutex
 	health   health

@@ -110,7 +110,7 @@ func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
 	if err != nil || top.Blocks == 0 {
 		return cid.Undef, err
 	}
-	return inlinecid.Folder(n.ID().String(), root, top.CumulativeSize)
+	return inlinecid.Directory(n.ID().String(), root, top.CumulativeSize)
 }
 
 // FilesChanged signals changes of MFS that were made through this peer.

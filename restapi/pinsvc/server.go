@@ -59,7 +59,7 @@ func New(service Service, config Config) http.Handler {
 			methods = append(methods, http.MethodHead)
 		}
 		r.HandleFunc(o.Path, func(w http.ResponseWriter, req *http.Request) {
-			route.Serves(w, o.Path)
+			route.Report(w, o.Path)
 
 			o.serve(w, req)
 		}).Methods(methods...)

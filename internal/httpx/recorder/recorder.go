@@ -6,21 +6,21 @@ import (
 )
 
 // Writer is a ResponseWriter that records the status and size of the response.
-type Answer struct {
+type Writer struct {
 	http.ResponseWriter
 	Status int // 0 until the header is written; net/http sends 200 if the handler never writes
 	Bytes  int64
 }
 
 // WriteHeader records the first final (non-1xx) status.
-func (a *Answer) WriteHeader(status int) {
+func (a *Writer) WriteHeader(status int) {
 	if a.Status == 0 && status >= http.StatusOK {
 		a.Status = status
 	}
 	a.ResponseWriter.WriteHeader(status)
 }
 
-func (a *Answer) Write(data []byte) (int, error) {
+func (a *Writer) Write(data []byte) (int, error) {
 	a.begin()
 	n, err := a.ResponseWriter.Write(data)
 	a.Bytes += int64(n)
@@ -28,24 +28,24 @@ func (a *Answer) Write(data []byte) (int, error) {
 }
 
 // ReadFrom preserves the sendfile optimization of the wrapped writer.
-func (a *Answer) ReadFrom(r io.Reader) (int64, error) {
+func (a *Writer) ReadFrom(r io.Reader) (int64, error) {
 	a.begin()
 	n, err := io.Copy(a.ResponseWriter, r)
 	a.Bytes += n
 	return n, err
 }
 
-func (a *Answer) begin() {
+func (a *Writer) begin() {
 	if a.Status == 0 {
 		a.Status = http.StatusOK
 	}
 }
 
 // FlushError sends buffered data to the client.
-func (a *Answer) FlushError() error { return http.NewResponseController(a.ResponseWriter).Flush() }
+func (a *Writer) FlushError() error { return http.NewResponseController(a.ResponseWriter).Flush() }
 
 // Flush implements http.Flusher.
-func (a *Answer) Flush() { _ = a.FlushError() }
+func (a *Writer) Flush() { _ = a.FlushError() }
 
 // Unwrap supports http.ResponseController.
-func (a *Answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (a *Writer) Unwrap() http.ResponseWriter { return a.ResponseWriter }

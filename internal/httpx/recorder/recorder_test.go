@@ -23,7 +23,7 @@ func TestWriter(t *testing.T) {
 		"bytes of an error": {func(w http.ResponseWriter) { http.Error(w, "no", 500) }, 500, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := &Answer{ResponseWriter: httptest.NewRecorder()}
+			a := &Writer{ResponseWriter: httptest.NewRecorder()}
 			if tc.answer(a); a.Status != tc.status || a.Bytes != tc.bytes {
 				t.Errorf("%d with %d bytes, want %d with %d", a.Status, a.Bytes, tc.status, tc.bytes)
 			}
@@ -33,7 +33,7 @@ func TestWriter(t *testing.T) {
 
 func TestFlushesReachTheConnection(t *testing.T) {
 	sent := httptest.NewRecorder()
-	a := &Answer{ResponseWriter: sent}
+	a := &Writer{ResponseWriter: sent}
 	if err := http.NewResponseController(a).Flush(); err != nil || !sent.Flushed {
 		t.Errorf("flushed: %t, %v", sent.Flushed, err)
 	}

@@ -15,7 +15,7 @@ type Watcher interface {
 
 // Report passes template to the first Watcher among w and the writers it wraps. The template
 // becomes a metric label, so it must not come from the client.
-func Serves(w http.ResponseWriter, template string) {
+func Report(w http.ResponseWriter, template string) {
 	for {
 		if watcher, ok := w.(Watcher); ok {
 			watcher.Routed(template)

@@ -19,10 +19,10 @@ func (a around) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 func TestRouteReachesTheWatcher(t *testing.T) {
 	plain := httptest.NewRecorder()
-	Serves(plain, "/pins/{cid}") // no watcher: does nothing
-	Serves(around{plain}, "/pins/{cid}")
+	Report(plain, "/pins/{cid}") // no watcher: does nothing
+	Report(around{plain}, "/pins/{cid}")
 	watcher := &watching{ResponseWriter: plain}
-	Serves(around{around{watcher}}, "/pins/{cid}")
+	Report(around{around{watcher}}, "/pins/{cid}")
 	if watcher.template != "/pins/{cid}" {
 		t.Errorf("the route is %q", watcher.template)
 	}

@@ -93,11 +93,11 @@ func AddressOf(addr multiaddr.Multiaddr) netip.Prefix {
 		return netip.Prefix{}
 	}
 	from, _ := netip.AddrFromSlice(ip)
-	return Near(from)
+	return ClientPrefix(from)
 }
 
 // ClientPrefix returns the range that one client controls: an IPv4 address or an IPv6 /64.
-func Near(addr netip.Addr) netip.Prefix {
+func ClientPrefix(addr netip.Addr) netip.Prefix {
 	addr = addr.Unmap().WithZone("")
 	bits := 32
 	if addr.Is6() {

@@ -69,7 +69,7 @@ func (s *Set) contains(key string) bool {
 }
 
 // IsComplete reports whether the set covers every key of the store.
-func (s *Set) Whole() bool { return s.complete }
+func (s *Set) IsComplete() bool { return s.complete }
 
 // Stale reports whether so many keys were deleted from the store, which now has n, that the set
 // should be refilled.

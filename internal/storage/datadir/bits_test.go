@@ -11,7 +11,7 @@ import (
 
 // Every single-bit change to the identity or cluster file is detected.
 func TestEveryBitOfIdentityAndCluster(t *testing.T) {
-	of, err := Found(t.TempDir())
+	of, err := Bootstrap(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Peer is a data directory with the identity and cluster that it holds.
-type Folder struct {
+type Peer struct {
 	Dir      string
 	Identity Identity
 	Cluster  ClusterInfo
@@ -22,16 +22,16 @@ type Folder struct {
 
 // Bootstrap creates the identity and secret of the first peer of a new cluster. It fails if dir
 // already belongs to a cluster.
-func Found(dir string) (Folder, error) {
+func Bootstrap(dir string) (Peer, error) {
 	if err := mayBootstrap(dir); err != nil {
-		return Folder{}, err
+		return Peer{}, err
 	}
 	identity, err := EnsureIdentity(dir)
 	if err != nil {
-		return Folder{}, err
+		return Peer{}, err
 	}
 	info := NewClusterInfo()
-	return Folder{Dir: dir, Identity: identity, Cluster: info}, info.Save(dir)
+	return Peer{Dir: dir, Identity: identity, Cluster: info}, info.Save(dir)
 }
 
 // EnsureIdentity creates the data directory and its identity if they are missing.
@@ -90,31 +90,31 @@ func CheckComplete(dir string) error {
 }
 
 // Load reads a data directory.
-func Load(dir string) (Folder, error) {
+func Load(dir string) (Peer, error) {
 	if err := CheckComplete(dir); err != nil {
-		return Folder{}, err
+		return Peer{}, err
 	}
 	identity, err := LoadIdentity(dir)
 	if errors.Is(err, os.ErrNotExist) {
-		return Folder{}, api.Errorf(api.CodeNotFound, "%s holds no peer yet; "+
+		return Peer{}, api.Errorf(api.CodeNotFound, "%s holds no peer yet; "+
 			"run 'cluster-service init' to create a cluster, or 'cluster-service join TOKEN' to join one", dir)
 	}
 	if err != nil {
-		return Folder{}, err
+		return Peer{}, err
 	}
 	info, err := LoadClusterInfo(dir)
 	if errors.Is(err, os.ErrNotExist) {
-		return Folder{}, api.Errorf(api.CodeNotFound, "the peer in %s belongs to no cluster yet; "+
+		return Peer{}, api.Errorf(api.CodeNotFound, "the peer in %s belongs to no cluster yet; "+
 			"run 'cluster-service init' to create one, or 'cluster-service join TOKEN' to join one", dir)
 	}
 	if err == nil && info.Settings {
 		path := filepath.Join(dir, ConfigFile)
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-			return Folder{}, api.Errorf(api.CodeInvalid, "the settings file %s is missing: restore it from a backup or write it again; "+
+			return Peer{}, api.Errorf(api.CodeInvalid, "the settings file %s is missing: restore it from a backup or write it again; "+
 				"{} selects the defaults, with a public IPFS node and no API users", path)
 		}
 	}
-	return Folder{Dir: dir, Identity: identity, Cluster: info}, err
+	return Peer{Dir: dir, Identity: identity, Cluster: info}, err
 }
 
 // Removed returns the error for commands on a peer that its cluster has removed.

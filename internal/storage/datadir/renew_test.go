@@ -9,7 +9,7 @@ import (
 // Renew keeps only the blocks, and is idempotent.
 func TestRenew(t *testing.T) {
 	dir := t.TempDir()
-	first, err := Found(dir)
+	first, err := Bootstrap(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -79,7 +79,7 @@ func TestPublicGatewayStaysPublicAndWarns(t *testing.T) {
 	if err := WriteJSON(filepath.Join(upgraded, NodesFile), []string{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Found(created); err != nil {
+	if _, err := Bootstrap(created); err != nil {
 		t.Fatal(err)
 	}
 	for name, dir := range map[string]string{"already upgraded": upgraded, "new": created, "empty": t.TempDir()} {

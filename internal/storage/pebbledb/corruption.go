@@ -22,7 +22,7 @@ var ErrDamaged = errors.New("the database is corrupt")
 // MarkCorrupt wraps a read error in ErrDamaged if it indicates corruption. Besides checksum errors,
 // that includes a missing table, which a truncated manifest can refer to, and ErrDBNotPristine,
 // which Pebble returns when the format marker is lost.
-func Damage(err error) error {
+func MarkCorrupt(err error) error {
 	if isCorruption(err) && !errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -46,7 +46,7 @@ func recheck(fsys vfs.FS, dir string) error {
 		return err
 	}
 	if err := CheckTables(fsys, dir); err != nil {
-		return Damage(err)
+		return MarkCorrupt(err)
 	}
 	return fsys.Remove(mark)
 }
@@ -110,7 +110,7 @@ func readTable(fsys vfs.FS, path string, opts sstable.ReaderOptions, check func(
 // as if it were an older one, silently losing the writes between it and the latest WAL. A record
 // torn by a power failure loses nothing but is indistinguishable, and is also reported. Call
 // CheckManifest before Open, which writes a new manifest.
-func CheckList(fsys vfs.FS, dir string) error {
+func CheckManifest(fsys vfs.FS, dir string) error {
 	at, err := pebble.Peek(dir, fsys)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !at.Exists {
 		return nil
@@ -120,7 +120,7 @@ func CheckList(fsys vfs.FS, dir string) error {
 	}
 	f, err := fsys.Open(at.ManifestFilename)
 	if err != nil {
-		return Damage(fmt.Errorf("read database manifest: %w", err))
+		return MarkCorrupt(fmt.Errorf("read database manifest: %w", err))
 	}
 	err = readRecords(f)
 	if record.IsInvalidRecord(err) {

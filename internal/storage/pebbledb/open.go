@@ -48,7 +48,7 @@ func Open(dir string, c Config) (*pebble.DB, *fencefs.Fence, error) {
 		if err = errors.Join(fence.Err(), err); fence.Err() == nil {
 			err = errors.Join(err, checkFooters(c.FS, dir, err))
 		}
-		return nil, nil, fencefs.NoSpace(dir, Damage(fmt.Errorf("open %s database %s: %w", c.Name, dir, err)))
+		return nil, nil, fencefs.NoSpace(dir, MarkCorrupt(fmt.Errorf("open %s database %s: %w", c.Name, dir, err)))
 	}
 	if err := fence.Err(); err != nil {
 		return nil, nil, errors.Join(err, db.Close())

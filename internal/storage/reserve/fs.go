@@ -18,11 +18,11 @@ func (r *Reserve) On(fs vfs.FS) vfs.FS {
 	if r == nil {
 		return fs
 	}
-	return FS{FS: fs, release: r.Give}
+	return FS{FS: fs, release: r.Release}
 }
 
 // RetryIfFull calls write. If the disk is full and release is not nil, it calls release and retries once.
-func Again(release func(), write func() error) error {
+func RetryIfFull(release func(), write func() error) error {
 	err := write()
 	if Full(err) && release != nil {
 		release()
@@ -32,7 +32,7 @@ func Again(release func(), write func() error) error {
 }
 
 func (f FS) open(open func() (vfs.File, error)) (file vfs.File, err error) {
-	if err = Again(f.release, func() error { file, err = open(); return err }); err != nil {
+	if err = RetryIfFull(f.release, func() error { file, err = open(); return err }); err != nil {
 		return nil, err
 	}
 	return retryFile{file, f.release}, nil
@@ -55,17 +55,17 @@ func (f FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.
 
 // Link implements vfs.FS.
 func (f FS) Link(from, to string) error {
-	return Again(f.release, func() error { return f.FS.Link(from, to) })
+	return RetryIfFull(f.release, func() error { return f.FS.Link(from, to) })
 }
 
 // Rename implements vfs.FS.
 func (f FS) Rename(from, to string) error {
-	return Again(f.release, func() error { return f.FS.Rename(from, to) })
+	return RetryIfFull(f.release, func() error { return f.FS.Rename(from, to) })
 }
 
 // MkdirAll implements vfs.FS.
 func (f FS) MkdirAll(dir string, perm os.FileMode) error {
-	return Again(f.release, func() error { return f.FS.MkdirAll(dir, perm) })
+	return RetryIfFull(f.release, func() error { return f.FS.MkdirAll(dir, perm) })
 }
 
 // Unwrap returns the underlying file system.
@@ -77,7 +77,7 @@ type retryFile struct {
 }
 
 func (f retryFile) Write(data []byte) (done int, err error) {
-	err = Again(f.release, func() error {
+	err = RetryIfFull(f.release, func() error {
 		n, err := f.File.Write(data[done:])
 		done += n
 		return err
@@ -86,7 +86,7 @@ func (f retryFile) Write(data []byte) (done int, err error) {
 }
 
 func (f retryFile) WriteAt(data []byte, at int64) (done int, err error) {
-	err = Again(f.release, func() error {
+	err = RetryIfFull(f.release, func() error {
 		n, err := f.File.WriteAt(data[done:], at+int64(done))
 		done += n
 		return err
@@ -95,5 +95,5 @@ func (f retryFile) WriteAt(data []byte, at int64) (done int, err error) {
 }
 
 func (f retryFile) Preallocate(offset, length int64) error {
-	return Again(f.release, func() error { return f.File.Preallocate(offset, length) })
+	return RetryIfFull(f.release, func() error { return f.File.Preallocate(offset, length) })
 }

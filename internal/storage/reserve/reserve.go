@@ -33,22 +33,22 @@ const (
 
 // MinFree is the space that a peer's databases may need at any moment. Pebble and the Raft log
 // preallocate their next log files: 18, 9, 9 and 64 MiB.
-const Least = 160 << 20
+const MinFree = 160 << 20
 
 // Headroom returns the free space at which a disk of size total stops accepting blocks.
-func NotForBlocks(total uint64) uint64 { return min(max(total/100, Least), 2<<30) }
+func Headroom(total uint64) uint64 { return min(max(total/100, MinFree), 2<<30) }
 
 // RequiredFree returns the free space that a peer needs, on a disk of size total, to create its
 // reserve and accept blocks.
-func Before(total, reserve uint64) uint64 {
-	return NotForBlocks(total) + min(reserve, total/diskFraction)
+func RequiredFree(total, reserve uint64) uint64 {
+	return Headroom(total) + min(reserve, total/diskFraction)
 }
 
 // createMargin returns the space that must remain free after the reserve is created. It is below
 // Headroom, or a disk full of blocks would never get a reserve. It is above the 3/4 of Headroom
 // down to which the IPFS node may write for repair and GC, or a peer with a full disk could not
 // free anything.
-func createMargin(total uint64) uint64 { return NotForBlocks(total) / 8 * 7 }
+func createMargin(total uint64) uint64 { return Headroom(total) / 8 * 7 }
 
 // Reserve is a preallocated, empty file. It is deleted when the disk is full and recreated when
 // there is space again. A nil Reserve does nothing.
@@ -72,11 +72,11 @@ func New(path string, size uint64, logger *slog.Logger) *Reserve {
 	if size == 0 {
 		return nil
 	}
-	return &Reserve{path: path, size: size, logger: logger, diskSpace: Room}
+	return &Reserve{path: path, size: size, logger: logger, diskSpace: DiskSpace}
 }
 
 // Existing returns the reserve that a stopped peer left at path, or nil if there is none.
-func Left(path string, logger *slog.Logger) *Reserve { return New(path, allocated(path), logger) }
+func Existing(path string, logger *slog.Logger) *Reserve { return New(path, allocated(path), logger) }
 
 // Drop removes the reserve file at path, if it exists.
 func Drop(path string) error {
@@ -90,7 +90,7 @@ func Drop(path string) error {
 func Full(err error) bool { return vfs.IsNoSpaceError(err) || errors.Is(err, syscall.EDQUOT) }
 
 // DiskSpace returns the bytes available to this user and the total size of the file system at path.
-func Room(path string) (free, total uint64, err error) {
+func DiskSpace(path string) (free, total uint64, err error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(path, &st); err != nil {
 		return 0, 0, fmt.Errorf("get free space of %s: %w", path, err)
@@ -109,7 +109,7 @@ func sizes(st *syscall.Statfs_t) (free, total uint64) {
 const minFreeInodes = 64
 
 // OutOfInodes reports whether the file system at path has almost no free inodes.
-func NoFiles(path string) bool {
+func OutOfInodes(path string) bool {
 	var st syscall.Statfs_t
 	return syscall.Statfs(path, &st) == nil && st.Files > 0 && st.Ffree < minFreeInodes // some file systems report no inodes
 }
@@ -125,7 +125,7 @@ func InMemory(dir string) bool {
 // be full at the next start.
 func (r *Reserve) Run(ctx context.Context) error {
 	for {
-		r.Look()
+		r.Check()
 		if !backoff.Sleep(ctx, interval) {
 			return nil
 		}
@@ -134,7 +134,7 @@ func (r *Reserve) Run(ctx context.Context) error {
 
 // Check creates the reserve if there is space for it, or releases it if the disk is full. Call it
 // at startup before anything is written.
-func (r *Reserve) Look() {
+func (r *Reserve) Check() {
 	if r == nil {
 		return
 	}
@@ -143,7 +143,7 @@ func (r *Reserve) Look() {
 		return // the users of the disk report the error
 	}
 	if free < lowSpace {
-		r.Give()
+		r.Release()
 		return
 	}
 	r.mu.Lock()
@@ -242,7 +242,7 @@ func (r *Reserve) Held() uint64 {
 }
 
 // Release frees the reserve after a critical write found the disk full. The caller then retries the write.
-func (r *Reserve) Give() {
+func (r *Reserve) Release() {
 	if r == nil {
 		return
 	}

@@ -22,7 +22,7 @@ func onFakeDisk(t *testing.T, size, total uint64) (*Reserve, *uint64) {
 	r := New(filepath.Join(t.TempDir(), "reserve"), size, slog.New(slog.DiscardHandler))
 	free := total
 	r.diskSpace = func(string) (uint64, uint64, error) { return free - min(free, r.Held()), total, nil }
-	r.Look()
+	r.Check()
 	if r.unsupported {
 		t.Skip("this file system sets no space aside")
 	}
@@ -50,17 +50,17 @@ func TestReserve(t *testing.T) {
 		t.Errorf("who copies the folder copies %v, %v", info.Size(), err)
 	}
 	*free = 4*mib + lowSpace - 1
-	r.Look()
+	r.Check()
 	holds("on a full disk", 0, true)
 	*free = 4*mib + createMargin(1<<30) - 1
-	r.Look()
+	r.Check()
 	holds("with a bit of space", 0, true)
 	*free = 4*mib + createMargin(1<<30)
-	r.Look()
+	r.Check()
 	holds("with space", 4*mib, false)
 	*free = 4 * mib
-	r.Give()
-	r.Give()
+	r.Release()
+	r.Release()
 	holds("after a write that failed", 0, true)
 }
 
@@ -78,14 +78,14 @@ func TestDiskFullOfBlocks(t *testing.T) {
 	const size, total = 64 << 20, 16 << 30
 	r, free := onFakeDisk(t, size, total)
 	*free = 0
-	r.Give()
-	*free = NotForBlocks(total)
-	r.Look()
+	r.Release()
+	*free = Headroom(total)
+	r.Check()
 	if got := r.Held(); got != 0 {
 		t.Errorf("it takes %d bytes of the %d that stay free of blocks", got, *free)
 	}
 	*free += r.Missing(filepath.Dir(r.path))
-	r.Look()
+	r.Check()
 	if got := r.Held(); got < size {
 		t.Errorf("it has %d bytes, want %d", got, size)
 	}
@@ -97,25 +97,25 @@ func TestSmallerReserve(t *testing.T) {
 	const mib = 1 << 20
 	r, free := onFakeDisk(t, 16*mib, 1<<30)
 	r.size = 4 * mib
-	r.Look()
+	r.Check()
 	if got := r.Held(); got < 4*mib || got > 5*mib {
 		t.Errorf("it has %d bytes, want 4 MiB", got)
 	}
-	left := Left(r.path, r.logger)
+	left := Existing(r.path, r.logger)
 	left.diskSpace = r.diskSpace
-	left.Look()
+	left.Check()
 	if got := left.Held(); got < 4*mib || got > 5*mib {
 		t.Errorf("of a disk with room %d bytes are left, want 4 MiB", got)
 	}
 	*free = 0
-	if left.Look(); left.Held() != 0 {
+	if left.Check(); left.Held() != 0 {
 		t.Errorf("of a full disk %d bytes are held", left.Held())
 	}
-	if none := Left(r.path, r.logger); none != nil {
+	if none := Existing(r.path, r.logger); none != nil {
 		t.Errorf("without a file there is %+v", none)
 	}
 	*free = 1 << 30
-	r.Look()
+	r.Check()
 	for range 2 {
 		if err := Drop(r.path); err != nil || r.Held() != 0 {
 			t.Errorf("%d bytes stay: %v", r.Held(), err)
@@ -128,7 +128,7 @@ func TestSmallerOnAFullDisk(t *testing.T) {
 	const mib = 1 << 20
 	r, free := onFakeDisk(t, 16*mib, 1<<30)
 	r.size, *free = 4*mib, 16*mib+lowSpace
-	r.Look()
+	r.Check()
 	if got := r.Held(); got < 4*mib || got > 5*mib {
 		t.Errorf("it has %d bytes, want 4 MiB", got)
 	}
@@ -148,7 +148,7 @@ func TestLargerThanTheQuota(t *testing.T) {
 		return 1 << 29, 1 << 30, nil
 	}
 	for range 2 {
-		if r.Look(); r.Held() < 4*mib || r.Held() > 5*mib {
+		if r.Check(); r.Held() < 4*mib || r.Held() > 5*mib {
 			t.Errorf("it has %d bytes, want the 4 MiB that it had", r.Held())
 		}
 	}
@@ -162,24 +162,24 @@ func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := onFakeDisk(t, 4<<20, 1<<30)
 		for _, pause := range []time.Duration{minBackoff, 2 * minBackoff} {
-			r.Give() // a write has failed
-			r.Give() // and another one
+			r.Release() // a write has failed
+			r.Release() // and another one
 			if alerts := r.Conditions(); len(alerts) != 1 || !strings.Contains(alerts[0].Message, "quota") {
 				t.Errorf("it tells %+v", alerts)
 			}
 			time.Sleep(pause - 1)
-			if r.Look(); r.Held() != 0 {
+			if r.Check(); r.Held() != 0 {
 				t.Errorf("it is made again before %s have passed", pause)
 			}
 			time.Sleep(time.Nanosecond)
-			if r.Look(); r.Held() == 0 || len(r.Conditions()) != 0 {
+			if r.Check(); r.Held() == 0 || len(r.Conditions()) != 0 {
 				t.Errorf("after %s it has %d bytes and tells %+v", pause, r.Held(), r.Conditions())
 			}
 		}
 		time.Sleep(maxBackoff + 2*minBackoff)
-		r.Give()
+		r.Release()
 		time.Sleep(minBackoff)
-		if r.Look(); r.Held() == 0 {
+		if r.Check(); r.Held() == 0 {
 			t.Error("what was long ago counts")
 		}
 	})
@@ -191,15 +191,15 @@ func TestMakeFails(t *testing.T) {
 		r, _ := onFakeDisk(t, 4<<20, 1<<30)
 		dir := filepath.Dir(r.path)
 		r.path = filepath.Join(dir, "none", "reserve")
-		r.Look()
+		r.Check()
 		if err := os.Mkdir(filepath.Join(dir, "none"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if r.Look(); r.Held() != 0 {
+		if r.Check(); r.Held() != 0 {
 			t.Error("it is tried again at once")
 		}
 		time.Sleep(minBackoff)
-		if r.Look(); r.Held() == 0 {
+		if r.Check(); r.Held() == 0 {
 			t.Error("it is not tried again")
 		}
 	})
@@ -215,7 +215,7 @@ func TestReplicas(t *testing.T) {
 	if err := errors.Join(file.Preallocate(0, 8<<20), file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if r.Look(); r.Held() < 8<<20 {
+	if r.Check(); r.Held() < 8<<20 {
 		t.Errorf("it was made again, with %d bytes", r.Held())
 	}
 }

@@ -29,7 +29,7 @@ func (w *world) Join() *Peer {
 // admit joins p through the first member that accepts it.
 func (w *world) admit(p *Peer) error {
 	w.t.Helper()
-	var answer join.TokenAnswer
+	var answer join.IssuedToken
 	w.until("a join token", func() error {
 		for _, member := range w.members() {
 			if member != p {

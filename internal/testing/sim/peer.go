@@ -118,7 +118,7 @@ func (p *Peer) start() error {
 		p.startFaults = nil
 	}
 	var err error
-	proc.daemon, err = daemon.New(daemon.Options{Folder: datadir.Folder{Dir: dir, Identity: p.Identity, Cluster: p.info}, Config: p.config,
+	proc.daemon, err = daemon.New(daemon.Options{Peer: datadir.Peer{Dir: dir, Identity: p.Identity, Cluster: p.info}, Config: p.config,
 		Version: api.Version{Version: "sim"}, Logger: p.world.logger.With("peer", p.Name), Seams: p.seams(proc, fs)})
 	if err != nil {
 		return err
@@ -146,13 +146,13 @@ func (p *Peer) start() error {
 func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 	return daemon.Seams{
 		FS:             fs,
-		Pace:           p.world.options.TuneConsensus,
-		TrackerPace:    p.world.options.TuneTracker,
+		TuneRaft:       p.world.options.TuneConsensus,
+		TuneTracker:    p.world.options.TuneTracker,
 		CommandVersion: p.commandVersion,
-		Agreement: func(allowed func(peer.ID) bool) (daemon.Agreement, error) {
+		Raft: func(allowed func(peer.ID) bool) (daemon.RaftBackend, error) {
 			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))
-			return daemon.Agreement{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()},
+			return daemon.RaftBackend{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()},
 				Close: func() error { return nil }}, err
 		},
 		RPC: func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {

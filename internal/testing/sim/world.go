@@ -214,7 +214,7 @@ func (w *world) WaitAllUp() {
 	}
 	for _, p := range w.Peers() {
 		if p.up() {
-			w.must(withTimeout(5*time.Minute, func(ctx context.Context) error { return p.proc.Load().daemon.WaitWhole(ctx, ids) }))
+			w.must(withTimeout(5*time.Minute, func(ctx context.Context) error { return p.proc.Load().daemon.WaitMembers(ctx, ids) }))
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // PeerHeadroom is the headroom for one peer. A peer's live heap is about 40 MB, or 130 MB with ten
 // million pins, much of it in pointer-free filters.
-const Peer = 64 << 20
+const PeerHeadroom = 64 << 20
 
 const (
 	// defaultPercent is Go's default GOGC.
@@ -25,7 +25,7 @@ const (
 // limit set with debug.SetMemoryLimit still applies.
 //
 // Call it once, from main. stop restores the default.
-func Room(bytes uint64) (stop func()) {
+func Start(bytes uint64) (stop func()) {
 	r := &tuner{bytes: bytes}
 	r.watch()
 	return r.stop

@@ -56,7 +56,7 @@ func (f diskFullFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 		return nil, err
 	}
 	buffer := tableBufferSize
-	if usage, err := f.GetDiskUsage(f.PathDir(name)); err == nil && usage.AvailBytes < reserve.Least {
+	if usage, err := f.GetDiskUsage(f.PathDir(name)); err == nil && usage.AvailBytes < reserve.MinFree {
 		buffer = 1 // unbuffered: Pebble cannot recover if the final flush of a table fails
 	}
 	return tableFile{file, f, bufio.NewWriterSize(file, buffer), new(atomic.Bool)}, nil

@@ -188,7 +188,7 @@ func checkManifest(fs vfs.FS, path string) (bool, error) {
 	if _, err := fs.Stat(mark); err == nil {
 		return true, nil
 	}
-	err := pebbledb.CheckList(fs, path)
+	err := pebbledb.CheckManifest(fs, path)
 	if errors.Is(err, pebbledb.ErrDamaged) {
 		return true, atomicfile.Replace(fs, mark, nil)
 	}

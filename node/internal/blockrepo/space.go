@@ -72,8 +72,8 @@ type Space struct {
 // aside, if not nil, returns further free bytes reserved for other uses. No write is refused until
 // Enforce is called.
 func NewSpace(dir string, max, keepFree uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
-	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.Room, max: max, reserve: keepFree, aside: aside, usage: usage,
-		outOfInodes: reserve.NoFiles}
+	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.DiskSpace, max: max, reserve: keepFree, aside: aside, usage: usage,
+		outOfInodes: reserve.OutOfInodes}
 }
 
 // measure queries the disks and the repository's size. The caller holds mu.
@@ -120,7 +120,7 @@ func (s *Space) measureDisk(dir string) (diskSpace, error) {
 	}
 	keepFree := s.reserve
 	if keepFree == 0 {
-		keepFree = reserve.NotForBlocks(total)
+		keepFree = reserve.Headroom(total)
 	}
 	out := diskSpace{free: free, floor: keepFree - keepFree/repairShare}
 	if s.aside != nil {

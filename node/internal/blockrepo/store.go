@@ -140,7 +140,7 @@ func (s *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
 	}
 	var head []byte
 	size, err := s.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
-	return err == nil && dag.DataAlone(head, size) && s.corrupt.Check(block) == nil
+	return err == nil && dag.IsDataOnly(head, size) && s.corrupt.Check(block) == nil
 }
 
 // GetSize implements ds.Datastore. It does not verify blocks.
@@ -193,7 +193,7 @@ func isEmptyBlock(block ds.Key) bool {
 		return key == emptySHA256Key
 	}
 	c, ok := pack.CidOf(block)
-	return ok && dag.Nothing(c)
+	return ok && dag.IsEmpty(c)
 }
 
 // readBlock calls read and records corruption. It retries once first, because the disk error may be

@@ -95,7 +95,7 @@ type requestKey struct{}
 func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request) {
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
-	response, req := &recorder.Answer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
+	response, req := &recorder.Writer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
 	h.ServeHTTP(&errorWriter{ResponseWriter: response, req: req}, r.WithContext(context.WithValue(ctx, requestKey{}, req)))
 	if (ctx.Err() != nil || req.missing() != nil) && !isComplete(r, response) {
 		panic(http.ErrAbortHandler)
@@ -104,7 +104,7 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 
 // isComplete reports whether the response is certainly complete, in which case it did not need the
 // missing block.
-func isComplete(r *http.Request, response *recorder.Answer) bool {
+func isComplete(r *http.Request, response *recorder.Writer) bool {
 	return response.Status >= http.StatusMultipleChoices || response.Status != 0 && r.Method == http.MethodHead ||
 		response.Header().Get("Content-Length") == strconv.FormatInt(response.Bytes, 10)
 }

@@ -19,7 +19,7 @@ func Root(to cid.Cid) (cid.Cid, error) {
 }
 
 // Directory returns a UnixFS directory with a single entry of the given cumulative size.
-func Folder(name string, to cid.Cid, size uint64) (cid.Cid, error) {
+func Directory(name string, to cid.Cid, size uint64) (cid.Cid, error) {
 	return root(merkledag.NodeWithData(unixfs.FolderPBData()), &ipld.Link{Name: name, Cid: to, Size: size})
 }
 

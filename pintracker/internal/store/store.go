@@ -104,7 +104,7 @@ func Open(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store,
 }
 
 func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store, error) {
-	if err := pebbledb.CheckList(fs, dir); err != nil {
+	if err := pebbledb.CheckManifest(fs, dir); err != nil {
 		return nil, err
 	}
 	// Pebble charges its memtables, usually two, to the cache.
@@ -118,7 +118,7 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	}
 	s := &Store{db: db, disk: disk, bursts: bursts}
 	if err := errors.Join(s.load(), disk.Err()); err != nil {
-		return nil, errors.Join(pebbledb.Damage(err), db.Close())
+		return nil, errors.Join(pebbledb.MarkCorrupt(err), db.Close())
 	}
 	return s, nil
 }

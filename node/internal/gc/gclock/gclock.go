@@ -15,7 +15,7 @@ import (
 //
 // Writers use Lease for long work and BeginWrite for a single write. While a lease is held, a
 // single write overtakes a waiting GC, because it may belong to that lease.
-type Gate struct {
+type Lock struct {
 	mu           sync.Mutex
 	changed      chan struct{} // closed and replaced to wake waiters
 	leases       map[uint64]lease
@@ -33,18 +33,18 @@ type lease struct {
 }
 
 // New returns an unlocked Lock.
-func New() *Gate {
-	return &Gate{changed: make(chan struct{}), leases: map[uint64]lease{}}
+func New() *Lock {
+	return &Lock{changed: make(chan struct{}), leases: map[uint64]lease{}}
 }
 
-func (g *Gate) signal() {
+func (g *Lock) signal() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }
 
 // wait blocks until ok, which is called with mu held, returns true. It returns nil with mu held, or
 // the context's error without it.
-func (g *Gate) wait(ctx context.Context, ok func() bool) error {
+func (g *Lock) wait(ctx context.Context, ok func() bool) error {
 	g.mu.Lock()
 	for !ok() {
 		changed := g.changed
@@ -61,7 +61,7 @@ func (g *Gate) wait(ctx context.Context, ok func() bool) error {
 
 // Lease holds off GC until linger after release is called. what names the work in errors. release
 // is idempotent.
-func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (release func(), err error) {
+func (g *Lock) Lease(ctx context.Context, what string, linger time.Duration) (release func(), err error) {
 	if err := g.wait(ctx, func() bool { return !g.held && !g.waiting }); err != nil {
 		return nil, fmt.Errorf("wait for garbage collection: %w", err)
 	}
@@ -86,7 +86,7 @@ func (g *Gate) Lease(ctx context.Context, what string, linger time.Duration) (re
 }
 
 // BeginWrite holds off GC for one short write.
-func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
+func (g *Lock) BeginWrite(ctx context.Context) (release func(), err error) {
 	if err := g.wait(ctx, func() bool { return !g.held && (!g.waiting || g.activeLeases > 0) }); err != nil {
 		return nil, fmt.Errorf("wait for garbage collection: %w", err)
 	}
@@ -104,7 +104,7 @@ func (g *Gate) Touch(ctx context.Context) (release func(), err error) {
 
 // expire drops the released leases whose linger time is over, and returns the next expiry, or zero
 // if there is none.
-func (g *Gate) expire(now time.Time) (next time.Time) {
+func (g *Lock) expire(now time.Time) (next time.Time) {
 	for id, l := range g.leases {
 		switch {
 		case l.expires.IsZero(): // still active
@@ -123,7 +123,7 @@ func (g *Gate) expire(now time.Time) (next time.Time) {
 //
 // For the first half of limit, it waits for lingering leases without blocking anyone. After that it
 // blocks new leases until they expire, for at most four times attemptTimeout.
-func (g *Gate) Exclude(ctx context.Context, attemptTimeout, limit time.Duration) (release func(), err error) {
+func (g *Lock) Exclude(ctx context.Context, attemptTimeout, limit time.Duration) (release func(), err error) {
 	deadline := time.Now().Add(limit)
 	for {
 		late := time.Until(deadline) <= limit/2
@@ -157,7 +157,7 @@ func (g *Gate) Exclude(ctx context.Context, attemptTimeout, limit time.Duration)
 
 // awaitLingering waits for lingering leases to expire without blocking writers, at most until the given
 // time.
-func (g *Gate) awaitLingering(ctx context.Context, until time.Time) error {
+func (g *Lock) awaitLingering(ctx context.Context, until time.Time) error {
 	for {
 		g.mu.Lock()
 		next := g.expire(time.Now())
@@ -173,7 +173,7 @@ func (g *Gate) awaitLingering(ctx context.Context, until time.Time) error {
 
 // tryExclude takes the lock once no writer is active. If leases still linger it gives up, unless
 // outlast waits for them; new leases are blocked meanwhile.
-func (g *Gate) tryExclude(ctx context.Context, outlast func(time.Duration) bool) (entered, lingering bool) {
+func (g *Lock) tryExclude(ctx context.Context, outlast func(time.Duration) bool) (entered, lingering bool) {
 	// Only one GC run may wait for or hold the lock.
 	if g.wait(ctx, func() bool { return !g.held && !g.waiting }) != nil {
 		return false, false
@@ -205,14 +205,14 @@ func (g *Gate) tryExclude(ctx context.Context, outlast func(time.Duration) bool)
 	return entered, lingering
 }
 
-func (g *Gate) unlock() {
+func (g *Lock) unlock() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held = false
 	g.signal()
 }
 
-func (g *Gate) busyError() error {
+func (g *Lock) busyError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var oldest lease

@@ -20,7 +20,7 @@ const (
 	limit    = time.Minute
 )
 
-func hold(t *testing.T, g *Gate, what string, linger time.Duration) func() {
+func hold(t *testing.T, g *Lock, what string, linger time.Duration) func() {
 	t.Helper()
 	release, err := g.Lease(t.Context(), what, linger)
 	if err != nil {
@@ -29,9 +29,9 @@ func hold(t *testing.T, g *Gate, what string, linger time.Duration) func() {
 	return release
 }
 
-func beginWrite(t *testing.T, g *Gate) func() {
+func beginWrite(t *testing.T, g *Lock) func() {
 	t.Helper()
-	release, err := g.Touch(t.Context())
+	release, err := g.BeginWrite(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func beginWrite(t *testing.T, g *Gate) func() {
 }
 
 // exclude starts Exclude. The channel receives its release function, or is closed on error.
-func exclude(t *testing.T, g *Gate) (<-chan func(), *error) {
+func exclude(t *testing.T, g *Lock) (<-chan func(), *error) {
 	in, failed := make(chan func(), 1), new(error)
 	go func() {
 		defer close(in)
@@ -69,7 +69,7 @@ func TestCollectorWaitsForLease(t *testing.T) {
 		release()
 		out := <-in
 		// All writers wait while GC holds the lock.
-		for _, enter := range []func(context.Context) (func(), error){g.Touch, func(ctx context.Context) (func(), error) { return g.Lease(ctx, "add", 0) }} {
+		for _, enter := range []func(context.Context) (func(), error){g.BeginWrite, func(ctx context.Context) (func(), error) { return g.Lease(ctx, "add", 0) }} {
 			short, cancel := context.WithTimeout(ctx, time.Second)
 			if _, err := enter(short); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("entered during a collection: %v", err)
@@ -169,7 +169,7 @@ func TestWritesDoNotStarveCollector(t *testing.T) {
 		for range 8 { // some write is always in progress
 			writers.Go(func() {
 				for ctx.Err() == nil {
-					if release, err := g.Touch(ctx); err == nil {
+					if release, err := g.BeginWrite(ctx); err == nil {
 						_ = Sleep(ctx, 100*time.Millisecond)
 						release()
 					}

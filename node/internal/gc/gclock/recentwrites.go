@@ -90,7 +90,7 @@ func (w *RecentWrites) Add(hashes ...string) {
 	if w.older.adds+w.newer.adds == 0 {
 		return
 	}
-	if !w.newer.blocks.Whole() {
+	if !w.newer.blocks.IsComplete() {
 		w.newer.blocks.Begin(0)
 		w.newer.blocks.Complete()
 	}
@@ -104,7 +104,7 @@ func (w *RecentWrites) Has(hash string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range []*generation{w.older, w.newer} {
-		if p.blocks.Whole() && p.blocks.May(hash) {
+		if p.blocks.IsComplete() && p.blocks.May(hash) {
 			return true
 		}
 	}

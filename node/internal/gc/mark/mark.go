@@ -51,10 +51,10 @@ type Set struct {
 	mu      sync.Mutex
 	cond    *sync.Cond
 	stack   []step
-	marked  bloom.Set // by multihash
-	seen    dag.Set   // visited roots and blocks that may have links
-	limited dag.Reach // visited to a limited depth
-	missing []step    // missing blocks of incomplete DAGs, which may arrive later
+	marked  bloom.Set    // by multihash
+	seen    dag.Set      // visited roots and blocks that may have links
+	limited dag.LevelSet // visited to a limited depth
+	missing []step       // missing blocks of incomplete DAGs, which may arrive later
 	busy    int
 	closed  bool // no more roots will be added
 	err     error
@@ -137,7 +137,7 @@ func (m *Set) push(s step) {
 
 // visited reports whether r.Cid was visited to at least r's depth.
 func (m *Set) visited(r Root) bool {
-	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.limited.Asked(r.Cid) >= r.Levels || m.base != nil && m.base.visited(r)
+	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.limited.Requested(r.Cid) >= r.Levels || m.base != nil && m.base.visited(r)
 }
 
 func (m *Set) fail(err error) {
@@ -203,7 +203,7 @@ func (m *Set) follow(ctx context.Context, s step) ([]cid.Cid, error) {
 	if s.Levels == dag.AllLevels {
 		m.seen.Visit(s.Cid)
 	} else if first {
-		first = m.limited.Ask(s.Cid, s.Levels)
+		first = m.limited.Request(s.Cid, s.Levels)
 	}
 	m.mu.Unlock()
 	if leaf || !first {
