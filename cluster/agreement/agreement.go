@@ -112,6 +112,15 @@ func (c *Agreement) Certain(ctx context.Context, refusal error) error {
 	return refusal
 }
 
+// FailureLevel returns the log level for a failed background proposal. A shutdown or a change of
+// leader is routine, and the next leader repeats the work; any other failure is logged at level.
+func FailureLevel(ctx context.Context, err error, level slog.Level) slog.Level {
+	if code := api.CodeOf(err); ctx.Err() != nil || code == api.CodeNoLeader || code == api.CodeUnavailable || code == api.CodeUnknownOutcome {
+		return slog.LevelDebug
+	}
+	return level
+}
+
 // NewRequestID returns a random request ID.
 func NewRequestID() string {
 	var b [16]byte

@@ -2,6 +2,7 @@ package agreement
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -73,7 +74,7 @@ func (c *Agreement) RaiseVersion(ctx context.Context) {
 		return
 	}
 	if _, err := c.Propose(ctx, state.RaiseVersionCommand{Version: version}); err != nil {
-		c.deps.Logger.Warn("cannot raise the command version", "version", version, "err", err)
+		c.deps.Logger.Log(ctx, FailureLevel(ctx, err, slog.LevelWarn), "cannot raise the command version", "version", version, "err", err)
 		return
 	}
 	c.deps.Logger.Info("raised the command version: all peers support it", "version", version)

@@ -148,7 +148,7 @@ const (
 func (c *Duties) Lead(ctx context.Context) {
 	c.deps.Logger.Info("this peer is now the leader")
 	if err := c.deps.Seats.Found(ctx); err != nil {
-		c.deps.Logger.Error("cannot record the new cluster in the log", "err", err)
+		c.deps.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelError), "cannot record the new cluster in the log", "err", err)
 	}
 	elected := time.Now()
 	c.deps.Seats.Begin()

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -29,7 +30,8 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 		step, done = c.deps.Raft.AddVoter, "promoted learner to voter"
 	}
 	if err := step(ctx, change.ID); err != nil {
-		c.deps.Logger.Warn("cannot change the set of voters", "peer", change.ID, "voter", change.Voter, "why", change.Why, "err", err)
+		c.deps.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot change the set of voters",
+			"peer", change.ID, "voter", change.Voter, "why", change.Why, "err", err)
 		return
 	}
 	c.deps.Logger.Info(done, "peer", change.ID, "name", c.deps.Peers.NameOf(change.ID), "why", change.Why)
