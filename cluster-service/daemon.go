@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
 const daemonName = "daemon"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/dev"
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
 func devCommand(p program) *cli.Command {

@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 )
 
 func initCommand(p program) *cli.Command {

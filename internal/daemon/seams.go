@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"

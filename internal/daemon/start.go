@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
 	"github.com/holdfast-ipfs/holdfast/internal/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
-	"github.com/holdfast-ipfs/holdfast/internal/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
 // Settings holds the settings in use by a running peer.

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
 // A reload applies what it can. Invalid settings change nothing and raise an alert until they are fixed.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
 // report collects the context that is printed when a scenario fails.
