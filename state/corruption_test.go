@@ -41,7 +41,7 @@ func corruptPinset(t *testing.T) (*faultfs.FS, string) {
 		}
 		// Pebble reads a table's statistics soon after opening it. Retry if the fault hit them instead of a pin.
 		if err != nil || hits != 1 || try == 10 {
-			t.Fatalf("the hash of a damaged pinset: %v, %d reads were wrong", err, hits)
+			t.Fatalf("the hash of a corrupt pinset: %v, %d reads were wrong", err, hits)
 		}
 		fs.Heal()
 		if err := p.Close(); err != nil {
@@ -49,7 +49,7 @@ func corruptPinset(t *testing.T) (*faultfs.FS, string) {
 		}
 	}
 	if _, err := p.Apply(1000, nil); err == nil {
-		t.Error("a damaged pinset applies entries")
+		t.Error("a corrupt pinset applies entries")
 	}
 	if err := p.Close(); err != nil {
 		t.Error(err)
@@ -99,7 +99,7 @@ func TestCorruptPinset(t *testing.T) {
 		if n == 0 {
 			fs.Set(faultfs.Plan{Lasting: true, Match: func(path string) bool { return strings.HasSuffix(path, ".sst") }})
 			if err := p.Restore("checkpoint"); err == nil {
-				t.Error("a damaged checkpoint was restored")
+				t.Error("a corrupt checkpoint was restored")
 			}
 			fs.Heal()
 			if err := p.Restore("checkpoint"); err != nil {
@@ -134,7 +134,7 @@ func TestTransientCorruption(t *testing.T) {
 		}
 	}
 	if names, err := fs.List("pinset"); err != nil || strings.Contains(strings.Join(names, " "), "DAMAGED") {
-		t.Errorf("it is still called damaged: %v, %v", names, err)
+		t.Errorf("it is still marked corrupt: %v, %v", names, err)
 	}
 }
 
@@ -233,7 +233,7 @@ func TestPinsetLosesFiles(t *testing.T) {
 						return
 					}
 					if n > 2 {
-						t.Fatalf("start %d met the same damage again: %v", n, err)
+						t.Fatalf("start %d met the same corruption again: %v", n, err)
 					}
 				}
 			})
@@ -287,7 +287,7 @@ func TestCorruptionAnywhere(t *testing.T) {
 		}
 	}
 	if found == 0 {
-		t.Error("no damage was noticed")
+		t.Error("no corruption was detected")
 	}
 }
 
@@ -350,6 +350,6 @@ func TestTruncatedManifest(t *testing.T) {
 		}
 	}
 	if damaged == 0 {
-		t.Error("no list was damaged")
+		t.Error("no truncated manifest was detected")
 	}
 }

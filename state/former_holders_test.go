@@ -43,7 +43,7 @@ func TestFormer(t *testing.T) {
 	index++
 	give(1, 2, 3)
 	if former := p.Former(testCid(1)); len(former) != 0 {
-		t.Errorf("nobody has left: %+v", former)
+		t.Errorf("unexpected former holders: %+v", former)
 	}
 	give(2, 3)
 	want := []api.FormerHolder{{Peer: testPeer(1), Until: epoch.Add(time.Duration(revision) * time.Minute).UTC(), Reason: api.RepairDrain}}

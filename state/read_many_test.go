@@ -133,7 +133,7 @@ func TestFeedShowsOnlyReadableChanges(t *testing.T) {
 		t.Helper()
 		changes, ok := p.Changes(2)
 		if !ok {
-			t.Fatal("the feed does not tell")
+			t.Fatal("the feed does not cover the index")
 		}
 		if len(changes) == 0 {
 			return ""
@@ -145,7 +145,7 @@ func TestFeedShowsOnlyReadableChanges(t *testing.T) {
 		return pins[0].Name
 	}
 	if got := follow(); got != "" {
-		t.Errorf("a change was told, and read as %q", got)
+		t.Errorf("a change is in the feed, but the pin reads as %q", got)
 	}
 	if _, err := p.SomeChanges(3, 1); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("changes after what is not shown yet: %v", err)

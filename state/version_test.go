@@ -76,7 +76,7 @@ func TestNewerCommandsNeedAllMembers(t *testing.T) {
 		}
 	}
 	if message := results[3].Err.Error(); !strings.Contains(message, "install the release") {
-		t.Errorf("the old peer was told: %s", message)
+		t.Errorf("the old peer got: %s", message)
 	}
 	if p.Version() != next {
 		t.Errorf("version %d", p.Version())

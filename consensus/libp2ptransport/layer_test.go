@@ -125,7 +125,7 @@ func TestClusterOverLibp2p(t *testing.T) {
 		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
 		_, _ = conn.Write([]byte{0})
 		if n, err := conn.Read(make([]byte, 1)); err == nil {
-			t.Fatalf("a stranger read %d bytes", n)
+			t.Fatalf("a non-member read %d bytes", n)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func waitLead(t *testing.T, leads <-chan peer.ID) peer.ID {
 	case id := <-leads:
 		return id
 	case <-time.After(20 * time.Second):
-		t.Fatal("nobody leads")
+		t.Fatal("no leader was elected")
 		return ""
 	}
 }

@@ -28,7 +28,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, whole bool) {
 		pins, summary, err := read(data, backup.Rules{Now: epoch, Whole: whole})
 		if uint64(len(pins)) != summary.Pins {
-			t.Errorf("%d pins, and %d are told of", len(pins), summary.Pins)
+			t.Errorf("%d pins, but the summary says %d", len(pins), summary.Pins)
 		}
 		for _, pin := range pins {
 			if err := pin.Validate(); err != nil || !pin.Cid.Defined() || pin.Type != api.TypeData || pin.Expired(epoch) {

@@ -300,7 +300,7 @@ func TestReport(t *testing.T) {
 		full.Store(false)
 		advance(10 * time.Minute)
 		if got := k.Report(); got.Error != "" || !got.Since.IsZero() || !got.LastGood.Equal(good.Add(100*time.Minute)) {
-			t.Errorf("after it has room again: %+v", got)
+			t.Errorf("after space was freed: %+v", got)
 		}
 		cancel()
 		synctest.Wait()

@@ -20,7 +20,7 @@ const maxProblems = 20
 type Rules struct {
 	// Now, if set, skips the pins that have expired at that time.
 	Now time.Time
-	// Whole converts IPFS Cluster's sharded content into ordinary pins: meta pins become recursive
+	// Unshard converts IPFS Cluster's sharded content into ordinary pins: meta pins become recursive
 	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
 	// rejected.
 	Whole bool

@@ -137,7 +137,7 @@ func TestSnapshotStreamReadFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n, err := stream.Read(make([]byte, 100)); err == nil || n != 0 {
-		t.Errorf("%d bytes of a damaged snapshot were sent", n)
+		t.Errorf("%d bytes of a corrupt snapshot were sent", n)
 	}
 	if err := stream.Close(); err != nil {
 		t.Error(err)

@@ -227,7 +227,7 @@ func TestCorruptStreamIsRejected(t *testing.T) {
 		t.Error("there are snapshots")
 	}
 	if _, err := receive(other, meta, bytes.NewReader(streamOf(`{"files":[{"name":"a","size":0}]}`)), 64); err != nil {
-		t.Errorf("a whole stream was refused: %v", err)
+		t.Errorf("an intact stream was rejected: %v", err)
 	}
 }
 
@@ -319,7 +319,7 @@ func TestCorruptSnapshotIsIgnored(t *testing.T) {
 			t.Errorf("%s: snapshots %v, want %s", name, got, first)
 		}
 		if told := s.Corrupt(); len(told) != 1 || told[s.path(second)] == nil {
-			t.Errorf("%s: told of %v", name, told)
+			t.Errorf("%s: marked corrupt: %v", name, told)
 		}
 		// It is reported until two newer intact snapshots cause its removal.
 		for index := range uint64(2) {
@@ -334,7 +334,7 @@ func TestCorruptSnapshotIsIgnored(t *testing.T) {
 			}
 		}
 		if names, err := s.names(); err != nil || len(names) != 2 || len(s.Corrupt()) != 0 {
-			t.Errorf("%s: in the end there are %v, %v, told of %v", name, names, err, s.Corrupt())
+			t.Errorf("%s: in the end there are %v, %v, marked corrupt: %v", name, names, err, s.Corrupt())
 		}
 	}
 }
@@ -523,6 +523,6 @@ func TestConcurrentReaping(t *testing.T) {
 	close(done)
 	group.Wait()
 	if damaged := s.Corrupt(); len(damaged) > 0 {
-		t.Errorf("what was removed counts as damaged: %v", damaged)
+		t.Errorf("a removed snapshot is marked corrupt: %v", damaged)
 	}
 }

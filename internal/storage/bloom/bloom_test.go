@@ -35,7 +35,7 @@ func TestSet(t *testing.T) {
 	added := p.added
 	p.Add("record1")
 	if p.added != added {
-		t.Error("what was added twice takes room twice")
+		t.Error("a duplicate key used capacity")
 	}
 	if p.Stale(n) || !p.Stale(n/8) {
 		t.Errorf("of %d CIDs, stale with all records: %v, with an eighth: %v", p.added, p.Stale(n), p.Stale(n/8))

@@ -127,7 +127,7 @@ func TestFailedWriteIsNotCorruption(t *testing.T) {
 	_ = db.Flush() // may appear to succeed
 	_, _, _ = db.Get([]byte("050"))
 	if fence.Err() == nil {
-		t.Error("nobody is told")
+		t.Error("the failure was not reported")
 	}
 	_ = db.Close()
 	if opened, read := tryRead(base); opened != nil || read != nil {

@@ -42,7 +42,7 @@ func TestReserve(t *testing.T) {
 			t.Errorf("%s %d bytes are missing", when, missing)
 		}
 		if alerts := r.Conditions(); full != (len(alerts) == 1) || full && !strings.Contains(alerts[0].Message, "is full") {
-			t.Errorf("%s it tells %+v", when, alerts)
+			t.Errorf("%s the alerts are %+v", when, alerts)
 		}
 	}
 	holds("at the start", 4*mib, false)
@@ -105,7 +105,7 @@ func TestSmallerReserve(t *testing.T) {
 	left.diskSpace = r.diskSpace
 	left.Check()
 	if got := left.Held(); got < 4*mib || got > 5*mib {
-		t.Errorf("of a disk with room %d bytes are left, want 4 MiB", got)
+		t.Errorf("on a disk with free space %d bytes are left, want 4 MiB", got)
 	}
 	*free = 0
 	if left.Check(); left.Held() != 0 {
@@ -165,7 +165,7 @@ func TestQuota(t *testing.T) {
 			r.Release() // a write has failed
 			r.Release() // and another one
 			if alerts := r.Conditions(); len(alerts) != 1 || !strings.Contains(alerts[0].Message, "quota") {
-				t.Errorf("it tells %+v", alerts)
+				t.Errorf("the alerts are %+v", alerts)
 			}
 			time.Sleep(pause - 1)
 			if r.Check(); r.Held() != 0 {
@@ -173,7 +173,7 @@ func TestQuota(t *testing.T) {
 			}
 			time.Sleep(time.Nanosecond)
 			if r.Check(); r.Held() == 0 || len(r.Conditions()) != 0 {
-				t.Errorf("after %s it has %d bytes and tells %+v", pause, r.Held(), r.Conditions())
+				t.Errorf("after %s it has %d bytes and the alerts are %+v", pause, r.Held(), r.Conditions())
 			}
 		}
 		time.Sleep(maxBackoff + 2*minBackoff)
@@ -254,6 +254,6 @@ func TestWriteOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if data, err := io.ReadAll(read); err != nil || string(data) != "one two" || given != 4 {
-		t.Errorf("the file has %q, %v; room was made %d times", data, err, given)
+		t.Errorf("the file has %q, %v; the reserve was released %d times", data, err, given)
 	}
 }

@@ -31,7 +31,7 @@ func (c *Cluster) beginDrain(lo, hi int) (p *Peer, stop func()) {
 		for {
 			for i := range drainedPins {
 				if copies := c.copies(drained + i); copies < lo {
-					c.fail("INV-DRAIN", "pin %d has %d whole copies of %d while %s is drained", drained+i, copies, lo, p.Name)
+					c.fail("INV-DRAIN", "pin %d has %d intact copies of %d while %s is drained", drained+i, copies, lo, p.Name)
 					return
 				}
 			}

@@ -127,7 +127,7 @@ func TestLargerThanEveryDisk(t *testing.T) {
 		}
 		roomy := c.Peers()[3]
 		roomy.Disk.SetCapacity(10 * size * blockBytes)
-		c.until("the large pin to be where there is room", func() error {
+		c.until("the large pin to move to the peer with space", func() error {
 			pin, held, err := c.pinAndStatus(large)
 			if err == nil && (held.Status != api.StatusPinned || !pin.AllocatedTo(roomy.ID)) {
 				err = errors.New(held.Status.String() + ": " + held.Error)

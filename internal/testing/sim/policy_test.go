@@ -84,7 +84,7 @@ func TestNewDefaultsUnderFaults(t *testing.T) {
 				want = 2
 			}
 			if holders := c.Allocations(drained + i); len(holders) != want || c.copies(drained+i) != want {
-				t.Errorf("pin %d is on %v, %d copies are whole", i, holders, c.copies(drained+i))
+				t.Errorf("pin %d is on %v, %d copies are intact", i, holders, c.copies(drained+i))
 			}
 		}
 		changes, known := c.Leader().proc.Load().daemon.Pinset().Changes(since)

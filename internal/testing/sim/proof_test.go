@@ -156,7 +156,7 @@ func TestFalseProofReports(t *testing.T) {
 			accused += oneIf(alert.Name == api.AlertUnproven)
 		}
 		if accused == 0 {
-			t.Error("nobody was accused")
+			t.Error("no failed proof was reported")
 		}
 		for id, revision := range c.revisions() {
 			if before[id] != revision {

@@ -40,7 +40,7 @@ func (c *Cluster) watchCopies(pins, minCopies int) (stop func()) {
 		for {
 			for i := range pins {
 				if copies := c.copies(drained + i); copies < minCopies {
-					c.fail("INV-DRAIN", "pin %d has %d whole copies of %d", drained+i, copies, minCopies)
+					c.fail("INV-DRAIN", "pin %d has %d intact copies of %d", drained+i, copies, minCopies)
 					return
 				}
 			}

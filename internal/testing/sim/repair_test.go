@@ -24,7 +24,7 @@ func (c *Cluster) onTwo(pins int, lost ...*Peer) error {
 			}
 		}
 		if len(holders) != 2 || copies != 2 {
-			return fmt.Errorf("pin %d is on %v, %d copies are whole", drained+i, holders, copies)
+			return fmt.Errorf("pin %d is on %v, %d copies are intact", drained+i, holders, copies)
 		}
 	}
 	return nil

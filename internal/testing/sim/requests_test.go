@@ -64,7 +64,7 @@ func TestRetryWithoutCapacity(t *testing.T) {
 		if err != nil {
 			t.Errorf("INV-ONCE: the pin is stored, and the repeat of its request says: %v", err)
 		} else if len(again.Pin.Allocations) != 3 {
-			t.Errorf("INV-ONCE: the repeat was decided anew: %v", again.Pin.Allocations)
+			t.Errorf("INV-ONCE: the retry was allocated again: %v", again.Pin.Allocations)
 		}
 	})
 }
@@ -87,11 +87,11 @@ func TestSamePinTwice(t *testing.T) {
 			last := slices.MaxFunc(results, func(a, b api.PinResult) int { return int(a.Pin.Revision) - int(b.Pin.Revision) })
 			for i, r := range results {
 				if !slices.Equal(r.Pin.Allocations, last.Pin.Allocations) {
-					t.Errorf("%s was told %v, the pin is on %v", c.Peers()[i].Name, r.Pin.Allocations, last.Pin.Allocations)
+					t.Errorf("%s got %v, the pin is on %v", c.Peers()[i].Name, r.Pin.Allocations, last.Pin.Allocations)
 				}
 			}
 			if got := c.Allocations(number); !slices.Equal(got, last.Pin.Allocations) {
-				t.Errorf("pin %d is on %v, the last caller was told %v", number, got, last.Pin.Allocations)
+				t.Errorf("pin %d is on %v, the last caller got %v", number, got, last.Pin.Allocations)
 			}
 		}
 	})

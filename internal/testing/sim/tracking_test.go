@@ -172,7 +172,7 @@ func TestFullDisk(t *testing.T) {
 		options := replicas(2, 2)
 		options.UserAllocations = []peer.ID{full.ID}
 		if result := c.Pin(c.Leader(), 1, options); !result.Pin.AllocatedTo(full.ID) {
-			t.Fatalf("the wish was not heard: %v", result.Pin.Allocations)
+			t.Fatalf("the requested allocations were ignored: %v", result.Pin.Allocations)
 		}
 		c.until("another holder", func() error {
 			if got := c.Allocations(1); slices.Contains(got, full.ID) || len(got) != 2 {
