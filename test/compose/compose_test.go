@@ -31,10 +31,10 @@ var (
 	five  = append(slices.Clone(three), "peer3", "peer4")
 )
 
-// content is what has been added: bytes by CID.
+// content holds the added data, by CID.
 type content map[string][]byte
 
-// TestDeployment goes through the life of one deployment, step after step.
+// TestDeployment runs one deployment through its life cycle, step by step.
 func TestDeployment(t *testing.T) {
 	d := newDeployment(t, "")
 	kept := content{}
@@ -44,16 +44,16 @@ func TestDeployment(t *testing.T) {
 	}{
 		{"build", build},
 		{"up", up},
-		{"safe defaults", safe},
-		{"secrets", secrets},
+		{"safe defaults", checkSafeDefaults},
+		{"secrets", checkSecrets},
 		{"add and read elsewhere", addAndRead},
-		{"cut off the leader", cutOff},
+		{"cut off the leader", partitionLeader},
 		{"kill and repair", killAndRepair},
 		{"restart all", restartAll},
 		{"five", scale},
 		{"new image", upgrade},
 		{"down and up", downAndUp},
-		{"replace the founder", replaceFounder},
+		{"replace the founder", replaceBootstrapPeer},
 	}
 	for _, step := range steps {
 		if !t.Run(step.name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestDeployment(t *testing.T) {
 	}
 }
 
-// TestImage builds the image alone: CI does that while other tests wait.
+// TestImage only builds the image. CI runs it while other tests are waiting.
 func TestImage(t *testing.T) {
 	d := &deployment{t: t, env: firstImage}
 	d.must(buildTime, "build")
@@ -81,7 +81,7 @@ func TestImage(t *testing.T) {
 
 func build(d *deployment, _ content) {
 	d.must(buildTime, "build")
-	d.must(buildTime, "build") // nothing to do
+	d.must(buildTime, "build") // already built
 	d.t.Logf("the image has %s", d.docker("image", "inspect", "--format", "{{.Size}} bytes", "holdfast:test"))
 }
 
@@ -98,8 +98,8 @@ func up(d *deployment, _ content) {
 	}
 }
 
-// safe checks what nobody shall have to check.
-func safe(d *deployment, _ content) {
+// checkSafeDefaults checks that the deployment is secure by default.
+func checkSafeDefaults(d *deployment, _ content) {
 	for _, name := range three {
 		for what, want := range map[string]string{
 			"{{.HostConfig.ReadonlyRootfs}}": "true",
@@ -125,18 +125,18 @@ func safe(d *deployment, _ content) {
 		}
 	}
 	limit := d.docker("logs", container("peer0"))
-	if logs, err := command(d.t.Context(), "", nil, "sh", "-c", "docker logs "+container("peer0")+" 2>&1"); err != nil || !strings.Contains(logs, "keeping within the memory limit") {
+	if logs, err := command(d.t.Context(), "", nil, "sh", "-c", "docker logs "+container("peer0")+" 2>&1"); err != nil || !strings.Contains(logs, "limiting memory to the cgroup limit") {
 		d.t.Errorf("the peer does not know its memory limit (%v): %s", err, limit)
 	}
 }
 
-// secrets starts peers that were given none, or the wrong one.
-func secrets(d *deployment, _ content) {
+// checkSecrets starts peers with a missing or wrong secret.
+func checkSecrets(d *deployment, _ content) {
 	peer := []string{"run", "--rm", "--network", project + "_default", "-e", "CLUSTER_INIT=true", "-e", "CLUSTER_JOIN=/dns4/peer0/tcp/9096"}
 	for want, args := range map[string][]string{
 		"CLUSTER_SECRET_FILE":                               nil,
 		"64 hexadecimal digits":                             {"-e", "CLUSTER_SECRET=secret"},
-		"is the deployment secret of this peer another one": {"-e", "CLUSTER_SECRET=" + strings.Repeat("ab", 32)},
+		"does this peer have a different deployment secret": {"-e", "CLUSTER_SECRET=" + strings.Repeat("ab", 32)},
 	} {
 		ctx, cancel := context.WithTimeout(d.t.Context(), 2*time.Minute)
 		out, err := command(ctx, "", nil, "docker", append(append(slices.Clone(peer), args...), "holdfast:test", "daemon")...)
@@ -145,7 +145,7 @@ func secrets(d *deployment, _ content) {
 			d.t.Errorf("a peer with %q: %v\n%s\nwant %q", args, err, out, want)
 		}
 	}
-	d.whole(settleTime, three...)
+	d.waitHealthy(settleTime, three...)
 }
 
 // add adds random bytes through a peer's container and returns their CID.
@@ -171,8 +171,8 @@ func (d *deployment) add(name string, kept content, seed uint64, size int, flags
 	return cid
 }
 
-// intact reads everything that was ever added through each of the peers.
-func (d *deployment) intact(kept content, names ...string) {
+// checkIntact reads all added content through each of the named peers.
+func (d *deployment) checkIntact(kept content, names ...string) {
 	d.t.Helper()
 	for cid, want := range kept {
 		for _, name := range names {
@@ -193,13 +193,13 @@ func (d *deployment) intact(kept content, names ...string) {
 func addAndRead(d *deployment, kept content) {
 	d.add("peer1", kept, 1, 8<<20)
 	d.add("peer2", kept, 2, 1<<20, "--replication", "2")
-	d.intact(kept, three...)
+	d.checkIntact(kept, three...)
 	d.pinsets(settleTime, three...)
 }
 
-// cutOff takes the leader off the network: the others go on, and it refuses.
-func cutOff(d *deployment, kept content) {
-	old := d.whole(settleTime, three...)
+// partitionLeader disconnects the leader from the network. The others continue, and it refuses writes.
+func partitionLeader(d *deployment, kept content) {
+	old := d.waitHealthy(settleTime, three...)
 	rest := slices.DeleteFunc(slices.Clone(three), func(name string) bool { return name == old })
 	network := project + "_default"
 	d.docker("network", "disconnect", network, container(old))
@@ -217,11 +217,11 @@ func cutOff(d *deployment, kept content) {
 		d.t.Errorf("the old leader neither accepts nor refuses a write: %s", out)
 	}
 	d.docker("network", "connect", "--alias", old, network, container(old))
-	d.whole(settleTime, three...)
+	d.waitHealthy(settleTime, three...)
 	if pins := d.pinsets(settleTime, three...); !strings.Contains(pins, "while the leader was away") || strings.Contains(pins, "backs") {
 		d.t.Errorf("the pinset is not what was accepted:\n%s", pins)
 	}
-	d.intact(kept, three...)
+	d.checkIntact(kept, three...)
 }
 
 func anyCid(kept content) api.Cid {
@@ -262,31 +262,31 @@ func killAndRepair(d *deployment, kept content) {
 		return nil
 	})
 	d.docker("start", container(dead))
-	d.whole(settleTime, three...)
-	d.intact(kept, three...)
+	d.waitHealthy(settleTime, three...)
+	d.checkIntact(kept, three...)
 }
 
 func restartAll(d *deployment, kept content) {
 	before := d.pinsets(settleTime, three...)
 	d.must(upTime, "restart")
 	d.must(upTime, "up", "-d", "--wait")
-	d.same(before, kept, three...)
+	d.checkUnchanged(before, kept, three...)
 }
 
-// same checks that nothing was lost.
-func (d *deployment) same(pinset string, kept content, names ...string) {
+// checkUnchanged checks that no pin or content was lost.
+func (d *deployment) checkUnchanged(pinset string, kept content, names ...string) {
 	d.t.Helper()
-	d.whole(settleTime, names...)
+	d.waitHealthy(settleTime, names...)
 	if now := d.pinsets(settleTime, names...); now != pinset {
 		d.t.Errorf("the pinset was\n%s\nand is\n%s", pinset, now)
 	}
-	d.intact(kept, names...)
+	d.checkIntact(kept, names...)
 }
 
 func scale(d *deployment, kept content) {
 	before := d.pinsets(settleTime, three...)
 	d.must(upTime, "--profile", "five", "up", "-d", "--wait")
-	d.same(before, kept, five...)
+	d.checkUnchanged(before, kept, five...)
 	d.add("peer4", kept, 4, 1<<20, "--replication", "5")
 }
 
@@ -296,13 +296,13 @@ func upgrade(d *deployment, kept content) {
 	d.must(buildTime, "build") // compiles what the new commit changes
 	for i, name := range five {
 		d.must(upTime, "up", "-d", "--wait", "--no-deps", name)
-		d.whole(settleTime, five...)
+		d.waitHealthy(settleTime, five...)
 		d.add(five[(i+1)%len(five)], kept, uint64(100+i), 1<<16)
 		if v, err := d.rest(name).Version(d.t.Context()); err != nil || v.Commit != "second" {
 			d.t.Errorf("%s runs %+v after its upgrade (%v)", name, v, err)
 		}
 	}
-	d.intact(kept, five...)
+	d.checkIntact(kept, five...)
 	d.pinsets(settleTime, five...)
 }
 
@@ -314,12 +314,12 @@ func downAndUp(d *deployment, kept content) {
 	if now := d.docker("volume", "ls", "--quiet"); now != volumes {
 		d.t.Errorf("there were the volumes\n%s\nand are\n%s", volumes, now)
 	}
-	d.same(before, kept, five...)
+	d.checkUnchanged(before, kept, five...)
 }
 
-// replaceFounder loses the volume of the peer that once founded the cluster: it
-// joins the others instead of founding another one.
-func replaceFounder(d *deployment, kept content) {
+// replaceBootstrapPeer deletes the volume of the peer that bootstrapped the cluster. It must join
+// the others instead of bootstrapping again.
+func replaceBootstrapPeer(d *deployment, kept content) {
 	old, err := d.rest("peer0").ID(d.t.Context())
 	if err != nil {
 		d.t.Fatal(err)
@@ -327,7 +327,7 @@ func replaceFounder(d *deployment, kept content) {
 	d.must(upTime, "rm", "--stop", "--force", "peer0")
 	d.docker("volume", "rm", project+"_peer0")
 	d.must(upTime, "up", "-d", "--wait", "peer0")
-	d.whole(settleTime, five...)
+	d.waitHealthy(settleTime, five...)
 	renewed, err := d.rest("peer0").ID(d.t.Context())
 	if err != nil || renewed.ID == old.ID {
 		d.t.Fatalf("peer0 was %s and is %s (%v)", old.ID, renewed.ID, err)
@@ -336,5 +336,5 @@ func replaceFounder(d *deployment, kept content) {
 		d.t.Errorf("remove the lost peer: %v", err)
 	}
 	d.pinsets(settleTime, five...)
-	d.intact(kept, five...)
+	d.checkIntact(kept, five...)
 }

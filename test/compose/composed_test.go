@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestComposed goes through the life of three peers that keep their blocks in three clusters
-// below them. It needs the image of TestDeployment.
+// TestComposed runs three peers that store their blocks in three backing clusters. It needs the
+// image of TestDeployment.
 func TestComposed(t *testing.T) {
 	d := newDeployment(t, "deploy/compose/composed.yml")
 	d.must(buildTime, "up", "-d", "--wait")
@@ -37,7 +37,7 @@ func TestComposed(t *testing.T) {
 	}
 
 	lost := holders[1]
-	if lost == "peer0" { // it is asked below
+	if lost == "peer0" { // the test queries peer0 below
 		lost = holders[0]
 	}
 	d.docker("kill", "--signal", "KILL", container("low"+lost[4:]))
@@ -56,5 +56,5 @@ func TestComposed(t *testing.T) {
 		}
 		return nil
 	})
-	d.intact(kept, "peer0")
+	d.checkIntact(kept, "peer0")
 }

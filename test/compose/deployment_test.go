@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// project keeps the test apart from a deployment that may run on this machine;
-// the ports are the same, so both cannot run at once.
+// project separates the test from a real deployment on this machine. They use the same ports, so
+// they cannot run at once.
 const project = "holdfast-test"
 
 // deployment is the running project.
@@ -29,7 +29,7 @@ type deployment struct {
 	user string   // user:password of the HTTP APIs
 }
 
-// firstImage says what is built, and how.
+// firstImage is the build environment of the first image.
 var firstImage = []string{"DOCKER_BUILDKIT=1", "COMPOSE_BAKE=false", "HOLDFAST_TAG=test", "COMMIT=first"}
 
 func newDeployment(t *testing.T, file string) *deployment {
@@ -40,7 +40,7 @@ func newDeployment(t *testing.T, file string) *deployment {
 			t.Errorf("%v\n%s", err, out)
 		}
 	}
-	remove(t.Context()) // what a test that was cut off has left
+	remove(t.Context()) // leftovers of an interrupted run
 	t.Cleanup(func() {
 		if t.Failed() {
 			logs, _ := d.compose(context.Background(), "--profile", "*", "logs", "--tail", "15")
@@ -74,7 +74,7 @@ func (d *deployment) must(limit time.Duration, args ...string) string {
 	return out
 }
 
-// docker runs the engine's command.
+// docker runs a docker command.
 func (d *deployment) docker(args ...string) string {
 	d.t.Helper()
 	out, err := command(d.t.Context(), "", nil, "docker", args...)
@@ -91,10 +91,10 @@ func (d *deployment) ctl(ctx context.Context, name string, args ...string) (stri
 
 func container(name string) string { return project + "-" + name + "-1" }
 
-// port is where a peer's port is published on this machine's loopback.
+// port returns the loopback port on which a peer's port is published.
 func port(name string, base int) int { return base + 10*int(name[len(name)-1]-'0') }
 
-// rest asks a peer's REST API from outside of its container.
+// rest returns a client for a peer's published REST API.
 func (d *deployment) rest(name string) *client.Client {
 	d.t.Helper()
 	user, password, _ := strings.Cut(d.user, ":")
@@ -106,8 +106,7 @@ func (d *deployment) rest(name string) *client.Client {
 	return c
 }
 
-// fetch reads a CID through a peer's proxy, whether it holds it or not. The
-// gateway would serve only what the peer has itself.
+// fetch reads a CID through a peer's proxy. The gateway would serve only local content.
 func (d *deployment) fetch(ctx context.Context, name, cid string) ([]byte, int, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("http://127.0.0.1:%d/api/v0/cat?arg=%s", port(name, 9095), cid), nil)
 	if err != nil {
@@ -125,9 +124,8 @@ func (d *deployment) fetch(ctx context.Context, name, cid string) ([]byte, int, 
 	return data, resp.StatusCode, err
 }
 
-// whole waits until each of the peers sees all of them up and one leader, and
-// returns the leader's name.
-func (d *deployment) whole(limit time.Duration, names ...string) string {
+// waitHealthy waits until the peers see each other as up and agree on a leader, and returns its name.
+func (d *deployment) waitHealthy(limit time.Duration, names ...string) string {
 	d.t.Helper()
 	leader := ""
 	d.eventually(limit, "one cluster of "+strings.Join(names, ", "), func(ctx context.Context) error {
@@ -153,8 +151,8 @@ func (d *deployment) whole(limit time.Duration, names ...string) string {
 	return leader
 }
 
-// pinsets waits until the peers have one pinset, and returns it as text, without where the pins
-// are: repair moves them when a holder comes back later than the others.
+// pinsets waits until the peers have the same pinset, and returns it as text. It omits allocations,
+// which repair changes if a holder restarts late.
 func (d *deployment) pinsets(limit time.Duration, names ...string) string {
 	d.t.Helper()
 	var asked strings.Builder
@@ -189,7 +187,7 @@ func (d *deployment) pinsets(limit time.Duration, names ...string) string {
 	return asked.String()
 }
 
-// holders are the names of the peers that say they hold all of a CID.
+// holders returns the names of the peers that report a complete copy of a CID.
 func (d *deployment) holders(ctx context.Context, ask string, cid api.Cid) ([]string, error) {
 	status, err := d.rest(ask).Status(ctx, cid, false)
 	if err != nil {
@@ -204,7 +202,7 @@ func (d *deployment) holders(ctx context.Context, ask string, cid api.Cid) ([]st
 	return out, nil
 }
 
-// eventually asks check until it returns nil.
+// eventually calls check until it returns nil.
 func (d *deployment) eventually(limit time.Duration, what string, check func(ctx context.Context) error) {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(d.t.Context(), limit)

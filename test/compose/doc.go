@@ -1,10 +1,8 @@
 //go:build e2e
 
-// Package compose starts the deployment of docker-compose.yml on a real Docker engine and does to it what operators do.
+// Package compose runs the deployment in docker-compose.yml on a real Docker engine, through common operator tasks.
 //
-// It needs an engine that answers, and says loudly that it did nothing where
-// there is none. Compose v2 is taken from the engine's command, or built from
-// its Go module at the version below into the user's cache folder. Where the
-// image golang is missing, a stand-in with this machine's Go is imported, with
-// the module cache as its proxy: the build needs no registry then.
+// Without an engine it prints a warning and tests nothing. It uses the engine's Compose v2, or
+// builds a pinned version into the user's cache directory. If the golang image is missing, it
+// imports a substitute made from this machine's Go and module cache, so the build needs no registry.
 package compose

@@ -21,7 +21,7 @@ const (
 	composeVersion = "v2.40.3"
 )
 
-// composeCommand is how Compose v2 is called here.
+// composeCommand is the command line that runs Compose v2.
 var composeCommand []string
 
 func TestMain(m *testing.M) {
@@ -70,7 +70,7 @@ func findCompose() ([]string, error) {
 	return []string{binary}, nil
 }
 
-// buildCompose builds in a module of its own, for its dependencies are not ours.
+// buildCompose builds Compose in a separate module, to keep its dependencies out of ours.
 func buildCompose(binary string) error {
 	dir, err := os.MkdirTemp("", "compose-build-")
 	if err != nil {
@@ -93,8 +93,7 @@ func buildCompose(binary string) error {
 	return os.Rename(temp, binary)
 }
 
-// command runs a program and returns what it printed on standard output, or on
-// both streams if it failed.
+// command runs a program and returns its stdout, plus its stderr if it failed.
 func command(ctx context.Context, dir string, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)

@@ -19,9 +19,8 @@ import (
 	"strings"
 )
 
-// standIn imports an image with the name of the Dockerfile's base image from
-// this machine's file system, unless there is one: Go, a shell, certificates,
-// and the module cache as a proxy.
+// standIn creates a substitute for the Dockerfile's base image if that is missing. It takes Go, a
+// shell, certificates and the module cache (as a proxy) from this machine.
 func standIn() error {
 	ctx := context.Background()
 	dockerfile, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
@@ -36,7 +35,7 @@ func standIn() error {
 	if err != nil {
 		return err
 	}
-	// A module whose sum was known already may be required anew.
+	// go.mod can gain a requirement without a change to go.sum.
 	required, err := os.ReadFile(filepath.Join(root, "go.mod"))
 	if err != nil {
 		return err
@@ -113,7 +112,7 @@ func writeStandIn(w io.Writer) error {
 	return a.Close()
 }
 
-// file adds one file under a name; a link becomes what it points to.
+// file adds one file under name, following symlinks.
 func (a archive) file(path, name string) error {
 	if a.seen[name] {
 		return nil
@@ -151,7 +150,7 @@ func (a archive) program(path string) error {
 	return a.file(path, path)
 }
 
-// tree adds the files of a folder, all or those that are wanted.
+// tree adds the files under dir, filtered by wanted if it is not nil.
 func (a archive) tree(dir, name string, wanted func(string) bool) error {
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || wanted != nil && !wanted(path) {
@@ -161,8 +160,7 @@ func (a archive) tree(dir, name string, wanted func(string) bool) error {
 	})
 }
 
-// modules adds what a module proxy would serve: the modules that this one
-// needs, and the descriptions of all.
+// modules adds what a module proxy would serve: the required modules, and the metadata of all others.
 func (a archive) modules() error {
 	out, err := command(context.Background(), root, nil, "go", "mod", "download", "-json")
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// TestComposed looks whether each peer of the cluster of clusters has a node of its own
-// that it can reach, and whether all peers start with their settings.
+// TestComposed checks that each peer of the composed deployment has its own reachable node, and
+// that all peers' settings are valid.
 func TestComposed(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(root, "deploy/compose/composed.yml"))
 	if err != nil {

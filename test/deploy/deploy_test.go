@@ -28,8 +28,7 @@ const root = "../.."
 // object is a part of a YAML document.
 type object = map[string]any
 
-// at walks down a path such as "spec.template.spec.containers.0.image"; nil if
-// there is nothing.
+// at returns the value at a path such as "spec.template.spec.containers.0.image", or nil.
 func at(value any, path string) any {
 	for part := range strings.SplitSeq(path, ".") {
 		switch here := value.(type) {
@@ -82,8 +81,8 @@ var schema = map[string]func() any{
 	"RoleBinding":         func() any { return &rbacv1.RoleBinding{} },
 }
 
-// TestKubernetesSchema decodes every manifest into the API's own types, which
-// must know every field: Kubernetes drops a misspelt one in silence.
+// TestKubernetesSchema decodes every manifest strictly into the API types, because Kubernetes
+// silently drops a misspelt field.
 func TestKubernetesSchema(t *testing.T) {
 	for name, document := range manifests(t) {
 		text, err := yaml.Marshal(document)
@@ -154,8 +153,8 @@ func TestKubernetesManifests(t *testing.T) {
 	}
 }
 
-// TestScalingDown looks whether a pod that is stopped asks what it may ask, and may ask
-// nothing else: whether the StatefulSet in its name was scaled down.
+// TestScalingDown checks that a stopping pod has permission to read its StatefulSet's scale, and
+// nothing else.
 func TestScalingDown(t *testing.T) {
 	all := manifests(t)
 	decode := func(name string, into any) {
@@ -205,8 +204,8 @@ func TestScalingDown(t *testing.T) {
 	}
 }
 
-// TestSettingsExist looks up every variable of the deployments in the programs'
-// settings, for a misspelt one would have no effect.
+// TestSettingsExist checks that every variable in the deployments is a real setting, because a
+// misspelt one would have no effect.
 func TestSettingsExist(t *testing.T) {
 	help, err := exec.CommandContext(t.Context(), "grep", "-rhoE", `CLUSTER_[A-Z_]+`, filepath.Join(root, "cluster-service"), filepath.Join(root, "cluster-ctl")).Output()
 	if err != nil {
@@ -229,8 +228,7 @@ func TestSettingsExist(t *testing.T) {
 	}
 }
 
-// The image's health check, which is that of docker-compose.yml, waits until the
-// peer can take writes.
+// The image's health check, which docker-compose.yml uses, waits until the peer can accept writes.
 func TestImageHealthCheck(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
 	if err != nil {
@@ -253,7 +251,7 @@ func TestImageHasTmp(t *testing.T) {
 	}
 }
 
-// TestSystemdUnit lets systemd itself look at the unit.
+// TestSystemdUnit has systemd verify the unit.
 func TestSystemdUnit(t *testing.T) {
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
@@ -263,7 +261,7 @@ func TestSystemdUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.ReplaceAll(string(unit), "/usr/local/bin/cluster-service daemon", "/bin/sh") // it wants a program that is there
+	text := strings.ReplaceAll(string(unit), "/usr/local/bin/cluster-service daemon", "/bin/sh") // the program must exist
 	text = strings.ReplaceAll(text, "Documentation=man:cluster-service(8)\n", "")
 	path := filepath.Join(t.TempDir(), "holdfast.service")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -1,2 +1,2 @@
-// Package deploy checks the files of deploy/ and docker-compose.yml that no engine here can run.
+// Package deploy checks docker-compose.yml and the files in deploy/ without running a container engine.
 package deploy

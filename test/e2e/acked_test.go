@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// rawCid is the CID of a raw block that nobody has.
+// rawCid returns the CID of a raw block that does not exist.
 func rawCid(t *testing.T, seed, n uint64) api.Cid {
 	t.Helper()
 	var text [16]byte
@@ -34,7 +34,7 @@ func rawCid(t *testing.T, seed, n uint64) api.Cid {
 	return api.NewCid(cid.NewCidV1(cid.Raw, hash))
 }
 
-// pinners pin CIDs from many clients at once.
+// pinners pins CIDs from many concurrent clients.
 type pinners struct {
 	t       *testing.T
 	peers   []*testPeer
@@ -42,12 +42,11 @@ type pinners struct {
 	seed    uint64
 
 	mu     sync.Mutex
-	acked  map[string]api.Pin // by CID: what the cluster said it stored
-	failed map[api.Code]int   // answers that were no success, by code
+	acked  map[string]api.Pin // acknowledged pins, by CID
+	failed map[api.Code]int   // number of errors, by code
 }
 
-// run pins n CIDs. Each is asked for again, of another peer, until it was
-// acknowledged or ctx ended.
+// run pins n CIDs, retrying each on another peer until it is acknowledged or ctx ends.
 func (r *pinners) run(ctx context.Context, n uint64) {
 	r.acked, r.failed = map[string]api.Pin{}, map[api.Code]int{}
 	work := make(chan uint64)
@@ -93,7 +92,7 @@ func (r *pinners) done() int {
 	return len(r.acked)
 }
 
-// check says what was acknowledged and is not in a pinset.
+// check reports acknowledged pins that are missing from pinset.
 func (r *pinners) check(pinset map[string]string) {
 	r.t.Helper()
 	lost := 0
@@ -110,11 +109,10 @@ func (r *pinners) check(pinset map[string]string) {
 	r.t.Logf("%d pins acknowledged, %d in the pinset; other answers: %v", len(r.acked), len(pinset), r.failed)
 }
 
-// ackedSettings keep a peer's failure from moving pins about: this is about
-// what was acknowledged.
+// ackedSettings stop repair from moving pins when a peer fails.
 var ackedSettings = map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "1h"}
 
-// What was acknowledged while leaders died is in every pinset.
+// Pins acknowledged while leaders are killed are in every peer's pinset.
 func TestAcknowledgedPins(t *testing.T) {
 	random := seeded(t)
 	c := newCluster(t, 3, ackedSettings)
@@ -141,7 +139,7 @@ func TestAcknowledgedPins(t *testing.T) {
 	if r.done() != total {
 		t.Errorf("%d of %d pins were acknowledged in time; other answers: %v", r.done(), total, r.failed)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	pinset := c.samePinset(time.Minute)
 	r.check(pinset)
 	if len(pinset) != total {
@@ -150,7 +148,7 @@ func TestAcknowledgedPins(t *testing.T) {
 	c.noPanic()
 }
 
-// waitAcked waits until some pins were acknowledged.
+// waitAcked waits until n pins have been acknowledged.
 func waitAcked(t *testing.T, r *pinners, ended <-chan struct{}, n int) {
 	t.Helper()
 	eventually(t, 2*time.Minute, fmt.Sprintf("%d pins are acknowledged", n), func(context.Context) error {
@@ -166,8 +164,7 @@ func waitAcked(t *testing.T, r *pinners, ended <-chan struct{}, n int) {
 	})
 }
 
-// A leader that hangs is replaced, and when it wakes up it acknowledges nothing
-// that the others do not know.
+// A frozen leader is replaced, and after it resumes it acknowledges nothing that the others lack.
 func TestFrozenLeader(t *testing.T) {
 	random := seeded(t)
 	c := newCluster(t, 3, ackedSettings)
@@ -191,7 +188,7 @@ func TestFrozenLeader(t *testing.T) {
 		})
 	}
 	stop()
-	c.waitWhole()
+	c.waitHealthy()
 	r.check(c.samePinset(time.Minute))
 	c.noPanic()
 }
@@ -210,7 +207,7 @@ func (c *testCluster) powerCut() {
 	}
 }
 
-// start pins until stop, which returns when no write is under way any more.
+// start pins until stop is called. stop waits for the writes in flight.
 func (r *pinners) start() (ended <-chan struct{}, stop func()) {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	done := make(chan struct{})
@@ -224,7 +221,7 @@ func (r *pinners) start() (ended <-chan struct{}, stop func()) {
 	}
 }
 
-// otherLeader waits until a peer leads that is not the given one.
+// otherLeader waits for a leader other than not.
 func (c *testCluster) otherLeader(not *testPeer) *testPeer {
 	c.t.Helper()
 	var found *testPeer
@@ -243,16 +240,15 @@ func (c *testCluster) otherLeader(not *testPeer) *testPeer {
 	return found
 }
 
-// All peers are killed at the moment of the last acknowledgement: the power of
-// the building fails.
+// All peers are killed right after the last acknowledgement.
 func TestAcknowledgedPinsAllKilled(t *testing.T) {
 	c := newCluster(t, 3, ackedSettings)
-	c.acknowledgedBeforeCuts(seeded(t), 3)
+	c.checkAcksAfterPowerCuts(seeded(t), 3)
 	c.noPanic()
 }
 
-// acknowledgedBeforeCuts has the power fail so often after clients have pinned.
-func (c *testCluster) acknowledgedBeforeCuts(random *rand.Rand, cuts int) {
+// checkAcksAfterPowerCuts pins, kills all peers and checks the pinset, cuts times.
+func (c *testCluster) checkAcksAfterPowerCuts(random *rand.Rand, cuts int) {
 	t := c.t
 	t.Helper()
 	for round := range cuts {
@@ -263,13 +259,13 @@ func (c *testCluster) acknowledgedBeforeCuts(random *rand.Rand, cuts int) {
 		for _, p := range c.peers {
 			p.waitReady(startTime)
 		}
-		c.waitWhole()
+		c.waitHealthy()
 		t.Logf("round %d", round)
 		r.check(c.samePinset(time.Minute))
 	}
 }
 
-// Pins of one peer alone, which is killed at any instant while it works.
+// A single peer is killed at random times while it pins.
 func TestKillMinusNineSinglePeer(t *testing.T) {
 	t.Parallel()
 	random := seeded(t)
@@ -306,8 +302,7 @@ func TestKillMinusNineSinglePeer(t *testing.T) {
 	c.noPanic()
 }
 
-// settledPinset is the pinset once the peer leads again, so that everything
-// acknowledged has to be in it.
+// settledPinset returns the pinset once the peer is leader again and has applied its log.
 func (p *testPeer) settledPinset(t *testing.T) (map[string]string, error) {
 	t.Helper()
 	eventually(t, startTime, p.name+" leads", func(ctx context.Context) error {
@@ -323,7 +318,7 @@ func (p *testPeer) settledPinset(t *testing.T) (map[string]string, error) {
 // uploads adds files of random bytes to one peer.
 type uploads struct {
 	p     *testPeer
-	acked map[string][]byte // by CID: the content
+	acked map[string][]byte // acknowledged content, by CID
 }
 
 func newUploads(p *testPeer) *uploads { return &uploads{p: p, acked: map[string][]byte{}} }

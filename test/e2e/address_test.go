@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// All three peers are stopped and come back at new addresses. Nobody knows
-// where the others are, but one of them is told; the new addresses are then the
-// cluster's, and nobody needs to be told again.
+// All three peers restart at new addresses. It is enough to give one peer the others' addresses
+// once: the cluster then stores them.
 func TestAllAddressesChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -24,12 +23,12 @@ func TestAllAddressesChange(t *testing.T) {
 	}
 	start := func() {
 		for _, p := range c.peers {
-			p.start() // one that is alone waits for the others before it answers
+			p.start() // not startReady: a lone peer waits for the others
 		}
 		for _, p := range c.peers {
 			p.waitReady(startTime)
 		}
-		c.waitWhole()
+		c.waitHealthy()
 	}
 	stop()
 	var all []string

@@ -14,20 +14,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Backups that fail on one peer are seen on every peer, without a look at logs.
-func TestFailingBackupIsSeen(t *testing.T) {
+// A failing backup on one peer raises an alert on every peer.
+func TestBackupFailureAlert(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	notFolder := filepath.Join(c.base, "file")
 	if err := os.WriteFile(notFolder, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	failing := c.peers[1] // set up late: a new peer first asks a minute after its start whether it has a cluster
+	failing := c.peers[1] // configured late: a new peer tries its first backup only a minute after starting
 	if _, err := failing.stop(startTime); err != nil {
 		t.Fatal(err)
 	}
 	failing.env["CLUSTER_BACKUP_FOLDER"] = notFolder
 	failing.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	for _, p := range c.peers {
 		eventually(t, 2*time.Minute, "an alert on "+p.name, func(ctx context.Context) error {
 			alerts, err := p.rest.Alerts(ctx)

@@ -27,49 +27,48 @@ type badRequest struct {
 }
 
 var badRequests = []badRequest{
-	{"a CID that is none", "POST", "/pins/notacid", "", "", 400, "invalid", "notacid"},
+	{"an invalid CID", "POST", "/pins/notacid", "", "", 400, "invalid", "notacid"},
 	{"a CID with a letter changed", "POST", "/pins/" + someCid[:20] + "!" + someCid[21:], "", "", 400, "invalid", "CID"},
-	{"unpin what is no CID", "DELETE", "/pins/notacid", "", "", 400, "invalid", "notacid"},
-	{"unpin what is not pinned", "DELETE", "/pins/" + someCid, "", "", 404, "not_found", ""},
-	{"status of what is no CID", "GET", "/pins/notacid", "", "", 400, "invalid", "notacid"},
-	{"allocation of what is not pinned", "GET", "/allocations/" + someCid, "", "", 404, "not_found", ""},
-	{"allocation of what is no CID", "GET", "/allocations/notacid", "", "", 400, "invalid", "notacid"},
-	{"a path below what is no CID", "POST", "/pins/ipfs/notacid/x", "", "", 400, "invalid", ""},
-	{"a namespace that is none", "POST", "/pins/ipxs/" + someCid, "", "", 404, "not_found", ""},
+	{"unpin an invalid CID", "DELETE", "/pins/notacid", "", "", 400, "invalid", "notacid"},
+	{"unpin an unpinned CID", "DELETE", "/pins/" + someCid, "", "", 404, "not_found", ""},
+	{"status of an invalid CID", "GET", "/pins/notacid", "", "", 400, "invalid", "notacid"},
+	{"allocation of an unpinned CID", "GET", "/allocations/" + someCid, "", "", 404, "not_found", ""},
+	{"allocation of an invalid CID", "GET", "/allocations/notacid", "", "", 400, "invalid", "notacid"},
+	{"a path below an invalid CID", "POST", "/pins/ipfs/notacid/x", "", "", 400, "invalid", ""},
+	{"an invalid namespace", "POST", "/pins/ipxs/" + someCid, "", "", 404, "not_found", ""},
 	{"rmin over rmax", "POST", "/pins/" + someCid + "?replication-min=3&replication-max=2", "", "", 400, "invalid", "min 3"},
 	{"a factor of -2", "POST", "/pins/" + someCid + "?replication-min=-2&replication-max=-2", "", "", 400, "invalid", "-2"},
 	{"-1 for one only", "POST", "/pins/" + someCid + "?replication-min=-1&replication-max=2", "", "", 400, "invalid", "-1"},
-	{"a factor that is no number", "POST", "/pins/" + someCid + "?replication-min=two", "", "", 400, "invalid", "replication-min"},
+	{"a non-numeric factor", "POST", "/pins/" + someCid + "?replication-min=two", "", "", 400, "invalid", "replication-min"},
 	{"more replicas than peers", "POST", "/pins/" + someCid + "?replication-min=3&replication-max=3", "", "", 409, "not_enough_peers", "3"},
-	{"a mode that is none", "POST", "/pins/" + someCid + "?mode=shallow", "", "", 400, "invalid", "shallow"},
-	{"a user allocation that is no peer", "POST", "/pins/" + someCid + "?user-allocations=peer0", "", "", 400, "invalid", "peer0"},
+	{"an invalid mode", "POST", "/pins/" + someCid + "?mode=shallow", "", "", 400, "invalid", "shallow"},
+	{"an invalid user allocation", "POST", "/pins/" + someCid + "?user-allocations=peer0", "", "", 400, "invalid", "peer0"},
 	{"an expiry in the past", "POST", "/pins/" + someCid + "?expire-at=2001-01-01T00:00:00Z", "", "", 400, "invalid", "future"},
-	{"an update of what is not pinned", "POST", "/pins/" + someCid + "?pin-update=" + someCid, "", "", 404, "not_found", "pinset"},
+	{"an update of an unpinned CID", "POST", "/pins/" + someCid + "?pin-update=" + someCid, "", "", 404, "not_found", "pinset"},
 	{"a name too long", "POST", "/pins/" + someCid + "?name=" + strings.Repeat("x", 2000), "", "", 400, "invalid", "name"},
-	{"an origin that is none", "POST", "/pins/" + someCid + "?origins=here", "", "", 400, "invalid", "origin"},
-	{"a status that is none", "GET", "/pins?filter=done", "", "", 400, "invalid", "done"},
-	{"a type that is none", "GET", "/allocations?filter=pins", "", "", 400, "invalid", "pins"},
+	{"an invalid origin", "POST", "/pins/" + someCid + "?origins=here", "", "", 400, "invalid", "origin"},
+	{"an invalid status", "GET", "/pins?filter=done", "", "", 400, "invalid", "done"},
+	{"an invalid type", "GET", "/allocations?filter=pins", "", "", 400, "invalid", "pins"},
 	{"an add that is not multipart", "POST", "/add", "text/plain", "hello", 400, "invalid", "multipart"},
 	{"an add without a boundary", "POST", "/add", "multipart/form-data", "hello", 400, "invalid", "multipart"},
 	{"an add without parts", "POST", "/add", "multipart/form-data; boundary=x", "--x--\r\n", 400, "invalid", ""},
 	{"an add that is cut off", "POST", "/add?stream-channels=false", "multipart/form-data; boundary=x", addBody[:len(addBody)-6], 400, "invalid", ""},
-	{"an add with a chunker that is none", "POST", "/add?chunker=knife", "multipart/form-data; boundary=x", addBody, 400, "invalid", "knife"},
-	{"an add with a hash that is none", "POST", "/add?hash=md17", "multipart/form-data; boundary=x", addBody, 400, "invalid", "md17"},
-	{"an add with a layout that is none", "POST", "/add?layout=flat", "multipart/form-data; boundary=x", addBody, 400, "invalid", "layout"},
-	{"an add of what is no CAR", "POST", "/add?format=car", "multipart/form-data; boundary=x", addBody, 400, "invalid", ""},
+	{"an add with an invalid chunker", "POST", "/add?chunker=knife", "multipart/form-data; boundary=x", addBody, 400, "invalid", "knife"},
+	{"an add with an invalid hash", "POST", "/add?hash=md17", "multipart/form-data; boundary=x", addBody, 400, "invalid", "md17"},
+	{"an add with an invalid layout", "POST", "/add?layout=flat", "multipart/form-data; boundary=x", addBody, 400, "invalid", "layout"},
+	{"an add of an invalid CAR", "POST", "/add?format=car", "multipart/form-data; boundary=x", addBody, 400, "invalid", ""},
 	{"an add with more replicas than peers", "POST", "/add?replication-min=5&replication-max=5", "multipart/form-data; boundary=x", addBody, 409, "not_enough_peers", "5"},
-	{"removal of what is no peer", "DELETE", "/peers/peer0", "", "", 400, "invalid", "peer0"},
-	{"removal of a stranger", "DELETE", "/peers/12D3KooWEwHpUvuCFaAkzi72it2UgiegkVkiBhPZyoZLvck7amTh", "", "", 404, "not_found", ""},
-	{"a route that is none", "GET", "/pinz", "", "", 404, "not_found", ""},
-	{"a method that is none", "PUT", "/pins/" + someCid, "", "", 405, "", ""},
-	{"the name of another host", "GET", "/id", "Host: evil.example", "", 403, "forbidden", "evil.example"},
-	{"the page of another site", "POST", "/pins/" + someCid, "Origin: http://evil.example", "", 403, "forbidden", "evil.example"},
+	{"removal of an invalid peer ID", "DELETE", "/peers/peer0", "", "", 400, "invalid", "peer0"},
+	{"removal of an unknown peer", "DELETE", "/peers/12D3KooWEwHpUvuCFaAkzi72it2UgiegkVkiBhPZyoZLvck7amTh", "", "", 404, "not_found", ""},
+	{"an invalid route", "GET", "/pinz", "", "", 404, "not_found", ""},
+	{"an invalid method", "PUT", "/pins/" + someCid, "", "", 405, "", ""},
+	{"a foreign host name", "GET", "/id", "Host: evil.example", "", 403, "forbidden", "evil.example"},
+	{"a foreign origin", "POST", "/pins/" + someCid, "Origin: http://evil.example", "", 403, "forbidden", "evil.example"},
 }
 
 const addBody = "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\nContent-Type: application/octet-stream\r\n\r\nhello\r\n--x--\r\n"
 
-// Every request that cannot be carried out gets a JSON error that says what is
-// wrong, with the right status, and changes nothing.
+// Every invalid request gets the right status and a descriptive JSON error, and changes nothing.
 func TestBadInput(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	p := c.peers[1] // forwards, unless it happens to lead
@@ -78,7 +77,7 @@ func TestBadInput(t *testing.T) {
 	}
 	before := c.samePinset(startTime)
 	for _, test := range badRequests {
-		t.Run(test.name, func(t *testing.T) { p.refuses(t, test) })
+		t.Run(test.name, func(t *testing.T) { p.checkRefuses(t, test) })
 	}
 	if after := c.samePinset(startTime); !maps.Equal(before, after) {
 		t.Errorf("bad requests changed the pinset from %v to %v", before, after)
@@ -93,7 +92,7 @@ func TestBadInput(t *testing.T) {
 	c.noPanic()
 }
 
-func (p *testPeer) refuses(t *testing.T, test badRequest) {
+func (p *testPeer) checkRefuses(t *testing.T, test badRequest) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

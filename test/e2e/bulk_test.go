@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// bulkInput are pins of CIDs that nobody has; every tenth line unpins the CID of
-// the line five before it.
+// bulkInput yields pins of nonexistent CIDs; every tenth line unpins the CID from five lines earlier.
 func bulkInput(t *testing.T, seed uint64, n int) iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
 		for i := 1; i <= n; i++ {
@@ -29,9 +28,9 @@ func bulkInput(t *testing.T, seed uint64, n int) iter.Seq[api.BulkLine] {
 	}
 }
 
-// A bulk write through a follower goes on when the leader is killed in the
-// middle: every line has one result, in order, and what was acknowledged is on
-// every peer. The same body under the same key has the same results.
+// A bulk write through a follower survives the death of the leader: every line gets one result, in
+// order, and acknowledged pins are on every peer. Repeating it with the same idempotency key gives
+// the same results.
 func TestBulkWhileLeaderDies(t *testing.T) {
 	random := seeded(t)
 	c := newCluster(t, 3, ackedSettings)
@@ -67,7 +66,7 @@ func TestBulkWhileLeaderDies(t *testing.T) {
 		t.Fatalf("%d results of %d lines", len(first), total)
 	}
 	leader.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	want := checkResults(t, seed, first)
 	if got := c.samePinset(time.Minute); len(got) != len(want) {
 		t.Errorf("the pinset has %d pins, want %d", len(got), len(want))
@@ -89,8 +88,7 @@ func TestBulkWhileLeaderDies(t *testing.T) {
 	c.noPanic()
 }
 
-// checkResults says which CIDs must be pinned after all lines, and that each
-// result is about its line's.
+// checkResults checks that each result matches its line, and returns which CIDs must be pinned at the end.
 func checkResults(t *testing.T, seed uint64, results []string) map[string]bool {
 	t.Helper()
 	pinned := map[string]bool{}

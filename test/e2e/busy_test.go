@@ -13,10 +13,9 @@ import (
 	"time"
 )
 
-// TestBusyPeers keeps three peers and every core at full load for the time that
-// BUSY says (ten seconds), and tells how often the leader changed and how many
-// terms there were. Both are told, not judged: they depend on the machine. On
-// one that can carry the load they are 0.
+// TestBusyPeers keeps three peers and every core fully loaded for $BUSY (default ten seconds), and
+// logs the number of leader changes and terms. It does not check them, because they depend on the
+// machine; on a fast enough one they are 0.
 func TestBusyPeers(t *testing.T) {
 	length := 10 * time.Second
 	if text := os.Getenv("BUSY"); text != "" {
@@ -44,15 +43,14 @@ func TestBusyPeers(t *testing.T) {
 		}
 	}
 	load.Wait()
-	c.waitWhole()
+	c.waitHealthy()
 	termsAfter, changesAfter := c.elections()
 	t.Logf("%s of full load: %d new terms, %d times that a peer found a leader anew", length, termsAfter-terms, changesAfter-changes)
 	c.samePinset(time.Minute)
 	c.noPanic()
 }
 
-// elections returns the latest term, and how often the peers came to know a
-// leader, all together.
+// elections returns the latest term and the leader changes summed over all peers.
 func (c *testCluster) elections() (term, changes uint64) {
 	c.t.Helper()
 	for _, p := range c.peers {
@@ -68,7 +66,7 @@ func (c *testCluster) elections() (term, changes uint64) {
 	return term, changes
 }
 
-// bench runs a benchmark against the peer again and again until ctx ends.
+// bench runs a benchmark against the peer repeatedly until ctx ends.
 func (p *testPeer) bench(ctx context.Context, args ...string) {
 	for ctx.Err() == nil {
 		cmd := exec.CommandContext(ctx, ctlBin, append([]string{"--host", loopback(p.ports.rest), "bench"}, args...)...)

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// writeCertificate replaces the files of a certificate with a given number.
+// writeCertificate writes a certificate with the given serial number, and its key.
 func writeCertificate(t *testing.T, certFile, keyFile string, serial int64) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -50,8 +50,8 @@ func writeCertificate(t *testing.T, certFile, keyFile string, serial int64) {
 	}
 }
 
-// A certificate that was replaced is shown after SIGHUP; a broken one leaves the
-// old one in use and is an alert, until a good one is there.
+// SIGHUP loads a replaced certificate. An invalid one leaves the old one in use and raises an alert
+// until it is fixed.
 func TestCertificateIsReplaced(t *testing.T) {
 	base := workDir(t)
 	certFile, keyFile := filepath.Join(base, "cert.pem"), filepath.Join(base, "key.pem")
@@ -59,7 +59,7 @@ func TestCertificateIsReplaced(t *testing.T) {
 	p := newPeer(t, base, "peer0", map[string]string{"CLUSTER_HTTP_TLS_CERT": certFile, "CLUSTER_HTTP_TLS_KEY": keyFile})
 	p.mustService("init", "--private")
 	p.start()
-	// The certificate is of this test and signs itself.
+	// The test's certificate is self-signed.
 	settings := &tls.Config{InsecureSkipVerify: true}
 	shows := func(ports []int, want int64) {
 		t.Helper()

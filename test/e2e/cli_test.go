@@ -19,9 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// kuboCLI builds the unmodified ipfs command of the Kubo version in go.mod. Its
-// command line needs modules that ours does not, so it is built with a copy of
-// go.mod.
+// kuboCLI builds the unmodified ipfs command of the Kubo version in go.mod. It uses a copy of
+// go.mod, because the command needs additional modules.
 func kuboCLI(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -48,7 +47,7 @@ type kuboUser struct {
 	t    *testing.T
 	bin  string
 	home string
-	api  string // "": its own repository, without a daemon
+	api  string // "" to use the local repository without a daemon
 }
 
 func (u kuboUser) try(stdin []byte, args ...string) (string, string, error) {
@@ -87,13 +86,13 @@ func TestIPFSCommand(t *testing.T) {
 	alone := kuboUser{t, bin, home, ""}
 	alone.run(nil, "init", "--empty-repo", "--profile", "test")
 
-	folder := writeFolder(t, home)
+	folder := writeTestDir(t, home)
 	for _, options := range [][]string{{}, {"--cid-version", "1"}, {"--raw-leaves"}, {"--trickle"}, {"--chunker", "size-1000"}, {"--chunker", "rabin"},
 		{"--wrap-with-directory"}, {"--hidden"}, {"--hash", "blake2b-256"}, {"--inline"}, {"--inline", "--inline-limit", "128", "--cid-version", "1"},
 		{"--preserve-mode", "--preserve-mtime"}, {"--mode", "0640", "--mtime", "1700000000", "--mtime-nsecs", "7"}, {"--max-file-links", "3", "--chunker", "size-10000"},
 		{"--max-directory-links", "2", "--max-hamt-fanout", "16"}, {"--empty-dirs=false"}} {
 		args := append([]string{"add", "--recursive", "--quiet"}, options...)
-		want := alone.run(nil, append(args, folder)...) // only-hash makes other folders of some options
+		want := alone.run(nil, append(args, folder)...) // some options give other directory CIDs with only-hash
 		got := one.run(nil, append(args, folder)...)
 		if got != want {
 			t.Errorf("add %v through the proxy:\n%s\nipfs alone:\n%s", options, got, want)
@@ -117,79 +116,78 @@ func TestIPFSCommand(t *testing.T) {
 	if data, err := os.ReadFile(filepath.Join(out, "sub", "b.txt")); err != nil || string(data) != "text of b" {
 		t.Errorf("get: %q %v", data, err)
 	}
-	two.pins(root, true)
-	two.below(one.run(nil, "resolve", "/ipfs/"+root+"/sub/b.txt"), root)
+	two.checkPinned(root, true)
+	two.checkIndirect(one.run(nil, "resolve", "/ipfs/"+root+"/sub/b.txt"), root)
 	if got := two.run(nil, "pin", "rm", root); got != "unpinned "+root {
 		t.Errorf("pin rm: %q", got)
 	}
-	two.pins(root, false)
+	two.checkPinned(root, false)
 	if _, problems, err := one.try(nil, "pin", "rm", root); err == nil || !strings.Contains(problems, "not pinned") {
 		t.Errorf("pin rm of nothing: %v %q", err, problems)
 	}
 	if got := one.run(nil, "pin", "add", root); got != "pinned "+root+" recursively" {
 		t.Errorf("pin add: %q", got)
 	}
-	two.pins(root, true)
+	two.checkPinned(root, true)
 	if _, _, err := one.try(nil, "pin", "add", "notacid"); err == nil {
 		t.Error("pin add of what is no CID succeeded")
 	}
-	one.others(t, two, root)
-	one.pinsOfNothingAndLittle(t, two)
-	webPages(t, c.peers[0].ports.proxy)
+	one.checkNodeCommands(t, two, root)
+	one.checkPinEdgeCases(t, two)
+	checkBrowserRequests(t, c.peers[0].ports.proxy)
 }
 
-// others are commands that the node answers, and some that only look so.
-func (u kuboUser) others(t *testing.T, two kuboUser, root string) {
+// checkNodeCommands runs commands that the node handles, and similar ones that the cluster handles.
+func (u kuboUser) checkNodeCommands(t *testing.T, two kuboUser, root string) {
 	t.Helper()
 	var id struct{ ID string }
 	if err := json.Unmarshal([]byte(u.run(nil, "id")), &id); err != nil || id.ID == "" {
 		t.Errorf("id: %+v %v", id, err)
 	}
 	block := u.run([]byte("a block"), "block", "put", "--pin")
-	two.pins(block, true)
+	two.checkPinned(block, true)
 	if got := two.run(nil, "block", "get", block); got != "a block" {
 		t.Errorf("block get: %q", got)
 	}
 	node := u.run([]byte(`{"link":{"/":"`+block+`"}}`), "dag", "put", "--pin")
-	two.pins(node, true)
+	two.checkPinned(node, true)
 	if got := two.run(nil, "dag", "get", node+"/link"); !strings.Contains(got, "bytes") {
 		t.Errorf("dag get: %q", got)
 	}
 	if got := u.run(nil, "repo", "stat"); !strings.Contains(got, "NumObjects") || !strings.Contains(got, "RepoSize") {
 		t.Errorf("repo stat: %q", got)
 	}
-	piped := u.run([]byte("from a pipe"), "add", "--quieter", "--pin=false") // as Kubo, an update refuses what is pinned
+	piped := u.run([]byte("from a pipe"), "add", "--quieter", "--pin=false") // unpinned, because pin update refuses a pinned target
 	if got := u.run(nil, "cat", piped); got != "from a pipe" {
 		t.Errorf("cat: %q", got)
 	}
 	u.run(nil, "pin", "update", root, piped)
-	two.pins(piped, true)
-	two.pins(root, false)
+	two.checkPinned(piped, true)
+	two.checkPinned(root, false)
 	u.run(nil, "repo", "gc", "--quiet")
 	if got := u.run(nil, "version", "--number"); got == "" {
 		t.Error("version says nothing")
 	}
 }
 
-// pins asks pin ls, by name and in whole, whether something is pinned. What was
-// done through another peer shows at once (INV-MINE).
-func (u kuboUser) pins(root string, want bool) {
+// checkPinned checks 'pin ls', with and without an argument. Changes made through another peer are
+// visible immediately (INV-MINE).
+func (u kuboUser) checkPinned(root string, want bool) {
 	u.t.Helper()
 	list := strings.Fields(u.run(nil, "pin", "ls", "--type", "recursive", "--quiet"))
 	if got := slices.Contains(list, root); got != want {
 		u.t.Errorf("INV-MINE: pin ls lists %s: %v", root, got)
 	}
 	out, problems, err := u.try(nil, "pin", "ls", root)
-	// What was unpinned may still be kept through a folder around it.
+	// An unpinned CID may still be pinned indirectly.
 	gone := err != nil && strings.Contains(problems, "not pinned") || err == nil && strings.HasPrefix(out, root+" indirect through ")
 	if want && (err != nil || out != root+" recursive") || !want && !gone {
 		u.t.Errorf("INV-MINE: pin ls %s: %v %q %q", root, err, out, problems)
 	}
 }
 
-// below asks for a file that is pinned through a folder that it is in; there may be
-// others around it than root.
-func (u kuboUser) below(path, root string) {
+// checkIndirect checks that path is pinned indirectly, through root or another directory.
+func (u kuboUser) checkIndirect(path, root string) {
 	u.t.Helper()
 	file := strings.TrimPrefix(path, "/ipfs/")
 	if got := u.run(nil, "pin", "ls", file); !strings.HasPrefix(got, file+" indirect through ") {
@@ -200,23 +198,23 @@ func (u kuboUser) below(path, root string) {
 	}
 }
 
-// pinsOfNothingAndLittle: a pin waits for its blocks as long as it is let, one
-// whose CID is its content needs none, and what is added again keeps its name.
-func (u kuboUser) pinsOfNothingAndLittle(t *testing.T, two kuboUser) {
+// checkPinEdgeCases checks that a pin of missing content waits until its timeout, that an identity
+// CID needs no blocks, and that adding content again keeps its name.
+func (u kuboUser) checkPinEdgeCases(t *testing.T, two kuboUser) {
 	t.Helper()
 	const nobodys = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
-	// The command's own clock begins before the peer's, and on a busy machine it may end first.
+	// The client's timer starts before the peer's, and on a busy machine it may fire first.
 	eventually(t, time.Minute, "pin add of what nobody has says why it ends", func(context.Context) error {
 		_, problems, err := u.try(nil, "pin", "add", "--timeout", "2s", nobodys)
 		if err == nil {
 			t.Fatal("what nobody has was pinned")
 		}
-		if !strings.Contains(problems, "still wants "+nobodys) {
+		if !strings.Contains(problems, nobodys+" stays in the pinset") {
 			return fmt.Errorf("%w %q", err, problems)
 		}
 		return nil
 	})
-	two.pins(nobodys, true)
+	two.checkPinned(nobodys, true)
 	two.run(nil, "pin", "rm", nobodys)
 
 	little := u.run([]byte("little"), "add", "--quieter", "--inline", "--raw-leaves")
@@ -227,8 +225,8 @@ func (u kuboUser) pinsOfNothingAndLittle(t *testing.T, two kuboUser) {
 	}
 }
 
-// webPages asks the proxy as browsers do.
-func webPages(t *testing.T, port int) {
+// checkBrowserRequests sends the proxy requests with browser headers.
+func checkBrowserRequests(t *testing.T, port int) {
 	t.Helper()
 	own := fmt.Sprintf("http://127.0.0.1:%d", port)
 	for origin, want := range map[string]int{own: 200, fmt.Sprintf("http://localhost:%d", port): 200, "chrome-extension://nibjojkomfdiaoajekhjakgkdhaomnch": 200,
@@ -251,8 +249,8 @@ func webPages(t *testing.T, port int) {
 	}
 }
 
-// writeFolder makes a folder of a few files.
-func writeFolder(t *testing.T, base string) string {
+// writeTestDir creates a directory with a few files.
+func writeTestDir(t *testing.T, base string) string {
 	t.Helper()
 	dir := filepath.Join(base, "folder")
 	files := map[string][]byte{"a.txt": []byte("text of a"), "sub/b.txt": []byte("text of b"), ".hidden": []byte("h"), "empty": nil,

@@ -19,14 +19,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// testCluster is some peers that are members of one cluster.
+// testCluster is a cluster of peer processes.
 type testCluster struct {
 	t     *testing.T
-	base  string // holds the peers' folders and logs
+	base  string // holds the peers' data directories and logs
 	peers []*testPeer
 }
 
-// workDir is a folder of the test, kept when E2E_KEEP asks for it.
+// workDir returns a directory for the test, which is kept if E2E_KEEP is set.
 func workDir(t *testing.T) string {
 	t.Helper()
 	keep := os.Getenv("E2E_KEEP")
@@ -44,8 +44,8 @@ func workDir(t *testing.T) string {
 	return dir
 }
 
-// newCluster starts n peers as an operator would: init and daemon on the first,
-// a token for each of the others, join and daemon there. Settings are of all.
+// newCluster starts n peers as an operator would: init and daemon on the first, then a token, join
+// and daemon for each of the others. settings apply to all.
 func newCluster(t *testing.T, n int, settings map[string]string) *testCluster {
 	t.Helper()
 	c := &testCluster{t: t, base: workDir(t)}
@@ -59,11 +59,11 @@ func newCluster(t *testing.T, n int, settings map[string]string) *testCluster {
 	for _, p := range c.peers[1:] {
 		p.waitReady(startTime)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	return c
 }
 
-// join adds one more peer and starts it; it need not be ready on return.
+// join adds a peer and starts it, without waiting until it is ready.
 func (c *testCluster) join(name string, settings map[string]string) *testPeer {
 	c.t.Helper()
 	p := newPeer(c.t, c.base, name, settings)
@@ -79,7 +79,7 @@ func (c *testCluster) token() string {
 	return c.alive()[0].token()
 }
 
-// alive are the peers whose processes run.
+// alive returns the running peers.
 func (c *testCluster) alive() []*testPeer {
 	c.t.Helper()
 	var out []*testPeer
@@ -94,9 +94,9 @@ func (c *testCluster) alive() []*testPeer {
 	return out
 }
 
-// waitWhole waits until the peers that run see one another as up, as many as
-// shall vote do, and they agree on who leads.
-func (c *testCluster) waitWhole() {
+// waitHealthy waits until the running peers see each other as up, have the expected number of
+// voters and agree on the leader.
+func (c *testCluster) waitHealthy() {
 	c.t.Helper()
 	alive := c.alive()
 	eventually(c.t, startTime, "the cluster is whole", func(ctx context.Context) error {
@@ -128,8 +128,7 @@ func (c *testCluster) waitWhole() {
 	})
 }
 
-// votersAmong is how many of so many peers vote by default: five at most, and an
-// odd number but for two.
+// votersAmong returns the default number of voters: at most five, and odd unless there are two peers.
 func votersAmong(peers int) int {
 	n := min(peers, 5)
 	if n == 4 {
@@ -138,7 +137,7 @@ func votersAmong(peers int) int {
 	return n
 }
 
-// leader waits until one of the running peers says that it leads.
+// leader waits until a running peer reports that it is the leader.
 func (c *testCluster) leader() *testPeer {
 	c.t.Helper()
 	var found *testPeer
@@ -154,7 +153,7 @@ func (c *testCluster) leader() *testPeer {
 	return found
 }
 
-// pinset is a peer's whole pinset: the JSON of every pin, by CID.
+// pinset returns the JSON of each of the peer's pins, by CID.
 func (p *testPeer) pinset(ctx context.Context) (map[string]string, error) {
 	out := map[string]string{}
 	var last api.Cid
@@ -175,8 +174,7 @@ func (p *testPeer) pinset(ctx context.Context) (map[string]string, error) {
 	return out, nil
 }
 
-// samePinset waits until all running peers have one pinset, to the byte of
-// every pin, and returns it.
+// samePinset waits until all running peers have identical pinsets, and returns one.
 func (c *testCluster) samePinset(limit time.Duration) map[string]string {
 	c.t.Helper()
 	var common map[string]string
@@ -216,7 +214,7 @@ func samePins(a, b map[string]string) error {
 	return nil
 }
 
-// logLines returns the lines of a peer's log that hold a text.
+// logLines returns the lines of the peer's log that contain text.
 func (p *testPeer) logLines(text string) []string {
 	p.t.Helper()
 	f, err := os.Open(p.logAt)
@@ -235,7 +233,7 @@ func (p *testPeer) logLines(text string) []string {
 	return out
 }
 
-// noPanic fails the test when a peer's log holds a panic or a data race.
+// noPanic fails the test if a peer logged a panic or a data race.
 func (c *testCluster) noPanic() {
 	c.t.Helper()
 	for _, p := range c.peers {

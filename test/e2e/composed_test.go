@@ -13,14 +13,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// composed is a cluster whose peers each keep their blocks in a cluster of their own.
+// composed is a cluster whose peers each use another cluster as their external node.
 type composed struct {
 	*testCluster
 	below map[*testPeer]*testCluster
 }
 
-// newComposed makes one of so many peers, each over a private cluster of so many. The
-// nodes of two of these refuse one another.
+// newComposed starts one peer per size, each backed by a private cluster of that size. The nodes of
+// different backing clusters refuse each other.
 func newComposed(t *testing.T, sizes ...int) composed {
 	t.Helper()
 	base := workDir(t)
@@ -35,7 +35,7 @@ func newComposed(t *testing.T, sizes ...int) composed {
 			low.join(fmt.Sprintf("low%d-%d", i, k), nil).waitReady(startTime)
 		}
 		p := newPeer(t, base, fmt.Sprintf("peer%d", i), map[string]string{"CLUSTER_REPLICATION_MIN": "2"})
-		delete(p.env, "CLUSTER_IPFS_GATEWAY_LISTEN") // it is for a node of the peer's own
+		delete(p.env, "CLUSTER_IPFS_GATEWAY_LISTEN") // applies only to an embedded node
 		node := fmt.Sprintf("http://127.0.0.1:%d", first.ports.proxy)
 		if i == 0 {
 			p.mustService("init", "--node", node)
@@ -46,11 +46,11 @@ func newComposed(t *testing.T, sizes ...int) composed {
 		c.peers = append(c.peers, p)
 		c.below[p] = low
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	return c
 }
 
-// holders waits until so many of the peers that run say that they have a pin.
+// holders waits until count running peers report the pin as pinned.
 func (c composed) holders(id api.Cid, count int) (out []*testPeer) {
 	c.t.Helper()
 	eventually(c.t, time.Minute, fmt.Sprintf("%d peers have the pin", count), func(ctx context.Context) error {
@@ -72,8 +72,7 @@ func (c composed) holders(id api.Cid, count int) (out []*testPeer) {
 	return out
 }
 
-// TestClusterOfClusters: what a cluster promises holds when each of its peers keeps its
-// blocks in another cluster, also when one of these is lost.
+// The guarantees hold when each peer stores its blocks in another cluster, even if one of those is lost.
 func TestClusterOfClusters(t *testing.T) {
 	t.Parallel()
 	c := newComposed(t, 2, 1, 1)
@@ -92,7 +91,7 @@ func TestClusterOfClusters(t *testing.T) {
 		}
 	}
 
-	lost := holders[1] // the first one may be who is asked
+	lost := holders[1] // the first may be the peer that the test queries
 	for _, p := range c.below[lost].peers {
 		p.kill()
 	}
@@ -130,18 +129,16 @@ func TestClusterOfClusters(t *testing.T) {
 	c.noPanic()
 }
 
-// TestScenesOfClusters: what other tests do with a cluster can be done with one whose peers
-// each keep their blocks in another: one is drained while clients add files, and the power
-// fails when they were told that all is pinned.
+// TestScenesOfClusters runs the drain and power-cut scenarios on a composed cluster.
 func TestScenesOfClusters(t *testing.T) {
 	t.Parallel()
 	c := newComposed(t, 1, 1, 1, 1)
 	c.drainWhileAdding(20)
-	c.acknowledgedBeforeCuts(seeded(t), 1)
+	c.checkAcksAfterPowerCuts(seeded(t), 1)
 	c.noPanic()
 }
 
-// state is an error unless a peer has a state.
+// state returns an error unless p is in state want.
 func (c composed) state(ctx context.Context, p *testPeer, want api.PeerState) error {
 	for id, err := range c.peers[0].rest.Peers(ctx) {
 		if err != nil {

@@ -13,16 +13,15 @@ import (
 	"testing"
 )
 
-// conformance is the program gateway-conformance of the IPFS project. Without it
-// TestMain says loudly what is not tested.
+// conformance returns the path of the IPFS project's gateway-conformance program. TestMain warns if
+// it is not set.
 func conformance() string { return os.Getenv("GATEWAY_CONFORMANCE") }
 
-// conformanceTests is how many tests the suite has at least, groups not counted twice:
-// one that ran a part only would say nothing about the rest.
+// conformanceTests is the minimum number of tests, excluding groups, in a complete run of the suite.
 const conformanceTests = 1000
 
-// TestGatewayConformance has the suite ask the gateway of a peer: paths, subdomains,
-// DNSLink, IPNS, _redirects, ranges, raw blocks, CARs.
+// TestGatewayConformance runs the suite against a peer's gateway: paths, subdomains, DNSLink, IPNS,
+// _redirects, ranges, raw blocks and CARs.
 func TestGatewayConformance(t *testing.T) {
 	if conformance() == "" {
 		return
@@ -42,7 +41,7 @@ func TestGatewayConformance(t *testing.T) {
 	peer := newCluster(t, 1, map[string]string{"CLUSTER_IPFS_GATEWAY_DOMAINS": "example.com", "IPFS_NS_MAP": read(filepath.Join(files, "dnslinks.IPFS_NS_MAP"))}).peers[0]
 	send := func(target, content string) {
 		t.Helper()
-		answer, err := ask(t.Context(), fmt.Sprintf("http://127.0.0.1:%d", peer.ports.proxy), proxied{method: "POST", target: target, upload: content})
+		answer, err := roundTrip(t.Context(), fmt.Sprintf("http://127.0.0.1:%d", peer.ports.proxy), proxied{method: "POST", target: target, upload: content})
 		if err != nil || !strings.Contains(answer, "200 OK") {
 			t.Fatalf("%s: %v %.500s", target, err, answer)
 		}
@@ -60,7 +59,7 @@ func TestGatewayConformance(t *testing.T) {
 	report := filepath.Join(files, "report.json")
 	suite := exec.CommandContext(t.Context(), conformance(), "test", "--gateway-url", fmt.Sprintf("http://127.0.0.1:%d", peer.ports.gateway),
 		"--subdomain-url", fmt.Sprintf("http://example.com:%d", peer.ports.gateway), "--json-output", report)
-	out, err := suite.CombinedOutput() // it fails when a test does, which the report tells better
+	out, err := suite.CombinedOutput() // the report describes failures better than err
 	passed, failed := countTests(t, report)
 	t.Logf("%d tests passed, %d failed", passed, len(failed))
 	for _, name := range failed {

@@ -38,7 +38,7 @@ var copyWrites = map[string]func(via *testPeer, content, holders string) (string
 
 var rawCidPattern = regexp.MustCompile(`bafkrei[a-z2-7]{52}`)
 
-// rawCidIn finds the CID in a successful answer of the proxy.
+// rawCidIn extracts the CID from a successful proxy response.
 func rawCidIn(answer string) (string, error) {
 	if !strings.Contains(answer, " 200 OK") {
 		return "", fmt.Errorf("the proxy answered %s", answer)
@@ -46,7 +46,7 @@ func rawCidIn(answer string) (string, error) {
 	return rawCidPattern.FindString(answer), nil
 }
 
-// hasBlock says whether a peer's own store has a block.
+// hasBlock reports whether the peer has a block locally.
 func (p *testPeer) hasBlock(ctx context.Context, c string) bool {
 	response, err := p.kubo(ctx, "block/get", "arg", c, "offline", "true")
 	if err != nil {
@@ -57,8 +57,8 @@ func (p *testPeer) hasBlock(ctx context.Context, c string) bool {
 	return err == nil
 }
 
-// checkCopies makes every kind of write through a peer, with all peers up and then just after one
-// that does not lead was killed. Two running peers must have each block when it is acknowledged.
+// checkCopies makes every kind of write through via, first with all peers up and then right after
+// killing victim, a follower. Two running peers must have each block when it is acknowledged.
 func (c *testCluster) checkCopies(via, victim *testPeer) {
 	t := c.t
 	identity, err := victim.rest.ID(t.Context())
@@ -94,7 +94,7 @@ func (c *testCluster) checkCopies(via, victim *testPeer) {
 	}
 }
 
-// followers returns the two peers of three that do not lead.
+// followers returns the two followers of a three-peer cluster.
 func (c *testCluster) followers() (one, other *testPeer) {
 	leader := c.leader()
 	for _, p := range c.peers {
@@ -121,7 +121,7 @@ func TestAcknowledgedWritesHaveTwoCopies(t *testing.T) {
 	}
 }
 
-// The first upgraded peer keeps the promise under a leader, and with holders, of the last release.
+// The first upgraded peer makes two copies even if the leader and the holders run the last release.
 func TestTwoCopiesBesideLastRelease(t *testing.T) {
 	t.Parallel()
 	old := releaseProgram(t, lastRelease, "cluster-service")
@@ -136,6 +136,6 @@ func TestTwoCopiesBesideLastRelease(t *testing.T) {
 	c.peers = append(c.peers, victim)
 	upgraded := c.join("peer2", nil)
 	upgraded.waitReady(startTime)
-	c.waitWhole()
+	c.waitHealthy()
 	c.checkCopies(upgraded, victim)
 }

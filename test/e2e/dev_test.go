@@ -81,7 +81,7 @@ func startDev(t *testing.T, temp string, args ...string) *devProcess {
 	case <-time.After(startTime):
 	}
 	go func() {
-		for range lines { // Wait closes the pipe, so all of it is read before
+		for range lines { // drain the pipe before Wait closes it
 		}
 		d.exit = d.cmd.Wait()
 		close(d.done)
@@ -96,7 +96,7 @@ func startDev(t *testing.T, temp string, args ...string) *devProcess {
 	return d
 }
 
-// interrupt is ^C; it returns how dev ended.
+// interrupt sends SIGINT and returns the exit error.
 func (d *devProcess) interrupt() error {
 	d.t.Helper()
 	if err := d.cmd.Process.Signal(syscall.SIGINT); err != nil {
@@ -146,7 +146,7 @@ func TestDev(t *testing.T) {
 		t.Error(err)
 	}
 	d.onlyLoopback()
-	// The others go on without who is removed.
+	// The remaining peers keep running after one is removed.
 	removed, err := api.DecodePeer(d.peers[2].ID)
 	if err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestDev(t *testing.T) {
 	}
 }
 
-// onlyLoopback checks every socket of the process.
+// onlyLoopback checks that all sockets of the process are on the loopback interface.
 func (d *devProcess) onlyLoopback() {
 	d.t.Helper()
 	inodes := map[string]bool{}
@@ -204,8 +204,7 @@ func (d *devProcess) onlyLoopback() {
 	}
 }
 
-// procIP reads an address of /proc/net: words of 32 bits in the byte order of
-// the machine, which is little-endian here.
+// procIP parses an address from /proc/net: 32-bit words in host byte order, assumed little-endian.
 func procIP(text string) net.IP {
 	host, _, _ := strings.Cut(text, ":")
 	raw, err := hex.DecodeString(host)
@@ -218,8 +217,7 @@ func procIP(text string) net.IP {
 	return net.IP(raw)
 }
 
-// With --dir the next run goes on where the last one ended, be that ^C or
-// kill -9.
+// With --dir a run resumes the previous cluster, after SIGINT or SIGKILL.
 func TestDevResumes(t *testing.T) {
 	temp, dir := t.TempDir(), filepath.Join(t.TempDir(), "data")
 	var pinned []api.Cid
@@ -233,13 +231,13 @@ func TestDevResumes(t *testing.T) {
 				t.Errorf("round %d: %s was %s and is %s", round, p.Name, ids[k], p.ID)
 			}
 		}
-		for k, p := range d.peers { // "ready" is said when every peer is
+		for k, p := range d.peers { // dev prints its line only when all peers are ready
 			if _, err := d.client(k).ID(t.Context()); err != nil {
 				t.Errorf("round %d: %s: %v", round, p.Name, err)
 			}
 		}
 		for _, c := range pinned {
-			// It may be the one of three that had not logged it when all were killed.
+			// This peer may not have logged the pin before all were killed.
 			eventually(t, time.Minute, fmt.Sprintf("round %d: %s is in the pinset", round, c), func(ctx context.Context) error {
 				_, err := d.client(round).Allocation(ctx, c)
 				return err
@@ -262,7 +260,7 @@ func TestDevResumes(t *testing.T) {
 	}
 }
 
-// A busy port is named, and nothing is left.
+// A port in use is named in the error, and no files are left behind.
 func TestDevBusyPort(t *testing.T) {
 	for _, port := range []int{9105, 4021, 9116} {
 		temp := t.TempDir()
@@ -287,7 +285,7 @@ func TestDevBusyPort(t *testing.T) {
 	}
 }
 
-// The number of peers is checked; one peer is a cluster, too.
+// The number of peers is validated, and one is allowed.
 func TestDevPeers(t *testing.T) {
 	for _, n := range []string{"0", "10", "many"} {
 		out, err := exec.CommandContext(t.Context(), serviceBin, "dev", "--peers", n).CombinedOutput()

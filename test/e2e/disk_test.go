@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// onSmallDisk puts a peer's folder on a disk of its own.
+// onSmallDisk mounts a small file system on the peer's data directory.
 func (p *testPeer) onSmallDisk(megabytes int) {
 	p.t.Helper()
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
@@ -31,14 +31,14 @@ func (p *testPeer) onSmallDisk(megabytes int) {
 		p.t.Skipf("this test mounts a small disk, which is not permitted here: %v", err)
 	}
 	p.t.Cleanup(func() {
-		p.cleanup() // a disk that is in use stays
+		p.cleanup() // a busy file system cannot be unmounted
 		if err := syscall.Unmount(p.dir, 0); err != nil {
 			p.t.Errorf("unmount %s: %v", p.dir, err)
 		}
 	})
 }
 
-// enlarge gives the disk more space while it is in use.
+// enlarge grows the mounted file system.
 func (p *testPeer) enlarge(megabytes int) {
 	p.t.Helper()
 	if err := syscall.Mount("tmpfs", p.dir, "tmpfs", syscall.MS_REMOUNT, fmt.Sprintf("size=%dm,mode=0700", megabytes)); err != nil {
@@ -46,7 +46,7 @@ func (p *testPeer) enlarge(megabytes int) {
 	}
 }
 
-// free is what the disk under the peer's folder has left, in bytes.
+// free returns the free bytes on the peer's disk.
 func (p *testPeer) free() int64 {
 	p.t.Helper()
 	var st syscall.Statfs_t
@@ -56,23 +56,23 @@ func (p *testPeer) free() int64 {
 	return int64(st.Bavail) * st.Bsize
 }
 
-// packed is how many bytes the peer's packs have. The free space does not tell what a collection
-// has done: each database takes 18 MiB for its log with its first write, whenever that is.
-func (p *testPeer) packed() (bytes int64) {
+// packBytes returns the size of the peer's pack files. Free space is a poor measure of GC, because
+// each database allocates 18 MiB for its log at its first write.
+func (p *testPeer) packBytes() (bytes int64) {
 	p.t.Helper()
 	packs, err := filepath.Glob(filepath.Join(p.dir, "ipfs", "*-packs", "*.car"))
 	if err != nil || len(packs) == 0 {
 		p.t.Fatalf("no packs are found: %v", err)
 	}
 	for _, pack := range packs {
-		if info, err := os.Stat(pack); err == nil { // else it was collected just now
+		if info, err := os.Stat(pack); err == nil { // otherwise GC has just removed it
 			bytes += info.Size()
 		}
 	}
 	return bytes
 }
 
-// fill lets another program take the disk until so many bytes are left.
+// fill writes a file that leaves the given number of bytes free.
 func (p *testPeer) fill(left int64) {
 	p.t.Helper()
 	f, err := os.OpenFile(filepath.Join(p.dir, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -91,11 +91,11 @@ func (p *testPeer) fill(left int64) {
 	}
 }
 
-// noise is a stream that no compression makes smaller.
+// noise returns incompressible data.
 func noise(megabytes int64) io.Reader { return io.LimitReader(rand.Reader, megabytes<<20) }
 
-// A disk fills while files are added and pinned: what does not fit is refused
-// with the reason, nothing of it is pinned, and nothing acknowledged is lost.
+// When the disk fills during adds and pins, writes that do not fit fail with the reason and pin
+// nothing, and no acknowledged write is lost.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
@@ -113,12 +113,12 @@ func TestDiskFull(t *testing.T) {
 		params := api.NewAddParams()
 		params.StreamChannels = stream
 		_, err := p.addFrom(t.Context(), noise(600), params)
-		// Once the leader knows that the disk is full, it has no peer to offer.
+		// Once the leader knows that the disk is full, it has no peer to allocate.
 		if code := api.CodeOf(err); code != api.CodeNoSpace && (code != api.CodeNotEnoughPeers || !strings.Contains(err.Error(), "space")) {
 			t.Errorf("an add of 600 MiB: %s %v", code, err)
 		}
 	}
-	p.only(acked)
+	p.checkOnlyAcked(acked)
 	if _, err := p.cat(t.Context(), small.String()); err != nil {
 		t.Errorf("what was there before: %v", err)
 	}
@@ -132,7 +132,7 @@ func TestDiskFull(t *testing.T) {
 
 	p.fill(0)
 	t.Logf("now %d bytes are free", p.free())
-	// What the databases have set aside may do for a small file.
+	// A small file may fit in space that the databases have preallocated.
 	last, err := p.addFrom(t.Context(), noise(1), api.NewAddParams())
 	if err == nil {
 		acked[last.String()] = true
@@ -143,7 +143,7 @@ func TestDiskFull(t *testing.T) {
 		p.kill()
 	}
 	p.startReady()
-	p.only(acked)
+	p.checkOnlyAcked(acked)
 	for _, c := range []api.Cid{small, again, last} {
 		if !acked[c.String()] {
 			continue
@@ -158,8 +158,7 @@ func TestDiskFull(t *testing.T) {
 	})
 }
 
-// pinOnFullDisk pins until the disk is so full that a pin fails, or for a
-// while. What was acknowledged is added to acked.
+// pinOnFullDisk pins until a pin fails or a time limit passes, and records the acknowledged pins in acked.
 func (p *testPeer) pinOnFullDisk(t *testing.T, acked map[string]bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
@@ -188,9 +187,9 @@ func (p *testPeer) pinOnFullDisk(t *testing.T, acked map[string]bool) {
 	t.Logf("%d pins acknowledged", len(acked))
 }
 
-// only checks that everything acknowledged is pinned. What was not, or whose
-// answer was lost, may only be a CID of pinOnFullDisk.
-func (p *testPeer) only(acked map[string]bool) {
+// checkOnlyAcked checks that all acknowledged CIDs are pinned, and that any other pin is from
+// pinOnFullDisk.
+func (p *testPeer) checkOnlyAcked(acked map[string]bool) {
 	p.t.Helper()
 	pinset, err := p.settledPinset(p.t)
 	if err != nil {
@@ -206,8 +205,8 @@ func (p *testPeer) only(acked map[string]bool) {
 	}
 }
 
-// A peer that has no space for what it was given hands it on.
-func TestFullPeerHandsOn(t *testing.T) {
+// Pins that do not fit on their holder are reallocated.
+func TestFullPeerReallocates(t *testing.T) {
 	t.Parallel()
 	settings := map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "1h"}
 	c := newCluster(t, 2, settings)
@@ -216,7 +215,7 @@ func TestFullPeerHandsOn(t *testing.T) {
 	small.mustService("join", "--private", c.token())
 	small.startReady()
 	c.peers = append(c.peers, small)
-	c.waitWhole()
+	c.waitHealthy()
 	const reserve = 160 << 20
 	small.fill(reserve + 40<<20)
 
@@ -261,9 +260,9 @@ func TestFullPeerHandsOn(t *testing.T) {
 	c.noPanic()
 }
 
-// take lets another program take all that is free, in one step, so that it gets nothing of
-// what the peer gives free then.
-func (p *testPeer) take() {
+// fillCompletely allocates all free space in one step, so that it takes none of the space that the
+// peer then releases.
+func (p *testPeer) fillCompletely() {
 	p.t.Helper()
 	f, err := os.OpenFile(filepath.Join(p.dir, "filler"), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -272,7 +271,7 @@ func (p *testPeer) take() {
 	defer f.Close()
 	for range 1000 {
 		if err = syscall.Fallocate(int(f.Fd()), 0, 0, p.free()); !errors.Is(err, syscall.ENOSPC) {
-			break // else the peer has written meanwhile
+			break // otherwise the peer has written meanwhile
 		}
 	}
 	if err != nil {
@@ -280,11 +279,11 @@ func (p *testPeer) take() {
 	}
 }
 
-// Another program fills the disk to the last byte: the peer says so, writes what it has to,
-// unpins, collects garbage, survives a crash, and is as before when there is space again.
-func TestFilledByOthers(t *testing.T) {
+// When another program fills the disk, the peer raises an alert, can still unpin and run GC,
+// survives a crash, and recovers when there is space again.
+func TestDiskFilledByAnotherProgram(t *testing.T) {
 	t.Parallel()
-	p := newPeer(t, workDir(t), "peer0", map[string]string{"CLUSTER_DISK_RESERVE": "200MiB"}) // the default sets nothing aside on a tmpfs
+	p := newPeer(t, workDir(t), "peer0", map[string]string{"CLUSTER_DISK_RESERVE": "200MiB"}) // by default there is no reserve on a tmpfs
 	p.onSmallDisk(400)
 	p.mustService("init", "--private")
 	p.startReady()
@@ -301,19 +300,19 @@ func TestFilledByOthers(t *testing.T) {
 		t.Helper()
 		eventually(t, time.Minute, fmt.Sprintf("it says that the disk was filled: %t", want), func(ctx context.Context) error {
 			alerts, err := p.rest.Alerts(ctx)
-			if is := strings.Contains(fmt.Sprint(alerts), "filled to the last byte"); err == nil && is != want {
+			if is := strings.Contains(fmt.Sprint(alerts), "running on its disk reserve"); err == nil && is != want {
 				err = fmt.Errorf("it tells %+v", alerts)
 			}
 			return err
 		})
 	}
 	told(false)
-	p.take()
+	p.fillCompletely()
 	for n := range uint64(300) {
 		c := rawCid(t, 6, n)
 		_, err := p.rest.Pin(t.Context(), c, api.PinOptions{Name: "on a disk that others have filled"})
 		if err != nil && p.running() && strings.Contains(err.Error(), "it has no free space") {
-			break // the leader has heard of the disk by now, and gives it nothing more
+			break // the leader knows that the disk is full and no longer allocates to the peer
 		}
 		if err != nil {
 			t.Fatalf("pin %d: %v; the process runs: %v", n, err, p.running())
@@ -323,13 +322,13 @@ func TestFilledByOthers(t *testing.T) {
 	told(true)
 	p.kill()
 	p.startReady()
-	before := p.packed()
+	before := p.packBytes()
 	p.mustCtl(time.Minute, "pin", "rm", second.String())
 	eventually(t, time.Minute, "a collection gives space back", func(context.Context) error {
 		if out, problems, err := p.ctl(time.Minute, "ipfs", "gc"); err != nil {
 			return fmt.Errorf("%w: %s%s", err, out, problems)
 		}
-		if now := p.packed(); now > before-9<<20 {
+		if now := p.packBytes(); now > before-9<<20 {
 			return fmt.Errorf("the packs have %d bytes, and had %d", now, before)
 		}
 		return nil
@@ -341,7 +340,7 @@ func TestFilledByOthers(t *testing.T) {
 	if !p.running() {
 		t.Errorf("the peer ended: %v", p.exit)
 	}
-	p.only(acked)
+	p.checkOnlyAcked(acked)
 	if _, err := p.cat(t.Context(), first.String()); err != nil {
 		t.Error(err)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A peer that is started from an old copy of its data directory forgets what it acknowledged, and
-// forms a majority with a peer that never had it. The former leader alone has those pins.
+// A peer started from an old copy of its data directory forgets what it acknowledged, and forms a
+// quorum with a peer that never had those pins. Only the former leader has them.
 func TestDivergedPeerResyncs(t *testing.T) {
 	t.Parallel()
 	for name, later := range map[string]int{"the majority writes more": 40, "the majority writes less": 2} {
@@ -69,8 +69,8 @@ func TestDivergedPeerResyncs(t *testing.T) {
 	}
 }
 
-// diverge leaves the former leader stopped with 20 acknowledged pins that the others lack. They
-// run, and have acknowledged some later pins.
+// diverge leaves the former leader stopped with 20 acknowledged pins that the others lack. The
+// others are running and have acknowledged some later pins.
 func (c *testCluster) diverge(later int) (leader *testPeer, onlyLeader, common map[api.Cid][]byte) {
 	t := c.t
 	a := c.leader()
@@ -94,7 +94,7 @@ func (c *testCluster) diverge(later int) (leader *testPeer, onlyLeader, common m
 	stop(b)
 	run("cp", "-a", "--sparse=always", b.dir, b.dir+".copy")
 	b.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	stop(third)
 	onlyLeader = a.addNumbered("only the leader has", 20)
 	for id := range onlyLeader {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// added remembers what was uploaded, to read it back.
+// added records uploads so that they can be read back.
 type added struct {
 	mu      sync.Mutex
 	content map[api.Cid][]byte
@@ -37,9 +37,8 @@ func (a *added) add(ctx context.Context, p *testPeer, random *rand.Rand) error {
 	return err
 }
 
-// TestDrain: a peer is drained while clients add files, also with a restart in the
-// middle of it, and then destroyed and removed. Every byte can be read from the
-// others (INV-DRAIN).
+// A peer is drained while clients add files, restarted midway, then destroyed and removed. All
+// content is still readable from the others (INV-DRAIN).
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, nil)
@@ -47,7 +46,7 @@ func TestDrain(t *testing.T) {
 	c.noPanic()
 }
 
-// drainWhileAdding does that with the last of four peers, which have so many files before.
+// drainWhileAdding adds some files, then runs TestDrain's scenario on the last of four peers.
 func (c *testCluster) drainWhileAdding(files int) {
 	t := c.t
 	t.Helper()
@@ -66,7 +65,7 @@ func (c *testCluster) drainWhileAdding(files int) {
 			random := rand.New(rand.NewPCG(2, uint64(k)))
 			for ctx.Err() == nil {
 				if err := uploaded.add(ctx, p, random); err != nil && ctx.Err() == nil {
-					t.Logf("add through %s: %v", p.name, err) // it may meet the restart
+					t.Logf("add through %s: %v", p.name, err) // it may coincide with the restart
 				}
 			}
 		})
@@ -88,8 +87,8 @@ func (c *testCluster) drainWhileAdding(files int) {
 	c.peers = others
 	t.Logf("%d files", len(uploaded.content))
 	for root, content := range uploaded.content {
-		// A peer that is busy may count as suspect, and what was added meanwhile gets its second
-		// holder from repair, which can take two minutes.
+		// A busy peer may be suspected of failure. Content added meanwhile gets its second holder from
+		// repair, which can take two minutes.
 		eventually(t, 3*time.Minute, "the holders of "+root.String(), func(ctx context.Context) error {
 			pin, err := others[0].rest.Allocation(ctx, root)
 			if pin.AllocatedTo(drained.id) {

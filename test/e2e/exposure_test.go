@@ -111,7 +111,7 @@ func TestAdoptPrivateRepository(t *testing.T) {
 		t.Errorf("the proxy answers %s, %v", body, err)
 	}
 
-	(&testCluster{t: t, base: base, peers: []*testPeer{p}}).waitWhole()
+	(&testCluster{t: t, base: base, peers: []*testPeer{p}}).waitHealthy()
 	token := p.token()
 	if out, err := newPeer(t, base, "twin", nil).service("join", "--ipfs-repo", duplicate, token); exitCode(err) != 1 || !strings.Contains(out, "a copy of the other") || !strings.Contains(out, "heir") {
 		t.Errorf("joining with a copy: %v\n%s", err, out)

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A leader is killed under default timeouts; the time to the first write that
-// another peer accepts is told, not judged: it depends on the machine.
+// TestFailoverTime kills the leader under default timeouts and logs the time until another peer
+// accepts a write. The time depends on the machine and is not checked.
 func TestFailoverTime(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for round := range uint64(3) {
@@ -31,7 +31,7 @@ func TestFailoverTime(t *testing.T) {
 		}
 		t.Logf("leader killed, next write accepted after %s", time.Since(begun).Round(time.Millisecond))
 		leader.startReady()
-		c.waitWhole()
+		c.waitHealthy()
 	}
 	c.samePinset(time.Minute)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestIdleConnections: 400 clients without credentials on each listener, which
-// send nothing, while the process may open 256 files. It goes on writing.
+// A peer limited to 256 open files keeps accepting writes while 400 idle, unauthenticated clients
+// connect to each listener.
 func TestIdleConnections(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.files = 256
@@ -60,8 +60,8 @@ func TestIdleConnections(t *testing.T) {
 	}
 }
 
-// TestHangup: SIGHUP reloads the users, and the peer runs on.
-func TestHangup(t *testing.T) {
+// SIGHUP reloads the users without stopping the peer.
+func TestSIGHUP(t *testing.T) {
 	base := workDir(t)
 	file := filepath.Join(base, "users")
 	write := func(text string) {
@@ -104,7 +104,7 @@ func TestHangup(t *testing.T) {
 	write("nonsense\n")
 	p.signal(syscall.SIGHUP)
 	eventually(t, startTime, "the log tells of users that cannot be read", func(context.Context) error {
-		if len(p.logLines("were not reloaded")) == 0 {
+		if len(p.logLines("cannot reload the settings")) == 0 {
 			return errors.New("it does not")
 		}
 		return nil

@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Two of three peers die. The third is alive and says by itself, wherever it is
-// asked, that it cannot take writes, why, and how old what it knows is; when
-// one comes back, all is well again.
+// When two of three peers die, the third reports on every interface that it cannot accept writes,
+// why, and how stale its data is. It recovers when one peer returns.
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -42,7 +41,7 @@ func TestWithoutQuorum(t *testing.T) {
 		alert = alerts[0]
 		return nil
 	})
-	for _, want := range []string{leader.name, back.name, "of 3 voters 2"} {
+	for _, want := range []string{leader.name, back.name, "of the 3 voters, 2"} {
 		if !strings.Contains(alert.Message, want) {
 			t.Errorf("%q is not in %q", want, alert.Message)
 		}
@@ -73,7 +72,7 @@ func TestWithoutQuorum(t *testing.T) {
 			t.Errorf("cluster-service %v: %v\n%s", command, err, out)
 		}
 	}
-	if out := last.mustCtl(time.Minute, "peers", "ls"); !strings.Contains(out, "does not see") || !strings.Contains(out, "ALERTS: no_leader") || !strings.Contains(out, "last heard of") {
+	if out := last.mustCtl(time.Minute, "peers", "ls"); !strings.Contains(out, "cannot reach") || !strings.Contains(out, "ALERTS: no_leader") || !strings.Contains(out, "last seen") {
 		t.Errorf("peers ls:\n%s", out)
 	}
 	again, err := last.rest.Alerts(t.Context())

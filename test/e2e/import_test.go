@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// program is one of somebody else: it may import what is not internal.
+// program is a third-party program, which can import only public packages.
 const program = `package main
 
 import (
@@ -58,16 +58,15 @@ func main() {
 }
 `
 
-// TestModuleOfAnotherProgram builds a program of another module with the root
-// package and client, and runs it.
-func TestModuleOfAnotherProgram(t *testing.T) {
+// TestExternalModule builds and runs a program in another module that uses the root package and client.
+func TestExternalModule(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	mod, err := os.ReadFile(filepath.Join(repoRoot, "go.mod"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	// With the versions that this tree requires nothing has to be looked up.
+	// Reusing this module's requirements avoids network lookups.
 	_, requires, ok := strings.Cut(string(mod), "module github.com/holdfast-ipfs/holdfast\n")
 	if !ok {
 		t.Fatal("go.mod names another module")

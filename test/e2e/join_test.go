@@ -17,8 +17,8 @@ import (
 
 const tokenPrefix = "holdfast1."
 
-// edit changes what is in a join token, as somebody would who has no right to.
-func edit(t *testing.T, token string, change func(map[string]any)) string {
+// editToken tampers with the fields of a join token.
+func editToken(t *testing.T, token string, change func(map[string]any)) string {
 	t.Helper()
 	raw, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(token, tokenPrefix))
 	if err != nil {
@@ -35,7 +35,7 @@ func edit(t *testing.T, token string, change func(map[string]any)) string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(raw)
 }
 
-// A token admits one peer, once, in time, to its own cluster.
+// A token admits one peer to its own cluster, until it expires.
 func TestTokens(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	first := c.peers[0]
@@ -50,10 +50,10 @@ func TestTokens(t *testing.T) {
 	used := c.token()
 	user := newPeer(t, c.base, "user", nil)
 	user.mustService("join", "--private", used)
-	user.mustService("join", "--private", used) // its first answer may have been lost
+	user.mustService("join", "--private", used) // retrying is allowed: the first response may have been lost
 	pause(t.Context(), time.Until(soon))
 	var secret any
-	edit(t, foreign, func(f map[string]any) { secret = f["secret"] })
+	editToken(t, foreign, func(f map[string]any) { secret = f["secret"] })
 	later := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 
 	cases := []struct {
@@ -61,14 +61,14 @@ func TestTokens(t *testing.T) {
 		want        []string
 	}{
 		{"no token at all", "hello", []string{"not a join token", "token create"}},
-		{"cut off", good[:len(good)/2], []string{"damaged"}},
-		{"one letter wrong", good[:20] + "!" + good[21:], []string{"damaged"}},
+		{"cut off", good[:len(good)/2], []string{"corrupt"}},
+		{"one letter wrong", good[:20] + "!" + good[21:], []string{"corrupt"}},
 		{"expired", short, []string{"expired", "token create"}},
-		{"expired, with a later date written into it", edit(t, short, func(f map[string]any) { f["expires"] = later }), []string{"expired"}},
+		{"expired, with a later date written into it", editToken(t, short, func(f map[string]any) { f["expires"] = later }), []string{"expired"}},
 		{"used by another", used, []string{"used"}},
-		{"a credential of one's own", edit(t, good, func(f map[string]any) { f["credential"] = strings.Repeat("ab", 32) }), []string{"not admitted"}},
-		{"the secret of another cluster", edit(t, good, func(f map[string]any) { f["secret"] = secret }), []string{"not admitted", "secret"}},
-		{"the name of another cluster", edit(t, good, func(f map[string]any) { f["cluster"] = strings.Repeat("0", 32) }), []string{"cluster"}},
+		{"a credential of one's own", editToken(t, good, func(f map[string]any) { f["credential"] = strings.Repeat("ab", 32) }), []string{"not admitted"}},
+		{"the secret of another cluster", editToken(t, good, func(f map[string]any) { f["secret"] = secret }), []string{"not admitted", "secret"}},
+		{"the name of another cluster", editToken(t, good, func(f map[string]any) { f["cluster"] = strings.Repeat("0", 32) }), []string{"cluster"}},
 	}
 	for _, test := range cases {
 		t.Run(test.name, func(t *testing.T) {
@@ -101,17 +101,17 @@ func TestTokens(t *testing.T) {
 	}
 	user.startReady()
 	c.peers = append(c.peers, user)
-	c.waitWhole()
+	c.waitHealthy()
 }
 
-// Flags may stand after the token, and the token may come from standard input.
+// Flags may follow the token, and the token may come from stdin.
 func TestJoinCommandLine(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	p := newPeer(t, c.base, "new", nil)
 	p.mustService("join", c.token(), "--private", "--dir", p.dir)
 	p.startReady()
 	c.peers = append(c.peers, p)
-	c.waitWhole()
+	c.waitHealthy()
 }
 
 func (c *testCluster) members() []api.ID {
@@ -126,12 +126,11 @@ func (c *testCluster) members() []api.ID {
 	return out
 }
 
-// A peer that is removed takes no part any more, what it held is held
-// elsewhere, and a new one can take its place.
+// A removed peer stops participating, its pins move to other peers, and a new peer can replace it.
 func TestPeersRemove(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "1h"})
-	leaving := c.leader() // the hardest: it has to hand over first
+	leaving := c.leader() // the hardest case: it must transfer leadership first
 	var rest []*testPeer
 	for _, p := range c.peers {
 		if p != leaving {
@@ -151,7 +150,7 @@ func TestPeersRemove(t *testing.T) {
 	step("removed")
 	gone := leaving
 	c.peers = rest
-	c.waitWhole()
+	c.waitHealthy()
 	step("whole without it")
 	if n := len(c.members()); n != 2 {
 		t.Errorf("there are %d members after the removal", n)
@@ -173,7 +172,7 @@ func TestPeersRemove(t *testing.T) {
 		t.Errorf("removed twice: %v %s%s", err, out, problems)
 	}
 	for _, when := range []string{"while it runs", "when it is started again"} {
-		c.saysItIsOutside(gone, "peers rm", "join TOKEN")
+		c.checkReportsRemoval(gone, "peers rm", "join TOKEN")
 		if _, err := gone.stop(30 * time.Second); err != nil {
 			t.Errorf("a removed peer stopped with %v", err)
 		}
@@ -183,7 +182,7 @@ func TestPeersRemove(t *testing.T) {
 	gone.kill()
 	p := c.join("peer9", nil)
 	p.waitReady(startTime)
-	c.waitWhole()
+	c.waitHealthy()
 	c.samePinset(30 * time.Second)
 	c.noPanic()
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// kubo asks the peer's proxy for a command of Kubo's RPC API. Query is in
-// pairs. The caller closes the body.
+// kubo runs a Kubo RPC command through the peer's proxy. query holds name and value pairs. The
+// caller closes the body.
 func (p *testPeer) kubo(ctx context.Context, command string, query ...string) (*http.Response, error) {
 	values := url.Values{}
 	for i := 0; i+1 < len(query); i += 2 {
@@ -41,8 +41,7 @@ func (p *testPeer) kubo(ctx context.Context, command string, query ...string) (*
 	return response, nil
 }
 
-// kuboLines reads an answer that is a stream of JSON values. An error that
-// came after its beginning is in the trailer.
+// kuboLines decodes a stream of JSON values and checks the error trailer.
 func kuboLines[T any](response *http.Response, each func(T) error) error {
 	defer response.Body.Close()
 	decoder := json.NewDecoder(response.Body)
@@ -65,13 +64,12 @@ func kuboLines[T any](response *http.Response, each func(T) error) error {
 	return nil
 }
 
-// refs lists the CIDs of every block under a root that are in this peer's own
-// store; it is an error if one of them is not there.
+// refs lists the CIDs of all blocks under root. It fails if the peer lacks any of them.
 func (p *testPeer) refs(ctx context.Context, root string) (map[string]bool, error) {
 	return p.refList(ctx, "refs", "arg", root, "recursive", "true", "unique", "true", "offline", "true")
 }
 
-// localRefs lists the multihashes' CIDs of all blocks in this peer's store.
+// localRefs lists the CIDs of all blocks in the peer's store.
 func (p *testPeer) localRefs(ctx context.Context) (map[string]bool, error) {
 	return p.refList(ctx, "refs/local")
 }

@@ -18,19 +18,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestLargePinset fills LARGE_PEERS peers (1) with LARGE_PINS pins (50,000),
-// starts one again, and lets another one join while pins go on. Its log has the
-// figures: LARGE_PINS=1000000 is worth reading.
+// TestLargePinset fills LARGE_PEERS peers (default 1) with LARGE_PINS pins (default 50,000),
+// restarts one, and joins another while pinning continues. It logs times and resource use; try
+// LARGE_PINS=1000000.
 func TestLargePinset(t *testing.T) {
-	pins, peers := number(t, "LARGE_PINS", 50_000), number(t, "LARGE_PEERS", 1)
-	// One replica: otherwise the new peer brings a replica of every pin with it.
+	pins, peers := envNumber(t, "LARGE_PINS", 50_000), envNumber(t, "LARGE_PEERS", 1)
+	// Use one replica, or the new peer would be allocated a copy of every pin.
 	c := newCluster(t, int(peers), map[string]string{"CLUSTER_REPLICATION_MAX": "1"})
 	first := c.peers[0]
 	lap := stopwatch(t)
 	first.fillWith(pins)
 	lap(fmt.Sprintf("%d pins in bulk", pins))
 	for _, p := range c.peers {
-		p.figures("filled")
+		p.logUsage("filled")
 	}
 	if _, err := first.stop(startTime); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestLargePinset(t *testing.T) {
 		t.Fatal(err)
 	}
 	lap("first accepted pin")
-	first.figures("started again")
+	first.logUsage("started again")
 
 	load, end := context.WithCancel(t.Context())
 	var working sync.WaitGroup
@@ -61,8 +61,8 @@ func TestLargePinset(t *testing.T) {
 	end()
 	working.Wait()
 	t.Logf("%d pins were accepted meanwhile; of %d nobody knows", accepted, unanswered)
-	second.figures("joined")
-	c.waitWhole()
+	second.logUsage("joined")
+	c.waitHealthy()
 	eventually(t, startTime, "one pinset", func(context.Context) error {
 		if a, b := first.mustService("state", "hash"), second.mustService("state", "hash"); a != b {
 			return fmt.Errorf("%s and %s", a, b)
@@ -75,12 +75,12 @@ func TestLargePinset(t *testing.T) {
 	c.noPanic()
 }
 
-// number reads a setting of a test from the environment.
-func number(t *testing.T, name string, otherwise uint64) uint64 {
+// envNumber reads a numeric test setting from the environment.
+func envNumber(t *testing.T, name string, fallback uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {
-		return otherwise
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
@@ -89,7 +89,7 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// fillWith pins CIDs that nobody has, in one bulk write.
+// fillWith pins nonexistent CIDs in one bulk write.
 func (p *testPeer) fillWith(pins uint64) {
 	p.t.Helper()
 	lines := func(yield func(api.BulkLine) bool) {
@@ -106,9 +106,8 @@ func (p *testPeer) fillWith(pins uint64) {
 	}
 }
 
-// pinSteadily asks for a thousand pins a second until ctx ends, later ones
-// sooner where it was held up, and returns how many were accepted, and how many
-// got no answer that says what became of them.
+// pinSteadily requests an average of 1,000 pins a second until ctx ends. It returns how many were
+// accepted and how many have an unknown outcome.
 func (p *testPeer) pinSteadily(ctx context.Context) (accepted, unanswered uint64) {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
@@ -137,8 +136,8 @@ func (p *testPeer) pinSteadily(ctx context.Context) (accepted, unanswered uint64
 	}
 }
 
-// figures logs what a running peer takes of the machine.
-func (p *testPeer) figures(when string) {
+// logUsage logs the peer's memory and disk use.
+func (p *testPeer) logUsage(when string) {
 	p.t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {
@@ -154,14 +153,13 @@ func (p *testPeer) figures(when string) {
 	}
 	text := fmt.Sprintf("%s, %s:%s", p.name, when, memory)
 	for _, folder := range []string{"state", "raft", "tracker"} {
-		text += fmt.Sprintf(", %s %d KiB", folder, folderSize(filepath.Join(p.dir, folder))>>10)
+		text += fmt.Sprintf(", %s %d KiB", folder, dirSize(filepath.Join(p.dir, folder))>>10)
 	}
-	p.t.Logf("%s; together %d KiB, files that a snapshot shares with the pinset counted once", text, folderSize(p.dir)>>10)
+	p.t.Logf("%s; together %d KiB, files that a snapshot shares with the pinset counted once", text, dirSize(p.dir)>>10)
 }
 
-// folderSize adds up the files of a folder, each once however many names it has;
-// files that go meanwhile are left out.
-func folderSize(dir string) (bytes int64) {
+// dirSize sums the file sizes under dir, counting hard links once and skipping files that disappear.
+func dirSize(dir string) (bytes int64) {
 	seen := map[uint64]bool{}
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {

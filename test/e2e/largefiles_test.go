@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Large files of one peer alone, which is killed at any instant while it takes
-// them: what was acknowledged can be read, every byte of it. (INV-ACK, INV-BYTES)
+// A single peer is killed at random times while adding large files. Every acknowledged file is
+// intact (INV-ACK, INV-BYTES).
 func TestKillMinusNineLargeFiles(t *testing.T) {
 	t.Parallel()
 	random := seeded(t)
@@ -51,7 +51,7 @@ func TestKillMinusNineLargeFiles(t *testing.T) {
 	t.Logf("%d files acknowledged", len(acked))
 }
 
-// stream is a file that follows from a seed, so that nobody has to keep it.
+// stream is a file generated from a seed, so that it need not be stored.
 type stream struct {
 	seed uint64
 	size int64

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A peer that is told to leaves its cluster when it is stopped: first a
-// follower, then the leader. One whose copies are needed stays.
+// With leave-on-shutdown, a follower and then the leader leave when stopped. A peer whose copies
+// are needed stays.
 func TestLeaveOnShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, map[string]string{"CLUSTER_CLUSTER_LEAVE_ON_SHUTDOWN": "true"})
@@ -19,8 +19,8 @@ func TestLeaveOnShutdown(t *testing.T) {
 	if follower == c.leader() {
 		follower = c.peers[2]
 	}
-	c.leaves(follower)
-	c.leaves(c.leader())
+	c.checkLeaves(follower)
+	c.checkLeaves(c.leader())
 
 	needed := c.alive()[0]
 	if _, err := needed.rest.Pin(t.Context(), rawCid(t, 7, 7), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2}); err != nil {
@@ -33,14 +33,14 @@ func TestLeaveOnShutdown(t *testing.T) {
 		t.Errorf("%s does not say why it stays a member", needed.name)
 	}
 	needed.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	if members := c.members(); len(members) != 2 {
 		t.Errorf("there are %d members, want 2", len(members))
 	}
 }
 
-// leaves stops a peer, and sees the others without it.
-func (c *testCluster) leaves(p *testPeer) {
+// checkLeaves stops p and waits until it is no longer a member.
+func (c *testCluster) checkLeaves(p *testPeer) {
 	c.t.Helper()
 	before := len(c.members())
 	if _, err := p.stop(startTime); err != nil {
@@ -53,9 +53,9 @@ func (c *testCluster) leaves(p *testPeer) {
 		return nil
 	})
 	p.start()
-	c.saysItIsOutside(p, "has left", "join TOKEN")
+	c.checkReportsRemoval(p, "has left", "join TOKEN")
 	if _, err := p.stop(startTime); err != nil {
 		c.t.Errorf("%s, which has left, stopped with %v", p.name, err)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// The REST API through libp2p: with the peer's ID and the secret all works that does
-// elsewhere, from many connections at once; with another secret nothing does.
+// The REST API works over libp2p with the peer's ID and secret, from many connections at once, and
+// refuses a wrong secret.
 func TestRESTThroughLibp2p(t *testing.T) {
 	port, secret := freePort(t), strings.Repeat("07", 32)
 	p := newPeer(t, workDir(t), "peer0", map[string]string{"CLUSTER_RESTAPI_LIBP2P_LISTEN": loopback(port), "CLUSTER_RESTAPI_LIBP2P_SECRET": secret, "CLUSTER_HTTP_USERS": "ann:right"})

@@ -15,7 +15,7 @@ import (
 var (
 	serviceBin string
 	ctlBin     string
-	repoRoot   string // of the tree that is tested
+	repoRoot   string // root of the tree under test
 )
 
 func TestMain(m *testing.M) {

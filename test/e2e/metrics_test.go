@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// metrics are the values that a peer shows, by name and labels.
+// metrics returns the peer's metric values, by name and labels.
 func (p *testPeer) metrics(ctx context.Context) (map[string]float64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/metrics", p.ports.rest), nil)
 	if err != nil {
@@ -44,19 +44,19 @@ func (p *testPeer) metrics(ctx context.Context) (map[string]float64, error) {
 	return out, nil
 }
 
-// until waits until a peer's metric has at least a value.
-func (p *testPeer) until(metric string, least float64) {
+// waitMetric waits until a metric reaches the given value.
+func (p *testPeer) waitMetric(metric string, atLeast float64) {
 	p.t.Helper()
 	eventually(p.t, time.Minute, p.name+" has "+metric, func(ctx context.Context) error {
 		values, err := p.metrics(ctx)
-		if err == nil && values[metric] < least {
-			err = fmt.Errorf("it is %v, and not %v", values[metric], least)
+		if err == nil && values[metric] < atLeast {
+			err = fmt.Errorf("it is %v, and not %v", values[metric], atLeast)
 		}
 		return err
 	})
 }
 
-// Metrics of three real peers follow a pin that is fetched, and the death of the leader.
+// The metrics of three peers reflect a fetch and the death of the leader.
 func TestMetrics(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
@@ -75,12 +75,12 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := strings.TrimSpace(leader.mustCtl(time.Minute, "add", "-Q", "--replication", "1", file))
-	// All are to have it now, so that those who have not fetch it from who has.
+	// Replicate everywhere, so that the other peers must fetch it.
 	leader.mustCtl(time.Minute, "pin", "add", "--replication", "-1", "--wait", root)
 	fetched := 0.0
 	for _, p := range c.peers {
-		p.until(`holdfast_tracker_pins{status="pinned"}`, 1)
-		p.until("holdfast_node_connected_nodes", 2)
+		p.waitMetric(`holdfast_tracker_pins{status="pinned"}`, 1)
+		p.waitMetric("holdfast_node_connected_nodes", 2)
 		values, err := p.metrics(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -90,13 +90,13 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s shows %v pins that everybody holds, and a repository of %v bytes", p.name, pins, size)
 		}
 	}
-	if least := float64(2 * len("metrics") << 17); fetched < least {
-		t.Errorf("two peers fetched %v bytes, and not %v", fetched, least)
+	if atLeast := float64(2 * len("metrics") << 17); fetched < atLeast {
+		t.Errorf("two peers fetched %v bytes, and not %v", fetched, atLeast)
 	}
 	leader.kill()
 	for _, p := range others {
-		p.until("holdfast_raft_term", before["holdfast_raft_term"]+1)
-		p.until("holdfast_raft_leader_known", 1)
+		p.waitMetric("holdfast_raft_term", before["holdfast_raft_term"]+1)
+		p.waitMetric("holdfast_raft_leader_known", 1)
 	}
 	c.leader()
 	values, err := others[0].metrics(t.Context())

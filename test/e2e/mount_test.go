@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// fuseMissing says why this machine cannot mount by FUSE; "": it can. TestMain says loudly
-// what is not tested then.
+// fuseMissing returns why FUSE is unavailable, or "". TestMain prints it as a warning.
 func fuseMissing() string {
 	device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
@@ -25,15 +24,15 @@ func fuseMissing() string {
 	if _, err := exec.LookPath("fusermount3"); err != nil {
 		return err.Error()
 	}
-	// The device may be there without the right to mount.
+	// The device may exist without permission to mount.
 	if out, err := exec.Command("unshare", "-m", "true").CombinedOutput(); err != nil && os.Getuid() == 0 {
 		return fmt.Sprintf("%v: %s", err, out)
 	}
 	return ""
 }
 
-// TestMounted: a peer's content is in the file system, what is written there is safe once
-// it is synced, and neither a killed peer nor a stopped one leaves anything behind.
+// A peer's content can be mounted, synced writes are durable, and no stale mount survives a stop or
+// a kill and restart.
 func TestMounted(t *testing.T) {
 	if fuseMissing() != "" {
 		return
@@ -41,7 +40,7 @@ func TestMounted(t *testing.T) {
 	t.Parallel()
 	base := t.TempDir()
 	at, other := filepath.Join(base, "at"), filepath.Join(base, "other")
-	t.Cleanup(func() { // a peer that a failed test has killed leaves its mounts
+	t.Cleanup(func() { // a failed test kills the peer, which leaves its mounts
 		for _, folder := range []string{at, other} {
 			for _, name := range []string{"ipfs", "ipns", "mfs"} {
 				_ = exec.Command("umount", "-l", filepath.Join(folder, name)).Run()
@@ -115,7 +114,7 @@ func TestMounted(t *testing.T) {
 	peer.mustService("unmount")
 	free(other)
 
-	// Who still uses it neither holds up the end of the peer nor is hung by it.
+	// A process that uses the mount neither delays the peer's shutdown nor hangs.
 	peer.mustService("mount")
 	used, err := os.Open(filepath.Join(at, "mfs", "large"))
 	if err != nil {

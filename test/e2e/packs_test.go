@@ -53,7 +53,7 @@ func TestLostPacks(t *testing.T) {
 			if packs, err := filepath.Glob(pattern); err != nil || len(packs) == 0 {
 				return fmt.Errorf("the packs are %v, %v", packs, err)
 			}
-			if size := p.packed(); size < int64(len(data)) {
+			if size := p.packBytes(); size < int64(len(data)) {
 				return fmt.Errorf("the packs have %d bytes", size)
 			}
 			return nil
@@ -74,7 +74,7 @@ func TestLostPacks(t *testing.T) {
 
 	stop(p) // so that no pack is open for writing
 	p.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	c.pinnedOn(p, other, id.String())
 	eachPack(os.Remove)
 	report, _, _ := p.ctl(time.Minute, "proof", id.String())

@@ -22,10 +22,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// startTime is how long a peer may take to become ready, on a busy machine.
+// startTime is how long a peer may take to become ready on a busy machine.
 const startTime = 2 * time.Minute
 
-// testPeer is one cluster-service process with its folder and its ports.
+// testPeer is one cluster-service process with its data directory and ports.
 type testPeer struct {
 	t     *testing.T
 	name  string
@@ -33,22 +33,22 @@ type testPeer struct {
 	logAt string
 	env   map[string]string // settings, by variable
 	ports peerPorts
-	files int // that the process may open; 0: as many as the tests
+	files int // open file limit; 0 inherits the test's
 	rest  *client.Client
-	id    peer.ID // known once it has a cluster
-	// program is another cluster-service than the one under test; "": none.
+	id    peer.ID // set once the peer has a cluster
+	// program is the path of another cluster-service, or "" for the one under test.
 	program string
 
-	cmd  *exec.Cmd     // of the running process; nil: none
+	cmd  *exec.Cmd     // nil if not running
 	done chan struct{} // closed when cmd has ended
-	exit error         // how it ended; read after done
+	exit error         // exit error; read it after done is closed
 
-	shown bool // its log was shown
+	shown bool // the log has been printed
 }
 
 type peerPorts struct{ rest, proxy, pinsvc, cluster, swarm, gateway int }
 
-// newPeer gives a peer its folder and ports. It runs nothing.
+// newPeer assigns a data directory and ports to a peer. It starts nothing.
 func newPeer(t *testing.T, base, name string, settings map[string]string) *testPeer {
 	t.Helper()
 	p := &testPeer{t: t, name: name, dir: filepath.Join(base, name), logAt: filepath.Join(base, name+".log"),
@@ -78,8 +78,7 @@ func newPeer(t *testing.T, base, name string, settings map[string]string) *testP
 
 func loopback(port int) string { return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port) }
 
-// environment is what the peer's processes see: nothing of the tester's
-// settings, and no home folder but their own.
+// environment isolates the peer's processes from the tester's settings and home directory.
 func (p *testPeer) environment() []string {
 	env := []string{"HOME=" + filepath.Dir(p.dir), "PATH=" + os.Getenv("PATH")}
 	for key, value := range p.env {
@@ -95,8 +94,7 @@ func (p *testPeer) binary() string {
 	return serviceBin
 }
 
-// service runs a cluster-service command that ends, and returns what it
-// printed on both streams.
+// service runs a cluster-service command to completion and returns its combined output.
 func (p *testPeer) service(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), startTime)
 	defer cancel()
@@ -106,14 +104,14 @@ func (p *testPeer) service(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// token makes a join token. Above it stands a warning that only this machine can use it.
+// token creates a join token, skipping the warning that only this machine can use it.
 func (p *testPeer) token(flags ...string) string {
 	p.t.Helper()
 	out := p.mustService(append([]string{"token", "create"}, flags...)...)
 	return out[strings.LastIndexByte(out, '\n')+1:]
 }
 
-// mustService is service for a command that has to succeed.
+// mustService is like service but fails the test on error.
 func (p *testPeer) mustService(args ...string) string {
 	p.t.Helper()
 	out, err := p.service(args...)
@@ -133,7 +131,7 @@ func (p *testPeer) start() {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the process has its own descriptor
 	fmt.Fprintf(log, "--- start at %s\n", time.Now().Format(time.RFC3339Nano))
 	cmd := exec.Command(p.binary(), "daemon")
 	if p.files > 0 {
@@ -196,14 +194,14 @@ func (p *testPeer) signal(s syscall.Signal) {
 	if err := p.cmd.Process.Signal(s); err != nil {
 		p.t.Fatalf("%s: %v: %v", p.name, s, err)
 	}
-	for s == syscall.SIGSTOP && !p.stands() {
+	for s == syscall.SIGSTOP && !p.frozen() {
 		pause(p.t.Context(), time.Millisecond)
 	}
 }
 
-// stands says whether all threads of the process have stopped: on a busy machine some
-// go on for a moment, and answer.
-func (p *testPeer) stands() bool {
+// frozen reports whether all threads of the process have stopped. On a busy machine some keep
+// running briefly after SIGSTOP.
+func (p *testPeer) frozen() bool {
 	stats, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", p.cmd.Process.Pid))
 	if err != nil {
 		p.t.Fatal(err)
@@ -220,7 +218,7 @@ func (p *testPeer) stands() bool {
 	return true
 }
 
-// kill ends the process as a power cut would, as far as the kernel lives on.
+// kill sends SIGKILL and waits. Unlike a real power cut, this keeps the page cache.
 func (p *testPeer) kill() {
 	p.t.Helper()
 	p.signal(syscall.SIGKILL)
@@ -233,7 +231,7 @@ func (p *testPeer) signalKill() {
 	p.signal(syscall.SIGKILL)
 }
 
-// stop asks the process to end and returns how it did and how long that took.
+// stop shuts the process down gracefully and returns the time taken and the exit error.
 func (p *testPeer) stop(limit time.Duration) (time.Duration, error) {
 	p.t.Helper()
 	begun := time.Now()
@@ -247,7 +245,7 @@ func (p *testPeer) stop(limit time.Duration) (time.Duration, error) {
 	}
 }
 
-// waitExit waits until the process has ended by itself.
+// waitExit waits until the process exits.
 func (p *testPeer) waitExit(limit time.Duration) error {
 	p.t.Helper()
 	select {
@@ -259,10 +257,10 @@ func (p *testPeer) waitExit(limit time.Duration) error {
 	}
 }
 
-// cleanup ends what runs, and shows the log of a test that failed.
+// cleanup kills the process and prints its log if the test failed.
 func (p *testPeer) cleanup() {
 	if p.running() {
-		_ = p.cmd.Process.Signal(syscall.SIGCONT) // it may be stopped; it may be gone meanwhile
+		_ = p.cmd.Process.Signal(syscall.SIGCONT) // it may be stopped, or already gone
 		_ = p.cmd.Process.Kill()
 		<-p.done
 	}
@@ -290,7 +288,7 @@ func tail(path string, lines int) string {
 	return string(bytes.Join(all, []byte("\n")))
 }
 
-// exitCode is that of a command that ended, or -1.
+// exitCode returns the exit code that err reports, or -1.
 func exitCode(err error) int {
 	var exit *exec.ExitError
 	switch {
@@ -323,7 +321,7 @@ func (p *testPeer) mustCtl(limit time.Duration, args ...string) string {
 	return strings.TrimSpace(out)
 }
 
-// status is how far this peer got with a CID, by its own word.
+// status returns the peer's local status of a CID.
 func (p *testPeer) status(ctx context.Context, c api.Cid) (api.PinInfoShort, error) {
 	global, err := p.rest.Status(ctx, c, true)
 	if err != nil {

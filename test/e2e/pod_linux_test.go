@@ -109,7 +109,7 @@ func TestKubernetesPod(t *testing.T) {
 				t.Errorf("config show lacks %q: %v\n%s", want, err, out)
 			}
 		}
-		if out, err := exec(container.Lifecycle.PreStop.Exec.Command...); err != nil || !strings.HasSuffix(out, ": its pod comes back") {
+		if out, err := exec(container.Lifecycle.PreStop.Exec.Command...); err != nil || !strings.HasSuffix(out, ": its pod will return") {
 			t.Errorf("preStop: %v\n%s", err, out)
 		}
 		if code := peer.stop(signal); signal == syscall.SIGTERM && code != 0 {

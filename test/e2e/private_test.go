@@ -15,9 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
-// TestPrivateClusterShutsOthersOut: a node outside a private cluster dials the
-// IPFS swarm of each of its peers and asks for a block by its CID. It gets none,
-// while the peers fetch from one another.
+// A node outside a private cluster cannot fetch a block from any of its peers, while the peers can
+// fetch from each other.
 func TestPrivateClusterShutsOthersOut(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
@@ -57,8 +56,7 @@ func TestPrivateClusterShutsOthersOut(t *testing.T) {
 	}
 }
 
-// TestMembersWithoutLeader: a peer that restarts while there is no leader hears
-// of nobody, and admits the members' nodes all the same.
+// A peer that restarts while there is no leader still admits the members' nodes.
 func TestMembersWithoutLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
@@ -90,7 +88,7 @@ func TestMembersWithoutLeader(t *testing.T) {
 		p.kill()
 	}
 	holder.start()
-	// The other peer's node alone: its peer would make a majority.
+	// Start only the other peer's node: the peer itself would restore the quorum.
 	n := openNode(t, node.Config{Dir: filepath.Join(other.dir, "ipfs"), SwarmListen: []string{loopback(freePort(t))}, StallTimeout: time.Second, StallLimit: 30})
 	n.Peer(at)
 	if err := n.Fetch(ctx, api.Pin{Cid: root, PinOptions: api.PinOptions{Mode: api.ModeRecursive}}, at, nil, nil); err != nil {

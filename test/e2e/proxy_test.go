@@ -28,21 +28,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
-// A proxied is one request whose answer the proxy does not make itself.
+// proxied is a request that the proxy forwards to the node.
 type proxied struct {
 	method, target string // under /api/v0/
-	header         string // one more, "Name: value"
-	upload         string // content of a multipart body with one file; "": none
-	body           string // a body as it is
+	header         string // an extra header, "Name: value"
+	upload         string // content of a one-file multipart body, if any
+	body           string // a raw body
 }
 
-// fixtures are what the routes below are about.
+// fixtures are the CIDs that the requests below use.
 type fixtures struct{ file, folder, block, cbor, big string }
 
 func post(target string) proxied { return proxied{method: "POST", target: target} }
 
-// routes of the node that the cluster does not answer. Each may be asked twice
-// with the same answer.
+// routes returns requests for node commands. Repeating one gives the same response.
 func routes(f fixtures) []proxied {
 	var out []proxied
 	for _, target := range []string{
@@ -91,7 +90,7 @@ func routes(f fixtures) []proxied {
 	return append(out, headers(f)...)
 }
 
-// headers are requests in which more than the route matters.
+// headers returns requests whose headers or body matter.
 func headers(f fixtures) []proxied {
 	return []proxied{
 		{method: "POST", target: "id", header: "Origin: http://evil.example"},
@@ -116,8 +115,8 @@ func headers(f fixtures) []proxied {
 // trailing finds an error in the trailer.
 var trailing = regexp.MustCompile(`X-Stream-Error: \["(.+)"\]`)
 
-// What the proxy does not answer itself is answered as by the node alone:
-// same status, headers, body and trailers, but for errors after outputs.
+// For forwarded commands the proxy's status, headers, body and trailers equal the node's, except
+// for errors after the first output.
 func TestProxyEqualsNode(t *testing.T) {
 	n := openNode(t, node.Config{Dir: t.TempDir(), SwarmListen: []string{loopback(freePort(t))}})
 	direct := httptest.NewServer(bodydrain.Handler(n.RPC()))
@@ -127,17 +126,17 @@ func TestProxyEqualsNode(t *testing.T) {
 
 	table := routes(fill(t, direct.URL))
 	for _, route := range table {
-		want, err := ask(t.Context(), direct.URL, route)
+		want, err := roundTrip(t.Context(), direct.URL, route)
 		if err != nil {
 			t.Errorf("%s %s of the node: %v", route.method, route.target, err)
 			continue
 		}
-		got, err := ask(t.Context(), proxy.URL, route)
+		got, err := roundTrip(t.Context(), proxy.URL, route)
 		if err != nil {
 			t.Errorf("%s %s of the proxy: %v", route.method, route.target, err)
 		} else if text := trailing.FindStringSubmatch(want); text != nil {
-			// Not every client sees trailers: the proxy answers 500, or cuts such an
-			// answer off, after the message where outputs are JSON.
+			// Not every client reads trailers, so the proxy responds with 500 or aborts the response, after the
+			// message if the outputs are JSON.
 			failed := strings.HasPrefix(got, "HTTP/1.1 500 ") || strings.Contains(got, "read unexpected EOF")
 			if !failed || strings.Contains(want, "application/json") && !strings.Contains(got, text[1]) {
 				t.Errorf("%s %s is taken for a success\n%.2000s", route.method, route.target, got)
@@ -175,11 +174,11 @@ func openNode(t *testing.T, config node.Config) *node.Node {
 	return n
 }
 
-// fill puts what the routes are about into the node.
+// fill stores the fixtures in the node.
 func fill(t *testing.T, base string) fixtures {
 	t.Helper()
 	put := func(target, content string) string {
-		answer, err := ask(t.Context(), base, proxied{method: "POST", target: target, upload: content})
+		answer, err := roundTrip(t.Context(), base, proxied{method: "POST", target: target, upload: content})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +189,7 @@ func fill(t *testing.T, base string) fixtures {
 		return found[len(found)-1][1]
 	}
 	file := func(path, content string) string {
-		if _, err := ask(t.Context(), base, proxied{method: "POST", target: "files/write?create=true&arg=" + path, upload: content}); err != nil {
+		if _, err := roundTrip(t.Context(), base, proxied{method: "POST", target: "files/write?create=true&arg=" + path, upload: content}); err != nil {
 			t.Fatal(err)
 		}
 		return put("files/stat?arg="+path, "")
@@ -201,8 +200,8 @@ func fill(t *testing.T, base string) fixtures {
 	return f
 }
 
-// ask sends a request and writes down all that a client can see of the answer.
-func ask(ctx context.Context, base string, route proxied) (string, error) {
+// roundTrip sends a request and formats everything that a client can see of the response.
+func roundTrip(ctx context.Context, base string, route proxied) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	body, kind := io.Reader(strings.NewReader(route.body)), ""
@@ -238,7 +237,7 @@ func ask(ctx context.Context, base string, route proxied) (string, error) {
 		}
 		fmt.Fprintln(&out)
 	}
-	out.WriteString(settle(route.target, string(text)))
+	out.WriteString(normalize(route.target, string(text)))
 	return out.String(), nil
 }
 
@@ -259,12 +258,11 @@ type iotestErr struct{ err error }
 
 func (e iotestErr) Read([]byte) (int, error) { return 0, e.err }
 
-// volatile is what changes from one answer to the next of the same node.
+// volatile matches values that differ between responses of the same node.
 var volatile = regexp.MustCompile(`"(RepoSize|DiskFree|free|used|Time|diskinfo|memory|runtime|numgoroutines|virt|free_space)":[^,}]*`)
 
-// settle takes out what the time of the question changes, and the order where
-// there is none.
-func settle(target, text string) string {
+// normalize removes time-dependent values and sorts unordered output.
+func normalize(target, text string) string {
 	switch route, _, _ := strings.Cut(target, "?"); route {
 	case "refs/local", "repo/ls", "repo/verify", "swarm/addrs/local", "commands", "cid/bases", "cid/hashes", "cid/codecs", "multibase/list", "log/ls":
 		letters := []byte(text)
@@ -273,13 +271,13 @@ func settle(target, text string) string {
 	case "diag/sys":
 		return volatile.ReplaceAllString(text, "")
 	case "get":
-		return contents(text)
+		return archiveContents(text)
 	}
 	return text
 }
 
-// contents lists what is in an archive, but not when it was made.
-func contents(text string) string {
+// archiveContents lists an archive's entries without their timestamps.
+func archiveContents(text string) string {
 	stream := io.Reader(strings.NewReader(text))
 	if unpacked, err := gzip.NewReader(stream); err == nil {
 		stream = unpacked

@@ -25,13 +25,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A real tree of files survives the loss of a peer: every byte is read back
-// from what is left, the lost copy is made again, and when nobody wants the
-// tree any more it is gone.
+// A real file tree survives the loss of a peer: all content stays readable, the lost copy is
+// repaired, and GC removes the tree after it is unpinned.
 func TestRealTree(t *testing.T) {
 	t.Parallel()
 	tree := readTree(t, goSource(t))
-	// The long grace shall not matter: two replicas are the minimum.
+	// The long grace period must not apply: the pin falls below its minimum of two.
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "1h"})
 	adder := c.peers[0]
 
@@ -73,13 +72,13 @@ func TestRealTree(t *testing.T) {
 	step("read back from both copies")
 
 	adder.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	waitStatus(t, adder, root, api.StatusRemote)
 	if got := c.holders(root, 2); !slices.Equal(got, holders) {
 		t.Errorf("the return of a peer moved the tree from %s to %s", names(holders), names(got))
 	}
 	c.collect()
-	c.gone(blocks, adder)
+	c.checkGone(blocks, adder)
 	for _, p := range holders {
 		if _, err := p.refs(t.Context(), root.String()); err != nil {
 			t.Errorf("garbage collection took blocks of a pin: %v", err)
@@ -92,13 +91,13 @@ func TestRealTree(t *testing.T) {
 		waitStatus(t, p, root, api.StatusUnpinned)
 	}
 	c.collect()
-	c.gone(blocks, c.peers...)
+	c.checkGone(blocks, c.peers...)
 	step("unpinned and collected")
 	c.samePinset(10 * time.Second)
 	c.noPanic()
 }
 
-// stopwatch returns a function that logs what took how long.
+// stopwatch returns a function that logs the duration of each step.
 func stopwatch(t *testing.T) func(what string) {
 	last := time.Now()
 	return func(what string) {
@@ -117,7 +116,7 @@ func goSource(t *testing.T) string {
 	return filepath.Join(strings.TrimSpace(string(out)), "src")
 }
 
-// fileTree is a folder of the disk; files are slash paths below it.
+// fileTree is a directory on disk; files holds slash-separated paths below it.
 type fileTree struct {
 	dir   string
 	files []string
@@ -144,8 +143,7 @@ func readTree(t *testing.T, dir string) fileTree {
 	return tree
 }
 
-// compare reads every file back from a peer in two ways: from its own store
-// alone, and as a browser would.
+// compare reads every file back from a peer, both from its local store and through the gateway.
 func (f fileTree) compare(t *testing.T, p *testPeer, root string) {
 	t.Helper()
 	if err := f.compareArchive(t.Context(), p, root); err != nil {
@@ -156,8 +154,7 @@ func (f fileTree) compare(t *testing.T, p *testPeer, root string) {
 	}
 }
 
-// compareArchive reads the tree as one archive, from blocks that the peer has
-// itself.
+// compareArchive reads the tree as one archive from the peer's local blocks.
 func (f fileTree) compareArchive(ctx context.Context, p *testPeer, root string) error {
 	response, err := p.kubo(ctx, "get", "arg", root, "archive", "true", "offline", "true")
 	if err != nil {
@@ -240,7 +237,7 @@ func (f fileTree) compareURL(ctx context.Context, target, name string) error {
 	if err != nil {
 		return err
 	}
-	// index.html is answered where it stands, not with a redirect to its folder.
+	// index.html must be served directly, not redirected to its directory.
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err
@@ -261,8 +258,7 @@ func (f fileTree) same(name string, got []byte) error {
 	return err
 }
 
-// holders waits until a pin has n allocations and returns those peers in the
-// order of the cluster's.
+// holders waits until a pin has n allocations, and returns those peers in the order of c.peers.
 func (c *testCluster) holders(root api.Cid, n int) []*testPeer {
 	c.t.Helper()
 	pin, err := c.alive()[0].rest.Allocation(c.t.Context(), root)
@@ -281,8 +277,7 @@ func (c *testCluster) holders(root api.Cid, n int) []*testPeer {
 	return out
 }
 
-// waitTwoCopies waits until two running peers say of themselves that they hold
-// all of a pin, and returns them.
+// waitTwoCopies waits until two running peers report a complete copy, and returns them.
 func (c *testCluster) waitTwoCopies(root api.Cid) []*testPeer {
 	c.t.Helper()
 	var pinned []*testPeer
@@ -315,14 +310,14 @@ func waitStatus(t *testing.T, p *testPeer, root api.Cid, want api.TrackerStatus)
 	})
 }
 
-// collect lets every peer collect its garbage.
+// collect runs GC on every peer.
 func (c *testCluster) collect() {
 	c.t.Helper()
 	c.peers[0].mustCtl(3*time.Minute, "ipfs", "gc")
 }
 
-// gone checks that none of some blocks is in the stores of some peers.
-func (c *testCluster) gone(blocks map[string]bool, from ...*testPeer) {
+// checkGone checks that none of the blocks is stored on the given peers.
+func (c *testCluster) checkGone(blocks map[string]bool, from ...*testPeer) {
 	c.t.Helper()
 	hashes := multihashes(c.t, blocks)
 	for _, p := range from {
@@ -332,7 +327,7 @@ func (c *testCluster) gone(blocks map[string]bool, from ...*testPeer) {
 		}
 		left := 0
 		for hash := range multihashes(c.t, local) {
-			if hashes[hash] && !isEmptyFolder(hash) {
+			if hashes[hash] && !isEmptyDir(hash) {
 				left++
 			}
 		}
@@ -342,7 +337,7 @@ func (c *testCluster) gone(blocks map[string]bool, from ...*testPeer) {
 	}
 }
 
-// multihashes forgets version and codec of CIDs, which a store does not keep.
+// multihashes drops the version and codec of the CIDs, as a block store does.
 func multihashes(t *testing.T, cids map[string]bool) map[string]bool {
 	t.Helper()
 	out := make(map[string]bool, len(cids))
@@ -356,9 +351,8 @@ func multihashes(t *testing.T, cids map[string]bool) map[string]bool {
 	return out
 }
 
-// isEmptyFolder says whether a block is that of a folder without entries: the
-// root of every node's own files is one, and stays.
-func isEmptyFolder(hash string) bool {
+// isEmptyDir reports whether a block is the empty directory, which every node keeps as its MFS root.
+func isEmptyDir(hash string) bool {
 	c, err := api.DecodeCid("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn")
 	return err == nil && string(c.Hash()) == hash
 }

@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	evenedPins  = 200
-	evenedBytes = 100_000 // of each
+	rebalancePins    = 200
+	rebalancePinSize = 100_000 // per pin
 )
 
-// TestMovesWhileTheLeaderIsKilled: three peers make a new one as full as they are, and then
-// it is drained again. Each time the leader is killed in the middle. The next one goes on,
-// no copy moves twice, and none goes before another one is whole (INV-DRAIN).
+// Three peers rebalance onto a new one, which is then drained. The leader is killed during each
+// operation. The next leader continues, no copy moves twice, and none is removed before its
+// replacement is complete (INV-DRAIN).
 func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	settings := map[string]string{"CLUSTER_IPFS_STORAGE_MAX": "100MB", "CLUSTER_REPAIR_PINS_PER_SECOND": "15"}
@@ -36,7 +36,7 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 	contents := c.pinParts()
 	added := c.join("peer3", settings)
 	added.waitReady(startTime)
-	c.waitWhole()
+	c.waitHealthy()
 
 	w := c.watchMoves()
 	eventually(t, time.Minute, "a rebalance", func(ctx context.Context) error {
@@ -55,14 +55,14 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 		}
 		return err
 	})
-	underWay := 0 // the cancel may call these off, too
+	underWay := 0 // cancel may abort these moves too
 	for _, holders := range c.allocations(c.leader()) {
 		if len(holders) > 2 {
 			underWay++
 		}
 	}
-	c.peers[0].mustCtl(time.Minute, "rebalance", "cancel") // it would wait for a place for the last ones
-	if moved := w.end(lastMoves + underWay); moved < evenedPins/4 {
+	c.peers[0].mustCtl(time.Minute, "rebalance", "cancel") // otherwise the last moves would wait for a target
+	if moved := w.end(lastMoves + underWay); moved < rebalancePins/4 {
 		t.Errorf("%d pins moved to a peer that was empty", moved)
 	}
 
@@ -88,21 +88,21 @@ func TestMovesWhileTheLeaderIsKilled(t *testing.T) {
 	c.noPanic()
 }
 
-// pinParts pins the parts of a file twice each, and nothing else.
+// pinParts pins each chunk of a file with two replicas, and nothing else.
 func (c *testCluster) pinParts() map[string][]byte {
 	c.t.Helper()
-	random, content := rand.New(rand.NewPCG(4, 4)), make([]byte, evenedPins*evenedBytes)
+	random, content := rand.New(rand.NewPCG(4, 4)), make([]byte, rebalancePins*rebalancePinSize)
 	for i := range content {
 		content[i] = byte(random.Uint32())
 	}
 	params := api.NewAddParams()
-	params.Chunker, params.RawLeaves, params.CidVersion = fmt.Sprintf("size-%d", evenedBytes), true, 1
+	params.Chunker, params.RawLeaves, params.CidVersion = fmt.Sprintf("size-%d", rebalancePinSize), true, 1
 	file, err := c.peers[0].addBytes(c.t.Context(), content, params)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	parts, lines := map[string][]byte{}, []api.BulkLine{}
-	for part := range slices.Chunk(content, evenedBytes) {
+	for part := range slices.Chunk(content, rebalancePinSize) {
 		hash, err := multihash.Sum(part, multihash.SHA2_256, -1)
 		if err != nil {
 			c.t.Fatal(err)
@@ -116,30 +116,30 @@ func (c *testCluster) pinParts() map[string][]byte {
 			c.t.Fatal(err, result.Err)
 		}
 	}
-	c.copies(c.t, 2*time.Minute, 2*evenedPins+2) // and those of the file
+	c.waitCopies(c.t, 2*time.Minute, 2*rebalancePins+2) // plus the file's two copies
 	if _, err := c.peers[0].rest.Unpin(c.t.Context(), file); err != nil {
 		c.t.Fatal(err)
 	}
-	for _, p := range c.peers { // no longer pinned is not yet let go of
+	for _, p := range c.peers { // wait until each peer has released the blocks
 		waitStatus(c.t, p, file, api.StatusUnpinned)
 	}
 	c.peers[0].mustCtl(time.Minute, "ipfs", "gc")
 	return parts
 }
 
-// moves are pins that are being given to other peers.
+// moves tracks pins that move between peers.
 type moves struct {
 	c    *testCluster
 	stop func()
 
 	mu       sync.Mutex
 	before   map[string][]peer.ID
-	seen     map[string]map[peer.ID]bool // on which peers each pin was
-	moved    map[string][]peer.ID        // the holders of those that left a peer
-	unproven map[string]bool             // of these: not every holder has said that it is whole
+	seen     map[string]map[peer.ID]bool // the peers that each pin has been allocated to
+	moved    map[string][]peer.ID        // current holders of the pins that left a peer
+	unproven map[string]bool             // moved pins whose holders have not all reported a complete copy
 }
 
-// watchMoves looks at all pins until end is called on what it returns.
+// watchMoves polls all pins until end is called.
 func (c *testCluster) watchMoves() *moves {
 	c.t.Helper()
 	w := &moves{c: c, before: c.allocations(c.leader()), seen: map[string]map[peer.ID]bool{}, moved: map[string][]peer.ID{}, unproven: map[string]bool{}}
@@ -148,7 +148,7 @@ func (c *testCluster) watchMoves() *moves {
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			for _, p := range c.peers {
-				w.look(ctx, p)
+				w.poll(ctx, p)
 				pause(ctx, pollInterval)
 			}
 		}
@@ -157,9 +157,9 @@ func (c *testCluster) watchMoves() *moves {
 	return w
 }
 
-// look asks one peer, which may be down, where the pins are. When one has left a peer its
-// holders have to have it whole.
-func (w *moves) look(ctx context.Context, via *testPeer) {
+// poll reads the allocations from one peer, which may be down. Once a pin has left a peer, its
+// holders must have complete copies.
+func (w *moves) poll(ctx context.Context, via *testPeer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for pin, err := range via.rest.Allocations(ctx, api.PinFilter{}) {
@@ -177,13 +177,13 @@ func (w *moves) look(ctx context.Context, via *testPeer) {
 			w.moved[id], w.unproven[id] = holders, true
 		}
 		if w.unproven[id] {
-			w.prove(ctx, pin.Cid)
+			w.verify(ctx, pin.Cid)
 		}
 	}
 }
 
-// prove asks the holders of a pin that has moved whether they have it.
-func (w *moves) prove(ctx context.Context, id api.Cid) {
+// verify checks that the holders of a moved pin have it.
+func (w *moves) verify(ctx context.Context, id api.Cid) {
 	proven := true
 	for _, p := range w.c.peers {
 		if !slices.Contains(w.moved[id.String()], p.id) {
@@ -191,11 +191,11 @@ func (w *moves) prove(ctx context.Context, id api.Cid) {
 		}
 		switch short, err := p.status(ctx, id); {
 		case err != nil || short.Status == api.StatusClusterError:
-			proven = false // it is being started; asked again
+			proven = false // it is starting; retry later
 		case short.Status != api.StatusPinned:
-			proven = false // it may not know of the pin yet, or have let go of it
+			proven = false // it may not know the pin yet, or may have released it
 			if _, err := p.cat(ctx, id.String()); err == nil {
-				continue // it was killed before it had noted that it has it
+				continue // it was killed before it recorded the status
 			}
 			if pin, err := p.rest.Allocation(ctx, id); err == nil && pin.AllocatedTo(p.id) && len(pin.Allocations) == pin.ReplicationFactorMax {
 				w.c.t.Errorf("INV-DRAIN: %s has left a peer, and %s says %s", id, p.name, short.Status)
@@ -211,8 +211,7 @@ func (w *moves) count() (moved int) {
 	return len(w.moved)
 }
 
-// killInTheMiddle kills the leader when the first pins have moved, and starts it again when
-// there is another one.
+// killInTheMiddle kills the leader after the first moves, and restarts it once there is a new leader.
 func (w *moves) killInTheMiddle() {
 	w.c.t.Helper()
 	eventually(w.c.t, time.Minute, "the first pins to move", func(context.Context) error {
@@ -229,8 +228,8 @@ func (w *moves) killInTheMiddle() {
 	w.c.t.Logf("the leader was killed when %d pins had moved", early)
 }
 
-// end stops the watch when nothing is on its way, and returns how many pins have moved. So
-// many moves may have been called off half way.
+// end stops watching when no move is in progress, and returns the number of moved pins. Up to
+// calledOff moves may have been cancelled midway.
 func (w *moves) end(calledOff int) int {
 	w.c.t.Helper()
 	var after map[string][]peer.ID

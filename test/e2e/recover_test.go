@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Two of three peers are destroyed. The third goes on alone with every pin,
-// takes writes, and new peers get their replicas.
+// Two of three peers are destroyed. After recovery the third has every pin and accepts writes, and
+// new peers receive replicas.
 func TestRecoverFromOne(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "5s"})
@@ -50,10 +50,10 @@ func TestRecoverFromOne(t *testing.T) {
 		t.Errorf("recover without a yes: %v\n%s", err, out)
 	}
 	survivor.mustService("recover", "--force-new-cluster", "--yes")
-	survivor.mustService("recover", "--force-new-cluster", "--yes") // once more changes nothing
+	survivor.mustService("recover", "--force-new-cluster", "--yes") // idempotent
 	c.peers = []*testPeer{survivor}
 	survivor.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 	if n := len(c.members()); n != 1 {
 		t.Errorf("there are %d members", n)
 	}
@@ -73,7 +73,7 @@ func TestRecoverFromOne(t *testing.T) {
 	for _, name := range []string{"peer3", "peer4"} {
 		c.join(name, map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "5s"}).waitReady(startTime)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	c.pinnedByAll(append(roots, added)...)
 	c.samePinset(time.Minute)
 	c.noPanic()

@@ -88,7 +88,7 @@ func (p *testPeer) refusals() (texts []string) {
 	refused("log/level", "arg", "all", "arg", "debug")
 	refused("config", "arg", "Identity.PrivKey")
 	absent := []string{"API.Authorizations", "Gateway.PublicGateways", "HTTPRetrieval.Enabled", "Mounts.FuseAllowOther", "Provide.DHT.Interval", "Provide.Strategy",
-		"Reprovider.Interval", "Reprovider.Strategy", "Routing.DelegatedRouters", "Routing.Type"} // from the file while they are unset
+		"Reprovider.Interval", "Reprovider.Strategy", "Routing.DelegatedRouters", "Routing.Type"} // omitted from the file while unset
 	response, err := p.kubo(p.t.Context(), "config/show")
 	if err != nil {
 		p.t.Fatal(err)

@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// A peer that was dead for a while takes part again soon after its start,
-// however long the others tried to reach it in vain.
-func TestReturnAfterAWhile(t *testing.T) {
+// A peer that was down for a while rejoins promptly, however long the others have been backing off.
+func TestRejoinAfterDowntime(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	p := c.leader()
 	p.kill()
 	pause(t.Context(), 10*time.Second)
 	p.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 }

@@ -46,7 +46,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	}
 }
 
-// newPeerOf initializes a one-peer cluster that runs a release; "": this tree.
+// newPeerOf initializes a one-peer cluster that runs a release, or this tree if release is "".
 func newPeerOf(t *testing.T, release, base, name string) *testPeer {
 	t.Helper()
 	p := newPeer(t, base, name, nil)
@@ -141,7 +141,7 @@ func TestReleaseData(t *testing.T) {
 				t.Errorf("%s: read %d of %d bytes: %v", id, len(got), len(want), err)
 			}
 		}
-		p.whole()
+		p.checkIntact()
 
 		for i, file := range []string{export, backup} {
 			fresh := newPeerOf(t, "", base, fmt.Sprint("fresh", i))

@@ -16,27 +16,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// repairedPins are those of TestRepairTime, each with three copies on five peers.
+// repairedPins is the number of pins in TestRepairTime, each with three copies on five peers.
 const repairedPins = 4000
 
-// A peer is killed that holds some 2,700 of 4,000 pins. All of them are whole again on
-// three others, and no other pin has moved. How long that took is told, not judged: it
-// depends on the machine.
+// A peer that holds about 2,700 of 4,000 pins is killed. All of them regain three complete copies,
+// and no other pin moves. The duration depends on the machine and is only logged.
 func TestRepairTime(t *testing.T) {
 	c := newCluster(t, 5, nil)
 	leader := c.leader()
 	dead := c.peers[slices.IndexFunc(c.peers, func(p *testPeer) bool { return p != leader })]
 	c.pinSmall(dead.id)
-	c.copies(t, time.Minute, 3*repairedPins)
+	c.waitCopies(t, time.Minute, 3*repairedPins)
 	before := c.allocations(leader)
 
 	dead.kill()
 	begun := time.Now()
-	c.copies(t, time.Minute, 3*repairedPins)
+	c.waitCopies(t, time.Minute, 3*repairedPins)
 	took := time.Since(begun)
 
 	var after map[string][]peer.ID
-	// It stays a holder of those of which the others did not say in time that they have them.
+	// It remains a holder of pins whose new holders were not confirmed in time.
 	eventually(t, 3*time.Minute, "the killed peer holds nothing", func(context.Context) error {
 		after = c.allocations(leader)
 		for id, now := range after {
@@ -62,14 +61,13 @@ func TestRepairTime(t *testing.T) {
 	c.noPanic()
 }
 
-// pinSmall pins blocks of 16 bytes three times each, every fifth of them on a peer of
-// choice.
+// pinSmall pins 16-byte blocks with three replicas, allocating every fifth to favoured.
 func (c *testCluster) pinSmall(favoured peer.ID) {
 	c.t.Helper()
 	const seed = 3
-	var content bytes.Buffer // a file that is cut into what is pinned
+	var content bytes.Buffer // a file whose chunks are the blocks to pin
 	for n := range uint64(repairedPins) {
-		_ = binary.Write(&content, binary.BigEndian, [2]uint64{seed, n}) // a buffer takes everything
+		_ = binary.Write(&content, binary.BigEndian, [2]uint64{seed, n}) // never fails
 	}
 	params := api.NewAddParams()
 	params.Chunker, params.RawLeaves, params.CidVersion = "size-16", true, 1
@@ -93,15 +91,15 @@ func (c *testCluster) pinSmall(favoured peer.ID) {
 			c.t.Fatal(err, result.Err)
 		}
 	}
-	c.copies(c.t, 5*time.Minute, 3*repairedPins+2) // and those of the file
+	c.waitCopies(c.t, 5*time.Minute, 3*repairedPins+2) // plus the file's two copies
 	if _, err := c.peers[0].rest.Unpin(c.t.Context(), file); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// copies waits until the running peers together have so many pins whole, and tells
-// which are not.
-func (c *testCluster) copies(t *testing.T, limit time.Duration, want uint64) {
+// waitCopies waits until the running peers have want complete copies in total, and reports the
+// incomplete ones.
+func (c *testCluster) waitCopies(t *testing.T, limit time.Duration, want uint64) {
 	t.Helper()
 	alive := c.alive()
 	err := poll(t.Context(), limit, func(ctx context.Context) error {
@@ -136,7 +134,7 @@ func (c *testCluster) copies(t *testing.T, limit time.Duration, want uint64) {
 	t.Fatalf("%d copies, not within %s: %v", want, limit, err)
 }
 
-// allocations are the peers that have to hold each pin, as one peer knows them.
+// allocations returns the holders of each pin as via sees them.
 func (c *testCluster) allocations(via *testPeer) map[string][]peer.ID {
 	c.t.Helper()
 	out := map[string][]peer.ID{}

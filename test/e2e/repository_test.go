@@ -19,10 +19,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestRepositoryDeleted: a peer that is started without its IPFS repository calls
-// nothing pinned that it has not fetched again, and fetches everything. A bit
-// that flips on the disk takes its pin out of pinned until the block was fetched
-// from another peer.
+// A peer started without its IPFS repository refetches everything, and reports nothing as pinned
+// before it has. After a bit flip on disk, the pin is not reported as pinned until the block is refetched.
 func TestRepositoryDeleted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -66,17 +64,16 @@ func TestRepositoryDeleted(t *testing.T) {
 	}
 	flipBit(t, filepath.Join(p.dir, "ipfs"), ".blob", ".car")
 	p.startReady()
-	for id := range content { // somebody reads
+	for id := range content { // a read detects the corruption
 		_, _ = p.cat(t.Context(), id)
 	}
-	if lines := p.logLines("damaged"); len(lines) == 0 {
+	if lines := p.logLines("corrupt"); len(lines) == 0 {
 		t.Fatal("nobody noticed the flipped bit")
 	}
 	pinned()
 }
 
-// pinnedOn waits until a pin is said to be pinned on a peer, and checks at once
-// that its blocks are there.
+// pinnedOn waits until a pin is reported as pinned on p, and immediately checks that p has the blocks.
 func (c *testCluster) pinnedOn(p, via *testPeer, id string) {
 	c.t.Helper()
 	decoded, err := api.DecodeCid(id)
@@ -100,7 +97,7 @@ func (c *testCluster) pinnedOn(p, via *testPeer, id string) {
 	})
 }
 
-// flipBit flips one bit in the middle of the largest file of blocks of some kinds.
+// flipBit flips a bit in the middle of the largest file with one of the given extensions.
 func flipBit(t *testing.T, dir string, kinds ...string) {
 	t.Helper()
 	var largest string

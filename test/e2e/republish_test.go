@@ -25,7 +25,7 @@ func TestRepublish(t *testing.T) {
 	source := c.peers[0]
 	slow := c.join("slow", map[string]string{"CLUSTER_REPLICATION_MIN": "1", "CLUSTER_REPLICATION_MAX": "1", "CLUSTER_PINS_BYTES_PER_SECOND": "1MiB"})
 	slow.waitReady(startTime)
-	c.waitWhole()
+	c.waitHealthy()
 	succeed := func(target, upload string) string {
 		t.Helper()
 		answer := slow.proxied(target, upload)

@@ -41,7 +41,7 @@ func (p *testPeer) addLarge(random *rand.Rand, into map[api.Cid][]byte) {
 	}
 }
 
-// restartWith kills the peer and starts another program on its data directory; "": this tree's.
+// restartWith kills the peer and starts program, or this tree's if "", on its data directory.
 func (p *testPeer) restartWith(program string) {
 	p.t.Helper()
 	p.kill()
@@ -49,7 +49,7 @@ func (p *testPeer) restartWith(program string) {
 	p.startReady()
 }
 
-// hasOnDisk checks that the peer reads the files without asking another peer.
+// hasOnDisk checks that the peer can read the files locally.
 func (p *testPeer) hasOnDisk(files map[api.Cid][]byte) {
 	p.t.Helper()
 	for id, want := range files {
@@ -81,7 +81,7 @@ func TestRollbackOfTheFirstPeer(t *testing.T) {
 			p.startReady()
 			c.peers = append(c.peers, p)
 		}
-		c.waitWhole()
+		c.waitHealthy()
 		first := c.peers[1]
 		for _, program := range []string{"", old} {
 			first.addLarge(random, files)
@@ -97,7 +97,7 @@ func TestRollbackOfTheFirstPeer(t *testing.T) {
 			p.restartWith("")
 			p.addLarge(random, files)
 		}
-		c.waitWhole()
+		c.waitHealthy()
 		c.samePinset(time.Minute)
 		for _, p := range c.peers {
 			if alert, err := divergedAlert(t.Context(), p); err != nil || alert.Name != "" {
@@ -106,7 +106,7 @@ func TestRollbackOfTheFirstPeer(t *testing.T) {
 			if lines := p.logLines("pinset differs"); len(lines) > 0 {
 				t.Errorf("%s: %s", p.name, lines[0])
 			}
-			p.whole()
+			p.checkIntact()
 		}
 		c.noPanic()
 	})
@@ -134,7 +134,7 @@ func TestRollbackWithHeldVersion(t *testing.T) {
 	}
 	p.kill()
 	export := filepath.Join(t.TempDir(), "export")
-	linesOf(t, export, 6, 1)
+	writeExport(t, export, 6, 1)
 	p.mustService("state", "import", export) // on a stopped peer, which holds the version too
 	p.program = old
 	p.startReady()

@@ -23,10 +23,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// kubernetes stands in for the API of Kubernetes: a StatefulSet with some replicas.
+// kubernetes is a fake Kubernetes API that serves one StatefulSet.
 type kubernetes struct {
-	replicas atomic.Int32 // below 0: nobody may ask
-	account  string       // folder
+	replicas atomic.Int32 // negative: respond with 403
+	account  string       // service account directory
 	variable map[string]string
 }
 
@@ -59,7 +59,7 @@ func newKubernetes(t *testing.T, replicas int32) *kubernetes {
 	return k
 }
 
-// newStatefulSet starts peers as the pods of deploy/kubernetes do: none is told a token.
+// newStatefulSet starts peers like the pods of deploy/kubernetes, without join tokens.
 func newStatefulSet(t *testing.T, n int, k *kubernetes) *testCluster {
 	t.Helper()
 	c := &testCluster{t: t, base: workDir(t)}
@@ -78,19 +78,18 @@ func newStatefulSet(t *testing.T, n int, k *kubernetes) *testCluster {
 	for _, p := range c.peers {
 		p.waitReady(startTime)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	return c
 }
 
-// TestScaleDown is the life of the last pod of a StatefulSet. Restarts move nothing. When
-// it is scaled down, others have what its peer held before it stops, and when it is scaled
-// up again the peer is a member again.
+// TestScaleDown follows the last pod of a StatefulSet. Restarts move nothing. On scale-down its
+// pins move to other peers before it stops, and on scale-up it rejoins.
 func TestScaleDown(t *testing.T) {
 	t.Parallel()
 	k := newKubernetes(t, 4)
 	c := newStatefulSet(t, 4, k)
 	last, others := c.peers[3], c.peers[:3]
-	stop := func(p *testPeer) (string, error) { // what Kubernetes does before it stops a pod
+	stop := func(p *testPeer) (string, error) { // the preStop hook
 		return p.service("leave", "--if-scaled-down", "--service-account", k.account)
 	}
 	content := map[api.Cid][]byte{}
@@ -105,21 +104,21 @@ func TestScaleDown(t *testing.T) {
 		}
 		content[root] = data
 	}
-	for _, command := range []string{"promote", "transfer-leadership"} { // the leader is the hardest
-		eventually(t, time.Minute, command, func(context.Context) error { // on a busy machine it may be too slow once
+	for _, command := range []string{"promote", "transfer-leadership"} { // the leader is the hardest case
+		eventually(t, time.Minute, command, func(context.Context) error { // may time out on a busy machine
 			_, _, err := last.ctl(time.Minute, "peers", command, last.id.String())
 			return err
 		})
 	}
 
 	before := c.samePinset(time.Minute)
-	for replicas, want := range map[int32]string{4: "its pod comes back", 0: "its pod comes back", -1: "403"} {
+	for replicas, want := range map[int32]string{4: ": its pod will return", 0: ": its pod will return", -1: "403"} {
 		k.replicas.Store(replicas)
 		if out, err := stop(last); err != nil || !strings.Contains(out, want) {
 			t.Errorf("with %d replicas: %v\n%s", replicas, err, out)
 		}
 	}
-	if lines := last.logLines("is not known"); len(lines) != 1 {
+	if lines := last.logLines("cannot determine whether its pod will return"); len(lines) != 1 {
 		t.Errorf("the log says %d times that Kubernetes did not answer", len(lines))
 	}
 	if err := samePins(before, c.samePinset(time.Minute)); err != nil || len(c.members()) != 4 {
@@ -137,15 +136,15 @@ func TestScaleDown(t *testing.T) {
 		t.Errorf("it stopped with %v", err)
 	}
 	c.peers = others
-	c.waitWhole()
-	c.holds(content, others)
+	c.waitHealthy()
+	c.checkHolds(content, others)
 
 	back := func() {
 		t.Helper()
 		k.replicas.Store(4)
 		last.startReady()
 		c.peers = append(others[:3:3], last)
-		c.waitWhole()
+		c.waitHealthy()
 		if n := len(c.members()); last.id == former || n != 4 {
 			t.Errorf("%s is back as %s among %d members", former, last.id, n)
 		}
@@ -158,19 +157,19 @@ func TestScaleDown(t *testing.T) {
 		}
 	}
 
-	// One that is needed waits, until it is wanted again or killed.
+	// A peer whose copies are needed waits until it is scaled up again or killed.
 	needed := rawCid(t, 7, 7)
 	if _, err := others[0].rest.Pin(t.Context(), needed, api.PinOptions{ReplicationFactorMin: 4, ReplicationFactorMax: 4}); err != nil {
 		t.Fatal(err)
 	}
 	for _, end := range []func(){func() { k.replicas.Store(4) }, last.kill} {
-		const waits = "cannot leave its cluster yet"
+		const waits = "cannot leave the cluster yet"
 		before := len(last.logLines(waits))
 		k.replicas.Store(3)
 		ended := make(chan error, 1)
 		go func() {
 			out, err := stop(last)
-			if err == nil && !strings.Contains(out, "wanted again") {
+			if err == nil && !strings.Contains(out, "scaled up again") {
 				err = errors.New(out)
 			}
 			ended <- err
@@ -189,7 +188,7 @@ func TestScaleDown(t *testing.T) {
 	others[0].mustCtl(time.Minute, "peers", "rm", "--force", last.id.String())
 	back()
 
-	// Two go at once, as Kubernetes has it.
+	// Kubernetes may stop two pods at once.
 	others[0].mustCtl(time.Minute, "pin", "rm", needed.String())
 	k.replicas.Store(2)
 	var leaving sync.WaitGroup
@@ -205,11 +204,11 @@ func TestScaleDown(t *testing.T) {
 	}
 	leaving.Wait()
 	c.peers = others[:2]
-	c.waitWhole()
-	c.holds(content, others[:2])
+	c.waitHealthy()
+	c.checkHolds(content, others[:2])
 
-	// Those that are left lose their disks. The others are wanted again, and found nobody
-	// who knows them: they join what is founded anew, and keep the list of what there was.
+	// The remaining peers lose their disks and bootstrap a new cluster. The others are scaled up again,
+	// join it, and save their old pinset to a file.
 	for _, p := range others[:2] {
 		p.kill()
 		if err := os.RemoveAll(p.dir); err != nil {
@@ -224,7 +223,7 @@ func TestScaleDown(t *testing.T) {
 	for _, p := range c.peers {
 		p.waitReady(startTime)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	out, err := last.service("state", "export", "--dir", filepath.Join(last.dir, "former"))
 	for root := range content {
 		if err != nil || !strings.Contains(out, root.String()) {
@@ -234,9 +233,9 @@ func TestScaleDown(t *testing.T) {
 	c.noPanic()
 }
 
-// holds checks that some peers are the only members, and have every byte of what is
-// allocated to them, and of all files as many copies as there shall be.
-func (c *testCluster) holds(content map[api.Cid][]byte, members []*testPeer) {
+// checkHolds checks that members are the only members, that they have all content allocated to
+// them, and that every file has enough copies.
+func (c *testCluster) checkHolds(content map[api.Cid][]byte, members []*testPeer) {
 	c.t.Helper()
 	if n := len(c.members()); n != len(members) {
 		c.t.Errorf("there are %d members, want %d", n, len(members))

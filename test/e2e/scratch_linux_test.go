@@ -100,7 +100,7 @@ func (s *scratchRoot) run(env []string, args ...string) (string, error) {
 	return string(bytes.TrimSpace(out)), err
 }
 
-// sh runs a script that has to succeed.
+// sh runs a script and fails the test on error.
 func (s *scratchRoot) sh(script string) string {
 	s.t.Helper()
 	out, err := s.run(nil, "sh", "-ec", "umask 022\n"+script)

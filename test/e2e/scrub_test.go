@@ -17,9 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestScrub: a bit that flips on a disk, in a block that nobody reads, is found by a scrub
-// that an operator starts through another peer, and mended from there. What was scrubbed,
-// and how much is kept, is told by every peer, also after a restart.
+// A scrub started through another peer finds a bit flip in an unread block, and the block is
+// repaired. Every peer reports the scrub results and the usage, also after a restart.
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
@@ -38,7 +37,7 @@ func TestScrub(t *testing.T) {
 	}
 	flipBit(t, filepath.Join(p.dir, "ipfs"), ".blob", ".car")
 	p.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 
 	via.mustCtl(time.Minute, "scrub", "start", "--peer", p.id.String())
 	scrubbed := func(ctx context.Context) error {
@@ -53,7 +52,7 @@ func TestScrub(t *testing.T) {
 	}
 	eventually(t, time.Minute, "the scrub finds the damage", scrubbed)
 	c.pinnedOn(p, via, id.String())
-	if _, err := via.stop(time.Minute); err != nil { // what is read now is the peer's own
+	if _, err := via.stop(time.Minute); err != nil { // so that reads come from the peer's own store
 		t.Fatal(err)
 	}
 	if got, err := p.cat(t.Context(), id.String()); err != nil || !bytes.Equal(got, data) {
@@ -65,7 +64,7 @@ func TestScrub(t *testing.T) {
 	}
 	p.startReady()
 	eventually(t, time.Minute, "the result is known after a restart", scrubbed)
-	if text := via.mustCtl(time.Minute, "scrub", "status"); strings.Count(text, "the last one ended") != 2 || !strings.Contains(text, "1 not whole") {
+	if text := via.mustCtl(time.Minute, "scrub", "status"); strings.Count(text, "the last one ended") != 2 || !strings.Contains(text, "1 incomplete") {
 		t.Errorf("it is told as %s", text)
 	}
 

@@ -19,11 +19,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Two daemons cannot run in one folder; the second says which and what to do.
-func TestLockedFolder(t *testing.T) {
+// A second daemon in the same data directory fails, naming the directory and the fix.
+func TestLockedDataDir(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	first := c.peers[0]
-	second := newPeer(t, c.base, "peer0", nil) // the same folder, ports of its own
+	second := newPeer(t, c.base, "peer0", nil) // same directory, different ports
 	out, err := second.service("daemon")
 	if exitCode(err) != 1 || !strings.Contains(out, "another process runs a peer in "+first.dir) || !strings.Contains(out, "--dir") {
 		t.Errorf("daemon in a folder that is in use: %v\n%s", err, out)
@@ -34,7 +34,7 @@ func TestLockedFolder(t *testing.T) {
 	first.mustCtl(startTime, "id")
 }
 
-// A folder that a later version wrote is left alone.
+// A data directory from a newer version is not touched.
 func TestNewerFormat(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
@@ -55,8 +55,8 @@ func TestNewerFormat(t *testing.T) {
 	}
 }
 
-// A founder that lost its log does not begin its cluster a second time.
-func TestFounderWithoutLog(t *testing.T) {
+// A bootstrap peer that lost its Raft log does not bootstrap again.
+func TestBootstrapPeerWithoutLog(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	founder := c.peers[0]
 	founder.kill()
@@ -66,12 +66,12 @@ func TestFounderWithoutLog(t *testing.T) {
 		}
 	}
 	out, err := founder.service("daemon")
-	if exitCode(err) != 1 || !strings.Contains(out, "must not begin it a second time") {
+	if exitCode(err) != 1 || !strings.Contains(out, "must not bootstrap its cluster a second time") {
 		t.Errorf("daemon without its log: %v\n%s", err, out)
 	}
 }
 
-// A daemon without a peer says how to make one.
+// In an empty data directory, the error explains how to create a peer.
 func TestNoPeerYet(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	for _, command := range []string{"daemon", "health"} {
@@ -87,7 +87,7 @@ func TestNoPeerYet(t *testing.T) {
 	}
 }
 
-// The files that init writes are its owner's alone.
+// The files that init writes are private to their owner.
 func TestInitFiles(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
@@ -111,7 +111,7 @@ func TestInitFiles(t *testing.T) {
 	}
 }
 
-// All problems of a config are told at once, by name.
+// All configuration errors are reported at once, by setting name.
 func TestBadConfig(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init")
@@ -153,7 +153,7 @@ func TestBadConfig(t *testing.T) {
 	}
 }
 
-// A port that is in use is named, and nothing is left behind.
+// A port in use is named in the error, and nothing is left behind.
 func TestBusyPort(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	p := newPeer(t, c.base, "other", nil)
@@ -171,8 +171,8 @@ func TestBusyPort(t *testing.T) {
 	p.startReady()
 }
 
-// SIGTERM ends a busy peer within seconds, with 0, and nothing that was
-// acknowledged is lost; the second start is as quick as the first.
+// SIGTERM stops a busy peer within seconds with exit code 0. No acknowledged write is lost, and the
+// next start is as fast as the first.
 func TestSIGTERM(t *testing.T) {
 	random := seeded(t)
 	c := newCluster(t, 3, ackedSettings)
@@ -190,12 +190,12 @@ func TestSIGTERM(t *testing.T) {
 		p.startReady()
 	}
 	stop()
-	c.waitWhole()
+	c.waitHealthy()
 	r.check(c.samePinset(time.Minute))
 	c.noPanic()
 }
 
-// Two signals end the process at once, and that is safe too.
+// A second signal ends the process immediately, without losing data.
 func TestTwoSignals(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	p := c.peers[0]
@@ -214,9 +214,8 @@ func TestTwoSignals(t *testing.T) {
 	}
 }
 
-// The HTTP APIs are open, and say that they are not ready, while a peer
-// starts. The start is held up by holding the lock of its log's list of
-// segments.
+// While a peer starts, its HTTP APIs listen and report "not ready". The test delays the start by
+// locking the Raft log's segment list.
 func TestNotReady(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
@@ -247,7 +246,7 @@ func TestNotReady(t *testing.T) {
 	}
 	release()
 	p.waitReady(startTime)
-	eventually(t, startTime, "health of a peer that has started", func(context.Context) error { // once it has heard of a leader
+	eventually(t, startTime, "health of a peer that has started", func(context.Context) error { // needs a known leader
 		out, err := p.service("health")
 		if err != nil {
 			err = fmt.Errorf("%w: %s", err, out)
@@ -256,7 +255,7 @@ func TestNotReady(t *testing.T) {
 	})
 }
 
-// lockLog holds the lock of a stopped peer's raft log until release is called.
+// lockLog locks a stopped peer's Raft log until release is called.
 func lockLog(t *testing.T, p *testPeer) (release func()) {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(p.dir, "raft", "*", "wal-meta.db"))
@@ -304,7 +303,7 @@ func notReady(ctx context.Context, method string, port int, target, field string
 	return nil
 }
 
-// A peer that says it is ready takes pins and files at once.
+// A peer that reports ready accepts pins and files immediately.
 func TestReadyMeansReady(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")

@@ -20,9 +20,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// linesOf writes an export of n pins in the incumbent's shape, on peers that no
-// cluster here has.
-func linesOf(t *testing.T, path string, seed uint64, n int) {
+// writeExport writes n pins in IPFS Cluster's export format, allocated to unknown peers.
+func writeExport(t *testing.T, path string, seed uint64, n int) {
 	t.Helper()
 	var out bytes.Buffer
 	for i := range n {
@@ -34,8 +33,8 @@ func linesOf(t *testing.T, path string, seed uint64, n int) {
 	}
 }
 
-// exportedPins reads an export: by CID, the line without its allocations, which
-// belong to one cluster.
+// exportedPins reads an export and returns each line by CID, without the cluster-specific
+// allocations.
 func exportedPins(t *testing.T, path string) map[string]string {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -62,8 +61,8 @@ func exportedPins(t *testing.T, path string) map[string]string {
 	return out
 }
 
-// whole fails the test unless the peer's indexes, log and snapshots are.
-func (p *testPeer) whole() {
+// checkIntact fails the test unless the peer's indexes, log and snapshots are intact.
+func (p *testPeer) checkIntact() {
 	p.t.Helper()
 	out := p.mustService("state", "check", "--enc", "json")
 	answer := struct{ Problems []string }{Problems: []string{"no answer"}}
@@ -72,10 +71,10 @@ func (p *testPeer) whole() {
 	}
 }
 
-// hashFormat is a number for what the hash covers, and a SHA-256.
+// hashFormat matches a format number and a SHA-256.
 var hashFormat = regexp.MustCompile(`^[1-9][0-9]*:[0-9a-f]{64}$`)
 
-// stateHash is the hash of a peer that runs or not, without its index.
+// stateHash returns the pinset hash of a running or stopped peer, without its index.
 func (p *testPeer) stateHash() string {
 	p.t.Helper()
 	var answer struct{ Hash string }
@@ -86,7 +85,7 @@ func (p *testPeer) stateHash() string {
 	return answer.Hash
 }
 
-// killedService kills a command in the middle of its work.
+// killedService runs a command and kills it after the given time.
 func (p *testPeer) killedService(after time.Duration, args ...string) {
 	p.t.Helper()
 	cmd := exec.Command(serviceBin, args...)
@@ -99,13 +98,13 @@ func (p *testPeer) killedService(after time.Duration, args ...string) {
 	_ = cmd.Wait()
 }
 
-// Everything is lost but an export; a new cluster takes it in.
+// A new cluster is restored from an export.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	const pins = 3000
 	c := newCluster(t, 3, nil)
 	file, backup := filepath.Join(c.base, "pins.ndjson"), filepath.Join(c.base, "backup.ndjson")
-	linesOf(t, file, 1, pins)
+	writeExport(t, file, 1, pins)
 	follower := c.peers[2]
 	if follower == c.leader() {
 		follower = c.peers[1]
@@ -131,12 +130,12 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatalf("rubbish made %d pins", len(got))
 	}
 
-	// A command that is killed half way is repeated, and so is one whose peer was.
+	// An import can be repeated after the command or its peer was killed midway.
 	follower.killedService(300*time.Millisecond, "state", "import", file)
 	importing := make(chan error, 1)
 	go func() {
 		out, err := follower.service("state", "import", file)
-		if err != nil && !strings.Contains(out, "repeat it to go on") && !strings.Contains(out, "no peer is running") {
+		if err != nil && !strings.Contains(out, "run it again to continue") && !strings.Contains(out, "no peer is running") {
 			err = fmt.Errorf("%w: %s", err, out)
 		} else {
 			err = nil // it may have waited for the peer to come back
@@ -170,7 +169,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range c.peers {
-		p.whole()
+		p.checkIntact()
 		if got := p.stateHash(); got != hash {
 			t.Errorf("%s has hash %s, want %s", p.name, got, hash)
 		}
@@ -181,7 +180,7 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 	}
 	for _, p := range c.peers {
-		p.whole()
+		p.checkIntact()
 		if got := p.stateHash(); got != hash {
 			t.Errorf("%s, stopped, has hash %s, want %s", p.name, got, hash)
 		}
@@ -209,8 +208,7 @@ func TestBackupAndRestore(t *testing.T) {
 	restored.noPanic()
 }
 
-// exportWhileWriting takes exports while one pin follows the other: each must
-// hold the pins up to one of them, and none after.
+// exportWhileWriting exports during a sequence of pins. Each export must hold a prefix of the sequence.
 func exportWhileWriting(t *testing.T, c *testCluster, from *testPeer) {
 	t.Helper()
 	const writes = 300
@@ -242,25 +240,25 @@ func exportWhileWriting(t *testing.T, c *testCluster, from *testPeer) {
 	}
 }
 
-// A peer that is alone takes pins in while it does not run; whatever ends that
-// early, the peer starts and the rest can follow.
+// A stopped single peer can import pins. If the import is interrupted, the peer still starts and
+// the import can be completed.
 func TestImportIntoStoppedPeer(t *testing.T) {
 	t.Parallel()
 	const pins = 20_000
 	base := workDir(t)
 	p := newPeer(t, base, "peer0", nil)
 	file := filepath.Join(base, "pins.ndjson")
-	linesOf(t, file, 3, pins)
+	writeExport(t, file, 3, pins)
 	p.mustService("init", "--private")
 	for k := range 4 {
 		p.killedService(time.Duration(300+500*k)*time.Millisecond, "state", "import", file)
-		p.whole()
+		p.checkIntact()
 	}
 	out := p.mustService("state", "import", file)
 	if !strings.Contains(out, fmt.Sprintf("imported %d of %d", pins, pins)) {
 		t.Errorf("import said: %s", out)
 	}
-	p.whole()
+	p.checkIntact()
 	hash := p.stateHash()
 	target := filepath.Join(base, "export.ndjson")
 	for k := range 4 {
@@ -279,5 +277,5 @@ func TestImportIntoStoppedPeer(t *testing.T) {
 	if err != nil || len(got) != pins {
 		t.Errorf("%d pins after the start, want %d: %v", len(got), pins, err)
 	}
-	p.whole()
+	p.checkIntact()
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// The leader holds a pin that nobody has, and dies. That pin is stuck, but it is no last copy, and
-// the figures about a complete pin stay true.
-func TestDeathOfAHolderOfNothing(t *testing.T) {
+// The leader holds a pin of nonexistent content, and dies. The pin is stuck but is not a last copy,
+// and the reports about a complete pin stay correct.
+func TestStuckPinIsNotLastCopy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	victim := c.leader()

@@ -30,7 +30,7 @@ exec setpriv --reuid "$user" --regid "$user" --init-groups env -i PATH=` + syste
 // follows the installed unit and its drop-ins.
 type systemdMachine struct {
 	*scratchRoot
-	service *scratchProcess // nil: never started
+	service *scratchProcess // nil until started
 	notify  net.PacketConn
 	values  *strings.Replacer
 }
@@ -46,17 +46,17 @@ func newSystemdMachine(t *testing.T) *systemdMachine {
 	return m
 }
 
-// recipe returns the commands of the first console block that follows a text in docs/deployment.md.
+// recipe returns the commands of the first console block that follows a text in docs/install.md.
 func recipe(t *testing.T, after string) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(repoRoot, "docs/deployment.md"))
+	page, err := os.ReadFile(filepath.Join(repoRoot, "docs/install.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(string(page), after)
 	_, rest, found := strings.Cut(rest, "```console\n$ ")
 	if !found {
-		t.Fatalf("docs/deployment.md has no commands after %q", after)
+		t.Fatalf("docs/install.md has no commands after %q", after)
 	}
 	block, _, _ := strings.Cut(rest, "\n```")
 	return strings.Split(block, "\n$ ")
@@ -152,7 +152,7 @@ func (m *systemdMachine) restart() {
 	}
 }
 
-// TestSystemdRecipe runs the systemd commands of docs/deployment.md line by line on two machines.
+// TestSystemdRecipe runs the systemd commands of docs/install.md line by line on two machines.
 func TestSystemdRecipe(t *testing.T) {
 	t.Parallel()
 	first, second := newSystemdMachine(t), newSystemdMachine(t)

@@ -17,24 +17,24 @@ import (
 	"time"
 )
 
-// floodSize is how many connections a flood opens to each listener, of a peer that
-// may have fewer files open than they come to.
+// floodSize is the number of connections per listener in a flood. Their total exceeds the peer's
+// open file limit.
 const (
 	floodSize   = 200
 	floodNofile = 1024
 )
 
-// damage is a place of a peer's disk that reads wrong for a while.
-type damage struct {
+// corruption is a temporarily corrupted range of a peer's file.
+type corruption struct {
 	peer         *testPeer
 	path         string
 	at           int64
 	right, wrong []byte
 }
 
-// damageDisk makes a bit or a sector of a peer's files wrong, while it does not
-// run, or returns nil if there is nothing to damage.
-func (p *testPeer) damageDisk(random *rand.Rand) *damage {
+// corruptDisk corrupts a bit or a sector in the files of a stopped peer. It returns nil if there is
+// nothing to corrupt.
+func (p *testPeer) corruptDisk(random *rand.Rand) *corruption {
 	p.t.Helper()
 	var files []string
 	folder := []string{"state", "raft", "ipfs"}[random.IntN(3)]
@@ -49,12 +49,12 @@ func (p *testPeer) damageDisk(random *rand.Rand) *damage {
 	if len(files) == 0 {
 		return nil
 	}
-	d := &damage{peer: p, path: files[random.IntN(len(files))]}
+	d := &corruption{peer: p, path: files[random.IntN(len(files))]}
 	data, err := os.ReadFile(d.path)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	used := int64(len(bytes.TrimRight(data, "\x00"))) // of a file that was made larger ahead
+	used := int64(len(bytes.TrimRight(data, "\x00"))) // skip preallocated space
 	if used == 0 {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (p *testPeer) damageDisk(random *rand.Rand) *damage {
 	return d
 }
 
-func (d *damage) String() string {
+func (d *corruption) String() string {
 	what := "a bit"
 	if len(d.wrong) > 1 {
 		what = "a sector"
@@ -84,7 +84,7 @@ func (d *damage) String() string {
 	return fmt.Sprintf("%s of %s's %s at %d", what, d.peer.name, strings.TrimPrefix(d.path, d.peer.dir+"/"), d.at)
 }
 
-func (d *damage) write(data []byte) {
+func (d *corruption) write(data []byte) {
 	d.peer.t.Helper()
 	f, err := os.OpenFile(d.path, os.O_WRONLY, 0)
 	if err != nil {
@@ -99,17 +99,17 @@ func (d *damage) write(data []byte) {
 	}
 }
 
-// saysWhy is what a peer that stops because of its disk says.
-var saysWhy = regexp.MustCompile(`(?i)damaged|corrupt|checksum|do not belong together|entries between are missing|cannot be read|manifest|invalid`)
+// diskErrorPattern matches the message of a peer that exits because of a disk error.
+var diskErrorPattern = regexp.MustCompile(`(?i)damaged|corrupt|checksum|do not belong together|entries are missing|cannot read|cannot be read|unreadable|manifest|invalid`)
 
-// heal lets the disk read right again, as far as the peer has not written anew
-// there, and leaves the peer running. What made the peer stop, it must have said.
-func (d *damage) heal() {
+// heal restores the original bytes, unless the peer has overwritten them, and leaves the peer
+// running. If the peer exited, it must have logged why.
+func (d *corruption) heal() {
 	t := d.peer.t
 	t.Helper()
 	if d.peer.running() {
 		d.peer.kill()
-	} else if said := tail(d.peer.logAt, 6); !saysWhy.MatchString(said) {
+	} else if said := tail(d.peer.logAt, 6); !diskErrorPattern.MatchString(said) {
 		t.Errorf("%s ended with %v after %s was damaged, and did not say so:\n%s", d.peer.name, d.peer.exit, d, said)
 	}
 	if data, err := os.ReadFile(d.path); err == nil && int64(len(data)) >= d.at+int64(len(d.wrong)) && bytes.Equal(data[d.at:d.at+int64(len(d.wrong))], d.wrong) {
@@ -126,7 +126,7 @@ func (p *testPeer) flood(ctx context.Context, length time.Duration) (opened int)
 		for range floodSize {
 			conn, err := dialer.DialContext(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", port))
 			if err != nil {
-				break // refused: so much the better
+				break // a refusal is fine
 			}
 			conns = append(conns, conn)
 		}
@@ -138,8 +138,8 @@ func (p *testPeer) flood(ctx context.Context, length time.Duration) (opened int)
 	return len(conns)
 }
 
-// readBack reads an acknowledged file through any peer: who answers, answers with
-// what was written.
+// readBack reads an acknowledged file through a random peer. A successful read must return the
+// original content.
 func (u *spreadUploads) readBack(ctx context.Context, random *rand.Rand) {
 	if len(u.fresh) == 0 {
 		return
@@ -152,8 +152,8 @@ func (u *spreadUploads) readBack(ctx context.Context, random *rand.Rand) {
 	}
 }
 
-// TestFlood: hundreds of idle connections to every listener of a peer that may
-// open few files do not end it, and it takes writes again.
+// A peer with a low open file limit survives hundreds of idle connections to every listener, and
+// accepts writes afterwards.
 func TestFlood(t *testing.T) {
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.files = floodNofile

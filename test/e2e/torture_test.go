@@ -21,14 +21,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// tortureRound is how long the peers are tormented between two checks.
+// tortureRound is how long faults are injected between two checks.
 const tortureRound = 25 * time.Second
 
-// TestTorture kills, freezes and restarts real peers under load, damages their
-// disks one at a time, floods them with connections and has them collect garbage, for the
-// time that TORTURE says (two minutes), and checks again and again that the pinset is what the
-// acknowledged writes made of it, on every peer (INV-ACK, INV-HASH), and that every
-// acknowledged file can be read after one more collection, and never as another (INV-BYTES).
+// TestTorture injects faults into real peers under load for $TORTURE (default two minutes): kills,
+// freezes, restarts, disk corruption on one peer at a time, connection floods and GC runs. After
+// each round it checks that every peer's pinset matches the acknowledged writes (INV-ACK,
+// INV-HASH), and that every acknowledged file is intact after one more GC run (INV-BYTES).
 func TestTorture(t *testing.T) {
 	length := 2 * time.Minute
 	if text := os.Getenv("TORTURE"); text != "" {
@@ -42,7 +41,7 @@ func TestTorture(t *testing.T) {
 	load := newWriters(c, 24, random.Uint64())
 	files := &spreadUploads{peers: c.peers, acked: map[string][]byte{}}
 	for _, p := range c.peers {
-		p.files = floodNofile // from the next start on
+		p.files = floodNofile // takes effect at the next start
 	}
 	end := time.Now().Add(length)
 	lap := stopwatch(t)
@@ -51,13 +50,13 @@ func TestTorture(t *testing.T) {
 		var work sync.WaitGroup
 		work.Go(func() { load.run(ctx) })
 		work.Go(func() { files.run(ctx, rand.New(rand.NewPCG(random.Uint64(), 0))) })
-		deeds := c.torment(random, min(tortureRound, time.Until(end)))
+		faults := c.injectFaults(random, min(tortureRound, time.Until(end)))
 		lap("torment")
 		cancel()
 		work.Wait()
 		lap("the last answers")
-		t.Logf("round %d: %s", round, strings.Join(deeds, ", "))
-		c.waitWhole()
+		t.Logf("round %d: %s", round, strings.Join(faults, ", "))
+		c.waitHealthy()
 		pinset := c.samePinset(time.Minute)
 		// An interrupted add can leave a pending pin, for which a peer defers its GC.
 		if out, told, err := c.peers[0].ctl(3*time.Minute, "ipfs", "gc"); err != nil {
@@ -78,9 +77,8 @@ func TestTorture(t *testing.T) {
 	c.noPanic()
 }
 
-// torment does one bad thing after the other for a time, and leaves all peers
-// running.
-func (c *testCluster) torment(random *rand.Rand, length time.Duration) (deeds []string) {
+// injectFaults injects one fault after another for the given time, and leaves all peers running.
+func (c *testCluster) injectFaults(random *rand.Rand, length time.Duration) (faults []string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), length)
 	defer cancel()
@@ -96,75 +94,74 @@ func (c *testCluster) torment(random *rand.Rand, length time.Duration) (deeds []
 			victim = c.leader()
 		}
 		switch deed {
-		case 0, 2: // the power of one machine fails
-			deeds = append(deeds, "kill "+victim.name)
+		case 0, 2: // one machine loses power
+			faults = append(faults, "kill "+victim.name)
 			victim.kill()
 			some(1500 * time.Millisecond)
 			victim.start()
-		case 1, 3: // it hangs, and wakes up with its old view of the world
-			deeds = append(deeds, "freeze "+victim.name)
+		case 1, 3: // the peer freezes and resumes with stale state
+			faults = append(faults, "freeze "+victim.name)
 			victim.signal(syscall.SIGSTOP)
 			some(5 * time.Second)
 			victim.signal(syscall.SIGCONT)
 		case 4:
-			deeds = append(deeds, "restart "+victim.name)
+			faults = append(faults, "restart "+victim.name)
 			if _, err := victim.stop(startTime); err != nil {
 				c.t.Errorf("%s: %v", victim.name, err)
 			}
 			victim.start()
-		case 5: // the power of the building fails
-			deeds = append(deeds, "kill all")
+		case 5: // all machines lose power
+			faults = append(faults, "kill all")
 			c.powerCut()
-		case 6: // a disk goes bad, and reads right again some time later
+		case 6: // temporary disk corruption
 			victim.kill()
-			damage := victim.damageDisk(random)
+			damage := victim.corruptDisk(random)
 			victim.start()
 			if damage != nil {
-				deeds = append(deeds, "damage "+damage.String())
+				faults = append(faults, "damage "+damage.String())
 				some(8 * time.Second)
 				damage.heal()
 			}
-		case 7: // somebody opens connections
-			deeds = append(deeds, fmt.Sprintf("flood %s with %d connections", victim.name, victim.flood(ctx, time.Second)))
-		case 8: // all collect garbage, whatever happens to them meanwhile
-			deeds = append(deeds, "collect through "+victim.name)
+		case 7: // connection flood
+			faults = append(faults, fmt.Sprintf("flood %s with %d connections", victim.name, victim.flood(ctx, time.Second)))
+		case 8: // GC on all peers, concurrent with the next faults
+			faults = append(faults, "collect through "+victim.name)
 			collecting.Go(func() { _, _, _ = victim.ctl(time.Minute, "ipfs", "gc") })
 		}
 		for _, p := range c.peers {
 			p.waitReady(startTime)
 		}
 	}
-	return deeds
+	return faults
 }
 
-// writers pin and unpin. A CID belongs to one of them, who repeats each request
-// under its key until it is answered, so that what must be in the pinset is
-// known exactly.
+// writers pins and unpins. Each CID belongs to one client, which retries each request with the same
+// idempotency key until it gets a response, so the expected pinset is known exactly.
 type writers struct {
 	t     *testing.T
 	peers []*testPeer
-	dice  []*rand.Rand // one for each client
+	rngs  []*rand.Rand // one per client
 	seed  uint64
 
 	mu                   sync.Mutex
-	names                map[string]string // by CID: what its pin is called; "": it has none
+	names                map[string]string // pin name by CID; "" if not pinned
 	acknowledged, others int
 }
 
-// keysEach is how many CIDs a client has: few, so that each changes often.
+// keysEach is the number of CIDs per client, small so that each changes often.
 const keysEach = 50
 
 func newWriters(c *testCluster, clients int, seed uint64) *writers {
 	w := &writers{t: c.t, peers: c.peers, seed: seed, names: map[string]string{}}
 	for k := range clients {
-		w.dice = append(w.dice, rand.New(rand.NewPCG(seed, uint64(k))))
+		w.rngs = append(w.rngs, rand.New(rand.NewPCG(seed, uint64(k))))
 	}
 	return w
 }
 
 func (w *writers) run(ctx context.Context) {
 	var running sync.WaitGroup
-	for k := range w.dice {
+	for k := range w.rngs {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				w.write(k)
@@ -174,10 +171,10 @@ func (w *writers) run(ctx context.Context) {
 	running.Wait()
 }
 
-// write is one pin or unpin, repeated until it is answered. It goes on when the
-// load ends, because an operation that nobody knows the end of proves nothing.
+// write retries one pin or unpin until it gets a response, even after the load has ended, because
+// an unknown outcome cannot be checked.
 func (w *writers) write(k int) {
-	dice := w.dice[k]
+	dice := w.rngs[k]
 	c := rawCid(w.t, w.seed, uint64(k*keysEach+dice.IntN(keysEach))).String()
 	name := fmt.Sprintf("%d-%x", k, dice.Uint64())
 	key, next := name, name
@@ -209,7 +206,7 @@ func (w *writers) write(k int) {
 	}
 }
 
-// write asks for a change with an Idempotency-Key.
+// write sends a request with an Idempotency-Key.
 func (p *testPeer) write(ctx context.Context, method, target, key string) (status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -249,10 +246,10 @@ func (w *writers) check(pinset map[string]string) {
 	}
 }
 
-// spreadUploads adds files through whichever peer answers.
+// spreadUploads adds files through any available peer.
 type spreadUploads struct {
 	peers []*testPeer
-	acked map[string][]byte // by CID: the content
+	acked map[string][]byte // acknowledged content, by CID
 	fresh []string          // acknowledged since the last check
 }
 
@@ -272,8 +269,7 @@ func (u *spreadUploads) run(ctx context.Context, random *rand.Rand) {
 	}
 }
 
-// check reads the new files back from the stores of the peers that hold them,
-// without help from any other. One copy is what was acknowledged.
+// check reads the new files back from their holders' local stores. One complete copy is enough.
 func (u *spreadUploads) check(pinset map[string]string) {
 	t := u.peers[0].t
 	t.Helper()

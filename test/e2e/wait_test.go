@@ -14,11 +14,10 @@ import (
 	"time"
 )
 
-// pollInterval is how often eventually asks.
+// pollInterval is the delay between checks in eventually.
 const pollInterval = 50 * time.Millisecond
 
-// eventually asks check until it returns nil, and fails the test with its last
-// error when that takes longer than the limit.
+// eventually calls check until it returns nil. After limit it fails the test with the last error.
 func eventually(t *testing.T, limit time.Duration, what string, check func(ctx context.Context) error) {
 	t.Helper()
 	if err := poll(t.Context(), limit, check); err != nil {
@@ -26,8 +25,7 @@ func eventually(t *testing.T, limit time.Duration, what string, check func(ctx c
 	}
 }
 
-// poll asks check until it returns nil; it returns the last error when the
-// limit is over.
+// poll calls check until it returns nil. After limit it returns the last error.
 func poll(ctx context.Context, limit time.Duration, check func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -40,7 +38,7 @@ func poll(ctx context.Context, limit time.Duration, check func(ctx context.Conte
 			return nil
 		}
 		if ctx.Err() == nil || last == nil {
-			last = err // what was cut off by the limit says less than what came before
+			last = err // an error caused by the limit is less informative than the previous one
 		}
 		select {
 		case <-tick.C:
@@ -50,7 +48,7 @@ func poll(ctx context.Context, limit time.Duration, check func(ctx context.Conte
 	}
 }
 
-// pause waits where a test chooses an instant at random, and not for anything.
+// pause sleeps for d. Use it for random timing, and eventually to wait for a condition.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -58,7 +56,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// seeded is the source of a test's random choices; the seed is logged.
+// seeded returns the test's random source and logs its seed.
 func seeded(t *testing.T) *rand.Rand {
 	t.Helper()
 	seed := uint64(time.Now().UnixNano())
@@ -72,14 +70,13 @@ func seeded(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// lastPort is where freePort goes on looking. Ports are taken from below the
-// range of outgoing connections, so that none of those takes the port of a
-// peer that is being restarted.
+// lastPort is where freePort resumes its search. Ports come from below the ephemeral range, so that
+// an outgoing connection cannot take the port of a restarting peer.
 var lastPort atomic.Uint32
 
 const firstPort, ports = 10240, 20000
 
-// freePort finds a TCP port that nobody listens on.
+// freePort returns an unused TCP port.
 func freePort(t *testing.T) int {
 	t.Helper()
 	lastPort.CompareAndSwap(0, uint32(os.Getpid()*40%ports)+1)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestWebUI sends what Kubo's web UI does, from a page of the proxy's own address.
+// TestWebUI sends the requests of Kubo's web UI from the proxy's own origin.
 func TestWebUI(t *testing.T) {
 	peer := newCluster(t, 1, nil).peers[0]
 	own := fmt.Sprintf("http://127.0.0.1:%d", peer.ports.proxy)
@@ -23,7 +23,7 @@ func TestWebUI(t *testing.T) {
 	}
 	send := func(target, upload string) string {
 		t.Helper()
-		answer, err := ask(t.Context(), own, proxied{method: "POST", target: target, upload: upload, header: "Origin: " + own})
+		answer, err := roundTrip(t.Context(), own, proxied{method: "POST", target: target, upload: upload, header: "Origin: " + own})
 		if err != nil {
 			t.Fatalf("%s: %v", target, err)
 		}

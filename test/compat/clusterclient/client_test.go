@@ -1,7 +1,7 @@
 // Package clusterclient runs the Go client of IPFS Cluster against our peers.
 //
-// It is a module of its own, because that client wants other versions of
-// libraries that we use. `make compat` runs it.
+// It is a separate module because that client needs other versions of our dependencies. `make
+// compat` runs it.
 package clusterclient
 
 import (
@@ -106,7 +106,7 @@ var methods = []struct {
 		want(t, "pins", len(pins), 2)
 	}},
 	{"Status", func(t *testing.T, ctx context.Context, c *cluster) {
-		// As scripts wait: until both replicas are there.
+		// Wait for both replicas, as a script would.
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		_, err := client.WaitFor(ctx, c.Client, client.StatusFilterParams{Cid: c.file, Target: api.TrackerStatusPinned, CheckFreq: 50 * time.Millisecond, Limit: 2})
@@ -210,7 +210,7 @@ var methods = []struct {
 		want(t, "status of what is not pinned", codeOf(err), 404)
 	}},
 	{"PeerAdd", func(t *testing.T, ctx context.Context, c *cluster) {
-		// Peers are admitted by tokens here; the answer says so.
+		// Peers join with tokens, and the error says so.
 		id, err := peer.Decode(c.peers[1].ID)
 		must(t, err)
 		_, err = c.PeerAdd(ctx, id)
@@ -226,8 +226,7 @@ var methods = []struct {
 	}},
 }
 
-// TestEveryMethod uses the whole interface of the client: a method that no row
-// names fails.
+// TestEveryMethod calls every method of the client, and fails if the table omits one.
 func TestEveryMethod(t *testing.T) {
 	of := reflect.TypeFor[client.Client]()
 	for k := range of.NumMethod() {
@@ -252,7 +251,7 @@ func TestEveryMethod(t *testing.T) {
 	}
 }
 
-// build makes the program in a folder.
+// build builds cluster-service into dir.
 func build(t *testing.T, dir string) (program string) {
 	program = filepath.Join(dir, "cluster-service")
 	build := exec.Command("go", "build", "-o", program, "./cluster-service")
@@ -291,7 +290,7 @@ func start(t *testing.T) *cluster {
 	return c
 }
 
-// address turns what dev prints into a multiaddr, if it is none.
+// address converts an address printed by dev to a multiaddr.
 func address(t *testing.T, text string) multiaddr.Multiaddr {
 	t.Helper()
 	if host, port, found := strings.Cut(strings.TrimPrefix(text, "http://"), ":"); found {

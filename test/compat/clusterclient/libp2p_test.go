@@ -17,14 +17,14 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest/client"
 )
 
-// TestThroughLibp2p has the client ask a peer through libp2p, with the secret and
-// with a password, as its users do it where there are no certificates.
+// TestThroughLibp2p connects the client over libp2p with the secret and a password, as users
+// without certificates do.
 func TestThroughLibp2p(t *testing.T) {
 	dir := t.TempDir()
 	program, secret := build(t, dir), bytes.Repeat([]byte{7}, 32)
 	env := []string{"HOME=" + dir, "TMPDIR=" + dir, "CLUSTER_DIR=" + filepath.Join(dir, "peer"), "CLUSTER_HTTP_USERS=ann:right", "CLUSTER_RESTAPI_LIBP2P_SECRET=" + hex.EncodeToString(secret)}
 	var at string
-	var taken []net.Listener // until each setting has a port of its own
+	var taken []net.Listener // held until each setting has its own port
 	for _, setting := range []string{"RESTAPI_LISTEN", "IPFSPROXY_LISTEN", "PINSVC_LISTEN", "CLUSTER_LISTEN", "IPFS_SWARM", "RESTAPI_LIBP2P_LISTEN"} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
@@ -68,7 +68,7 @@ func TestThroughLibp2p(t *testing.T) {
 	c := open("right")
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
-	for _, err = c.ID(ctx); err != nil && ctx.Err() == nil; _, err = c.ID(ctx) { // it starts
+	for _, err = c.ID(ctx); err != nil && ctx.Err() == nil; _, err = c.ID(ctx) { // the peer is starting
 		<-again.C
 	}
 	must(t, err)

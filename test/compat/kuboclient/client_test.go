@@ -1,9 +1,8 @@
 // Package kuboclient runs Kubo's Go client against our peers.
 //
-// testdata/calls.txt has what each call sends and what the client makes of the
-// answer, recorded with a node of Kubo's. `make compat` runs the same calls
-// against the IPFS API proxy of a cluster. It is a module of its own, so that the
-// client can be of another version than the node in our peers.
+// testdata/calls.txt holds each call's requests and result, recorded against a Kubo node. `make
+// compat` runs the same calls against a cluster's IPFS API proxy. It is a separate module so that
+// the client's version can differ from that of the embedded node.
 package kuboclient
 
 import (
@@ -36,17 +35,17 @@ import (
 // root of the repository.
 const root = "../../.."
 
-// golden is what Kubo's own node answers. KUBO_RPC=http://127.0.0.1:5001 records it
-// anew, from a new node that has nothing pinned.
+// golden holds Kubo's results. Set KUBO_RPC=http://127.0.0.1:5001 to record it again, against a new
+// node without pins.
 const golden = "testdata/calls.txt"
 
-// user is the client, with what the calls before have made.
+// user is the client and the results of earlier calls.
 type user struct {
 	*rpc.HttpApi
 	file, folder, block path.ImmutablePath
 }
 
-// calls are made in this order. What they return is compared.
+// calls run in this order, and their results are compared.
 var calls = []struct {
 	name string
 	use  func(context.Context, *user) (any, error)
@@ -188,8 +187,7 @@ func content(node files.Node, err error) (any, error) {
 	return string(data), err
 }
 
-// stream collects what a method sends until it closes its channel. Nobody promises
-// an order.
+// stream collects what a method sends until it closes its channel. The order is unspecified.
 func stream[T any](call func(chan<- T) error, show func(T) string) (any, error) {
 	out, failed := make(chan T), make(chan error, 1)
 	go func() { failed <- call(out) }()
@@ -201,7 +199,7 @@ func stream[T any](call func(chan<- T) error, show func(T) string) (any, error) 
 	return strings.Join(all, "\n   "), <-failed
 }
 
-// recorder writes down what the client sends.
+// recorder records the client's requests.
 type recorder struct {
 	base string
 	seen *bytes.Buffer
@@ -216,7 +214,7 @@ func (r recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 		parts := multipart.NewReader(bytes.NewReader(body), params["boundary"])
 		for part, err := parts.NextPart(); err == nil; part, err = parts.NextPart() {
-			data, _ := io.ReadAll(part) // of memory
+			data, _ := io.ReadAll(part) // reads from memory
 			fmt.Fprintf(r.seen, "   %s: %q\n", part.Header.Get("Content-Type"), data)
 		}
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
@@ -224,7 +222,7 @@ func (r recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(request)
 }
 
-// volatile are the CIDs of keys and what else differs from node to node.
+// volatile matches key IDs and other values that differ between nodes.
 var volatile = regexp.MustCompile(`12D3KooW[a-zA-Z0-9]+|k51[a-z0-9]+`)
 
 // play makes all calls and returns what they sent and got.
@@ -274,7 +272,7 @@ func TestCalls(t *testing.T) {
 	}
 }
 
-// start builds and runs peers, and returns where the proxy of one is.
+// start builds and runs peers, and returns the proxy address of one.
 func start(t *testing.T) string {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "cluster-service")

@@ -21,7 +21,7 @@ import (
 
 const token = "a long random password"
 
-// peers runs three of one cluster until the test ends.
+// peers runs a three-peer cluster until the test ends.
 func peers(t *testing.T) (all [3]*holdfast.Peer) {
 	t.Helper()
 	join := ""
@@ -78,7 +78,7 @@ func add(t *testing.T, p *holdfast.Peer, text string) cid.Cid {
 	return root.Cid
 }
 
-// TestKubosClient pins, looks, lists, replaces and removes, each through another peer.
+// TestKubosClient pins, gets, lists, replaces and removes, each through a different peer.
 func TestKubosClient(t *testing.T) {
 	all := peers(t)
 	first, second, third := service(t, all[0]), service(t, all[1]), service(t, all[2])
@@ -94,7 +94,7 @@ func TestKubosClient(t *testing.T) {
 	if err != nil || got.GetStatus() != pinning.StatusPinned || got.GetPin().GetName() != "a name" || got.GetPin().GetMeta()["app"] != "x" || len(got.GetDelegates()) == 0 {
 		t.Errorf("looked at: %v, %v", got, err)
 	}
-	// Another peer's content is fetched before the old pin goes.
+	// The new content is fetched from another peer before the old pin is removed.
 	replaced, err := third.Replace(t.Context(), asked.GetRequestId(), to, pinning.PinOpts.WithName("another"))
 	if err != nil || replaced.GetPin().GetCid() != to {
 		t.Fatalf("%v, %v", replaced, err)

@@ -1,2 +1,2 @@
-// Package pinningclient runs the client of pinning services that Kubo has against three peers.
+// Package pinningclient runs Kubo's pinning service client against three peers.
 package pinningclient

@@ -1,2 +1,2 @@
-// Package recorded replays what clients of others send, and looks at what they read of the answers.
+// Package recorded replays the recorded requests of third-party clients, and checks the response fields that they read.
 package recorded

@@ -28,7 +28,7 @@ import (
 
 const token = "a long random password"
 
-// apis are the folders of sessions, with the settings of the addresses that they go to.
+// apis maps each directory of sessions to the setting with the address of its API.
 var apis = []struct{ folder, setting string }{
 	{"rpc", "ipfsproxy.listen"}, {"pages", "ipfsproxy.listen"}, {"rest", "restapi.listen"}, {"pinning", "pinsvc.listen"},
 }
@@ -41,13 +41,13 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// TestKubo replays those of Kubo's clients against a node of Kubo's, so that nothing is
-// wanted of a peer that Kubo does not do.
+// TestKubo replays the sessions of Kubo's clients against a Kubo node, to check that they expect
+// only what Kubo does.
 func TestKubo(t *testing.T) {
 	replay(t, "rpc", kubo(t), true)
 }
 
-// ownRepository ends the titles of what a node without one cannot answer.
+// ownRepository is the title suffix of steps that need a node with an on-disk repository.
 const ownRepository = "(repository)"
 
 func replay(t *testing.T, folder, base string, memory bool) {
@@ -74,8 +74,7 @@ func replay(t *testing.T, folder, base string, memory bool) {
 	}
 }
 
-// peers runs three of one cluster until the test ends, and returns the addresses of the
-// last to join.
+// peers runs a three-peer cluster until the test ends, and returns the addresses of the last peer.
 func peers(t *testing.T) (addresses map[string][]string) {
 	join := ""
 	var all []*holdfast.Peer
@@ -112,7 +111,7 @@ func peers(t *testing.T) (addresses map[string][]string) {
 	return last.Addresses()
 }
 
-// reachesAll says whether a peer has found the others where they listen now.
+// reachesAll reports whether a peer has found the others at their current addresses.
 func reachesAll(t *testing.T, p *holdfast.Peer, number int) bool {
 	t.Helper()
 	found := 0
@@ -140,7 +139,7 @@ func url(t *testing.T, address string) string {
 	return "http://" + addr.(*net.TCPAddr).String()
 }
 
-// kubo runs a node of Kubo's in memory until the test ends.
+// kubo runs an in-memory Kubo node until the test ends.
 func kubo(t *testing.T) string {
 	identity, err := kuboconfig.CreateIdentity(io.Discard, []options.KeyGenerateOption{options.Key.Type(options.Ed25519Key)})
 	if err != nil {

@@ -19,19 +19,19 @@ import (
 
 // A session is what one client sends, in a file of lines:
 //
-//	# what its user has asked for
-//	> POST /api/v0/add?pin=false       the request, and headers of it
+//	# title of the step
+//	> POST /api/v0/add?pin=false       the request line, then its headers
 //	> Accept: */*
 //	+ form-data; name="file" | Content-Type: text/plain | "text"
 //	                                   a part of its form: disposition, headers, content
 //	= {"cid": "$file"}                 or its body
-//	< 200 application/json             the answer: status and type, headers of it
-//	< {"Hash": "$file", "Size": "*"}   each of its JSON values: what the client reads
-//	<? {"Name": "a"}                   or one of those left, wherever it stands
-//	< "text"                           or its whole body
+//	< 200 application/json             the response status and type, then its headers
+//	< {"Hash": "$file", "Size": "*"}   the next JSON value, with the fields that the client reads
+//	<? {"Name": "a"}                   or any one of the remaining values
+//	< "text"                           or the entire body
 //
-// In JSON, "*" is anything but nothing, and "?" may be null. A $name has the value that it had where it first
-// stood, and may stand in requests, too. "< $name" keeps a whole body.
+// In JSON, "*" matches any non-empty value, and "?" also matches null. A $name is bound at its first
+// use and may appear in later requests. "< $name" binds the entire body.
 type session struct{ steps []step }
 
 type step struct {
@@ -42,7 +42,7 @@ type step struct {
 	header http.Header
 	parts  []part
 	body   string
-	want   []string // lines of the answer
+	want   []string // expected response lines
 }
 
 var headerLine = regexp.MustCompile(`^[\w-]+:`)
@@ -114,7 +114,7 @@ type player struct {
 
 var variable = regexp.MustCompile(`\$[a-z]+`)
 
-// fill puts in what is known of the variables.
+// fill substitutes the known variables.
 func (p *player) fill(text string) string { return fill(text, p.vars) }
 
 func fill(text string, vars map[string]string) string {
@@ -126,7 +126,7 @@ func fill(text string, vars map[string]string) string {
 	})
 }
 
-// play makes a step. The error says what a client would not have understood.
+// play runs a step. The error describes what a client would not have understood.
 func (p *player) play(s step) error {
 	var body io.Reader = strings.NewReader(p.fill(s.body))
 	header := http.Header{}
@@ -178,9 +178,9 @@ func (p *player) play(s step) error {
 	return nil
 }
 
-// check compares an answer with what is wanted of it.
+// check compares a response with the step's expectations.
 func (p *player) check(s step, response *http.Response, body []byte) error {
-	var values []any // of the body, from the first that is not compared yet
+	var values []any // the body's values that are not compared yet
 	for _, line := range s.want {
 		mark, want, _ := strings.Cut(line, " ")
 		var err error
@@ -246,7 +246,7 @@ func valuesOf(body []byte) ([]any, error) {
 	}
 }
 
-// some looks for a value among several.
+// some checks that one of the values matches want.
 func (p *player) some(want string, values []any) error {
 	for _, value := range values {
 		if p.match(want, value) == nil {
@@ -256,7 +256,7 @@ func (p *player) some(want string, values []any) error {
 	return fmt.Errorf("nothing is %s", p.fill(want))
 }
 
-// match compares a value with JSON, and keeps its variables when it is right.
+// match compares a value with a JSON pattern, and binds its variables on success.
 func (p *player) match(text string, got any) error {
 	var want any
 	if err := json.Unmarshal([]byte(text), &want); err != nil {
@@ -270,7 +270,7 @@ func (p *player) match(text string, got any) error {
 	return nil
 }
 
-// matches wants all that want names; what a client does not read may be there.
+// matches checks every field that want names. got may have others, which the client ignores.
 func matches(want, got any, vars map[string]string) error {
 	switch want := want.(type) {
 	case map[string]any:
@@ -303,7 +303,7 @@ func matches(want, got any, vars map[string]string) error {
 		switch {
 		case want == "?", want == "*" && got != nil && got != "", ok && text == filled:
 			return nil
-		case ok && text != "" && filled == want && variable.FindString(want) == want: // it stands here first
+		case ok && text != "" && filled == want && variable.FindString(want) == want: // first use of the variable
 			vars[want] = text
 			return nil
 		}

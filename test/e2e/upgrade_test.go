@@ -13,9 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Three peers of an earlier version are upgraded one by one while clients
-// add: nothing that was acknowledged is lost, and all end with one pinset
-// and everything pinned.
+// Three peers of an earlier release are upgraded one by one while clients add files. No
+// acknowledged write is lost, and all end with the same pinset, fully pinned.
 func TestUpgradeOneByOne(t *testing.T) { eachRelease(t, upgradeOneByOne) }
 
 func upgradeOneByOne(t *testing.T, release string) {
@@ -33,7 +32,7 @@ func upgradeOneByOne(t *testing.T, release string) {
 		p.startReady()
 		c.peers = append(c.peers, p)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	w := &adders{peers: c.peers, seed: random.Uint64(), added: map[string]bool{}}
@@ -45,7 +44,7 @@ func upgradeOneByOne(t *testing.T, release string) {
 		}
 		p.program = ""
 		p.startReady()
-		c.waitWhole()
+		c.waitHealthy()
 		w.wait(t, w.done()+100)
 	}
 	stop()
@@ -63,8 +62,8 @@ func upgradeOneByOne(t *testing.T, release string) {
 	}
 	c.pinnedByAll(roots...)
 	t.Logf("%d files are pinned by all", len(roots))
-	// While they run: the leader may raise the version of commands at any moment, also when one
-	// has stopped, and the hash covers it.
+	// Compare while all peers run: the hash covers the command version, which the leader may raise at
+	// any time, even after a peer has stopped.
 	eventually(t, time.Minute, "one pinset", func(context.Context) error {
 		hashes := map[string]bool{}
 		for _, p := range c.peers {
@@ -79,12 +78,12 @@ func upgradeOneByOne(t *testing.T, release string) {
 		if _, err := p.stop(time.Minute); err != nil {
 			t.Errorf("%s: %v", p.name, err)
 		}
-		p.whole()
+		p.checkIntact()
 	}
 	c.noPanic()
 }
 
-// adders add small files through whichever peer answers.
+// adders adds small files through any available peer.
 type adders struct {
 	peers []*testPeer
 	seed  uint64
@@ -128,7 +127,7 @@ func (a *adders) wait(t *testing.T, n int) {
 	})
 }
 
-// upgradeOrder is any, with the leader last, as docs/deployment.md says.
+// upgradeOrder returns a random order with the leader last, as docs/operations/upgrade.md recommends.
 func (c *testCluster) upgradeOrder(random *rand.Rand) []*testPeer {
 	leader := c.leader()
 	var order []*testPeer

@@ -12,19 +12,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// proxied asks a peer's proxy.
+// proxied sends a request to the peer's proxy and returns the formatted response.
 func (p *testPeer) proxied(target, upload string) string {
 	p.t.Helper()
-	answer, err := ask(p.t.Context(), fmt.Sprintf("http://127.0.0.1:%d", p.ports.proxy), proxied{method: "POST", target: target, upload: upload})
+	answer, err := roundTrip(p.t.Context(), fmt.Sprintf("http://127.0.0.1:%d", p.ports.proxy), proxied{method: "POST", target: target, upload: upload})
 	if err != nil {
 		p.t.Fatalf("%s: %v", target, err)
 	}
 	return answer
 }
 
-// keptFiles is the pin of a peer's tree of files, as another peer sees it; undefined:
-// there is none.
-func keptFiles(ctx context.Context, from, of *testPeer) (api.Pin, error) {
+// mfsPin returns the pin of one peer's MFS tree as another peer sees it, or a zero pin.
+func mfsPin(ctx context.Context, from, of *testPeer) (api.Pin, error) {
 	for pin, err := range from.rest.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaFilesOf: of.id.String()}}) {
 		if err != nil || pin.IsFiles() {
 			return pin, err
@@ -33,14 +32,14 @@ func keptFiles(ctx context.Context, from, of *testPeer) (api.Pin, error) {
 	return api.Pin{}, nil
 }
 
-// TestFilesAreKept: what somebody has written into the files of a peer outlives it.
-func TestFilesAreKept(t *testing.T) {
+// Files written to a peer's MFS survive the loss of that peer.
+func TestMFSSurvivesPeerLoss(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	writer, other := c.peers[0], c.peers[1]
 	writer.proxied("files/write?arg=/folder/note&create=true&parents=true", "a note of a user")
 	whole := func(ctx context.Context) error {
-		pin, err := keptFiles(ctx, other, writer)
+		pin, err := mfsPin(ctx, other, writer)
 		if err != nil || !pin.Cid.Defined() {
 			return fmt.Errorf("the files have no pin yet: %w", err)
 		}
@@ -60,7 +59,7 @@ func TestFilesAreKept(t *testing.T) {
 		return nil
 	}
 	eventually(t, time.Minute, "the files have two replicas", whole)
-	pin, err := keptFiles(t.Context(), other, writer)
+	pin, err := mfsPin(t.Context(), other, writer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +77,7 @@ func TestFilesAreKept(t *testing.T) {
 	writer.startReady()
 	writer.proxied("files/rm?arg=/folder&recursive=true", "")
 	eventually(t, time.Minute, "nothing is kept of no files", func(ctx context.Context) error {
-		if pin, err := keptFiles(ctx, other, writer); err != nil || pin.Cid.Defined() {
+		if pin, err := mfsPin(ctx, other, writer); err != nil || pin.Cid.Defined() {
 			return fmt.Errorf("%s is pinned, %w", pin.Cid, err)
 		}
 		return nil

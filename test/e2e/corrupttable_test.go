@@ -20,9 +20,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestUnreadableTable: a bit that flips in a table of small blocks keeps the peer from collecting
-// garbage. What the alert and docs/deployment.md say to do helps, and loses nothing, not even
-// what that peer alone has.
+// A bit flip in a table of small blocks makes GC fail. The procedure in the alert and
+// docs/operations/recovery.md fixes that and loses nothing, not even content that only this peer has.
 func TestUnreadableTable(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -42,7 +41,7 @@ func TestUnreadableTable(t *testing.T) {
 	}
 	small := api.AddParams{Chunker: "size-1000"}
 	small.NoPin, small.Local = true, true
-	add(4<<20, small) // garbage, and nearly all that the table has
+	add(4<<20, small) // garbage that makes up most of the table
 	alone, content := add(1<<20, api.AddParams{PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{p.id}}})
 	everywhere, _ := add(1<<20, api.AddParams{PinOptions: api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}})
 	c.pinnedOn(p, via, alone)
@@ -52,13 +51,13 @@ func TestUnreadableTable(t *testing.T) {
 	}
 	flipBit(t, filepath.Join(p.dir, "ipfs"), ".sst")
 	p.startReady()
-	c.waitWhole()
+	c.waitHealthy()
 
 	told := func(want bool) {
 		t.Helper()
 		eventually(t, time.Minute, fmt.Sprintf("another peer says that garbage stays: %t", want), func(ctx context.Context) error {
 			alerts, err := via.rest.Alerts(ctx)
-			if is := strings.Contains(fmt.Sprint(alerts), "When garbage stays"); err == nil && is != want {
+			if is := strings.Contains(fmt.Sprint(alerts), "block database is unreadable"); err == nil && is != want {
 				err = fmt.Errorf("it tells %+v", alerts)
 			}
 			return err
@@ -88,7 +87,7 @@ func TestUnreadableTable(t *testing.T) {
 	via.mustCtl(time.Minute, "ipfs", "gc")
 	told(false)
 	eventually(t, time.Minute, "what one peer had is there", func(ctx context.Context) (err error) {
-		for _, holder := range c.peers { // one of them is, and each reads what it has
+		for _, holder := range c.peers { // one of them is the holder; each reads locally
 			got, failed := holder.cat(ctx, alone)
 			if failed == nil && bytes.Equal(got, content) {
 				return nil

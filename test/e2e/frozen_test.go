@@ -15,12 +15,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// questionTime is for a question that waits once for a peer that does not
-// answer (5 s), on a busy machine. One that waits for each pin takes minutes.
-const questionTime = 20 * time.Second
+// queryTime bounds a query that waits once (5 s) for an unresponsive peer, on a busy machine.
+// Waiting once per pin would take minutes.
+const queryTime = 20 * time.Second
 
-// A peer that stands still costs a question about many pins one wait and not one
-// for each, and its part of the answer says that it did not answer.
+// A frozen peer delays a query over many pins once, not once per pin, and is marked as unresponsive
+// in the result.
 func TestStoppedPeerInLists(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPLICATION_MIN": "-1", "CLUSTER_REPLICATION_MAX": "-1"})
@@ -35,7 +35,7 @@ func TestStoppedPeerInLists(t *testing.T) {
 	c.samePinset(time.Minute)
 	leader := c.leader()
 	var stopped *testPeer
-	var asked []*testPeer // the leader, and one that is not
+	var asked []*testPeer // the leader and a follower
 	for _, p := range c.peers {
 		if stopped == nil && p != leader {
 			stopped = p
@@ -44,26 +44,26 @@ func TestStoppedPeerInLists(t *testing.T) {
 		}
 	}
 	stopped.signal(syscall.SIGSTOP)
-	ctx, cancel := context.WithTimeout(t.Context(), questionTime)
+	ctx, cancel := context.WithTimeout(t.Context(), queryTime)
 	defer cancel()
 	var questions sync.WaitGroup
 	for _, p := range asked {
-		questions.Go(func() { p.marks(ctx, stopped, "GET /pins?cids=", api.StatusQuery{Cids: cids}, pins) })
-		questions.Go(func() { p.marks(ctx, stopped, "GET /pins", api.StatusQuery{}, pins) })
+		questions.Go(func() { p.checkMarked(ctx, stopped, "GET /pins?cids=", api.StatusQuery{Cids: cids}, pins) })
+		questions.Go(func() { p.checkMarked(ctx, stopped, "GET /pins", api.StatusQuery{}, pins) })
 		questions.Go(func() {
-			if n, err := p.service100(ctx); err != nil || n != pins {
+			if n, err := p.listPinsvc(ctx); err != nil || n != pins {
 				t.Errorf("%s: the Pinning Service lists %d pins of %d: %v", p.name, n, pins, err)
 			}
 		})
 	}
 	questions.Wait()
 	stopped.signal(syscall.SIGCONT)
-	c.waitWhole()
+	c.waitHealthy()
 	c.noPanic()
 }
 
-// marks checks that a list is whole, and says of each pin that one peer did not answer.
-func (p *testPeer) marks(ctx context.Context, stopped *testPeer, question string, query api.StatusQuery, want int) {
+// checkMarked checks that a list is complete and marks the stopped peer as unresponsive for each pin.
+func (p *testPeer) checkMarked(ctx context.Context, stopped *testPeer, question string, query api.StatusQuery, want int) {
 	n := 0
 	for info, err := range p.rest.StatusAll(ctx, query) {
 		if err != nil {
@@ -85,8 +85,8 @@ func (p *testPeer) marks(ctx context.Context, stopped *testPeer, question string
 	}
 }
 
-// service100 asks the Pinning Service for up to a hundred pins.
-func (p *testPeer) service100(ctx context.Context) (int, error) {
+// listPinsvc lists up to 100 pins through the Pinning Service API.
+func (p *testPeer) listPinsvc(ctx context.Context) (int, error) {
 	url := fmt.Sprintf("http://127.0.0.1:%d/pins?limit=100&status=queued,pinning,pinned,failed", p.ports.pinsvc)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A peer that comes back with its old folder after the cluster has gone on
-// without it is not left to wonder why: first after a recovery on another peer,
-// then after 'peers rm'.
+// A peer that restarts after it was removed explains why it is not a member: first after a recovery
+// on another peer, then after 'peers rm'.
 func TestReturnOfAFormerMember(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -28,37 +27,36 @@ func TestReturnOfAFormerMember(t *testing.T) {
 	c.peers = []*testPeer{survivor}
 	survivor.startReady()
 	former.start()
-	c.saysItIsOutside(former, "cluster-service recover", survivor.id.String(), "join TOKEN")
+	c.checkReportsRemoval(former, "cluster-service recover", survivor.id.String(), "join TOKEN")
 
 	for _, name := range []string{"peer3", "peer4"} {
 		c.join(name, nil).waitReady(startTime)
 	}
-	c.waitWhole()
+	c.waitHealthy()
 	removed := c.peers[2]
 	removed.kill()
 	survivor.mustCtl(time.Minute, "peers", "rm", removed.id.String())
 	c.peers = c.peers[:2]
 	removed.start()
-	c.saysItIsOutside(removed, "peers rm", "join TOKEN")
+	c.checkReportsRemoval(removed, "peers rm", "join TOKEN")
 
 	if _, err := former.stop(startTime); err != nil {
 		t.Errorf("%s stopped with %v", former.name, err)
 	}
 	for _, p := range []*testPeer{former, removed} {
-		if lines := p.logLines("takes no part in its cluster"); len(lines) != 1 {
+		if lines := p.logLines("is not a member of its cluster and refuses all requests"); len(lines) != 1 {
 			t.Errorf("%s says it %d times in its log", p.name, len(lines))
 		}
 	}
 	former.mustService("state", "export", "--out", former.dir+".ndjson")
-	c.waitWhole()
+	c.waitHealthy()
 	c.noPanic()
 }
 
-// saysItIsOutside waits until a peer says why it has no part in its cluster,
-// wherever an operator looks.
-func (c *testCluster) saysItIsOutside(p *testPeer, want ...string) {
+// checkReportsRemoval waits until p explains on every interface why it is not a member.
+func (c *testCluster) checkReportsRemoval(p *testPeer, want ...string) {
 	c.t.Helper()
-	all := append(want, "not a member of its cluster any more")
+	all := append(want, "no longer a member of its cluster")
 	lacks := func(text string) error {
 		for _, w := range all {
 			if !strings.Contains(text, w) {

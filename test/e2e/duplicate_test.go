@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// copied is a peer with a copy of another one's folder, as on a machine that was copied.
-// That one stands still for it.
-func (c *testCluster) copied(of *testPeer) *testPeer {
+// clonePeer returns a peer with a copy of another's data directory, as on a cloned machine. The
+// original is frozen during the copy.
+func (c *testCluster) clonePeer(of *testPeer) *testPeer {
 	c.t.Helper()
 	twin := newPeer(c.t, c.base, of.name+"-copy", nil)
 	if _, err := of.stop(startTime); err != nil {
@@ -29,10 +29,10 @@ func (c *testCluster) copied(of *testPeer) *testPeer {
 	return twin
 }
 
-// While two processes run with copies of one folder, all that hear of it have an alert, and
-// neither is stopped: the cluster cannot know which is the copy. It does not matter whether
-// that is of a follower or of the leader. When the copy has ended the cluster is whole.
-func TestCopyOfAPeer(t *testing.T) {
+// While two processes run with the same identity, of a follower or of the leader, the peers that
+// notice raise an alert. Neither process is stopped, because the cluster cannot know which is the
+// copy. The cluster recovers when the copy exits.
+func TestDuplicateIdentity(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	for _, role := range []string{"follower", "leader"} {
@@ -43,14 +43,14 @@ func TestCopyOfAPeer(t *testing.T) {
 				of = p
 			}
 		}
-		twin := c.copied(of)
-		c.waitWhole()
+		twin := c.clonePeer(of)
+		c.waitHealthy()
 		if now := c.leader(); role == "leader" && now != of {
 			eventually(t, startTime, of.name+" leads again", func(context.Context) error {
 				_, _, err := now.ctl(time.Minute, "peers", "transfer-leadership", of.id.String())
 				return err
 			})
-			c.waitWhole()
+			c.waitHealthy()
 		}
 		twin.start()
 		eventually(t, 2*time.Minute, "somebody tells of the copy of the "+role, func(ctx context.Context) error {
@@ -70,7 +70,7 @@ func TestCopyOfAPeer(t *testing.T) {
 		if _, err := twin.stop(startTime); err != nil {
 			t.Errorf("the copy ended with %v", err)
 		}
-		c.waitWhole()
+		c.waitHealthy()
 		if _, err := c.leader().addBytes(t.Context(), []byte("after the copy of the "+role), api.NewAddParams()); err != nil {
 			t.Error(err)
 		}

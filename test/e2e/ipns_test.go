@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// TestNames: in a private cluster, what one peer publishes under a name is found through
-// the others, also when all that they had of it is on their disks.
+// In a private cluster, an IPNS name published by one peer resolves on the others, even after they restart.
 func TestNames(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	publisher, other, third := c.peers[0], c.peers[1], c.peers[2]
-	for _, p := range c.peers { // names go to the nodes that are connected
-		p.until("holdfast_node_connected_nodes", 2)
+	for _, p := range c.peers { // records are sent to connected nodes
+		p.waitMetric("holdfast_node_connected_nodes", 2)
 	}
 	field := func(answer, name string) string {
 		_, rest, _ := strings.Cut(answer, `"`+name+`":"`)
@@ -38,7 +37,7 @@ func TestNames(t *testing.T) {
 		}
 	}
 	resolves("at another peer", other)
-	publisher.signal(syscall.SIGSTOP) // it holds up nobody for long
+	publisher.signal(syscall.SIGSTOP) // must not delay resolution for long
 	begun := time.Now()
 	resolves("while the publisher hangs", third)
 	if took := time.Since(begun); took > 10*time.Second {

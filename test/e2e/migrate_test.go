@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestMovingFromIPFSCluster goes the way of docs/guides/migrate.md with the folder of an
-// old peer and the pins that it exported.
-func TestMovingFromIPFSCluster(t *testing.T) {
+// TestMigrateFromIPFSCluster follows docs/guides/migrate.md with an IPFS Cluster peer's directory
+// and its exported pins.
+func TestMigrateFromIPFSCluster(t *testing.T) {
 	t.Parallel()
 	base := workDir(t)
 	old := filepath.Join(base, "ipfs-cluster")
-	before := newPeer(t, base, "before", nil) // makes a key in the form that both have
+	before := newPeer(t, base, "before", nil) // generates a key in the format that both programs use
 	before.mustService("init")
 	key, err := os.ReadFile(filepath.Join(before.dir, "identity.json"))
 	if err != nil {
@@ -62,7 +62,7 @@ func TestMovingFromIPFSCluster(t *testing.T) {
 			t.Errorf("init did not say %q:\n%s", want, out)
 		}
 	}
-	// Only the API that had the certificate speaks TLS. The certificate signs itself.
+	// Only the API that had the (self-signed) certificate uses TLS.
 	if !strings.Contains(out, `http.tls_except = ["restapi","ipfsproxy"]`) {
 		t.Fatalf("the certificate applies to all APIs:\n%s", out)
 	}
@@ -79,12 +79,12 @@ func TestMovingFromIPFSCluster(t *testing.T) {
 	if err != nil || got.Name != "kept" || got.ReplicationFactorMin != api.Everywhere || got.Metadata["k"] != "v" {
 		t.Errorf("the pin is %+v (%v)", got, err)
 	}
-	if out, err := newPeer(t, base, "after", nil).service("init", "--from-ipfs-cluster", old); exitCode(err) != 1 || !strings.Contains(out, "settings already") {
+	if out, err := newPeer(t, base, "after", nil).service("init", "--from-ipfs-cluster", old); exitCode(err) != 1 || !strings.Contains(out, "already has settings") {
 		t.Errorf("taken over twice: %v\n%s", err, out)
 	}
 }
 
-// startKubo runs 'ipfs daemon' on the repository of a user until it is stopped.
+// startKubo runs 'ipfs daemon' on the repository of u until stop is called.
 func startKubo(t *testing.T, u kuboUser) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(u.bin, "daemon")
@@ -93,7 +93,7 @@ func startKubo(t *testing.T, u kuboUser) (stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the process has its own descriptor
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func startKubo(t *testing.T, u kuboUser) (stop func()) {
 	}
 	t.Cleanup(stop)
 	eventually(t, startTime, "the ipfs daemon answers", func(context.Context) error {
-		// Without this file the command would open the repository itself, and keep the daemon out.
+		// Without this file the command would open the repository and lock the daemon out.
 		if _, err := os.Stat(filepath.Join(u.home, "repo", "api")); err != nil {
 			return fmt.Errorf("%w\n%s", err, tail(log.Name(), 10))
 		}
@@ -120,16 +120,16 @@ func startKubo(t *testing.T, u kuboUser) (stop func()) {
 	return stop
 }
 
-// kuboAlone makes a repository with a folder, a block and a file in MFS, and returns
-// the CIDs of the first two. Kubo has a third pin in it, of an empty folder.
-func kuboAlone(t *testing.T, profile string) (u kuboUser, folder, block api.Cid) {
+// newKuboRepo creates a repository with a pinned directory, a pinned block and a file in MFS, and
+// returns the first two CIDs. Kubo adds a third pin, of the empty directory.
+func newKuboRepo(t *testing.T, profile string) (u kuboUser, folder, block api.Cid) {
 	t.Helper()
 	u = kuboUser{t, kuboCLI(t), t.TempDir(), ""}
 	u.run(nil, "init", "--empty-repo", "--profile", profile)
 	for setting, value := range map[string]string{"Addresses.Swarm": `["` + loopback(freePort(t)) + `"]`, "Addresses.API": `"` + loopback(freePort(t)) + `"`, "Addresses.Gateway": `""`} {
 		u.run(nil, "config", "--json", setting, value)
 	}
-	root := u.run(nil, "add", "--recursive", "--quieter", "--pin=false", writeFolder(t, u.home))
+	root := u.run(nil, "add", "--recursive", "--quieter", "--pin=false", writeTestDir(t, u.home))
 	u.run(nil, "pin", "add", "--name", "the folder", root)
 	single := u.run([]byte("one block"), "block", "put")
 	u.run(nil, "pin", "add", "--recursive=false", "--name", "the block", single)
@@ -144,11 +144,11 @@ func kuboAlone(t *testing.T, profile string) (u kuboUser, folder, block api.Cid)
 	return u, folder, block
 }
 
-// TestMovingKuboInPlace goes the way of docs/guides/migrate.md with the repository of a Kubo.
+// TestMovingKuboInPlace follows docs/guides/migrate.md with a Kubo repository.
 func TestMovingKuboInPlace(t *testing.T) {
 	for _, profile := range []string{"test", "test,pebbleds"} {
 		t.Run(profile, func(t *testing.T) {
-			old, folder, block := kuboAlone(t, profile)
+			old, folder, block := newKuboRepo(t, profile)
 			repo := filepath.Join(old.home, "repo")
 			stop := startKubo(t, old)
 			p := newPeer(t, workDir(t), "heir", nil)
@@ -168,7 +168,7 @@ func TestMovingKuboInPlace(t *testing.T) {
 			if out := p.mustCtl(time.Minute, "ipfs", "pins"); !strings.Contains(out, "the folder") || !strings.Contains(out, "the block") {
 				t.Errorf("the node's pins are\n%s", out)
 			}
-			if out := p.mustCtl(time.Minute, "import-pins", "--from-node"); !strings.Contains(out, "3 stored") || !strings.Contains(out, "3 are left to the cluster alone") {
+			if out := p.mustCtl(time.Minute, "import-pins", "--from-node"); !strings.Contains(out, "3 stored") || !strings.Contains(out, "3 handed over to the cluster") {
 				t.Errorf("import-pins says\n%s", out)
 			}
 			waitStatus(t, p, folder, api.StatusPinned)
@@ -187,7 +187,7 @@ func TestMovingKuboInPlace(t *testing.T) {
 			if _, err := p.stop(startTime); err != nil {
 				t.Fatal(err)
 			}
-			// Kubo can have it back.
+			// Kubo can still use the repository.
 			if out := old.run(nil, "pin", "ls", "--type", "all"); !strings.Contains(out, folder.String()+" recursive") || !strings.Contains(out, block.String()+" direct") {
 				t.Errorf("Kubo lists the pins\n%s", out)
 			}
@@ -198,10 +198,10 @@ func TestMovingKuboInPlace(t *testing.T) {
 	}
 }
 
-// TestMovingFromRunningKubo brings the pins of a Kubo over that runs on, and then from
-// there to a second cluster, to which the first one is a pinning service.
+// TestMovingFromRunningKubo imports the pins of a running Kubo, then imports them into a second
+// cluster through the Pinning Service API.
 func TestMovingFromRunningKubo(t *testing.T) {
-	old, folder, block := kuboAlone(t, "test")
+	old, folder, block := newKuboRepo(t, "test")
 	defer startKubo(t, old)()
 	id := old.run(nil, "id", "--format", "<id>")
 	base := workDir(t)
@@ -212,7 +212,7 @@ func TestMovingFromRunningKubo(t *testing.T) {
 	if out := first.mustCtl(time.Minute, "import-pins", "--from", url, "--dry-run"); !strings.Contains(out, "the folder") {
 		t.Errorf("a dry run says\n%s", out)
 	}
-	for _, want := range []string{"3 stored, 0 kept", "0 stored, 3 kept"} {
+	for _, want := range []string{"3 stored, 0 already in the cluster", "0 stored, 3 already in the cluster"} {
 		if out := first.mustCtl(time.Minute, "import-pins", "--from", url); !strings.Contains(out, want) {
 			t.Errorf("import-pins says\n%s\nwant %s", out, want)
 		}

@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Garbage that was added to all peers goes from one after the other, and the error stream
-// tells how much.
-func TestGarbage(t *testing.T) {
+// GC runs on one peer after another, and stderr reports the space freed.
+func TestGC(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	params := api.NewAddParams()
@@ -27,11 +26,11 @@ func TestGarbage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.copies(t, time.Minute, 3)
+	c.waitCopies(t, time.Minute, 3)
 	if _, err := c.peers[0].rest.Unpin(t.Context(), file); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range c.peers { // no longer pinned is not yet let go of
+	for _, p := range c.peers { // wait until each peer has released the blocks
 		waitStatus(t, p, file, api.StatusUnpinned)
 	}
 	out, told, err := c.peers[0].ctl(time.Minute, "ipfs", "gc")
@@ -40,7 +39,7 @@ func TestGarbage(t *testing.T) {
 	}
 	t.Log("\n" + told)
 	for _, p := range c.peers {
-		if !strings.Contains(out, p.name) || !regexp.MustCompile(p.name+` collects its garbage(, then peer\d( and 1 more)?)?\n`+p.name+`: \d+ blocks removed, 1\.4 MiB freed\n`).MatchString(told) {
+		if !strings.Contains(out, p.name) || !regexp.MustCompile(`running GC on `+p.name+`(, then peer\d( and 1 more)?)?\n`+p.name+`: \d+ blocks removed, 1\.4 MiB freed\n`).MatchString(told) {
 			t.Errorf("of %s nothing is told:\n%s%s", p.name, out, told)
 		}
 	}
@@ -55,14 +54,14 @@ func TestGarbage(t *testing.T) {
 	}
 }
 
-// A collection takes nothing that a slow holder of a pin has yet to fetch from this peer, however
-// the content came here (INV-KEPT, INV-SOURCE). When the holder has it, it is garbage.
-func TestGarbageThatOthersNeed(t *testing.T) {
+// GC keeps blocks that a slow holder has yet to fetch from this peer, however they arrived
+// (INV-KEPT, INV-SOURCE). Once the holder has them, they are garbage.
+func TestGCKeepsBlocksBeingFetched(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	source, slow := c.peers[0], c.join("slow", map[string]string{"CLUSTER_PINS_BYTES_PER_SECOND": "64KiB"})
 	slow.waitReady(startTime)
-	c.waitWhole()
+	c.waitHealthy()
 	id, err := slow.rest.ID(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +102,7 @@ func TestGarbageThatOthersNeed(t *testing.T) {
 	slow.startReady()
 	waitStatus(t, slow, local, api.StatusPinned)
 	waitStatus(t, slow, later, api.StatusPinned)
-	c.waitWhole()
+	c.waitHealthy()
 	if blocks := collect(); blocks < 25 {
 		t.Errorf("%d blocks are removed, want those of %s", blocks, later)
 	}

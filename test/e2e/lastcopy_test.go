@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// The only copy of a file was on a peer that died. Everybody says so, also after a
-// change of leader, and the peer is not removed without a word. When it is removed by
-// force, the blocks in its folder still save the file: a new peer takes them over.
+// The only copy of a file is on a dead peer. All peers raise an alert, also after a leader change,
+// and the peer can be removed only by force. A new peer can then recover the file from the dead
+// peer's repository.
 func TestLastCopy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, nil)
