@@ -94,7 +94,7 @@ func (c *fakeCluster) Status(_ context.Context, id api.Cid, _ bool) (api.GlobalP
 	if pin, ok := c.pins[id.Cid]; !ok {
 		short.Status = api.StatusUnpinned
 	} else if pin.Exceeded(short.Bytes) {
-		short.Status, short.ErrorCode, short.Error = api.StatusPinError, api.CodeTooLarge, "it has more than it may have"
+		short.Status, short.ErrorCode, short.Error = api.StatusPinError, api.CodeTooLarge, "pin exceeds its max-size"
 	}
 	return api.GlobalPinInfo{Cid: id, PeerMap: map[string]api.PinInfoShort{"self": short}}, nil
 }

@@ -158,6 +158,7 @@ func TestPassThrough(t *testing.T) {
 // TestOnlyTheNodesOwn sends every Kubo command in many spellings. Cluster commands and
 // refused commands must never reach the node, even with an argument in the path.
 func TestOnlyTheNodesOwn(t *testing.T) {
+	t.Parallel()
 	cluster := newFakeCluster()
 	var reached []string
 	p := New(Deps{Service: cluster, Replacements: cluster, Adder: &scriptedAdder{}, HoldOff: cluster.lease, Node: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -572,7 +573,7 @@ func TestPinOfSomeLevels(t *testing.T) {
 // pin/add fails without waiting when the pin exceeds its max-size.
 func TestPinThatIsTooLarge(t *testing.T) {
 	s := newSetup(t)
-	if got := s.post(t, "/api/v0/pin/add?timeout=10s&max-size=5&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "more than it may have") {
+	if got := s.post(t, "/api/v0/pin/add?timeout=10s&max-size=5&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "exceeds its max-size") {
 		t.Errorf("%s", got)
 	}
 }

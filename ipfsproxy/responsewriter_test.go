@@ -88,6 +88,7 @@ func eagerServer(t *testing.T, failAfter int) *httptest.Server {
 
 // Every client sees the error of a failed add, whether or not it supports trailers.
 func TestErrorsArrive(t *testing.T) {
+	t.Parallel()
 	for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 		for _, query := range []string{"", "?progress=true", "?progress=true&encoding=text"} {
 			for _, after := range []int{0, 1, 60} { // in the middle of the upload

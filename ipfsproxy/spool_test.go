@@ -103,9 +103,9 @@ func (f *memFile) Close() error         { return nil }
 // An add whose outputs overflow the spool fails with that reason, never as a truncated success.
 func TestSpoolFullDuringAdd(t *testing.T) {
 	for name, spools := range map[string]*spool.Store{
-		"disk of this peer is full": spool.New(func() (spool.File, error) { return nil, syscall.ENOSPC }, spool.Limits{Memory: 1}),
-		"read while you send":       spool.New(nil, spool.Limits{Memory: 1}),
-		"it cannot be read":         spool.New(func() (spool.File, error) { return &memFile{reading: errors.New("it cannot be read")}, nil }, spool.Limits{Memory: 1}),
+		"disk is full":                    spool.New(func() (spool.File, error) { return nil, syscall.ENOSPC }, spool.Limits{Memory: 1}),
+		"read the response while sending": spool.New(nil, spool.Limits{Memory: 1}),
+		"it cannot be read":               spool.New(func() (spool.File, error) { return &memFile{reading: errors.New("it cannot be read")}, nil }, spool.Limits{Memory: 1}),
 	} {
 		for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 			for _, query := range []string{"", "?progress=true"} {
@@ -141,11 +141,12 @@ func TestSpoolFullForHTTP10Client(t *testing.T) {
 
 // An add releases its spool space however it ends.
 func TestSpoolSpaceIsReleased(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func() error{
-		"the client goes": nil,
-		"success":         nothing,
-		"failure":         func() error { return errors.New("it broke") },
-		"panic":           func() error { panic(http.ErrAbortHandler) },
+		"disconnect": nil,
+		"success":    nothing,
+		"failure":    func() error { return errors.New("it broke") },
+		"panic":      func() error { panic(http.ErrAbortHandler) },
 	} {
 		for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
 			for _, query := range []string{"", "?progress=true"} {
