@@ -28,7 +28,7 @@ func (o *operations) begin(parent context.Context, what string) (context.Context
 	defer o.mu.Unlock()
 	if !o.open {
 		if o.notOpen != nil {
-			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %o", what, o.notOpen)
+			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, o.notOpen)
 		}
 		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", what)
 	}
@@ -73,7 +73,7 @@ func (o *operations) close() {
 // withCause adds the cancellation cause of ctx, if any, to a non-nil err.
 func withCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
-		return fmt.Errorf("%o (%o)", cause, err)
+		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return err
 }
