@@ -91,6 +91,7 @@ var flatfsMatters = regexp.MustCompile("a_tree|full|survive|collection|damaged|r
 var slowCases = regexp.MustCompile("nobody|unavailable|may_have|max-size|outlives|deep_tree|appears|flatfs/.*(fetch|collection)")
 
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []BlockStore{BlocksPebble, BlocksFlatfs} {
 		t.Run(string(kind), func(t *testing.T) {
 			conformance.Suite(t, func(t *testing.T) conformance.Store { return testRepo{t.TempDir(), kind} },

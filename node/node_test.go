@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -26,6 +27,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
+
+// TestMain raises the default of -parallel, because the parallel tests mostly wait for timeouts.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "12"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 func testConfig(t testing.TB) Config {
 	return Config{Dir: t.TempDir(), SwarmListen: []string{"/ip4/127.0.0.1/tcp/0"},
