@@ -41,10 +41,10 @@ func (c *pipeListener) client() (*client.Client, error) {
 }
 
 func (c *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	here, there := net.Pipe()
+	clientEnd, serverEnd := net.Pipe()
 	select {
-	case c.waiting <- there:
-		return here, nil
+	case c.waiting <- serverEnd:
+		return clientEnd, nil
 	case <-c.ended:
 		return nil, net.ErrClosed
 	case <-ctx.Done():

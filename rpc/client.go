@@ -164,8 +164,7 @@ func (c *Client) RecoverAll(ctx context.Context, to peer.ID) iter.Seq2[api.PinIn
 		legacyStream[Nothing, api.PinInfo](ctx, c, to, serviceTracker, "RecoverAll", Nothing{}))
 }
 
-// Below streams the blocks that a peer has pinned indirectly. A peer of the first release returns
-// CodeUnsupported.
+// Below streams a peer's indirectly pinned blocks. The first release returns CodeUnsupported.
 func (c *Client) Below(ctx context.Context, to peer.ID, in api.BelowQuery) iter.Seq2[api.Below, error] {
 	return frames(ctx, c, to, serviceTracker, "Below", in, longIdleTimeout, func(yield func(api.Below, error) bool) {
 		yield(api.Below{}, api.Errorf(api.CodeUnsupported, "peer %s runs an older version that cannot list indirect pins", to))

@@ -101,8 +101,7 @@ const refuseTimeout = 5 * time.Second
 // streamingKey marks the context of a call with multiple replies.
 type streamingKey struct{}
 
-// guardedStream fails before it delivers a message that exceeds the limits. Read is not safe for
-// concurrent use.
+// guardedStream fails instead of delivering a message over the limits. It allows one reader.
 type guardedStream struct {
 	network.Stream
 	scanner *msgpack.Scanner

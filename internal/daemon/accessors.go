@@ -44,8 +44,7 @@ func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.Issue
 	}
 }
 
-// Mount mounts the peer's content in a directory. An empty one means the configured directory, or / as in
-// Kubo.
+// Mount mounts the peer's content in dir, which defaults to the ipfs.mount setting or, as in Kubo, /.
 func (d *Daemon) Mount(ctx context.Context, dir string) (api.Mounts, error) {
 	return d.node.Mount(ctx, dir)
 }

@@ -29,8 +29,7 @@ func (d *Daemon) openRescue() (err error) {
 	return nil
 }
 
-// stateMachine is the pinset as the Raft log uses it. It saves a diverged pinset before a snapshot
-// replaces it.
+// stateMachine is Raft's view of the pinset. It saves a diverged pinset before a restore.
 type stateMachine struct {
 	measuredPinset
 	rescue *divergence.Rescue

@@ -146,8 +146,7 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 	return nil
 }
 
-// gatewayConcurrency returns how many gateway requests fit into a memory limit. Each reads up to
-// ten blocks ahead.
+// gatewayConcurrency returns how many requests, each reading ten blocks ahead, fit a memory limit.
 func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
 
 // openHandlers installs the handlers of the HTTP APIs.

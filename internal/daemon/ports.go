@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 )
 
-// checkSwarmPorts returns an error for each swarm address that is already in use. libp2p sets
-// SO_REUSEPORT and would silently share the port, so each process would get some of the other's
-// connections.
+// checkSwarmPorts returns an error for each swarm address that is in use. libp2p sets SO_REUSEPORT
+// and would silently share the port, and its connections, with the other process.
 func checkSwarmPorts(c config.Config) error {
 	var problems []error
 	if c.IPFSNode != "" {

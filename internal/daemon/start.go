@@ -18,8 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// startComponents builds the peer from the disk upwards and starts it. Even after an error, the
-// caller must stop g.
+// startComponents builds and starts the peer. The caller must stop g, even after an error.
 func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 	d.setStage("opening the cluster swarm")
 	if err := d.openSwarm(g); err != nil {

@@ -53,8 +53,7 @@ func uncheckedWarning(err error) string {
 		"run 'cluster-ctl ipfs pins' and 'ipfs key list' on that peer to list them", err)
 }
 
-// DrainWarnings returns the warnings for this peer. An external node has none, because it outlives its
-// peer.
+// DrainWarnings returns this peer's warnings. An external node outlives its peer, so it has none.
 func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
 	node, embedded := c.Node.(embeddedNode)
 	if !embedded {

@@ -70,8 +70,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 // Conditions is Guard.Conditions.
 func (c *Coordinator) Conditions() []api.Condition { return c.guard.Conditions() }
 
-// Await is Guard.Await. It then waits briefly for queued unpins, so that a GC right after an
-// unpin frees the space.
+// Await is Guard.Await, plus a brief wait for queued unpins, so that the GC frees their space.
 func (c *Coordinator) Await(ctx context.Context) (proceed bool, err error) {
 	if proceed, err = c.guard.Await(ctx); !proceed {
 		return false, err

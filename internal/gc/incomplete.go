@@ -18,8 +18,7 @@ const (
 	maxUnpinned = 1_000_000 // above this, the horizon is dropped and recomputed
 )
 
-// incomplete tracks the pins that no peer is known to have completely, and the resulting horizon.
-// Index 0 means unknown.
+// incomplete tracks the pins without a known complete copy, and the horizon. Index 0 is unknown.
 type incomplete struct {
 	pinset Pinset
 
@@ -46,8 +45,7 @@ type entry struct {
 
 func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
 
-// follow applies the pinset changes since the last call, or resets the state if the change feed no
-// longer has them.
+// follow applies new pinset changes, or resets the state if the change feed has dropped some.
 func (in *incomplete) follow() error {
 	inherited := floorsAt(math.MaxUint64)
 	// A missing pin may have been unpinned after the changes that were read. Read again, so that the

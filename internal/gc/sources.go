@@ -123,17 +123,17 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	for _, info := range s.deps.Cluster.StatusOf(ctx, pins, api.StatusQuery{}) {
 		infos[info.Cid.Cid] = info
 	}
-	tight, err := nearlyFull(ctx, s.deps.Node)
+	full, err := nearlyFull(ctx, s.deps.Node)
 	if err != nil {
 		return nil, fmt.Errorf("read free space: %w", err)
 	}
 	corrupt := len(s.deps.Node.Damaged()) > 0 // GC stops at a corrupt block, and nothing would repair this one
 	for _, one := range batch {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
-		if settled || tight && one.blocks.Cid != one.pin.Cid {
+		if settled || full && one.blocks.Cid != one.pin.Cid {
 			continue
 		}
-		if tight || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) {
+		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
 			if err != nil && api.CodeOf(err) != api.CodeInvalid { // CodeInvalid means an undecodable block
 				return nil, fmt.Errorf("check %s, which its holders do not have yet: %w", one.pin.Cid, err)

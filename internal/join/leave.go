@@ -48,9 +48,8 @@ func (m *Membership) reasonToStay(ctx context.Context, scaledDown func(context.C
 	return ""
 }
 
-// Depart drains this peer and removes it once others have complete copies (INV-DRAIN). The process
-// keeps running as a non-member. An interrupted call can be repeated. stays is the reason if the
-// peer remains a member.
+// Depart drains this peer and removes it once others have complete copies (INV-DRAIN); the process
+// keeps running. It can be repeated after an interruption. stays is the reason for not leaving.
 func (m *Membership) Depart(ctx context.Context, d Departure) (stays string, err error) {
 	m.drainMu.Lock()
 	m.returning = false

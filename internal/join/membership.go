@@ -30,8 +30,7 @@ type Membership struct {
 	drainMu   sync.Mutex
 }
 
-// NewMembership returns the Membership of a peer. If persist is set, changes are saved in its data
-// directory.
+// NewMembership returns a peer's Membership. With persist, it saves changes in the data directory.
 func NewMembership(of datadir.Peer, persist bool, logger *slog.Logger) *Membership {
 	m := &Membership{dir: of, persist: persist, logger: logger, returning: of.Cluster.ScaledDown && !of.Cluster.Removed}
 	if of.Cluster.Removed {

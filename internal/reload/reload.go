@@ -42,9 +42,8 @@ func (s *Settings) Attach(guard *auth.Authenticator, certificate *httpserver.Cer
 	s.guard, s.certificate = guard, certificate
 }
 
-// Reload applies the settings that can change at run time: users, allowed hosts, the TLS
-// certificate, the client CAs and the log level. Invalid settings change nothing and raise an alert
-// until the next reload.
+// Reload applies the users, allowed hosts, TLS certificate, client CAs and log level; other
+// settings need a restart. Invalid settings change nothing and raise an alert until the next reload.
 func (s *Settings) Reload(load func() (config.Config, error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

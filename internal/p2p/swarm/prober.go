@@ -50,8 +50,7 @@ const (
 	probeTimeout = time.Second
 	// fastProbeWindow is how long a refusing member is probed at the full rate.
 	fastProbeWindow = 15 * time.Second
-	// How long a located address, or the lack of one, is cached. A member may move without visibly
-	// disconnecting.
+	// Cache lifetimes of locate's result, since a member may move without visibly disconnecting.
 	locatedTTL   = 10 * time.Minute
 	unlocatedTTL = 30 * time.Second
 	// unclearRetry is the delay after a probe that was not refused.

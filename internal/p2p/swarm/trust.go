@@ -177,7 +177,7 @@ func (t *Trust) lookup(ctx context.Context, members voucher, id peer.ID) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	type answer struct{ member, said bool }
+	type answer struct{ member, replied bool }
 	answers, asked := make(chan answer, len(known)), 0
 	for _, m := range known {
 		if m.ID == id || m.ID == t.self {
@@ -196,7 +196,7 @@ func (t *Trust) lookup(ctx context.Context, members voucher, id peer.ID) {
 	found, denied := false, false
 	for range asked {
 		a := <-answers
-		denied = denied || a.said && !a.member
+		denied = denied || a.replied && !a.member
 		if a.member {
 			needed--
 		}

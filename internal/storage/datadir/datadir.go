@@ -67,20 +67,20 @@ func EnsureDir(dir string) error {
 // identity or cluster must not continue with the old Raft log and pinset.
 func CheckComplete(dir string) error {
 	needs := []struct {
-		name  string
-		shown []string // created only after the file
+		name     string
+		evidence []string // created only after the file
 	}{{clusterFile, []string{"raft", "state", "tracker"}}, {identityFile, []string{clusterFile, "raft", "state", "tracker"}}}
 	for _, need := range needs {
 		is, err := exists(filepath.Join(dir, need.name))
 		if err != nil {
 			return fmt.Errorf("read the data directory: %w", err)
 		}
-		for _, name := range need.shown {
-			shown, err := exists(filepath.Join(dir, name))
+		for _, name := range need.evidence {
+			present, err := exists(filepath.Join(dir, name))
 			if err != nil {
 				return fmt.Errorf("read the data directory: %w", err)
 			}
-			if shown && !is {
+			if present && !is {
 				return api.Errorf(api.CodeInternal, "%s is missing, but %s shows that a peer has used this directory: %s",
 					filepath.Join(dir, need.name), filepath.Join(dir, name), restoreOrJoin(dir))
 			}

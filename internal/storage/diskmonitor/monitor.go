@@ -22,8 +22,7 @@ import (
 
 const (
 	checkInterval = 10 * time.Second
-	// dataDirHeadroom is the space that the pinset, Raft log and tracker may need at once, because they
-	// preallocate files.
+	// dataDirHeadroom is the space that the pinset, Raft log and tracker may preallocate at once.
 	dataDirHeadroom = 128 << 20
 	// minFreeToOpen is how much the databases of an IPFS repository may write while opening.
 	minFreeToOpen = 16 << 20
@@ -247,8 +246,7 @@ func (m *Monitor) limitingDir() string {
 	return blocks
 }
 
-// tryWrite writes and removes a file, to detect a file system that has become read-only before a
-// real write fails.
+// tryWrite writes and removes a file, to detect a read-only file system before a real write fails.
 func tryWrite(dir string) error {
 	path := filepath.Join(dir, "write-test")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
