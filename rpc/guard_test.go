@@ -211,7 +211,7 @@ func TestJoinLimits(t *testing.T) {
 		"neither question":         {frame(`{}`), "exactly one"},
 		"msgpack":                  {encoded(t, rpc.ServiceID{Name: "Cluster", Method: "Join"}), "invalid join protocol request"},
 		"for another peer":         {frame(`{"join":{"member":{"id":"` + callee.ID().String() + `"}}}`), "only for itself"},
-		"a name of 60,000 letters": {frame(`{"join":{"member":{"id":"` + caller.ID().String() + `","name":"` + strings.Repeat("x", 60_000) + `"}}}`), "at most"},
+		"a name of 60,000 letters": {frame(`{"join":{"member":{"id":"` + caller.ID().String() + `","name":"` + strings.Repeat("x", 60_000) + `"}}}`), "the limit is"},
 		"an honest question":       {frame(`{"standing":{}}`), `"standing"`},
 	} {
 		frame := send(t, caller, callee.ID(), api.JoinProtocol, test.message)
@@ -261,6 +261,9 @@ func TestOlderMember(t *testing.T) {
 	}
 	if err := c.CollectGarbage(t.Context(), callee.ID(), func(api.RepoGCKey) {}); err != nil {
 		t.Error(err)
+	}
+	if _, err := reader(c.Blocks(t.Context(), callee.ID(), nil), func(int) bool { return false })(); api.CodeOf(err) != api.CodeUnsupported {
+		t.Errorf("Blocks: %v", err)
 	}
 	s := c.OpenBlocks(t.Context(), callee.ID())
 	if err := s.Put([]api.Block{{Cid: testCid(t)}}); err != nil {

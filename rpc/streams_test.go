@@ -209,9 +209,9 @@ func TestStreamsBreak(t *testing.T) {
 	for _, how := range []string{"reset", "closed", "connection"} {
 		caller, callee := newHost(t), newHost(t)
 		caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
-		callee.SetStreamHandler(api.RPCProtocol, func(s network.Stream) {
+		breakAfter := func(s network.Stream, frame []byte) {
 			_, _ = s.Read(make([]byte, 1))
-			_, _ = s.Write(encoded(t, map[string]any{}, map[string]any{"Items": []any{map[string]any{}}}))
+			_, _ = s.Write(frame)
 			switch how {
 			case "reset":
 				_ = s.Reset()
@@ -220,6 +220,12 @@ func TestStreamsBreak(t *testing.T) {
 			case "connection":
 				_ = s.Conn().Close()
 			}
+		}
+		callee.SetStreamHandler(api.RPCProtocol, func(s network.Stream) {
+			breakAfter(s, encoded(t, map[string]any{}, map[string]any{"Items": []any{map[string]any{}}}))
+		})
+		callee.SetStreamHandler(api.LendProtocol, func(s network.Stream) {
+			breakAfter(s, written(t, api.BlockBatch{Blocks: []api.Block{{Cid: empty}}}))
 		})
 		c := NewClient(NewTransport(caller))
 		for name, read := range streams(t.Context(), c, callee.ID(), func(int) bool { return false }) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -38,6 +39,7 @@ func currentUsage(t *testing.T) usage {
 
 // Repeated starts and stops leak nothing.
 func TestStartsAndStops(t *testing.T) {
+	slow.Test(t)
 	dir := filepath.Join(t.TempDir(), "peer")
 	if _, err := datadir.Bootstrap(dir); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -34,6 +35,7 @@ func (v *testPeer) stranger(t *testing.T, from string) host.Host {
 
 // Many non-members at one address, each with an unfinished request, block no join from any address.
 func TestNonMembersCannotBlockJoins(t *testing.T) {
+	slow.Test(t)
 	v := startTestPeer(t)
 	for range 200 {
 		s, err := v.stranger(t, "127.0.0.2").NewStream(t.Context(), v.at.ID, api.JoinProtocol)

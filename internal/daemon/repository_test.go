@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -80,6 +81,7 @@ func usedRepository(t *testing.T) (dir string) {
 // wrong data and reports no incomplete pin as pinned (INV-BYTES). By default a sample is tested;
 // HOLDFAST_SEED changes it, and HOLDFAST_EVERY_FILE=1 tests everything.
 func TestFilesOfTheRepository(t *testing.T) {
+	slow.Test(t)
 	used := usedRepository(t)
 	var files []string
 	if err := filepath.WalkDir(filepath.Join(used, "ipfs"), func(path string, entry fs.DirEntry, err error) error {
