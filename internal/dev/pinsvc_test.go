@@ -15,6 +15,8 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // serviceAt returns the pins URL of a peer's Pinning Service API.
@@ -80,6 +82,7 @@ func listRemotely(t *testing.T, service string) (times map[string]int, names map
 
 // When 64 clients pin concurrently through three peers, each accepted request is listed once, under its ID.
 func TestRemotePinsAtOnce(t *testing.T) {
+	slow.Test(t)
 	peers := startPeers(t, 3, freeShift(t, 3))
 	const clients, each = 64, 50
 	var mu sync.Mutex

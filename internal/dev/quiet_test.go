@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
@@ -32,7 +34,13 @@ func TestCleanStartAndStop(t *testing.T) {
 					t.Fatal(err)
 				}
 				ctx, stop := context.WithCancel(t.Context())
-				err = c.Run(ctx, func([]Peer) { stop() })
+				err = c.Run(ctx, func(peers []Peer) {
+					defer stop()
+					// A token is committed after the first leader's own entries, which a stop would interrupt.
+					if _, err := admin.CreateToken(ctx, peers[0].Dir, time.Minute); err != nil {
+						t.Error(err)
+					}
+				})
 				stop()
 				if err != nil {
 					t.Fatal(err)

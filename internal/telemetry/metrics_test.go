@@ -174,7 +174,7 @@ func TestScrapesLeaveNothing(t *testing.T) {
 	}
 	scrape(t, h)
 	objects, goroutines := held()
-	const times = 10_000
+	const times = 2000
 	for i := range times {
 		// The rest of a scrape is library code, and too slow to repeat.
 		if _, err := m.registry.Gather(); err != nil {

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // Every single-bit change to the identity or cluster file is detected.
 func TestEveryBitOfIdentityAndCluster(t *testing.T) {
+	slow.Test(t)
 	of, err := Bootstrap(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
