@@ -45,7 +45,7 @@ func checkLayers(t *Tree, report func(at, text string)) {
 				case of.pkg == own.pkg && !own.main:
 				case of.main:
 					report(t.at(spec.Pos()), fmt.Sprintf("%s is a program and cannot be imported", target))
-				case !within(target, own.may...):
+				case !within(target, own.may...) && !within(target, common...):
 					report(t.at(spec.Pos()), fmt.Sprintf("%s may not import %s: %s", pkg, target, own.why))
 				}
 			})
@@ -113,7 +113,7 @@ func checkStaleEntries(t *Tree, report func(at, text string)) {
 
 // namedPackages returns all of our packages that the tables name.
 func namedPackages() []string {
-	var all []string
+	all := with(common)
 	for _, l := range layers {
 		all = append(append(all, l.pkg), l.may...)
 	}

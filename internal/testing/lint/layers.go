@@ -1,107 +1,142 @@
 package lint
 
-// module is the path that import paths of this tree begin with.
+// module is the import path of the root package.
 const module = "github.com/holdfast-ipfs/holdfast"
 
-// A layer says which packages of this tree a package and those beneath it may
-// import besides one another. Tests may import what they like.
+// A layer lists the packages of this module that a package and its subdirectories may import,
+// besides one another and those in common. Tests may import anything.
 type layer struct {
 	pkg  string // directory relative to the root; "." is the root
 	may  []string
 	why  string
-	main bool // a program: nobody may import it
+	main bool // a program, which cannot be imported
 }
 
-// everything below the wiring.
-var everything = []string{"internal/kuborpc", "api", "state", "allocator", "consensus", "pintracker", "monitor", "adder", "node", "cluster",
-	"restapi", "ipfsproxy", "rpc", "client", "config", "internal/telemetry", "internal/capacity", "internal/alertlog", "internal/testing/faultfs", "internal/storage/fencefs", "internal/storage/bloom", "internal/backup", "internal/blocktransfer", "internal/p2p/iplimit", "internal/denylist", "internal/httpx/bodydrain", "internal/storage/atomicfile", "internal/httpserver", "internal/util/backoff", "internal/util/kube", "internal/proof", "internal/storage/datadir", "internal/p2p/swarm", "internal/join", "internal/admin", "internal/pinupdate", "internal/divergence", "internal/storage/reserve", "internal/httpx/route", "internal/httpx/recorder", "internal/httpx/spool", "internal/version", "internal/gc", "internal/storage/pebbledb"}
+// common lists the packages that every layer may import.
+var common = []string{"api", "internal/parse/syntax", "internal/util/backoff"}
 
-// room is what a part of the use cases may import.
-var room = []string{"api", "state", "allocator", "internal/util/backoff", "cluster/agreement", "cluster/peers"}
+// with returns base and more as a new list.
+func with(base []string, more ...string) []string { return append(more, base...) }
+
+var (
+	// useCase lists what each subpackage of cluster may import.
+	useCase = []string{"state", "allocator", "cluster/agreement", "cluster/peers"}
+	// mover lists what the leader's loops that move replicas may import.
+	mover = with(useCase, "cluster/mover", "cluster/internal/relocate")
+	// storage lists the storage helpers, which know nothing of a peer.
+	storage = []string{
+		"internal/storage/atomicfile", "internal/storage/bloom", "internal/storage/fencefs",
+		"internal/storage/pebbledb", "internal/storage/reserve",
+	}
+	// peerParts lists everything that a peer is built from.
+	peerParts = []string{
+		"adder", "allocator", "cluster", "config", "consensus", "internal", "ipfsproxy",
+		"monitor", "node", "pintracker", "restapi", "rpc", "state",
+	}
+)
+
+const (
+	whyComponent = "components do not import one another"
+	whyUseCase   = "the subpackages of cluster do not import one another"
+	whyHandler   = "handlers declare the interfaces that they call"
+	whyFeature   = "it reaches the rest of the peer through interfaces of its own"
+	whySupport   = "supporting packages know nothing of the features"
+)
 
 var layers = []layer{
-	{pkg: "api", may: []string{"internal/parse/syntax"}, why: "nouns are at the bottom"},
-	{pkg: "state", may: []string{"api", "internal/storage/atomicfile", "internal/storage/fencefs", "internal/storage/bloom", "internal/storage/pebbledb"}, why: "the pinset is pure"},
-	{pkg: "allocator", may: []string{"api"}, why: "placement is pure"},
-	{pkg: "consensus", may: []string{"api", "internal/storage/atomicfile", "internal/p2p/msgpack", "internal/util/backoff", "internal/storage/reserve"}, why: "engines do not know one another"},
-	{pkg: "pintracker", may: []string{"api", "internal/storage/fencefs", "internal/storage/bloom", "internal/util/backoff", "internal/storage/pebbledb", "internal/storage/atomicfile"}, why: "engines do not know one another"},
-	{pkg: "monitor", may: []string{"api"}, why: "engines do not know one another"},
-	{pkg: "adder", may: []string{"api", "internal/writeack", "internal/dag"}, why: "engines do not know one another"},
-	{pkg: "node", may: []string{"api", "internal/dag", "internal/kuborpc", "internal/storage/atomicfile", "internal/storage/pebbledb", "internal/denylist", "internal/p2p/muxer", "internal/storage/bloom", "internal/storage/reserve", "internal/httpx/recorder"}, why: "engines do not know one another"},
-	{pkg: "cluster/agreement", may: []string{"api", "state", "internal/util/backoff"}, why: "every room stands on it"},
-	{pkg: "cluster/peers", may: []string{"api", "state"}, why: "every room stands on it"},
-	{pkg: "cluster/asking", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/deciding", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/files", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/handover", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/health", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/leading", may: append([]string{"cluster/mover"}, room...), why: "rooms do not know one another; it alone moves copies"},
-	{pkg: "cluster/mover", may: room, why: "it knows none of its sources"},
-	{pkg: "cluster/membership", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster/proving", may: append([]string{"internal/proof"}, room...), why: "rooms do not know one another; it alone makes proofs"},
-	{pkg: "cluster/observing", may: room, why: "rooms do not know one another"},
-	{pkg: "cluster", may: []string{"api", "state", "allocator", "cluster", "internal/util/backoff"}, why: "the use cases decide; all else is behind their interfaces"},
-	{pkg: "restapi", may: []string{"api", "internal/parse/syntax", "internal/httpx/bodydrain", "internal/httpx/route", "internal/httpx/recorder", "internal/httpx/spool"}, why: "edges call interfaces of their own"},
-	{pkg: "ipfsproxy", may: []string{"api", "internal/writeack", "internal/parse/syntax", "internal/httpx/bodydrain", "internal/kuborpc", "internal/httpx/route", "internal/httpx/spool"}, why: "edges call interfaces of their own"},
-	{pkg: "rpc", may: []string{"api", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: "edges call interfaces of their own"},
-	{pkg: "client", may: []string{"api", "internal/parse/syntax", "internal/util/backoff"}, why: "edges call interfaces of their own"},
-	{pkg: "config", may: []string{"api", "internal/parse/syntax", "internal/parse/textfile", "consensus", "pintracker", "monitor", "adder", "node", "cluster", "restapi", "ipfsproxy", "rpc"}, why: "config fills the packages' Configs"},
-	{pkg: "internal/version", why: "it is imported from everywhere"},
-	{pkg: "internal/testing/lint", why: "it looks at the tree from outside"},
-	{pkg: "internal/storage/fencefs", may: []string{"api"}, why: "it is a file system whose errors have codes"},
-	{pkg: "internal/util/heaptuner", why: "it speaks to Go's runtime alone"},
-	{pkg: "internal/dag", may: []string{"api", "internal/storage/bloom"}, why: "it follows links, wherever the blocks are"},
-	{pkg: "internal/kuborpc", why: "a table of Kubo's commands, which node and ipfsproxy both go by"},
-	{pkg: "internal/proof", may: []string{"api", "internal/dag"}, why: "whoever checks a proof has no peer at hand"},
-	{pkg: "internal/p2p/msgpack", why: "it follows bytes and knows no messages"},
-	{pkg: "internal/testing/refdoc", why: "it compares files and knows nothing of what they say"},
-	{pkg: "internal/storage/bloom", why: "a set of keys knows no pins"},
-	{pkg: "internal/divergence", may: []string{"api", "internal/backup", "internal/storage/atomicfile", "internal/util/backoff"}, why: "it reaches the pinset and the log through its own interfaces"},
-	{pkg: "internal/parse/pinlist", may: []string{"api", "internal/parse/textfile"}, why: "it reads lists and knows no cluster"},
-	{pkg: "internal/backup", may: []string{"api", "internal/parse/pinlist", "internal/parse/syntax", "internal/storage/atomicfile", "internal/util/backoff"}, why: "files of pins know no cluster"},
-	{pkg: "internal/blocktransfer", may: []string{"api"}, why: "it asks peers through functions that it is given"},
-	{pkg: "internal/httpserver", may: []string{"api", "internal/p2p/iplimit", "internal/httpx/bodydrain", "internal/httpx/route", "internal/httpx/recorder"}, why: "it stands before the edges and knows none of them"},
-	{pkg: "internal/capacity", may: []string{"api", "allocator"}, why: "it asks tracker, node and cluster through functions that it is given"},
-	{pkg: "internal/gc", may: []string{"api"}, why: "it asks pinset, tracker, node and cluster through interfaces of its own"},
-	{pkg: "internal/alertlog", may: []string{"api", "internal/storage/atomicfile", "internal/util/backoff"}, why: "it is told of alerts, and raises none"},
-	{pkg: "internal/storage/reserve", may: []string{"api", "internal/util/backoff"}, why: "it takes space and knows no files of ours"},
-	{pkg: "internal/pinupdate", may: []string{"api", "internal/storage/atomicfile", "internal/util/backoff"}, why: "it asks the cluster through an interface of its own"},
-	{pkg: "internal/httpx/spool", may: []string{"api"}, why: "it keeps bytes"},
-	{pkg: "internal/parse/syntax", why: "it parses values and is imported from everywhere"},
-	{pkg: "internal/parse/textfile", why: "it decodes text and knows no file formats of ours"},
-	{pkg: "internal/util/cliutil", may: []string{"internal/parse/syntax"}, why: "it knows commands, and none of ours"},
-	{pkg: "internal/writeack", may: []string{"api", "internal/util/backoff"}, why: "it asks the cluster through an interface of its own"},
-	{pkg: "internal/p2p/iplimit", why: "it counts and knows no protocols"},
-	{pkg: "internal/denylist", may: []string{"api", "internal/parse/textfile"}, why: "it reads lists and serves nothing"},
-	{pkg: "internal/storage/atomicfile", why: "it writes bytes and knows no files of ours"},
-	{pkg: "internal/util/backoff", why: "it waits"},
-	{pkg: "internal/util/kube", may: []string{"internal/util/backoff"}, why: "it speaks to Kubernetes alone"},
-	{pkg: "internal/storage/pebbledb", may: []string{"api", "internal/storage/atomicfile", "internal/storage/fencefs"}, why: "it opens databases and knows no keys"},
-	{pkg: "internal/httpx/bodydrain", why: "it speaks HTTP alone"},
-	{pkg: "internal/httpx/recorder", why: "it speaks HTTP alone"},
-	{pkg: "internal/httpx/route", may: []string{"api"}, why: "it knows what routes are, and none of them"},
-	{pkg: "internal/testing/faultfs", why: "it is a file system"},
-	{pkg: "internal/telemetry", may: []string{"api"}, why: "events speak api"},
-	{pkg: "internal/storage/datadir", may: []string{"api", "config", "internal/storage/atomicfile"}, why: "a folder is files, and no peer runs yet"},
-	{pkg: "internal/p2p/muxer", why: "it carries bytes of any host"},
-	{pkg: "internal/p2p/swarm", may: []string{"api", "internal/p2p/iplimit", "internal/p2p/muxer", "internal/util/backoff"}, why: "it knows members, and nothing of pins"},
-	{pkg: "internal/join", may: []string{"api", "config", "rpc", "state", "internal/storage/datadir", "internal/p2p/swarm", "internal/util/backoff"}, why: "who joins has no parts yet"},
-	{pkg: "internal/admin", may: []string{"api", "cluster", "config", "consensus", "restapi", "state", "internal/storage/datadir", "internal/httpserver", "internal/join", "internal/util/backoff", "internal/util/kube", "internal/storage/reserve"}, why: "it works on the files of a peer without starting it"},
-	{pkg: "internal/daemon", may: everything, why: "the one place that wires a peer"},
-	{pkg: "internal/testing/sim", may: append([]string{"internal/daemon"}, everything...), why: "it drives whole peers"},
-	{pkg: "internal/dev", may: []string{"api", "config", "internal/daemon", "internal/storage/datadir", "internal/util/heaptuner", "internal/join", "internal/version"}, why: "it starts whole peers"},
-	{pkg: ".", may: []string{"api", "client", "config", "internal/daemon", "internal/storage/datadir", "internal/join", "internal/version"}, why: "it offers the daemon's constructor"},
-	{pkg: "test", may: []string{"api", "client", "config", "internal/version"}, why: "it uses the programs as their users do"},
-	{pkg: "cluster-service", may: []string{"api", "internal/parse/syntax", "internal/parse/textfile", "config", "internal/admin", "internal/backup", "internal/util/cliutil", "internal/daemon", "internal/storage/datadir", "internal/join", "internal/dev", "internal/storage/atomicfile", "internal/util/heaptuner", "internal/util/backoff", "internal/util/kube", "internal/version", "client"}, why: "mains only start things", main: true},
-	{pkg: "cluster-ctl/show", may: []string{"api"}, why: "it prints what others found out"},
-	{pkg: "cluster-ctl/source", may: []string{"api", "internal/util/backoff"}, why: "it reads the pins of others"},
-	{pkg: "cluster-ctl", may: []string{"api", "internal/parse/pinlist", "internal/parse/syntax", "internal/parse/textfile", "allocator", "client", "cluster-ctl/show", "cluster-ctl/source", "internal/util/cliutil", "internal/proof", "internal/version"}, why: "it is a client", main: true},
+	{pkg: "api", why: "the shared types are at the bottom"},
+	{pkg: "state", may: storage, why: "the pinset is pure"},
+	{pkg: "allocator", why: "placement is pure"},
+	{pkg: "config", may: []string{"internal/parse/textfile"}, why: "settings are plain values"},
+
+	{pkg: "consensus", may: with(storage, "internal/p2p/msgpack"), why: whyComponent},
+	{pkg: "pintracker", may: storage, why: whyComponent},
+	{pkg: "monitor", why: whyComponent},
+	{pkg: "adder", may: []string{"internal/dag", "internal/writeack"}, why: whyComponent},
+	{pkg: "node", why: whyComponent, may: with(storage,
+		"internal/dag", "internal/denylist", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer")},
+
+	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
+	{pkg: "cluster/agreement", may: []string{"state"}, why: whyUseCase},
+	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
+	{pkg: "cluster/asking", may: useCase, why: whyUseCase},
+	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
+	{pkg: "cluster/deciding", may: useCase, why: whyUseCase},
+	{pkg: "cluster/files", may: useCase, why: whyUseCase},
+	{pkg: "cluster/handover", may: useCase, why: whyUseCase},
+	{pkg: "cluster/health", may: useCase, why: whyUseCase},
+	{pkg: "cluster/membership", may: useCase, why: whyUseCase},
+	{pkg: "cluster/mover", may: useCase, why: whyUseCase},
+	{pkg: "cluster/observing", may: useCase, why: whyUseCase},
+	{pkg: "cluster/internal/expiry", may: useCase, why: whyUseCase},
+	{pkg: "cluster/internal/relocate", may: useCase, why: whyUseCase},
+	{pkg: "cluster/internal/drain", may: mover, why: whyUseCase},
+	{pkg: "cluster/internal/policy", may: mover, why: whyUseCase},
+	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
+	{pkg: "cluster/internal/repair", may: mover, why: whyUseCase},
+	{pkg: "cluster/leading", may: with(mover, "cluster/internal"), why: whyUseCase},
+	{pkg: "cluster/proving", may: with(useCase, "internal/proof"), why: whyUseCase},
+
+	{pkg: "restapi", may: []string{"internal/httpx"}, why: whyHandler},
+	{pkg: "ipfsproxy", may: []string{"internal/httpx", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
+	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
+	{pkg: "client", why: "programs that import it should get few dependencies"},
+	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit"}, why: whyHandler},
+	{pkg: "internal/httpserver", may: []string{"internal/auth", "internal/httpx", "internal/p2p/iplimit"}, why: whyHandler},
+
+	{pkg: "internal/adopt", may: []string{"config", "node", "internal/denylist"}, why: whyFeature},
+	{pkg: "internal/alertlog", may: storage, why: whyFeature},
+	{pkg: "internal/backup", may: with(storage, "internal/parse"), why: whyFeature},
+	{pkg: "internal/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
+	{pkg: "internal/capacity", may: []string{"allocator"}, why: whyFeature},
+	{pkg: "internal/divergence", may: with(storage, "internal/backup"), why: whyFeature},
+	{pkg: "internal/drainwarning", why: whyFeature},
+	{pkg: "internal/gc", may: []string{"node/contract"}, why: whyFeature},
+	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
+	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
+	{pkg: "internal/telemetry", why: whyFeature},
+	{pkg: "internal/writeack", why: whyFeature},
+
+	{pkg: "internal/dag", may: storage, why: whySupport},
+	{pkg: "internal/denylist", may: []string{"internal/parse"}, why: whySupport},
+	{pkg: "internal/httpx", why: whySupport},
+	{pkg: "internal/kuborpc", why: whySupport},
+	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
+	{pkg: "internal/parse", why: whySupport},
+	{pkg: "internal/storage", why: whySupport},
+	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
+	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/storage"}, why: whySupport},
+	{pkg: "internal/testing", may: storage, why: whySupport},
+	{pkg: "internal/util", why: whySupport},
+	{pkg: "internal/version", why: whySupport},
+
+	{pkg: "internal/join", why: "it runs before the peer's components exist",
+		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
+	{pkg: "internal/admin", why: "it also works on a stopped peer", may: []string{
+		"cluster", "config", "consensus", "restapi", "state", "internal/httpserver", "internal/join", "internal/storage", "internal/util"}},
+	{pkg: "internal/reload", why: whyFeature,
+		may: []string{"config", "internal/admin", "internal/auth", "internal/httpserver", "internal/util"}},
+	{pkg: "internal/daemon", may: peerParts, why: "it wires a peer"},
+	{pkg: "internal/testing/sim", may: peerParts, why: "it runs complete peers"},
+	{pkg: "internal/dev", why: "it only starts peers",
+		may: []string{"config", "internal/daemon", "internal/join", "internal/storage/datadir"}},
+	{pkg: ".", why: "it only starts a peer",
+		may: []string{"client", "config", "internal/daemon", "internal/join", "internal/storage/datadir", "internal/version"}},
+	{pkg: "test", may: []string{"client", "config", "internal/version"}, why: "it uses the programs as users do"},
+
+	{pkg: "cluster-service", main: true, why: "a program only parses its arguments and starts things", may: []string{
+		"client", "config", "internal/admin", "internal/adopt", "internal/backup", "internal/daemon", "internal/dev",
+		"internal/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
+	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
+		"allocator", "client", "cluster-ctl", "internal/parse", "internal/proof", "internal/util", "internal/version"}},
+	{pkg: "cluster-ctl/show", why: "it only prints"},
+	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},
 }
 
-// A confinement keeps packages of others to few of ours.
+// A confinement restricts a third-party package to some of ours.
 type confinement struct {
 	path  string // import path
-	exact bool   // false: also what is beneath it
+	exact bool   // if false, subpackages are restricted too
 	to    []string
 	why   string
 }
@@ -109,32 +144,38 @@ type confinement struct {
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/ipfs/boxo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/libp2p/go-libp2p", exact: true, to: []string{"node", "internal/p2p/swarm", "internal/httpserver"}, why: "each network of a peer makes its own host"},
-	{path: "github.com/libp2p/go-libp2p/core/host", to: []string{"node", "internal/daemon", "internal/join", "internal/p2p/swarm", "internal/httpserver", "rpc", "consensus/libp2ptransport"}, why: "only transports see a host"},
-	{path: "github.com/libp2p/go-libp2p-gorpc", to: []string{"rpc"}, why: "nothing inside one process goes through rpc"},
-	{path: "github.com/libp2p/go-libp2p-gostream", to: []string{"consensus/libp2ptransport", "internal/httpserver"}, why: "raft and the HTTP APIs alone want streams as connections"},
+	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
+		to: []string{"node", "internal/p2p/swarm", "internal/httpserver"}},
+	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",
+		to: []string{"node", "rpc", "consensus/libp2ptransport", "internal/daemon", "internal/join", "internal/p2p/swarm", "internal/httpserver"}},
+	{path: "github.com/libp2p/go-libp2p-gorpc", to: []string{"rpc"}, why: "calls within a process are direct"},
+	{path: "github.com/libp2p/go-libp2p-gostream", why: "only Raft and HTTP need streams as connections",
+		to: []string{"consensus/libp2ptransport", "internal/httpserver"}},
 	{path: "github.com/hashicorp/raft", to: []string{"consensus", "internal/daemon", "internal/testing/sim"}, why: "consensus hides raft"},
 	{path: "github.com/hashicorp/raft-wal", to: []string{"consensus"}, why: "consensus hides raft"},
-	{path: "github.com/urfave/cli/v2", to: []string{"cluster-service", "cluster-ctl", "internal/util/cliutil"}, why: "flags are where program meets operator"},
-	{path: "github.com/gorilla/mux", to: []string{"restapi", "ipfsproxy"}, why: "routes belong to the edges"},
-	{path: "github.com/prometheus/client_golang", to: []string{"internal/telemetry", "internal/daemon"}, why: "one adapter turns events into metrics"},
+	{path: "github.com/urfave/cli/v2", why: "only programs have flags",
+		to: []string{"cluster-service", "cluster-ctl", "internal/util/cliutil", "internal/testing/refdoc"}},
+	{path: "github.com/gorilla/mux", to: []string{"restapi", "ipfsproxy"}, why: "only handlers have routes"},
+	{path: "github.com/prometheus/client_golang", to: []string{"internal/telemetry", "internal/daemon"}, why: "one package exports the metrics"},
 }
 
-// pure packages get time, chance and bytes as arguments.
+// pure packages take the time, randomness and data as arguments.
 var pure = []string{"state", "allocator"}
 
-// impureImports are standard packages that a pure package must not import,
-// with what is beneath them.
+// impureImports are the standard packages, with their subpackages, that a pure package must not import.
 var impureImports = []string{"os", "net", "math/rand", "crypto/rand", "log", "os/exec", "syscall"}
 
 // impureCalls read or wait for the clock.
 var impureCalls = []string{"time.Now", "time.Since", "time.Until", "time.After", "time.AfterFunc", "time.NewTimer",
 	"time.NewTicker", "time.Tick", "time.Sleep"}
 
-// light packages end up in programs of others, or must stay quick to test:
-// none of their dependencies, direct or not, may be of heavy, but for those of lightExceptions.
+// Light packages are imported by other programs or must compile quickly. None of their transitive
+// dependencies may be in heavy, apart from lightExceptions.
 var (
-	light  = []string{"./api", "./state", "./allocator", "./client", "./restapi", "./cluster-ctl"}
-	heavy  = []string{"github.com/ipfs/kubo/", "github.com/ipfs/boxo/", "github.com/hashicorp/raft", "github.com/libp2p/go-libp2p/p2p/host/", "github.com/libp2p/go-libp2p/p2p/transport/", "github.com/libp2p/go-libp2p/p2p/protocol/"}
+	light = []string{"./api", "./state", "./allocator", "./client", "./restapi", "./cluster-ctl"}
+	heavy = []string{
+		"github.com/ipfs/kubo/", "github.com/ipfs/boxo/", "github.com/hashicorp/raft", "github.com/libp2p/go-libp2p/p2p/host/",
+		"github.com/libp2p/go-libp2p/p2p/transport/", "github.com/libp2p/go-libp2p/p2p/protocol/",
+	}
 	lightExceptions = []string{"github.com/ipfs/boxo/util"} // go-block-format needs it
 )

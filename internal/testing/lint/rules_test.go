@@ -31,7 +31,7 @@ var samples = []struct {
 		"state/statepb/a.go":        "package statepb\n",
 		"cluster-ctl/main.go":       "package main\n\nimport _ \"github.com/holdfast-ipfs/holdfast/client\"\n"}, ""},
 	{"confinement", "kubo outside", map[string]string{"cluster/a.go": "package cluster\n\nimport _ \"github.com/ipfs/kubo/core\"\n"}, "cluster may not import github.com/ipfs/kubo/core"},
-	{"confinement", "libp2p host outside", map[string]string{"monitor/a.go": "package monitor\n\nimport _ \"github.com/libp2p/go-libp2p\"\n"}, "each network of a peer makes its own host"},
+	{"confinement", "libp2p host outside", map[string]string{"monitor/a.go": "package monitor\n\nimport _ \"github.com/libp2p/go-libp2p\"\n"}, "only these create a libp2p host"},
 	{"confinement", "allowed", map[string]string{
 		"node/a.go":         "package node\n\nimport _ \"github.com/ipfs/kubo/core\"\n",
 		"monitor/a.go":      "package monitor\n\nimport _ \"github.com/libp2p/go-libp2p/core/peer\"\n",
