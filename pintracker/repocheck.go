@@ -14,13 +14,14 @@ import (
 
 // errRepoChanged is the reason shown for pins that are requeued because the repository changed. Its
 // text is stored in Record.Loss and compared by isRepoChange.
-var errRepoChanged = api.Errorf(api.CodeNotFound, "the IPFS repository was replaced or emptied; fetching the blocks again").
-	Because(api.ReasonIncomplete)
+var errRepoChanged = api.Errorf(api.CodeNotFound, repoChangedText).Because(api.ReasonIncomplete)
+
+const repoChangedText = "the IPFS repository was replaced or emptied; fetching the blocks again"
 
 // isRepoChange reports whether a stored Record.Loss is errRepoChanged, in its current wording or
 // that of earlier releases.
 func isRepoChange(loss string) bool {
-	return loss == errRepoChanged.Error() ||
+	return loss == repoChangedText ||
 		loss == "the IPFS repository is another one than it was, or was emptied: its blocks are looked for and fetched again"
 }
 
