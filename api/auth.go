@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -15,6 +16,10 @@ type Asker struct {
 	User string  `json:",omitempty"` // authenticated user; empty if the peer requires no credentials
 	From string  `json:",omitempty"` // client address; empty for a client on the peer's host
 	Via  peer.ID `json:",omitempty"` // the peer that received the request
+
+	Namespace string `json:",omitempty"` // namespace that the request acts in; empty means DefaultNamespace
+	Token     string `json:",omitempty"` // ID of the API token, if the caller used one
+	Scopes    Scopes `json:",omitempty"` // the token's scopes; other callers may do everything
 }
 
 // String describes the caller for messages and logs.
@@ -23,10 +28,30 @@ func (a Asker) String() string {
 	if a.User != "" {
 		who = "user " + a.User
 	}
+	if a.Token != "" {
+		who = "token " + a.Token
+	}
 	if a.From != "" {
 		who += " at " + a.From
 	}
 	return who
+}
+
+// In returns the namespace that the caller acts in.
+func (a Asker) In() string { return cmp.Or(a.Namespace, DefaultNamespace) }
+
+// May reports whether the caller has a scope. Only tokens are restricted.
+func (a Asker) May(scope Scope) bool { return a.Token == "" || a.Scopes.Allows(scope) }
+
+// Principal returns "token:ID", "user:NAME", or "" for an anonymous caller.
+func (a Asker) Principal() string {
+	switch {
+	case a.Token != "":
+		return "token:" + a.Token
+	case a.User != "":
+		return "user:" + a.User
+	}
+	return ""
 }
 
 // AccessToken is a bearer token that can be used instead of a user's password until it expires.

@@ -29,6 +29,7 @@ const (
 	CodeUnknownOutcome Code = "unknown_outcome"  // leadership was lost during the commit, or all holders of an add restarted during it; the change may or may not take effect, and retrying with the same request ID is safe
 	CodeNoSpace        Code = "no_space"         // the disk is full or has reached its reserve
 	CodeGone           Code = "gone"             // the requested data is no longer retained; the message says how to continue
+	CodeOverQuota      Code = "over_quota"       // the request would exceed the quota of its namespace; nothing was changed
 )
 
 // httpStatuses maps codes to HTTP statuses and back.
@@ -54,6 +55,7 @@ var httpStatuses = []struct {
 	{CodeUnknownOutcome, http.StatusGatewayTimeout},
 	{CodeNoSpace, http.StatusInsufficientStorage},
 	{CodeGone, http.StatusGone},
+	{CodeOverQuota, http.StatusForbidden},
 }
 
 // Codes returns all error codes.
@@ -138,6 +140,7 @@ var (
 	ErrUnavailable    = &Error{Code: CodeUnavailable}
 	ErrUnknownOutcome = &Error{Code: CodeUnknownOutcome}
 	ErrNoSpace        = &Error{Code: CodeNoSpace}
+	ErrOverQuota      = &Error{Code: CodeOverQuota}
 )
 
 // ErrNodeAway is wrapped by errors that occur because a peer's external IPFS node is not

@@ -47,6 +47,12 @@ type Pin struct {
 	Timestamp   time.Time `json:"timestamp"`                             // when the pin was last requested, in microsecond precision (seconds for some imported pins)
 	Revision    uint64    `json:"revision,omitempty"`                    // log index of the last change; 0 if the pin was never stored
 	Inherited   Inherited `json:"-"`                                     // which options came from the cluster policy
+
+	// Namespace is the namespace that the pin belongs to; absent for the default namespace. In a
+	// listing of all namespaces it is that of the oldest claim, unless the default namespace has one.
+	Namespace string `json:"namespace,omitempty"`
+	// Claimed reports that the pin is derived from claim records.
+	Claimed bool `json:"-" codec:",omitempty"`
 }
 
 // UnmarshalJSON overrides the method promoted from PinOptions, which would ignore the other fields.
@@ -150,7 +156,9 @@ type PinRequest struct {
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,
 	// and the expiry is never moved earlier.
 	Keep bool
-	By   Caller // the caller
+	// Claim is the key of the claim to write; see ClaimID.
+	Claim string `json:",omitempty"`
+	By    Caller // the caller
 }
 
 // PinResult is the stored pin (for an unpin, the removed pin) and a log index that a later read can wait
@@ -158,4 +166,5 @@ type PinRequest struct {
 type PinResult struct {
 	Pin   Pin
 	Index uint64
+	Claim *Claim `json:",omitempty"` // the claim record that was written or removed, if any
 }

@@ -23,6 +23,10 @@ type PinFilter struct {
 	CreatedBefore time.Time         // if set, only pins with an earlier Timestamp
 	After         Cid               // if defined, start after this CID
 	Limit         int               // 0 means no limit
+
+	// Namespace, if set, selects that namespace's view of its pins. Empty or AllNamespaces selects the
+	// placement records of all namespaces. Selects ignores it.
+	Namespace string `json:",omitempty"`
 }
 
 // Selects reports whether pin meets the conditions. It ignores After and Limit.

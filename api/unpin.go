@@ -12,7 +12,12 @@ type UnpinRequest struct {
 	Revision uint64 `json:",omitempty"`
 	// Confirm is the token from an unconfirmed error, set when retrying that request.
 	Confirm string `json:",omitempty"`
-	By      Caller // the caller
+	// Claim, if set, is the key of the one claim to remove. Otherwise all of the namespace's claims on
+	// the CID are removed.
+	Claim *string `json:",omitempty"`
+	// After, if set, postpones the removal until that claim is complete or gone.
+	After *ClaimID `json:",omitempty"`
+	By    Caller   // the caller
 }
 
 // UnpinPreview is the result of a dry run of an unpin.

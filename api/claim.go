@@ -1,0 +1,60 @@
+package api
+
+import (
+	"strings"
+	"time"
+)
+
+// Claim is one namespace's request to keep a CID. The CID stays pinned while it has any claim, with
+// options that satisfy all of them. See docs/internals/decisions/namespaces.md.
+type Claim struct {
+	Namespace string
+	ID        ClaimID
+	Options   PinOptions // with defaults applied
+	Inherited Inherited  // which options came from the defaults
+	Created   time.Time  // unique; it changes only if a primary claim is pinned again
+	Creator   string     // see Caller.Principal
+
+	Pending bool   // the size is not known yet, because no peer has all blocks
+	Bytes   uint64 // the size that counts toward the quota; provisional while Pending
+	Limit   uint64 // the largest size that the quota allows a pending claim; 0 means no limit
+
+	// ReplacedBy, if defined, is a claim of the same namespace. This one is removed when that one
+	// is complete or gone.
+	ReplacedBy ClaimID
+}
+
+// ClaimID identifies a claim within its namespace.
+type ClaimID struct {
+	Cid Cid
+	// Key distinguishes claims on one CID. It is empty for the primary claim, which the REST API and
+	// the proxy write. Each request to the Pinning Service API has a key of its own.
+	Key string `codec:",omitempty"`
+}
+
+// Defined reports whether id names a claim.
+func (id ClaimID) Defined() bool { return id.Cid.Defined() }
+
+// String returns the CID, followed by a dot and the key if there is one.
+func (id ClaimID) String() string {
+	if id.Key == "" {
+		return id.Cid.String()
+	}
+	return id.Cid.String() + "." + id.Key
+}
+
+// maxClaimKey is the maximum length of ClaimID.Key.
+const maxClaimKey = 32
+
+// ParseClaimID parses the result of ClaimID.String. Errors have code invalid.
+func ParseClaimID(text string) (ClaimID, error) {
+	root, key, dotted := strings.Cut(text, ".")
+	c, err := DecodeCid(root)
+	if err != nil {
+		return ClaimID{}, err
+	}
+	if dotted && (key == "" || len(key) > maxClaimKey || strings.Trim(key, "0123456789abcdefghijklmnopqrstuvwxyz") != "") {
+		return ClaimID{}, Errorf(CodeInvalid, "invalid claim key %s; it has 1 to %d lowercase letters and digits", quoteShort(key), maxClaimKey)
+	}
+	return ClaimID{Cid: c, Key: key}, nil
+}

@@ -1,0 +1,83 @@
+package api
+
+import "time"
+
+// DefaultNamespace holds the pins of callers that name no namespace. It always exists and has no quota.
+const DefaultNamespace = "default"
+
+// AllNamespaces selects the placement records of all namespaces. Only administrators may use it, and
+// only to read.
+const AllNamespaces = "*"
+
+// NamespacesSince is the command version that namespaces, claims, API tokens and the audit log need.
+const NamespacesSince uint32 = 8
+
+const maxNamespaceName = 63
+
+// ValidateNamespace checks the name of a namespace. Errors have code invalid.
+func ValidateNamespace(name string) error {
+	valid := name != "" && len(name) <= maxNamespaceName && name[0] != '-'
+	for _, c := range []byte(name) {
+		valid = valid && (c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '-')
+	}
+	if !valid {
+		return Errorf(CodeInvalid, "invalid namespace name %s; use 1 to %d lowercase letters, digits and hyphens, such as customer-17",
+			quoteShort(name), maxNamespaceName)
+	}
+	return nil
+}
+
+// Namespace is a separate set of pins with its own tokens, quota and usage.
+type Namespace struct {
+	Name       string         `json:"name"`
+	Created    time.Time      `json:"created"`
+	Quota      Quota          `json:"quota"`
+	UnpinGuard bool           `json:"unpin_guard"` // whether mass unpins need confirmation
+	Usage      NamespaceUsage `json:"usage"`
+}
+
+// Quota limits a namespace. A limit of 0 means no limit.
+type Quota struct {
+	MaxBytes       uint64 `json:"max_bytes"`       // logical bytes, not counting replicas
+	MaxPins        uint64 `json:"max_pins"`        // number of claims
+	MaxPending     uint64 `json:"max_pending"`     // number of claims whose content is not complete yet
+	MaxRate        uint32 `json:"max_rate"`        // requests per second on each peer
+	MaxReplication uint32 `json:"max_replication"` // highest replication factor of a pin
+}
+
+// NamespaceUsage holds the running counters of a namespace.
+type NamespaceUsage struct {
+	Pins    uint64 `json:"pins"`    // number of claims
+	Pending uint64 `json:"pending"` // claims whose content is not complete yet
+	Bytes   uint64 `json:"bytes"`   // logical bytes: the sum of the claims' sizes, not counting replicas
+}
+
+// BytesLeft returns how many more bytes the namespace may store, and false if it has no such limit.
+func (n Namespace) BytesLeft() (bytes uint64, limited bool) {
+	return n.Quota.MaxBytes - min(n.Quota.MaxBytes, n.Usage.Bytes), n.Quota.MaxBytes > 0
+}
+
+// NamespaceChange holds the settings to give a namespace. Absent settings stay as they are, or are 0
+// in a new namespace.
+type NamespaceChange struct {
+	MaxBytes       *uint64 `json:"max_bytes,omitempty"`       // logical bytes; 0 removes the limit
+	MaxPins        *uint64 `json:"max_pins,omitempty"`        // number of claims; 0 removes the limit
+	MaxPending     *uint64 `json:"max_pending,omitempty"`     // incomplete claims; 0 removes the limit
+	MaxRate        *uint32 `json:"max_rate,omitempty"`        // requests per second on each peer; 0 removes the limit
+	MaxReplication *uint32 `json:"max_replication,omitempty"` // highest replication factor; 0 removes the limit
+	UnpinGuard     *bool   `json:"unpin_guard,omitempty"`     // whether mass unpins need confirmation
+}
+
+// UsageReport is the current and past usage of a namespace.
+type UsageReport struct {
+	Namespace string         `json:"namespace"`
+	Usage     NamespaceUsage `json:"usage"`
+	Quota     Quota          `json:"quota"`
+	Days      []DailyUsage   `json:"days"` // oldest first; the last day may be incomplete
+}
+
+// DailyUsage is the storage that a namespace used on one day.
+type DailyUsage struct {
+	Day       string `json:"day"`        // date in UTC, such as 2030-01-31
+	ByteHours uint64 `json:"byte_hours"` // logical bytes multiplied by the hours for which they were stored
+}

@@ -1,0 +1,108 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Scope is a permission that a token can have. Every route and proxy command requires one.
+type Scope string
+
+// The scopes. The last three concern the entire cluster, so only tokens of the default namespace
+// can have them.
+const (
+	ScopeRead    Scope = "read"    // list pins, statuses and usage; read content
+	ScopePin     Scope = "pin"     // pin CIDs
+	ScopeUnpin   Scope = "unpin"   // unpin CIDs
+	ScopeAdd     Scope = "add"     // upload content and pin it
+	ScopeMetrics Scope = "metrics" // read metrics and alerts
+	ScopeNode    Scope = "node"    // use the peer's IPFS node: MFS, keys, IPNS, the swarm
+	ScopeAdmin   Scope = "admin"   // everything, in every namespace
+)
+
+// AllScopes returns every scope. The order defines the bits of Scopes and is stored; only append to it.
+func AllScopes() []Scope {
+	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin}
+}
+
+// Scopes is a set of scopes. Its text form is a comma-separated list, such as "read,pin".
+type Scopes uint32
+
+// NewScopes returns the set of the given scopes. It ignores unknown ones.
+func NewScopes(scopes ...Scope) (set Scopes) {
+	for i, scope := range AllScopes() {
+		if slices.Contains(scopes, scope) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// ParseScopes parses a comma-separated list of scopes. Errors have code invalid.
+func ParseScopes(text string) (set Scopes, err error) {
+	for name := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' }) {
+		one := NewScopes(Scope(name))
+		if one == 0 {
+			return 0, Errorf(CodeInvalid, "unknown scope %s; the scopes are %s", quoteShort(name), NewScopes(AllScopes()...))
+		}
+		set |= one
+	}
+	return set, nil
+}
+
+// Allows reports whether the set contains scope or ScopeAdmin.
+func (s Scopes) Allows(scope Scope) bool { return s&NewScopes(scope, ScopeAdmin) != 0 }
+
+// ClusterWide reports whether the set has a scope that reaches beyond one namespace.
+func (s Scopes) ClusterWide() bool { return s&NewScopes(ScopeMetrics, ScopeNode, ScopeAdmin) != 0 }
+
+// String returns the scopes as a comma-separated list.
+func (s Scopes) String() string {
+	var names []string
+	for i, scope := range AllScopes() {
+		if s&(1<<i) != 0 {
+			names = append(names, string(scope))
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+// MarshalText returns the result of String.
+func (s Scopes) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText calls ParseScopes.
+func (s *Scopes) UnmarshalText(text []byte) (err error) {
+	*s, err = ParseScopes(string(text))
+	return err
+}
+
+// Token is an API token: a replicated credential for one namespace. It is not a join token.
+type Token struct {
+	ID        string    `json:"id"` // public identifier, shown in logs and used to revoke the token
+	Name      string    `json:"name,omitempty"`
+	Namespace string    `json:"namespace"`
+	Scopes    Scopes    `json:"scopes"`
+	Created   time.Time `json:"created"`
+	Creator   string    `json:"creator,omitempty"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // absent if the token never expires
+
+	// Secret is the credential. It is returned once, when the token is created, and is never stored.
+	Secret string `json:"secret,omitempty"`
+}
+
+// StoredToken is a Token as the cluster stores it. Secret is always empty.
+type StoredToken struct {
+	Token
+	Hash [32]byte // SHA-256 of the secret
+
+	// Upload is set if the token is that of an upload URL. Such a token works once, and only there.
+	Upload *UploadGrant `codec:",omitempty"`
+}
+
+// UploadGrant is what an upload URL allows.
+type UploadGrant struct {
+	MaxBytes uint64 // size limit of the upload
+	Query    string // parameters of the add, as a query string
+	Parent   string // ID of the token that created the URL, whose revocation ends it; empty for a user
+}
