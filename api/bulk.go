@@ -56,6 +56,9 @@ type BulkLine struct {
 type Import struct {
 	Timestamp   time.Time // zero means now
 	Allocations []peer.ID `codec:",omitempty"` // kept for those peers that are members
+	// Claim, if set, makes the line restore a claim, without checking the quota. Its CID and options are
+	// taken from the line. Only administrators may set it.
+	Claim *Claim `codec:",omitempty"`
 }
 
 // bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the

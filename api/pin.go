@@ -146,7 +146,10 @@ type PinRequest struct {
 	Failed []peer.ID `json:",omitempty"`
 	// Written is the number of bytes that the add wrote for all its roots. A peer that replaces a
 	// failed one needs this much free space.
-	Written   uint64 `json:",omitempty"`
+	Written uint64 `json:",omitempty"`
+	// Size is the number of bytes in the distinct blocks below Cid, if an add has just written all of
+	// them. It is charged to the namespace's quota. If it is 0, the size is measured later.
+	Size      uint64 `json:",omitempty" codec:",omitempty"`
 	RequestID string
 	// Revision, if not 0, makes the request fail with a conflict unless the existing pin has this
 	// revision. Such a request may change a recursive pin to a direct one.
