@@ -38,6 +38,9 @@ type PinCommand struct {
 	// RequestID, if set, makes the command idempotent: a retry returns the first result.
 	RequestID string
 	At        time.Time // used as the pin's Timestamp if that is zero
+	// Action, if set, records the command in the audit log as done by By. It needs api.NamespacesSince.
+	Action string
+	By     api.Caller
 }
 
 // Version returns the lowest command version that can express the pin's options.
@@ -56,12 +59,15 @@ func (c PinCommand) Version() uint32 {
 	return c.Pin.Since()
 }
 
-// UnpinCommand removes a pin.
+// UnpinCommand removes a pin. It fails with conflict if the pin has claim records.
 type UnpinCommand struct {
 	Cid       cid.Cid
 	Expect    uint64 // revision that the pin must currently have
 	RequestID string
 	At        time.Time
+	// Action, if set, records the command in the audit log as done by By. It needs api.NamespacesSince.
+	Action string
+	By     api.Caller
 }
 
 // PutMemberCommand replaces the record of a member, keeping its join time and role. It fails with
