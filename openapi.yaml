@@ -2987,7 +2987,7 @@ paths:
           name: from-min
           schema:
             type: integer
-        - description: see `from-min`
+        - description: maximum replication factor to match; requires `from-min`
           in: query
           name: from-max
           schema:
@@ -3056,7 +3056,7 @@ paths:
           name: from-min
           schema:
             type: integer
-        - description: see `from-min`
+        - description: maximum replication factor to match; requires `from-min`
           in: query
           name: from-max
           schema:
@@ -3621,7 +3621,7 @@ paths:
                   blocks: 8000
                   bytes: 2.147483648e+09
                   pins: 240
-                note: a block that several pins need counts for each of them, and a raw leaf for each link to it (links in a row as one); a repository has it once, and what is not pinned on top
+                note: a shared block is counted once per pin, and a raw leaf once per link to it (consecutive links count as one); a repository stores each block once, and also holds unpinned blocks
                 peers:
                   - copies:
                       blocks: 4000
@@ -4683,7 +4683,7 @@ components:
           format: date-time
           type: string
         max_depth:
-          description: Mode as a number of levels kept below the root; -1 for the entire DAG
+          description: the mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
           description: size limit in bytes, above which the pin fails; 0 means no limit
@@ -5035,7 +5035,7 @@ components:
     Rebalance:
       properties:
         bytes_to_move:
-          description: size of those pins
+          description: total size of the pins to move
           minimum: 0
           type: integer
         ended:
@@ -5105,7 +5105,7 @@ components:
             type: string
           type: array
         bytes_left:
-          description: estimated from the mean pin size
+          description: size of the waiting pins, estimated from the mean pin size
           minimum: 0
           type: integer
         bytes_moved:
@@ -5315,7 +5315,7 @@ components:
           format: date-time
           type: string
         max_depth:
-          description: Mode as a number of levels kept below the root; -1 for the entire DAG
+          description: the mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
           description: size limit in bytes, above which the pin fails; 0 means no limit

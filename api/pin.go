@@ -42,7 +42,7 @@ type Pin struct {
 	Cid         Cid       `json:"cid"`
 	Type        PinType   `json:"type"`
 	Allocations []peer.ID `json:"allocations"`                           // peers allocated to hold a replica; empty means every peer
-	MaxDepth    int       `json:"max_depth"`                             // Mode as a number of levels kept below the root; -1 for the entire DAG
+	MaxDepth    int       `json:"max_depth"`                             // the mode as a number of levels kept below the root; -1 for the entire DAG
 	Reference   *Cid      `json:"reference" codec:"reference,omitempty"` // always null; present for IPFS Cluster clients
 	Timestamp   time.Time `json:"timestamp"`                             // when the pin was last requested, in microsecond precision (seconds for some imported pins)
 	Revision    uint64    `json:"revision,omitempty"`                    // log index of the last change; 0 if the pin was never stored

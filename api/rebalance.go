@@ -60,7 +60,7 @@ type Rebalance struct {
 	// PinsToMove is the number of pins left to move, or the total in a plan; nil if a new leader has
 	// not computed it yet.
 	PinsToMove  *uint64     `json:"pins_to_move,omitempty"`
-	BytesToMove *uint64     `json:"bytes_to_move,omitempty"` // size of those pins
+	BytesToMove *uint64     `json:"bytes_to_move,omitempty"` // total size of the pins to move
 	Peers       []PeerLevel `json:"peers"`                   // fullest first; peers that cannot take replicas are omitted
 	// Partly is true if planning ran out of time, so more will move than is shown.
 	Partly bool   `json:"partly,omitempty"`

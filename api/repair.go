@@ -37,7 +37,7 @@ type RepairSource struct {
 	Reason RepairReason `json:"reason"`
 	// PinsLeft is the number of pins waiting; nil if counting them would need a scan of the entire pinset.
 	PinsLeft  *uint64 `json:"pins_left,omitempty"`
-	BytesLeft *uint64 `json:"bytes_left,omitempty"` // estimated from the mean pin size
+	BytesLeft *uint64 `json:"bytes_left,omitempty"` // size of the waiting pins, estimated from the mean pin size
 	UnderWay  uint64  `json:"under_way"`            // pins being moved now
 	// PinsMoved is the number of pins that were given new holders.
 	PinsMoved  uint64 `json:"pins_moved"`

@@ -340,7 +340,7 @@ func TestWrongPort(t *testing.T) {
 	c := connect(t, client.Config{HTTPClient: &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusNotFound, Request: r, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("404 page not found\n"))}, nil
 	})}})
-	if _, err := c.ID(t.Context()); err == nil || !strings.Contains(err.Error(), "404 Not Found; is the REST API of a peer there? It has port 9094") {
+	if _, err := c.ID(t.Context()); err == nil || !strings.Contains(err.Error(), "404 Not Found; check that this is a peer's REST API (port 9094") {
 		t.Errorf("got %v", err)
 	}
 }

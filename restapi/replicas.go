@@ -18,7 +18,7 @@ var maintenancePeerParam = route.Param{Name: "peer", Kind: route.Peer, Descripti
 var policyParams = []route.Param{
 	{Name: "from-min", Kind: route.Integer, Description: "with `from-max`, also change pins that have exactly these replication factors, " +
 		"even if they were set explicitly; default: only pins that inherited theirs"},
-	{Name: "from-max", Kind: route.Integer, Description: "see `from-min`"},
+	{Name: "from-max", Kind: route.Integer, Description: "maximum replication factor to match; requires `from-min`"},
 }
 
 func (s *server) repairOperations() []operation {

@@ -61,18 +61,18 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		if events.Begun != nil {
 			events.Begun(s.api.Name)
 		}
-		answer := &routeRecorder{Writer: recorder.Writer{ResponseWriter: w}}
+		rec := &routeRecorder{Writer: recorder.Writer{ResponseWriter: w}}
 		returned := false
 		defer func() { // also runs if the handler panics
-			if answer.Status == 0 {
-				answer.Status = http.StatusInternalServerError
+			if rec.Status == 0 {
+				rec.Status = http.StatusInternalServerError
 				if returned {
-					answer.Status = http.StatusOK
+					rec.Status = http.StatusOK
 				}
 			}
-			events.Answered(s.api.Name, answer.route, r.Method, answer.Status, time.Since(begun))
+			events.Answered(s.api.Name, rec.route, r.Method, rec.Status, time.Since(begun))
 		}()
-		next.ServeHTTP(answer, r)
+		next.ServeHTTP(rec, r)
 		returned = true
 	})
 }

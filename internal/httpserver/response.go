@@ -54,7 +54,7 @@ func (p *rawResponse) WriteHeader(status int)      { p.status = status }
 func (p *rawResponse) Write(b []byte) (int, error) { return p.body.Write(b) }
 
 func (p *rawResponse) send(to io.Writer) error {
-	answer := http.Response{StatusCode: p.status, ProtoMajor: 1, ProtoMinor: 1, Header: p.header,
+	resp := http.Response{StatusCode: p.status, ProtoMajor: 1, ProtoMinor: 1, Header: p.header,
 		ContentLength: int64(p.body.Len()), Body: io.NopCloser(&p.body), Close: true}
-	return answer.Write(to)
+	return resp.Write(to)
 }

@@ -17,7 +17,7 @@ func sendQueueLen(c net.Conn) (bytes int, ok bool) {
 	if err != nil {
 		return 0, false
 	}
-	var asked error
-	err = raw.Control(func(fd uintptr) { bytes, asked = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
-	return bytes, err == nil && asked == nil
+	var ioctlErr error
+	err = raw.Control(func(fd uintptr) { bytes, ioctlErr = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
+	return bytes, err == nil && ioctlErr == nil
 }

@@ -322,6 +322,7 @@ func TestTrickle(t *testing.T) {
 func TestSlowHandlerDoesNotTimeOut(t *testing.T) {
 	const idle = time.Second // long enough for each write on a busy machine
 	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
+		t.Parallel()
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/unread" {
 				_, _ = io.Copy(io.Discard, r.Body)

@@ -47,7 +47,7 @@ func TestPausedUploadError(t *testing.T) {
 			"--b\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nthe beginning", path))
 		response := receive(t, c)
 		text, err := io.ReadAll(response.Body)
-		if err != nil || response.StatusCode < 400 || !strings.Contains(string(text), "sent nothing") || !strings.Contains(string(text), "http.upload_pause (300ms)") {
+		if err != nil || response.StatusCode < 400 || !strings.Contains(string(text), "sent little or no data") || !strings.Contains(string(text), "http.upload_pause (now 300ms)") {
 			t.Errorf("%s: %s %s, %v", path, response.Status, text, err)
 		}
 	}

@@ -13,39 +13,39 @@ type Writer struct {
 }
 
 // WriteHeader records the first final (non-1xx) status.
-func (a *Writer) WriteHeader(status int) {
-	if a.Status == 0 && status >= http.StatusOK {
-		a.Status = status
+func (w *Writer) WriteHeader(status int) {
+	if w.Status == 0 && status >= http.StatusOK {
+		w.Status = status
 	}
-	a.ResponseWriter.WriteHeader(status)
+	w.ResponseWriter.WriteHeader(status)
 }
 
-func (a *Writer) Write(data []byte) (int, error) {
-	a.begin()
-	n, err := a.ResponseWriter.Write(data)
-	a.Bytes += int64(n)
+func (w *Writer) Write(data []byte) (int, error) {
+	w.begin()
+	n, err := w.ResponseWriter.Write(data)
+	w.Bytes += int64(n)
 	return n, err
 }
 
 // ReadFrom preserves the sendfile optimization of the wrapped writer.
-func (a *Writer) ReadFrom(r io.Reader) (int64, error) {
-	a.begin()
-	n, err := io.Copy(a.ResponseWriter, r)
-	a.Bytes += n
+func (w *Writer) ReadFrom(r io.Reader) (int64, error) {
+	w.begin()
+	n, err := io.Copy(w.ResponseWriter, r)
+	w.Bytes += n
 	return n, err
 }
 
-func (a *Writer) begin() {
-	if a.Status == 0 {
-		a.Status = http.StatusOK
+func (w *Writer) begin() {
+	if w.Status == 0 {
+		w.Status = http.StatusOK
 	}
 }
 
 // FlushError sends buffered data to the client.
-func (a *Writer) FlushError() error { return http.NewResponseController(a.ResponseWriter).Flush() }
+func (w *Writer) FlushError() error { return http.NewResponseController(w.ResponseWriter).Flush() }
 
 // Flush implements http.Flusher.
-func (a *Writer) Flush() { _ = a.FlushError() }
+func (w *Writer) Flush() { _ = w.FlushError() }
 
 // Unwrap supports http.ResponseController.
-func (a *Writer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (w *Writer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
