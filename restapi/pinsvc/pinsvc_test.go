@@ -301,7 +301,7 @@ func TestReplaceKeepsRepinnedCID(t *testing.T) {
 		}
 		var got result
 		w := do(t, f, "POST", "/pins/"+from.String(), fmt.Sprintf(`{"cid":%q}`, to), &got)
-		if w.Code != 202 || got.Status != "pinned" || f.pins[from].Revision != 5 || !strings.Contains(got.Info["status_details"], from.String()+" was changed meanwhile and stays pinned") {
+		if w.Code != 202 || got.Status != "pinned" || f.pins[from].Revision != 5 || !strings.Contains(got.Info["status_details"], from.String()+" was changed in the meantime and stays pinned") {
 			t.Errorf("%d %s, pins %v", w.Code, w.Body, f.pins)
 		}
 	})
