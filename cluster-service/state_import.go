@@ -124,7 +124,7 @@ func importRules(c *cli.Context) (backup.Rules, error) {
 		}
 		peers = append(peers, id)
 	}
-	rules := backup.Rules{Memory: backup.NewMemory(), Now: time.Now(), Whole: c.Bool("unshard"), Part: c.Bool("part")}
+	rules := backup.Rules{Memory: backup.NewMemory(), Now: time.Now(), Unshard: c.Bool("unshard"), Part: c.Bool("part")}
 	if lo == 0 && hi == 0 && len(peers) == 0 {
 		return rules, nil
 	}

@@ -121,7 +121,7 @@ func TestIncumbentExport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pins, summary, err := read(data, backup.Rules{Now: epoch, Whole: true})
+	pins, summary, err := read(data, backup.Rules{Now: epoch, Unshard: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -501,7 +501,7 @@ func TestReadAgain(t *testing.T) {
 // Cluster writes.
 func TestShardsAreReadAgain(t *testing.T) {
 	in := []byte(`{"cid":"QmWATWQ7fVPP2EFGu71UkfnqhYXDYH566qy47CnJDgvs8u","type":"meta-pin","max_depth":0}` + "\n")
-	rules := backup.Rules{Whole: true, Memory: backup.NewMemory()}
+	rules := backup.Rules{Unshard: true, Memory: backup.NewMemory()}
 	for range 2 {
 		var got []backup.Entry
 		if _, err := backup.Read(bytes.NewReader(in), rules, func(e backup.Entry) error { got = append(got, e); return nil }); err != nil {

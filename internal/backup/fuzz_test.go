@@ -26,7 +26,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(`{"cid":"`+testCid(1).String()+`","reference":""}`), true)
 	f.Add([]byte("null\n{}\n[]\n\"x\"\n7"), true)
 	f.Fuzz(func(t *testing.T, data []byte, whole bool) {
-		pins, summary, err := read(data, backup.Rules{Now: epoch, Whole: whole})
+		pins, summary, err := read(data, backup.Rules{Now: epoch, Unshard: whole})
 		if uint64(len(pins)) != summary.Pins {
 			t.Errorf("%d pins, but the summary says %d", len(pins), summary.Pins)
 		}

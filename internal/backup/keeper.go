@@ -33,7 +33,7 @@ type Source interface {
 
 // KeeperConfig configures scheduled backups.
 type KeeperConfig struct {
-	Folder   string        // created if missing
+	Dir      string        // created if missing
 	Interval time.Duration // time between backups
 	Keep     int           // number of this cluster's backups to keep, at least 1
 	// CatchUp returns nil once the source has every acknowledged write. After a crash it lacks some
@@ -55,9 +55,9 @@ type Keeper struct {
 
 // NewKeeper returns a Keeper. Call Run to start it.
 func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logger) (*Keeper, error) {
-	if config.Folder == "" || config.Interval <= 0 || config.Keep < 1 {
+	if config.Dir == "" || config.Interval <= 0 || config.Keep < 1 {
 		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d",
-			config.Folder, config.Interval, config.Keep)
+			config.Dir, config.Interval, config.Keep)
 	}
 	return &Keeper{config: config, source: source, fs: fs, logger: logger}, nil
 }
@@ -93,7 +93,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			wait = min(k.config.Interval, retryAfter)
 			k.failed(err)
-			k.logger.Error("pinset backup failed", "folder", k.config.Folder, "err", err, "next_try", wait)
+			k.logger.Error("pinset backup failed", "folder", k.config.Dir, "err", err, "next_try", wait)
 		}
 		k.setStarted(time.Time{})
 		if !backoff.Sleep(ctx, wait) {
@@ -154,9 +154,9 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 		return fmt.Errorf("verify backup %s: %w", file.name, err)
 	}
 	k.succeeded(now)
-	k.logger.Info("wrote pinset backup", "file", k.fs.PathJoin(k.config.Folder, file.name), "pins", file.pins, "index", file.index)
+	k.logger.Info("wrote pinset backup", "file", k.fs.PathJoin(k.config.Dir, file.name), "pins", file.pins, "index", file.index)
 	if err := k.prune(file); err != nil {
-		k.logger.Warn("cannot remove an old backup", "folder", k.config.Folder, "err", err)
+		k.logger.Warn("cannot remove an old backup", "folder", k.config.Dir, "err", err)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 // dump starts, so the file is renamed at the end.
 func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 	out := backupFile{at: now.UTC().Truncate(time.Second)}
-	path := k.fs.PathJoin(k.config.Folder, tempName)
+	path := k.fs.PathJoin(k.config.Dir, tempName)
 	err := WriteFile(k.fs, path, func(to io.Writer) error {
 		w := NewWriter(to)
 		err := k.source.Dump(func(index uint64) error { out.index = index; return nil }, func(pin api.Pin) error {
@@ -181,10 +181,10 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 		return out, err
 	}
 	out.name = k.nameOf(out)
-	if err := k.fs.Rename(path, k.fs.PathJoin(k.config.Folder, out.name)); err != nil {
+	if err := k.fs.Rename(path, k.fs.PathJoin(k.config.Dir, out.name)); err != nil {
 		return out, fmt.Errorf("rename backup: %w", err)
 	}
-	return out, atomicfile.SyncDir(k.fs, k.config.Folder)
+	return out, atomicfile.SyncDir(k.fs, k.config.Dir)
 }
 
 // tempName is the name of a backup while it is being written.
@@ -192,11 +192,11 @@ const tempName = "unfinished.ndjson.gz"
 
 // verify reads a backup completely and checks its pin count.
 func (k *Keeper) verify(f backupFile) error {
-	in, err := k.fs.Open(k.fs.PathJoin(k.config.Folder, f.name), vfs.SequentialReadsOption)
+	in, err := k.fs.Open(k.fs.PathJoin(k.config.Dir, f.name), vfs.SequentialReadsOption)
 	if err != nil {
 		return err
 	}
-	summary, err := Read(in, Rules{Whole: true}, func(Entry) error { return nil })
+	summary, err := Read(in, Rules{Unshard: true}, func(Entry) error { return nil })
 	if err = errors.Join(err, in.Close()); err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func (k *Keeper) prune(good backupFile) error {
 		if f.name == furthest.name {
 			continue
 		}
-		if err := k.fs.Remove(k.fs.PathJoin(k.config.Folder, f.name)); err != nil && !oserror.IsNotExist(err) {
+		if err := k.fs.Remove(k.fs.PathJoin(k.config.Dir, f.name)); err != nil && !oserror.IsNotExist(err) {
 			problems = append(problems, fmt.Errorf("remove an old backup: %w", err))
 		}
 	}
@@ -266,10 +266,10 @@ func (k *Keeper) clusterTag() string {
 
 // list creates the directory if needed and returns this cluster's backups, newest first.
 func (k *Keeper) list() ([]backupFile, error) {
-	if err := k.fs.MkdirAll(k.config.Folder, 0o700); err != nil {
+	if err := k.fs.MkdirAll(k.config.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create backup directory: %w", err)
 	}
-	names, err := k.fs.List(k.config.Folder)
+	names, err := k.fs.List(k.config.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("list backups: %w", err)
 	}
@@ -303,7 +303,7 @@ func (k *Keeper) Report() api.BackupReport {
 	report := k.report
 	if !k.started.IsZero() && time.Since(k.started) >= stuckAfter {
 		report.Error = fmt.Sprintf("the backup started at %s has not finished; check that the disk of %s is responding",
-			k.started.UTC().Format(time.RFC3339), k.config.Folder)
+			k.started.UTC().Format(time.RFC3339), k.config.Dir)
 		if report.Since.IsZero() {
 			report.Since = k.started.UTC()
 		}

@@ -83,7 +83,7 @@ func (s *fakeSource) Dump(begin func(uint64) error, each func(api.Pin) error) er
 // runKeeper runs a Keeper until stop is called.
 func runKeeper(t *testing.T, fs vfs.FS, source backup.Source, log io.Writer) (stop func()) {
 	t.Helper()
-	k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: time.Hour, Keep: 3}, source, fs,
+	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "backups", Interval: time.Hour, Keep: 3}, source, fs,
 		slog.New(slog.NewTextHandler(log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +191,7 @@ func TestBackupWaitsForThePinsetToCatchUp(t *testing.T) {
 		fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 		source.set(1)
 		leaderElected := time.Now().Add(time.Minute)
-		config := backup.KeeperConfig{Folder: "backups", Interval: 24 * time.Hour, Keep: 3, CatchUp: func(context.Context) error {
+		config := backup.KeeperConfig{Dir: "backups", Interval: 24 * time.Hour, Keep: 3, CatchUp: func(context.Context) error {
 			if time.Now().Before(leaderElected) {
 				return api.ErrNoLeader
 			}
@@ -280,7 +280,7 @@ func TestReport(t *testing.T) {
 			}
 			return nil
 		}))
-		k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: time.Hour, Keep: 3}, source, fs, slog.New(slog.DiscardHandler))
+		k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "backups", Interval: time.Hour, Keep: 3}, source, fs, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -341,7 +341,7 @@ func TestUnreadableBackupRemovesNothing(t *testing.T) {
 		}
 		return nil
 	}))
-	k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: time.Hour, Keep: 1}, source, fs, slog.New(slog.DiscardHandler))
+	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "backups", Interval: time.Hour, Keep: 1}, source, fs, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -364,7 +364,7 @@ func TestUnreadableBackupRemovesNothing(t *testing.T) {
 }
 
 func TestKeeperConfigIsChecked(t *testing.T) {
-	for _, c := range []backup.KeeperConfig{{}, {Folder: "x", Interval: time.Hour}, {Folder: "x", Keep: 1}, {Interval: time.Hour, Keep: 1}} {
+	for _, c := range []backup.KeeperConfig{{}, {Dir: "x", Interval: time.Hour}, {Dir: "x", Keep: 1}, {Interval: time.Hour, Keep: 1}} {
 		if _, err := backup.NewKeeper(c, nil, nil, nil); err == nil {
 			t.Errorf("%+v was accepted", c)
 		}
@@ -375,7 +375,7 @@ func TestKeeperConfigIsChecked(t *testing.T) {
 func TestReportOfHangingBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := &fakeSource{cluster: "0123456789abcdef", hold: make(chan struct{})}
-		k, err := backup.NewKeeper(backup.KeeperConfig{Folder: "backups", Interval: 24 * time.Hour, Keep: 3}, source, vfs.NewMem(),
+		k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "backups", Interval: 24 * time.Hour, Keep: 3}, source, vfs.NewMem(),
 			slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

@@ -23,7 +23,7 @@ type Rules struct {
 	// Unshard converts IPFS Cluster's sharded content into ordinary pins: meta pins become recursive
 	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
 	// rejected.
-	Whole bool
+	Unshard bool
 	// Part accepts an export whose lines were removed or reordered, so that its end marker may be missing.
 	Part bool
 	// Skip, if not nil, receives the text of each JSON object that is not a valid pin, instead of it
@@ -219,7 +219,7 @@ func (r *reader) decode(e *entry) (api.Pin, error) {
 	switch pin.Type {
 	case api.TypeData:
 	case api.TypeMeta, api.TypeClusterDAG, api.TypeShard:
-		if !r.rules.Whole {
+		if !r.rules.Unshard {
 			return pin, fmt.Errorf("%s has type %s and is part of content that ipfs-cluster sharded, which is not supported; "+
 				"use --unshard to pin the complete content on each of its peers", pin.Cid, pin.Type)
 		}

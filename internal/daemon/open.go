@@ -207,9 +207,9 @@ func (d *Daemon) openBackups() (err error) {
 	if c.BackupFolder == "" {
 		return nil
 	}
-	schedule := backup.KeeperConfig{Folder: c.BackupFolder, Interval: c.BackupInterval, Keep: c.BackupKeep, CatchUp: d.barrier}
-	if !filepath.IsAbs(schedule.Folder) {
-		schedule.Folder = filepath.Join(d.opts.Dir, schedule.Folder)
+	schedule := backup.KeeperConfig{Dir: c.BackupFolder, Interval: c.BackupInterval, Keep: c.BackupKeep, CatchUp: d.barrier}
+	if !filepath.IsAbs(schedule.Dir) {
+		schedule.Dir = filepath.Join(d.opts.Dir, schedule.Dir)
 	}
 	d.backups, err = backup.NewKeeper(schedule, d.state, d.seams.FS, d.loggerFor("backup"))
 	return err

@@ -6,11 +6,12 @@ package docs
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -22,27 +23,32 @@ import (
 const (
 	root      = "../.."
 	devReady  = "http://127.0.0.1:9094/id" // of the first peer of dev
-	startTime = 5 * time.Minute            // also compiles everything
+	startTime = time.Minute
 	stopTime  = time.Minute
+
+	buildCommand = "go build -o bin/ ./cluster-service ./cluster-ctl"
+	devCommand   = "bin/cluster-service dev"
+	testCommand  = "go test ./..."
 )
 
-// pages are run in this order, each in one shell.
-var pages = []string{"README.md", "docs/internals/development.md", "docs/deployment.md", "docs/operations/backup.md", "docs/guides/bulk.md"}
-
+// TestCommandsOfPages runs the sh blocks of each page in one shell, against a dev cluster.
 func TestCommandsOfPages(t *testing.T) {
+	bin, err := filepath.Abs(filepath.Join(root, "bin"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	startDev(t)
+	pages := pagesWithCommands(t)
+	if len(pages) < 10 {
+		t.Fatalf("only %v have commands", pages)
+	}
 	for _, page := range pages {
 		t.Run(page, func(t *testing.T) {
-			commands := commandsOf(t, page)
-			if len(commands) == 0 {
-				t.Fatal("the page has no commands")
-			}
 			var script strings.Builder
-			for _, c := range commands {
-				switch {
-				case strings.HasPrefix(c, "go test "): // would run this test again
-				case strings.Contains(c, "cluster-service dev"): // runs already
-				default:
+			for _, c := range commandsOf(t, page) {
+				// CI runs the test command itself, and startDev has run the other two.
+				if c != testCommand && c != buildCommand && c != devCommand {
 					fmt.Fprintf(&script, "echo %s >&2\n%s\n", quote("$ "+c), c)
 				}
 			}
@@ -58,6 +64,23 @@ func TestCommandsOfPages(t *testing.T) {
 			}
 		})
 	}
+}
+
+// pagesWithCommands returns the README and every page with an sh block, except the tutorial, which
+// has its own test.
+func pagesWithCommands(t *testing.T) []string {
+	t.Helper()
+	pages := []string{"README.md"}
+	err := fs.WalkDir(os.DirFS(root), "docs", func(page string, _ fs.DirEntry, err error) error {
+		if err == nil && path.Ext(page) == ".md" && path.Base(page) != "tutorial.md" && len(commandsOf(t, page)) > 0 {
+			pages = append(pages, page)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pages
 }
 
 // commandsOf returns what follows "$ " in the sh blocks of a page.
@@ -93,7 +116,12 @@ func startDev(t *testing.T) {
 		t.Fatalf("something listens where the first peer should: %s", devReady)
 	}
 	var out bytes.Buffer
-	dev := exec.Command("go", "run", "./cluster-service", "dev")
+	build := exec.CommandContext(t.Context(), "bash", "-c", buildCommand)
+	build.Dir = root
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", buildCommand, err, out)
+	}
+	dev := exec.Command("bash", "-c", "exec "+devCommand)
 	dev.Dir, dev.Stdout, dev.Stderr = root, &out, &out
 	dev.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := dev.Start(); err != nil {
@@ -125,16 +153,14 @@ func startDev(t *testing.T) {
 	}
 }
 
-// stopDev does what ^C does.
+// stopDev interrupts dev as Ctrl-C does.
 func stopDev(t *testing.T, dev *exec.Cmd, ended chan error, out *bytes.Buffer) {
 	t.Helper()
 	// The group may be gone already; then Wait has said why.
 	_ = syscall.Kill(-dev.Process.Pid, syscall.SIGINT)
 	select {
 	case err := <-ended:
-		// After ^C "go run" ends with 1, however well the program ended.
-		var exit *exec.ExitError
-		if err != nil && !(errors.As(err, &exit) && exit.ExitCode() == 1) {
+		if err != nil {
 			t.Errorf("dev: %v", err)
 		}
 		if resp, err := http.Get(devReady); err == nil {
@@ -151,7 +177,7 @@ func stopDev(t *testing.T, dev *exec.Cmd, ended chan error, out *bytes.Buffer) {
 	}
 }
 
-// Each benchmark of docs/reference/benchmarks.md runs, once and small.
+// TestBenchmarksOfPage runs each documented benchmark once, with small inputs.
 func TestBenchmarksOfPage(t *testing.T) {
 	src, err := os.ReadFile(filepath.Join(root, "docs/reference/benchmarks.md"))
 	if err != nil {
