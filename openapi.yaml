@@ -847,7 +847,7 @@ paths:
             application/json:
               example:
                 - expire: 1.795217721e+18
-                  message: the peer is down; look after it
+                  message: 'the peer is down: it was stopped and has not restarted; start it'
                   name: ping
                   partitionable: false
                   peer: 12D3KooWHVXoJnv2ifmr9K6LWwJPXxkfvzZRHzjiTZMvybeTnwPy
@@ -2407,7 +2407,7 @@ paths:
                   - peer: 12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5
                     peername: a
                     statement: c2lnbmVk
-                  - error: it is down
+                  - error: the peer is down
                     peer: 12D3KooWHVXoJnv2ifmr9K6LWwJPXxkfvzZRHzjiTZMvybeTnwPy
                     peername: b
               schema:
@@ -3300,7 +3300,7 @@ paths:
                 queued_pins: 7
                 sources:
                   - blocked:
-                      - 'b is down: its pins that still have their minimum wait for another 9m0s, for it may return'
+                      - 'b is down: pins that still have their minimum replicas wait another 9m0s in case it returns'
                     bytes_left: 120
                     bytes_moved: 4096
                     bytes_per_second: 0

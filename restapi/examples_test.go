@@ -93,7 +93,7 @@ func exampleService() *fake.Service {
 			OnRepair: func() (api.Repair, error) {
 				return api.Repair{Leader: peerA, LeaderName: "a", PinsPerSecond: 1000, QueuedPins: 7, Sources: []api.RepairSource{
 					{Reason: api.RepairLost, PinsLeft: &left, BytesLeft: &left, UnderWay: 1, PinsMoved: 30, BytesMoved: 4096, PinsPerSecond: 12, SecondsLeft: &seconds,
-						Blocked: []string{"b is down: its pins that still have their minimum wait for another 9m0s, for it may return"}}}}, nil
+						Blocked: []string{"b is down: pins that still have their minimum replicas wait another 9m0s in case it returns"}}}}, nil
 			},
 			OnMaintain: func(api.MaintenanceRequest) ([]api.Maintenance, error) {
 				return []api.Maintenance{{Peer: peerB, PeerName: "b", On: true, Since: then, Until: then.Add(time.Hour)}}, nil
@@ -122,7 +122,7 @@ func exampleService() *fake.Service {
 			},
 			OnProve: func(in api.Challenge) (api.Proof, error) {
 				return api.Proof{Cid: in.Cid, Mode: api.ModeRecursive, Nonce: "JBSWY3DPEHPK3PXPJBSWY3DPEH", Blocks: []api.ProofBlock{{Cid: in.Cid, Data: []byte("hello")}},
-					Peers: []api.PeerProof{{Peer: peerA, PeerName: "a", Statement: []byte("signed")}, {Peer: peerB, PeerName: "b", Error: "it is down"}}}, nil
+					Peers: []api.PeerProof{{Peer: peerA, PeerName: "a", Statement: []byte("signed")}, {Peer: peerB, PeerName: "b", Error: "the peer is down"}}}, nil
 			},
 			OnSizes: func(api.PinFilter) iter.Seq2[api.SizedPin, error] {
 				return fake.Yields(nil, api.SizedPin{Pin: pin, Blocks: &left, Bytes: &planned})
@@ -137,7 +137,7 @@ func exampleService() *fake.Service {
 		OnPeers:     func() iter.Seq2[api.ID, error] { return fake.Yields(nil, id) },
 		OnReadiness: func() api.Readiness { return api.NotReady() },
 		OnAlerts: func() []api.Alert {
-			return []api.Alert{{Name: api.AlertPing, Peer: peerB, PeerName: "b", Expire: then.UnixNano(), TriggeredAt: then, Message: "the peer is down; look after it"}}
+			return []api.Alert{{Name: api.AlertPing, Peer: peerB, PeerName: "b", Expire: then.UnixNano(), TriggeredAt: then, Message: "the peer is down: " + api.AbsenceStopped.Text()}}
 		},
 		OnRemovePeer: func(api.RemoveRequest) error { return nil }, OnSetRole: func(api.RoleRequest) error { return nil },
 		OnTransferLeadership: func(peer.ID) error { return nil },
