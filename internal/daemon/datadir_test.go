@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -155,6 +156,9 @@ func TestCorruptDataDirFiles(t *testing.T) {
 				continue // there is nothing to lose
 			}
 			t.Run(name+" "+what, func(t *testing.T) {
+				if !must[name] { // these cases start a peer
+					slow.Test(t)
+				}
 				t.Parallel()
 				dir := filepath.Join(t.TempDir(), "peer")
 				if err := os.CopyFS(dir, os.DirFS(used.Dir)); err != nil {
