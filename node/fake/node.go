@@ -167,7 +167,7 @@ func (n *Node) callFault(op Op) error {
 
 // withCause adds the cancellation cause of ctx, if any, to err.
 func withCause(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); ctx.Err() != nil && cause != nil && !errors.Is(err, cause) {
+	if cause := context.Cause(ctx); err != nil && ctx.Err() != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return err
