@@ -847,7 +847,7 @@ paths:
             application/json:
               example:
                 - expire: 1.795217721e+18
-                  message: the peer is down; look after it
+                  message: 'the peer is down: it was stopped and has not restarted; start it'
                   name: ping
                   partitionable: false
                   peer: 12D3KooWHVXoJnv2ifmr9K6LWwJPXxkfvzZRHzjiTZMvybeTnwPy
@@ -2407,7 +2407,7 @@ paths:
                   - peer: 12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5
                     peername: a
                     statement: c2lnbmVk
-                  - error: it is down
+                  - error: the peer is down
                     peer: 12D3KooWHVXoJnv2ifmr9K6LWwJPXxkfvzZRHzjiTZMvybeTnwPy
                     peername: b
               schema:
@@ -2987,7 +2987,7 @@ paths:
           name: from-min
           schema:
             type: integer
-        - description: see `from-min`
+        - description: maximum replication factor to match; requires `from-min`
           in: query
           name: from-max
           schema:
@@ -3056,7 +3056,7 @@ paths:
           name: from-min
           schema:
             type: integer
-        - description: see `from-min`
+        - description: maximum replication factor to match; requires `from-min`
           in: query
           name: from-max
           schema:
@@ -3300,7 +3300,7 @@ paths:
                 queued_pins: 7
                 sources:
                   - blocked:
-                      - 'b is down: its pins that still have their minimum wait for another 9m0s, for it may return'
+                      - 'b is down: pins that still have their minimum replicas wait another 9m0s in case it returns'
                     bytes_left: 120
                     bytes_moved: 4096
                     bytes_per_second: 0
@@ -3621,7 +3621,7 @@ paths:
                   blocks: 8000
                   bytes: 2.147483648e+09
                   pins: 240
-                note: a block that several pins need counts for each of them, and a raw leaf for each link to it (links in a row as one); a repository has it once, and what is not pinned on top
+                note: a shared block is counted once per pin, and a raw leaf once per link to it (consecutive links count as one); a repository stores each block once, and also holds unpinned blocks
                 peers:
                   - copies:
                       blocks: 4000
@@ -4683,7 +4683,7 @@ components:
           format: date-time
           type: string
         max_depth:
-          description: Mode as a number of levels kept below the root; -1 for the entire DAG
+          description: the mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
           description: size limit in bytes, above which the pin fails; 0 means no limit
@@ -5035,7 +5035,7 @@ components:
     Rebalance:
       properties:
         bytes_to_move:
-          description: size of those pins
+          description: total size of the pins to move
           minimum: 0
           type: integer
         ended:
@@ -5105,7 +5105,7 @@ components:
             type: string
           type: array
         bytes_left:
-          description: estimated from the mean pin size
+          description: size of the waiting pins, estimated from the mean pin size
           minimum: 0
           type: integer
         bytes_moved:
@@ -5315,7 +5315,7 @@ components:
           format: date-time
           type: string
         max_depth:
-          description: Mode as a number of levels kept below the root; -1 for the entire DAG
+          description: the mode as a number of levels kept below the root; -1 for the entire DAG
           type: integer
         max_size:
           description: size limit in bytes, above which the pin fails; 0 means no limit
