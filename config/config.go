@@ -40,6 +40,9 @@ type Config struct {
 	Insecure     bool     // allow non-loopback listeners without credentials
 	AllowedHosts []string // additional Host headers to accept
 	UploadPause  time.Duration
+	AccessLog    bool // log every HTTP request
+
+	AuditRetention time.Duration // how long audit records are kept; 0: for ever
 
 	IPFSNode          string // address of an external node (see NodeURL); "": embedded node
 	IPFSNodeAuth      secret // user:password or token for the external node
@@ -158,16 +161,17 @@ func (c Config) NodeURL() (string, error) {
 // New returns the default settings. Only the IPFS swarm listens on non-loopback addresses.
 func New() Config {
 	return Config{
-		ClusterListen: []string{"/ip4/127.0.0.1/tcp/9096"},
-		Voters:        5,
-		RESTListen:    []string{"/ip4/127.0.0.1/tcp/9094"},
-		ProxyListen:   []string{"/ip4/127.0.0.1/tcp/9095"},
-		PinsvcListen:  []string{"/ip4/127.0.0.1/tcp/9097"},
-		UploadPause:   5 * time.Minute,
-		IPFSPublic:    true,
-		IPFSBootstrap: []string{BootstrapAuto},
-		IPFSKeepFiles: true,
-		IPFSProvide:   "roots", ProvideInterval: 22 * time.Hour,
+		ClusterListen:  []string{"/ip4/127.0.0.1/tcp/9096"},
+		Voters:         5,
+		RESTListen:     []string{"/ip4/127.0.0.1/tcp/9094"},
+		ProxyListen:    []string{"/ip4/127.0.0.1/tcp/9095"},
+		PinsvcListen:   []string{"/ip4/127.0.0.1/tcp/9097"},
+		UploadPause:    5 * time.Minute,
+		AuditRetention: 30 * 24 * time.Hour,
+		IPFSPublic:     true,
+		IPFSBootstrap:  []string{BootstrapAuto},
+		IPFSKeepFiles:  true,
+		IPFSProvide:    "roots", ProvideInterval: 22 * time.Hour,
 		IPFSSwarm: []string{"/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"},
 		// Enough for pages with many images, also through a proxy that speaks HTTP/2.
 		GatewayPerClient: 128,

@@ -95,6 +95,8 @@ type Deps struct {
 	// RegisterMFS returns once the cluster has accepted a pin of the node's current MFS tree. If it is
 	// nil, MFS is not pinned.
 	RegisterMFS func(ctx context.Context) error
+	// Namespace looks up a namespace, for its quota. If it is nil, no namespace has one.
+	Namespace func(name string) (api.Namespace, bool)
 	// Spools buffers responses that cannot be sent yet. If it is nil, a bounded in-memory store is used.
 	Spools *spool.Store
 	Logger *slog.Logger // nil discards logs

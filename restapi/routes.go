@@ -42,7 +42,8 @@ func withCodes(codes []api.Code, more ...api.Code) []api.Code { return slices.Co
 
 func (s *server) operations() []operation {
 	return slices.Concat(s.pinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(), s.repairOperations(),
-		s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations())
+		s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(), s.tenancyOperations(),
+		s.uploadOperations())
 }
 
 func (s *server) healthOperations() []operation {

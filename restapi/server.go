@@ -31,6 +31,12 @@ type Config struct {
 	AlertHistory func() []api.AlertRecord
 	// Observer, if not nil, enables the connection graph, bandwidth and /monitor routes.
 	Observer Observer
+	// Tenancy, if not nil, enables the routes for namespaces, API tokens and the audit log.
+	Tenancy Tenancy
+	// Uploads, if not nil, enables upload URLs and resumable uploads.
+	Uploads Uploads
+	// Auditor, if not nil, records the administrative changes that succeed.
+	Auditor Auditor
 }
 
 type server struct {
@@ -133,7 +139,7 @@ func (s *server) methodNotAllowed(w http.ResponseWriter, r *http.Request) {
 
 func (s *server) allowedMethods(r *http.Request) string {
 	var out []string
-	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodDelete} {
+	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPatch, http.MethodDelete} {
 		probe := &http.Request{Method: method, URL: r.URL, Header: r.Header, Host: r.Host}
 		var match mux.RouteMatch
 		if s.router.Match(probe, &match) && match.MatchErr == nil {

@@ -119,6 +119,12 @@ type Observer interface {
 	Bandwidth() map[string]api.Bandwidth
 }
 
+// Auditor writes the audit log.
+type Auditor interface {
+	// RecordAudit records that the caller of ctx performed action.
+	RecordAudit(ctx context.Context, action, detail string) error
+}
+
 // Adder turns an upload into a pinned DAG. It calls emit as files are completed, never
 // concurrently. An error from emit aborts the add.
 type Adder interface {

@@ -37,6 +37,11 @@ type API struct {
 	Deny   func(http.ResponseWriter, *api.Error)
 	// Open selects the requests that need no credentials and may use any Host. It may be nil.
 	Open func(*http.Request) bool
+	// Signed selects the requests whose URL is their credential, which the handler checks. They may come
+	// from any Host and Origin, and their caller has no scopes. It may be nil.
+	Signed func(*http.Request) bool
+	// Scope, if set, is required for every request. It is for an API without a route table.
+	Scope api.Scope
 	// Public, if set, serves the requests that Open selects when the caller is not authenticated.
 	Public http.Handler
 	// Health, if set, serves the requests that Open selects while the peer is starting or
@@ -75,6 +80,7 @@ type Shared struct {
 	Timeouts    Timeouts
 	Events      Events
 	Logger      *slog.Logger
+	AccessLog   *slog.Logger // receives a line for each request; may be nil
 }
 
 // Server serves one HTTP API. It listens from the start, and responds with 503 until SetHandler is

@@ -33,6 +33,9 @@ func Report(w http.ResponseWriter, template string) {
 type Route struct {
 	Method    string
 	Path      string     // gorilla/mux template
+	Scope     api.Scope  // what a caller needs: a scope, AnyCredential or Public; if empty, all are denied
+	Reach     Reach      // what the namespace parameter selects; All includes that parameter
+	Audited   bool       // the handler's writes leave their own audit records
 	Summary   string     // description for the reference
 	Params    []Param    // query parameters of this route only
 	Sets      []Set      // query parameters shared with other routes
@@ -55,6 +58,9 @@ func (r Route) All() []Param {
 	out := slices.Clone(r.Params)
 	for _, set := range r.Sets {
 		out = append(out, set.Params...)
+	}
+	if r.Reach != NoNamespace {
+		out = append(out, r.Reach.Param())
 	}
 	return out
 }

@@ -1,0 +1,39 @@
+package auth
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+)
+
+// An API token is "hf_ID_SECRET", both parts in lowercase hexadecimal.
+const (
+	tokenPrefix = "hf_"
+	idBytes     = 8
+	secretBytes = 24
+)
+
+// NewToken returns a random API token: its public ID, the text that its holder presents, and the
+// hash of that text, which is all that the cluster stores.
+func NewToken() (id, secret string, hash [32]byte) {
+	var random [idBytes + secretBytes]byte
+	_, _ = rand.Read(random[:]) // never fails (crypto/rand)
+	id = hex.EncodeToString(random[:idBytes])
+	secret = tokenPrefix + id + "_" + hex.EncodeToString(random[idBytes:])
+	return id, secret, sha256.Sum256([]byte(secret))
+}
+
+// ParseToken returns the ID and hash of an API token, and false if secret is not well formed.
+func ParseToken(secret string) (id string, hash [32]byte, ok bool) {
+	rest, ok := strings.CutPrefix(secret, tokenPrefix)
+	id, random, _ := strings.Cut(rest, "_")
+	if !ok || !isHex(id, idBytes) || !isHex(random, secretBytes) {
+		return "", hash, false
+	}
+	return id, sha256.Sum256([]byte(secret)), true
+}
+
+func isHex(text string, bytes int) bool {
+	return len(text) == 2*bytes && strings.Trim(text, "0123456789abcdef") == ""
+}

@@ -1,0 +1,127 @@
+package route
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Values of Route.Scope besides the scopes of tokens.
+const (
+	// AnyCredential admits every caller who may use the listener, whatever their scopes.
+	AnyCredential api.Scope = "any"
+	// Public admits everyone. The listener must also exempt the route from authentication.
+	Public api.Scope = "public"
+)
+
+// Reach says which namespaces the namespace parameter of a route can select.
+type Reach uint8
+
+// The values of Reach.
+const (
+	NoNamespace  Reach = iota // the route has no such parameter, or interprets it itself
+	OneNamespace              // one namespace that exists
+	AnyNamespace              // also api.AllNamespaces; for reads only
+)
+
+// NamespaceParam is the query parameter with which an administrator acts in a namespace.
+const NamespaceParam = "namespace"
+
+// Param describes the namespace parameter.
+func (r Reach) Param() Param {
+	text := "the namespace to act in, for administrators; default: that of the token, or `default`"
+	if r == AnyNamespace {
+		text += "; `*` selects the pins of all namespaces"
+	}
+	return Param{Name: NamespaceParam, Kind: Text, Description: text}
+}
+
+// Permit returns an error unless caller has scope. An empty or unknown scope admits nobody.
+func Permit(caller api.Caller, scope api.Scope) *api.Error {
+	switch {
+	case scope == Public || scope == AnyCredential:
+		return nil
+	case api.NewScopes(scope) == 0:
+		return api.Errorf(api.CodeForbidden, "forbidden: this operation declares no scope; please report this as a bug")
+	case !caller.May(scope):
+		return api.Errorf(api.CodeForbidden, "forbidden: this request needs the scope %s, and token %s has %s; use a token with that scope",
+			scope, caller.Token, caller.Scopes)
+	}
+	return nil
+}
+
+// Admit checks that the caller of r has scope, and returns r with the caller acting in the namespace
+// that the query names. Call it before the handler of every route.
+func Admit(r *http.Request, scope api.Scope, reach Reach) (*http.Request, *api.Error) {
+	caller := api.CallerOf(r.Context())
+	if err := Permit(caller, scope); err != nil || scope == Public {
+		return r, err
+	}
+	name, err := namedNamespace(r)
+	switch {
+	case err != nil || name == "" || name == caller.In():
+		return r, err
+	case !caller.May(api.ScopeAdmin):
+		return r, api.Errorf(api.CodeForbidden, "forbidden: token %s can act only in its own namespace, %s; omit the namespace parameter",
+			caller.Token, caller.In())
+	case reach == NoNamespace:
+		return r, nil
+	case name == api.AllNamespaces && reach != AnyNamespace:
+		return r, api.Errorf(api.CodeInvalid, "this request acts in one namespace; name it instead of *")
+	case name != api.AllNamespaces:
+		if err := checkNamespace(r.Context(), name); err != nil {
+			return r, api.AsError(err)
+		}
+	}
+	caller.Namespace = name
+	ReportCaller(r.Context(), caller)
+	return r.WithContext(api.WithCaller(r.Context(), caller)), nil
+}
+
+// namedNamespace returns the namespace parameter of r, or "".
+func namedNamespace(r *http.Request) (string, *api.Error) {
+	if r.URL.RawQuery == "" {
+		return "", nil
+	}
+	switch values := r.URL.Query()[NamespaceParam]; len(values) {
+	case 0:
+		return "", nil
+	case 1:
+		return values[0], nil
+	default:
+		return "", api.Errorf(api.CodeInvalid, "parameter namespace is given %d times; give it once", len(values))
+	}
+}
+
+func checkNamespace(ctx context.Context, name string) error {
+	if err := api.ValidateNamespace(name); err != nil {
+		return err
+	}
+	if gate, ok := ctx.Value(gateKey{}).(Gate); ok {
+		return gate.CheckNamespace(ctx, name)
+	}
+	return nil
+}
+
+// Gate is the middleware that authenticated a request.
+type Gate interface {
+	// CheckNamespace returns an error with code not_found if there is no such namespace.
+	CheckNamespace(ctx context.Context, name string) error
+	// Identified is called when the caller of the request has changed.
+	Identified(api.Caller)
+}
+
+type gateKey struct{}
+
+// WithGate returns a context that carries gate.
+func WithGate(ctx context.Context, gate Gate) context.Context {
+	return context.WithValue(ctx, gateKey{}, gate)
+}
+
+// ReportCaller corrects the caller that the access log shows for the request with context ctx.
+func ReportCaller(ctx context.Context, caller api.Caller) {
+	if gate, ok := ctx.Value(gateKey{}).(Gate); ok {
+		gate.Identified(caller)
+	}
+}

@@ -1,0 +1,6 @@
+package restapi
+
+// Uploads serves upload URLs and resumable uploads.
+type Uploads interface{}
+
+func (s *server) uploadOperations() []operation { return nil }
