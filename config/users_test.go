@@ -87,7 +87,7 @@ func TestSecretGivenTwice(t *testing.T) {
 }
 
 func TestCheckEnvironment(t *testing.T) {
-	remarks, err := CheckEnvironment([]string{"PATH=/bin", "CLUSTER_DIR=/x", "CLUSTER_HTTP_USERS_FILE=/x", "CLUSTER_TAGS=a:b",
+	remarks, err := CheckEnvironment([]string{"PATH=/bin", "CLUSTER_DIR=/x", "CLUSTER_IMPORT_TOKEN=x", "CLUSTER_HTTP_USERS_FILE=/x", "CLUSTER_TAGS=a:b",
 		"CLUSTER_SERVICE_HOST=10.0.0.1", "CLUSTER_PORT_9094_TCP_ADDR=10.0.0.1", "CLUSTER_API_SERVICE_PORT_HTTP=1", "CLUSTER_RESTAPI_SSLKEYFILE=",
 		"CLUSTER_REPLICATIONFACTORMIN=2", "CLUSTER_REPLICATION_MIM=2", "CLUSTER_WHATEVER_ELSE=1", "CLUSTER_PRIVATEKEY=x"})
 	if err != nil {
