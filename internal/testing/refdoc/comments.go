@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Comments are what the Go files of a folder say of their types, constants
-// (both by name) and fields (by Type.Field), each as one line.
+// Comments returns the doc comments in a directory's Go files, each as one line. Types and
+// constants are keyed by name, and fields by Type.Field.
 func Comments(t testing.TB, folder string) map[string]string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(folder, "*.go"))
@@ -48,14 +48,14 @@ func collect(out map[string]string, spec ast.Spec, group *ast.CommentGroup) {
 		}
 		for _, field := range fields.Fields.List {
 			for _, name := range field.Names {
-				// What stands above a field may be about several.
+				// A comment above a field may describe several fields.
 				out[spec.Name.Name+"."+name.Name] = comment(field.Comment, field.Doc)
 			}
 		}
 	}
 }
 
-// comment is the first of some that says anything.
+// comment returns the text of the first non-empty group.
 func comment(groups ...*ast.CommentGroup) string {
 	for _, group := range groups {
 		if text := strings.Join(strings.Fields(group.Text()), " "); text != "" {

@@ -1,2 +1,2 @@
-// Package refdoc keeps documents equal to the code that they tell of; it is for tests.
+// Package refdoc generates reference pages from the code, and lets tests check that they are current.
 package refdoc

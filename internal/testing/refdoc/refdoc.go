@@ -7,11 +7,10 @@ import (
 	"testing"
 )
 
-// Variable is that of the environment with which tests write the documents in
-// place of comparing them.
+// Variable names the environment variable that makes tests rewrite the pages instead of comparing them.
 const Variable = "UPDATE_REFERENCES"
 
-// File wants a file to hold a text.
+// File checks that the file at path contains exactly text.
 func File(t testing.TB, path, text string) {
 	t.Helper()
 	src, err := os.ReadFile(path)
@@ -19,14 +18,14 @@ func File(t testing.TB, path, text string) {
 		return
 	}
 	if os.Getenv(Variable) == "" {
-		t.Fatalf("%s is out of date: run %s=1 go test on this package, and read the difference (%v)", path, Variable, err)
+		t.Fatalf("%s is out of date: run this package's tests with %s=1 and review the diff (%v)", path, Variable, err)
 	}
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Table wants the one table of a page that has these columns to have these rows.
+// Table checks the rows of the table with the given columns in the page at path.
 func Table(t testing.TB, path string, columns []string, rows [][]string) {
 	t.Helper()
 	src, err := os.ReadFile(path)
@@ -44,7 +43,7 @@ func Table(t testing.TB, path string, columns []string, rows [][]string) {
 	File(t, path, before+Markdown(columns, rows)+rest)
 }
 
-// Markdown writes a table.
+// Markdown formats a table.
 func Markdown(columns []string, rows [][]string) string {
 	var out strings.Builder
 	line := func(cells []string) { out.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
