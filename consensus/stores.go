@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 // OpenStores opens the log and the term-and-vote file in dir, creating them if needed. The caller

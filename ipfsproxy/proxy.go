@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 // Pinset reads and changes the cluster's pins.

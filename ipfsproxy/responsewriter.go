@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 // responseWriter carries every RPC response, the cluster's or the node's, and ensures that a client

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 
 	"github.com/gorilla/mux"
 )

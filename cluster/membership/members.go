@@ -24,14 +24,14 @@ type Remote interface {
 // Members accepts membership requests on any peer and forwards them to the leader.
 type Members struct {
 	cfg    Config
-	deps   Deps
+	deps   *Deps // a pointer keeps Members comparable
 	seats  *Seats
 	remote Remote
 }
 
 // NewMembers returns a Members that uses seats while this peer leads.
 func NewMembers(seats *Seats, remote Remote) *Members {
-	return &Members{cfg: seats.cfg, deps: seats.deps, seats: seats, remote: remote}
+	return &Members{cfg: seats.cfg, deps: &seats.deps, seats: seats, remote: remote}
 }
 
 // CreateToken stores the hash of a join token.

@@ -26,7 +26,7 @@ var (
 	// storage lists the storage helpers, which know nothing of a peer.
 	storage = []string{
 		"internal/storage/atomicfile", "internal/storage/bloom", "internal/storage/fencefs",
-		"internal/storage/pebbledb", "internal/storage/reserve",
+		"internal/storage/pebbledb", "internal/reserve",
 	}
 	// peerParts lists everything that a peer is built from.
 	peerParts = []string{
@@ -77,8 +77,8 @@ var layers = []layer{
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/proof"), why: whyUseCase},
 
-	{pkg: "restapi", may: []string{"internal/httpx"}, why: whyHandler},
-	{pkg: "ipfsproxy", may: []string{"internal/httpx", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
+	{pkg: "restapi", may: []string{"internal/httpx", "internal/spool"}, why: whyHandler},
+	{pkg: "ipfsproxy", may: []string{"internal/httpx", "internal/spool", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", why: "programs that import it should get few dependencies"},
 	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit"}, why: whyHandler},
@@ -103,9 +103,11 @@ var layers = []layer{
 	{pkg: "internal/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
-	{pkg: "internal/storage", why: whySupport},
+	{pkg: "internal/reserve", why: whySupport},
+	{pkg: "internal/spool", why: whySupport},
+	{pkg: "internal/storage", may: storage, why: whySupport},
 	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
-	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/storage"}, why: whySupport},
+	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/reserve", "internal/storage"}, why: whySupport},
 	{pkg: "internal/testing", may: storage, why: whySupport},
 	{pkg: "internal/util", why: whySupport},
 	{pkg: "internal/version", why: whySupport},
@@ -113,7 +115,8 @@ var layers = []layer{
 	{pkg: "internal/join", why: "it runs before the peer's components exist",
 		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
 	{pkg: "internal/admin", why: "it also works on a stopped peer", may: []string{
-		"cluster", "config", "consensus", "restapi", "state", "internal/httpserver", "internal/join", "internal/storage", "internal/util"}},
+		"cluster", "config", "consensus", "restapi", "state", "internal/httpserver", "internal/join",
+		"internal/reserve", "internal/storage", "internal/util"}},
 	{pkg: "internal/reload", why: whyFeature,
 		may: []string{"config", "internal/admin", "internal/auth", "internal/httpserver", "internal/util"}},
 	{pkg: "internal/daemon", may: peerParts, why: "it wires a peer"},
