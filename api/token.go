@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Scope is a permission that a token can have. Every route and proxy command requires one.
@@ -77,6 +78,9 @@ func (s *Scopes) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
+// TokenPrefix begins the secret of every API token, which has the form hf_ID_SECRET.
+const TokenPrefix = "hf_"
+
 // Token is an API token: a replicated credential for one namespace. It is not a join token.
 type Token struct {
 	ID        string    `json:"id"` // public identifier, shown in logs and used to revoke the token
@@ -89,6 +93,46 @@ type Token struct {
 
 	// Secret is the credential. It is returned once, when the token is created, and is never stored.
 	Secret string `json:"secret,omitempty"`
+}
+
+const (
+	maxTokenID   = 64
+	maxTokenName = 255
+)
+
+// ValidateTokenID checks the form of a token's ID. Errors have code invalid. They do not quote id,
+// which may be a secret given by mistake.
+func ValidateTokenID(id string) error {
+	if strings.HasPrefix(id, TokenPrefix) {
+		return Errorf(CodeInvalid, "expected the ID of a token, not the token; in %sID_SECRET it is the part between the underscores", TokenPrefix)
+	}
+	valid := id != "" && len(id) <= maxTokenID
+	for _, c := range []byte(id) {
+		valid = valid && (c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9')
+	}
+	if !valid {
+		return Errorf(CodeInvalid, "invalid token ID; use one that 'cluster-ctl token ls' shows")
+	}
+	return nil
+}
+
+// ValidateNew checks the settings of a token that is to be created at the time now. Errors have code
+// invalid.
+func (t Token) ValidateNew(now time.Time) error {
+	switch {
+	case t.Namespace == "":
+		return Errorf(CodeInvalid, "a token needs a namespace; name one, or %s for the default namespace", DefaultNamespace)
+	case t.Scopes == 0:
+		return Errorf(CodeInvalid, "a token needs at least one scope; the scopes are %s", NewScopes(AllScopes()...))
+	case t.Scopes.ClusterWide() && t.Namespace != DefaultNamespace:
+		return Errorf(CodeInvalid, "the scopes metrics, node and admin concern the entire cluster, so only tokens of the namespace %s "+
+			"can have them", DefaultNamespace)
+	case len(t.Name) > maxTokenName || !utf8.ValidString(t.Name):
+		return Errorf(CodeInvalid, "the name of a token must be valid UTF-8 of at most %d bytes", maxTokenName)
+	case !t.ExpiresAt.IsZero() && !t.ExpiresAt.After(now):
+		return Errorf(CodeInvalid, "the token's expiry, %s, is in the past; choose a later time", t.ExpiresAt.UTC().Format(time.RFC3339))
+	}
+	return ValidateNamespace(t.Namespace)
 }
 
 // StoredToken is a Token as the cluster stores it. Secret is always empty.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -41,31 +42,12 @@ func (c *Client) Capabilities(ctx context.Context) (api.Capabilities, error) {
 // checkSupported returns unsupported if the peer would ignore a parameter of the
 // call. It sends no request if every release that has the route reads them all.
 func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
-	query := k.query
-	if len(k.optional) > 0 {
-		query = maps.Clone(query)
-		for _, name := range k.optional {
-			query.Del(name)
-		}
-	}
-	if k.method == http.MethodGet && s.config.Read != (api.ReadPoint{}) {
-		// do adds the read point to every GET, also where no pinset is read.
-		query = maps.Clone(query)
-		query.Del("consistent")
-		query.Del("wait-index")
-	}
-	if len(query) == 0 || alwaysSupported(k.method, k.path, query) {
+	query := s.requiredParams(k)
+	if !k.recent && (len(query) == 0 || alwaysSupported(k.method, k.path, query)) {
 		return nil
 	}
-	ignored := func(c api.Capabilities) []string {
-		route, ok := c.Route(k.method, k.path)
-		if !ok {
-			return nil // the peer will reject the unknown route
-		}
-		return route.Ignored(query)
-	}
 	// Never reject based on the cache, since the peer may have been upgraded.
-	if cached := t.capabilities.Load(); cached != nil && time.Since(cached.at) < capabilitiesTTL && len(ignored(cached.Capabilities)) == 0 {
+	if cached := t.capabilities.Load(); cached != nil && time.Since(cached.at) < capabilitiesTTL && shortcoming(cached.Capabilities, k, query) == "" {
 		return nil
 	}
 	current, err := s.fetchCapabilities(ctx, t)
@@ -73,12 +55,58 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 		return err
 	}
 	t.capabilities.Store(&advertised{current, time.Now()})
-	if names := ignored(current); len(names) > 0 {
-		return api.Errorf(api.CodeUnsupported, "the peer at %s runs an older version that would ignore %s, so the request was not sent; "+
-			"upgrade that peer or use another one",
-			t.base, strings.Join(names, ", "))
+	if problem := shortcoming(current, k, query); problem != "" {
+		return api.Errorf(api.CodeUnsupported, "the peer at %s runs an older version that %s, so the request was not sent; "+
+			"upgrade that peer or use another one", t.base, problem)
 	}
 	return nil
+}
+
+// requiredParams returns the parameters of a call that a peer must not ignore.
+func (s *sender) requiredParams(k call) url.Values {
+	optional := slices.Clip(k.optional)
+	if k.method == http.MethodGet && s.config.Read != (api.ReadPoint{}) {
+		// do adds the read point to every GET, also where no pinset is read.
+		optional = append(optional, "consistent", "wait-index")
+	}
+	// A peer without namespaces acts in the default one. Probes must work without the credentials that
+	// GET /capabilities needs.
+	if name := k.query.Get(namespaceParam); name == api.DefaultNamespace ||
+		name != "" && slices.Contains([]string{"/health", "/health/ready", "/capabilities"}, k.path) {
+		optional = append(optional, namespaceParam)
+	}
+	if len(optional) == 0 {
+		return k.query
+	}
+	query := maps.Clone(k.query)
+	for _, name := range optional {
+		query.Del(name)
+	}
+	return query
+}
+
+// shortcoming describes why a peer cannot serve a call with the required parameters, or returns "".
+func shortcoming(c api.Capabilities, k call, required url.Values) string {
+	route, ok := c.Route(k.method, k.path)
+	switch {
+	case !ok && k.recent:
+		return "lacks " + k.method + " " + k.path
+	case !ok:
+		return "" // the peer will reject the unknown route
+	}
+	ignored := route.Ignored(required)
+	// Routes that concern the entire cluster do not list the namespace, even if the peer has namespaces.
+	if at := slices.Index(ignored, namespaceParam); at >= 0 && hasNamespaces(c) {
+		ignored = slices.Delete(ignored, at, at+1)
+	}
+	if len(ignored) == 0 {
+		return ""
+	}
+	return "would ignore " + strings.Join(ignored, ", ")
+}
+
+func hasNamespaces(c api.Capabilities) bool {
+	return slices.ContainsFunc(c.Routes, func(r api.RouteCapability) bool { return slices.Contains(r.Parameters, namespaceParam) })
 }
 
 // fetchCapabilities queries one peer, bypassing the cache.

@@ -27,6 +27,10 @@ type Config struct {
 	// takes precedence.
 	User, Password string
 	Token          string
+	// Namespace is the namespace that requests act in. Only administrators need it, since a token acts
+	// in its own. api.AllNamespaces allows reading the pins of all. Peers that would ignore it are not
+	// sent the request.
+	Namespace string
 	// HTTPS enables TLS for addresses that specify neither http nor https.
 	HTTPS bool
 	// TLS configures https connections. If it is nil, the system's root CAs are used.
@@ -63,6 +67,11 @@ func New(config Config) (*Client, error) {
 	if len(config.Secret) != 0 && len(config.Secret) != 32 {
 		return nil, api.Errorf(api.CodeInvalid, "the libp2p secret must be 32 bytes, not %d", len(config.Secret))
 	}
+	if config.Namespace != "" && config.Namespace != api.AllNamespaces {
+		if err := api.ValidateNamespace(config.Namespace); err != nil {
+			return nil, err
+		}
+	}
 	for _, addr := range config.Addrs {
 		at, err := parseAddr(strings.TrimSpace(addr), config.HTTPS)
 		if err != nil {
@@ -92,8 +101,21 @@ func directClient(config Config, dial dialer) *http.Client {
 
 // Reading returns a client for the same peers whose reads use the consistency level at.
 func (c *Client) Reading(at api.ReadPoint) *Client {
-	s := &sender{config: c.config, targets: c.targets, retry: c.retry}
-	s.config.Read = at
+	config := c.config
+	config.Read = at
+	return c.derive(config)
+}
+
+// In returns a client for the same peers that acts in another namespace. See Config.Namespace.
+func (c *Client) In(namespace string) *Client {
+	config := c.config
+	config.Namespace = namespace
+	return c.derive(config)
+}
+
+// derive returns a client that shares the connections of c.
+func (c *Client) derive(config Config) *Client {
+	s := &sender{config: config, targets: c.targets, retry: c.retry}
 	s.last.Store(c.last.Load())
 	return newClient(s)
 }

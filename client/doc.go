@@ -9,6 +9,8 @@
 //   - [Client.AddPaths] and [Client.Add] upload content and pin it.
 //   - [Client.Status] and [Client.WaitFor] report the status of a pin on each peer.
 //   - The embedded [Members] manages peers and GC, and [Copies] manages replicas.
+//   - [Client.CreateNamespace], [Client.CreateToken], [Client.UsageReport] and [Client.Audit] serve
+//     many tenants from one cluster. [Client.In] acts in a tenant's namespace.
 //   - Listings are iterators. An error is always their last element.
 //
 // Errors keep the code that the peer gave them; see [api.CodeOf]. A program that embeds a peer

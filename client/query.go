@@ -49,6 +49,7 @@ func filterQuery(f api.PinFilter, typesName string) url.Values {
 	if f.Peer != "" {
 		q.Set("peer", f.Peer.String())
 	}
+	setText(q, namespaceParam, f.Namespace)
 	setText(q, "name", f.Name)
 	setText(q, "name-prefix", f.NamePrefix)
 	for key, value := range f.Meta {
@@ -116,6 +117,18 @@ func withReadPoint(q url.Values, at api.ReadPoint) url.Values {
 		q.Set("wait-index", strconv.FormatUint(at.Index, 10))
 	}
 	return q
+}
+
+const namespaceParam = "namespace"
+
+// withNamespace returns q with the namespace parameter, unless it has one, without modifying q.
+func withNamespace(q url.Values, namespace string) url.Values {
+	if namespace == "" || q.Has(namespaceParam) {
+		return q
+	}
+	out := url.Values{namespaceParam: {namespace}}
+	maps.Copy(out, q)
+	return out
 }
 
 func listQuery(filter api.PinFilter) url.Values {

@@ -32,9 +32,13 @@ type call struct {
 	// optional names parameters that an older peer may ignore without harm.
 	optional []string
 	// removes marks a request whose retry returns not_found if the first attempt succeeded. All
-	// requests except uploads can be retried: they are reads, are naturally idempotent, or carry an
-	// Idempotency-Key.
-	removes     bool
+	// requests except uploads and those with once can be retried: they are reads, are naturally
+	// idempotent, or carry an Idempotency-Key.
+	removes bool
+	// once marks a request that must not be repeated if a peer may have executed it.
+	once bool
+	// recent marks a route that older peers lack, and whose not_found must not be confused with theirs.
+	recent      bool
 	upload      *upload // nil if there is no body
 	contentType string
 }
@@ -90,7 +94,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 		k.query = withReadPoint(k.query, s.config.Read)
 	}
 	key := ""
-	if k.method != http.MethodGet && !k.removes {
+	if k.method != http.MethodGet && !k.removes && !k.once {
 		key = rand.Text() // net/http silently retries requests that have a key
 	}
 	uncertain := false // a peer may have executed the request without responding
@@ -104,7 +108,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 		if uncertain && k.removes && api.CodeOf(err) == api.CodeNotFound {
 			return &http.Response{Body: http.NoBody}, nil
 		}
-		if k.bodyConsumed() || attempt >= s.retry.attempts || time.Since(began) >= s.retry.maxElapsed ||
+		if k.bodyConsumed() || k.once && uncertain || attempt >= s.retry.attempts || time.Since(began) >= s.retry.maxElapsed ||
 			!(errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome)) {
 			return nil, err
 		}
@@ -130,7 +134,7 @@ func (s *sender) tryAll(ctx context.Context, k call, key string, uncertain *bool
 		if errors.As(err, &apiErr) {
 			responseErr = apiErr
 			*uncertain = *uncertain || apiErr.Code == api.CodeUnknownOutcome
-			if !isRetryable(apiErr.Code) || k.bodyConsumed() {
+			if !isRetryable(apiErr.Code) || k.bodyConsumed() || k.once && *uncertain {
 				s.last.Store(int32(at))
 				return nil, responseErr
 			}
@@ -138,7 +142,7 @@ func (s *sender) tryAll(ctx context.Context, k call, key string, uncertain *bool
 		}
 		transportErr = api.Errorf(api.CodeUnavailable, "%s %s%s: %w", k.method, s.targets[at].base, k.path, explainTransportError(err))
 		*uncertain = *uncertain || sent
-		if ctx.Err() != nil || k.bodyConsumed() {
+		if ctx.Err() != nil || k.bodyConsumed() || k.once && *uncertain {
 			break
 		}
 	}
@@ -192,6 +196,7 @@ func (s *sender) tryTwice(ctx context.Context, t target, k call, key string) (re
 // try sends a call to one peer. An *api.Error is the peer's response; any other error means that
 // there was none. sent reports whether the peer may have received the request.
 func (s *sender) try(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
+	k.query = withNamespace(k.query, s.config.Namespace)
 	if err := s.checkSupported(ctx, t, k); err != nil {
 		return nil, false, err
 	}

@@ -15,7 +15,8 @@ import (
 const unreachableGrace = 15 * time.Second
 
 // WaitFor polls the status of a CID until it is target on limit peers, and returns the last status.
-// It polls immediately and then every interval, or every second if interval is 0.
+// It polls immediately and then every interval, or every second if interval is 0 or the peer limits
+// the request rate.
 //
 // Peers with status remote do not count. A limit of 0, or above the number of other peers, means
 // all of them. WaitFor fails when too few peers can still reach the target. It gives up on a peer
@@ -33,6 +34,12 @@ func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStat
 		status, err := c.Status(ctx, id, false)
 		if ctx.Err() != nil {
 			return last, waitEnded(ctx, id, target, last)
+		}
+		if api.CodeOf(err) == api.CodeRateLimited { // polling can exceed the rate of a namespace
+			if !backoff.Sleep(ctx, max(interval, time.Second)) {
+				return last, waitEnded(ctx, id, target, last)
+			}
+			continue
 		}
 		if err != nil {
 			return last, err

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"iter"
+	"time"
+)
+
+// WriteUsageCSV writes the columns namespace, day and byte_hours, with a row for each day of each
+// report. It stops at the first error. It accepts only valid names and dates, so no cell needs quotes
+// and a spreadsheet cannot take one for a formula.
+func WriteUsageCSV(w io.Writer, reports iter.Seq2[UsageReport, error]) error {
+	out := bufio.NewWriter(w)
+	fmt.Fprintln(out, "namespace,day,byte_hours")
+	for report, err := range reports {
+		if err != nil {
+			return err
+		}
+		if ValidateNamespace(report.Namespace) != nil {
+			return Errorf(CodeInternal, "a usage report has the invalid namespace %s", quoteShort(report.Namespace))
+		}
+		for _, day := range report.Days {
+			if _, err := time.Parse(time.DateOnly, day.Day); err != nil {
+				return Errorf(CodeInternal, "the usage report of %s has the invalid date %s", report.Namespace, quoteShort(day.Day))
+			}
+			fmt.Fprintf(out, "%s,%s,%d\n", report.Namespace, day.Day, day.ByteHours)
+		}
+	}
+	return out.Flush() // also reports the errors of earlier writes
+}
