@@ -48,8 +48,13 @@ type Deps struct {
 	Lease func(ctx context.Context) (release func(), err error)
 	// Block reads a block that the cluster already has, or fails with api.CodeNotFound. If nil, no
 	// block is found.
-	Block  func(ctx context.Context, c cid.Cid) ([]byte, error)
-	Logger *slog.Logger // may be nil
+	Block func(ctx context.Context, c cid.Cid) ([]byte, error)
+	// Namespace returns the quota and usage of a namespace. It is called for every block. If nil, adds
+	// are not checked against quotas.
+	Namespace func(name string) (api.Namespace, bool)
+	// Reserved returns the bytes of the caller's quota that are set aside for other uploads. It may be nil.
+	Reserved func(ctx context.Context) uint64
+	Logger   *slog.Logger // may be nil
 }
 
 // Config sets the limits of an add. A zero field takes its default.
@@ -106,11 +111,15 @@ func New(deps Deps, config Config) *Adder {
 // or after Add returns; its error aborts the add.
 //
 // If Add fails, nothing is pinned unless the error says so. The error codes are invalid
-// (parameters, upload or CAR), too_large, no_space, unavailable, not_enough_peers, those of
-// Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
+// (parameters, upload or CAR), too_large, over_quota, no_space, unavailable, not_enough_peers, those
+// of Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
 func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	plan, err := newPlan(params)
 	if err != nil {
+		return err
+	}
+	quota := a.quotaOf(ctx, params)
+	if err := quota.check(ctx, 0, 1); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -130,6 +139,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		}
 	}
 	s := a.newSink(plan, memory)
+	s.meter = newMeter(quota, memory)
 	defer func() {
 		cancel()
 		s.close()
@@ -137,6 +147,9 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	out := &outputs{emit: emit, memory: memory}
 	if err := a.importUpload(ctx, upload, plan, s, out); err != nil {
 		return uploadError(ctx, err)
+	}
+	if err := s.meter.measure(ctx, out.roots); err != nil {
+		return err
 	}
 	holders, err := s.finish(ctx)
 	if err != nil {
@@ -150,6 +163,24 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		return err
 	}
 	return out.release()
+}
+
+// Check returns the error with which an add of about size bytes would be refused for its parameters
+// or its quota. It writes nothing, and ignores conditions that may pass, such as peers being down.
+func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) error {
+	plan, err := newPlan(params)
+	if err != nil || params.OnlyHash {
+		return err
+	}
+	if err := a.quotaOf(ctx, params).check(ctx, size, 1); err != nil {
+		return err
+	}
+	_, err = a.deps.Cluster.Allocate(ctx, plan.options())
+	switch api.CodeOf(err) {
+	case api.CodeInvalid, api.CodeForbidden, api.CodeOverQuota:
+		return err
+	}
+	return nil
 }
 
 // importUpload converts the upload into blocks and collects the outputs of its roots in out.
@@ -211,7 +242,8 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written, Keep: true}
+			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written,
+				Size: s.meter.size(root.Cid.Cid), Keep: true}
 			if plan.params.RequestID != "" {
 				// Each root needs its own request ID.
 				request.RequestID = plan.params.RequestID + "/" + root.Cid.String()

@@ -16,6 +16,8 @@ const (
 	bytesPerRoot    = 512 // a root with its output and its pin
 	bytesPerOutput  = 192 // an output held back behind a root
 	bytesPerSent    = 96  // a recently sent CID
+	bytesPerMetered = 112 // a block that is charged to a namespace
+	bytesPerLink    = 4   // a link of such a block
 
 	// decodeFactor is the memory of a decoded node as a multiple of its block size.
 	decodeFactor = 64

@@ -30,7 +30,7 @@ func newLinkChecker(memory *reservation) *linkChecker {
 // addBlock records a verified block and its links, and returns the cumulative size that the block declares.
 func (s *linkChecker) addBlock(c cid.Cid, data []byte) (uint64, error) {
 	key := keyOf(c)
-	links, size, err := s.decode(c, data)
+	links, size, err := decodeBlock(s.memory, c, data)
 	if err != nil {
 		return 0, err
 	}
@@ -57,16 +57,16 @@ func (s *linkChecker) addLinks(links []cid.Cid) error {
 	return nil
 }
 
-// decode calls dag.Decode within the memory budget. A block with many small fields is much larger
+// decodeBlock calls dag.Decode within the memory budget. A block with many small fields is much larger
 // once decoded.
-func (s *linkChecker) decode(c cid.Cid, data []byte) ([]cid.Cid, uint64, error) {
+func decodeBlock(memory *reservation, c cid.Cid, data []byte) ([]cid.Cid, uint64, error) {
 	if c.Type() == cid.Raw {
 		return dag.Decode(c, data)
 	}
-	if err := s.memory.acquire(len(data) * decodeFactor); err != nil {
+	if err := memory.acquire(len(data) * decodeFactor); err != nil {
 		return nil, 0, err
 	}
-	defer s.memory.release(len(data) * decodeFactor)
+	defer memory.release(len(data) * decodeFactor)
 	return dag.Decode(c, data)
 }
 
@@ -86,7 +86,7 @@ func (s *linkChecker) addLink(c cid.Cid) error {
 			return api.Errorf(api.CodeInvalid, "CAR links to an identity CID with %d bytes of inline data; the limit is %d",
 				len(decoded.Digest), maxIdentity)
 		}
-		links, _, err := s.decode(c, decoded.Digest)
+		links, _, err := decodeBlock(s.memory, c, decoded.Digest)
 		if err != nil {
 			return err
 		}

@@ -37,6 +37,7 @@ type sink struct {
 	bytes    int    // size of batch
 	written  uint64 // total size of all batches
 	memory   *reservation
+	meter    *meter // nil if the add is not charged to a namespace
 	recent   map[string]struct{}
 	older    map[string]struct{}
 }
@@ -61,6 +62,9 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	}
 	if s.plan.params.OnlyHash {
 		return ctx.Err()
+	}
+	if err := s.meter.add(ctx, c, data); err != nil {
+		return err
 	}
 	if err := s.place(ctx); err != nil {
 		return err

@@ -1,6 +1,175 @@
 package restapi
 
-// Uploads serves upload URLs and resumable uploads.
-type Uploads interface{}
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
 
-func (s *server) uploadOperations() []operation { return nil }
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+)
+
+// Uploads implements upload URLs and resumable uploads.
+type Uploads interface {
+	// CreateURL issues an upload URL for the caller's namespace. It leaves the field URL empty.
+	CreateURL(ctx context.Context, grant api.UploadGrant, expiry time.Duration) (api.UploadURL, error)
+	// AddByURL uses up the upload URL with this secret, adds the body of r, and returns the root.
+	AddByURL(r *http.Request, secret, filename string) (api.AddedOutput, error)
+	// ServeResumable serves a request of the tus protocol. id is empty for the collection. If it
+	// returns an error, it has set only headers.
+	ServeResumable(w http.ResponseWriter, r *http.Request, id string) error
+}
+
+// Lifetimes of an upload URL.
+const (
+	defaultURLExpiry = 15 * time.Minute
+	maxURLExpiry     = 7 * 24 * time.Hour
+)
+
+// dagParams are the parameters of an add that do not concern its response or its client.
+var dagParams = slices.DeleteFunc(slices.Clone(addParams), func(p route.Param) bool {
+	return slices.Contains([]string{"progress", "stream-channels", "recursive", "hidden", "shard", "nocopy"}, p.Name)
+})
+
+var filenameParam = route.Param{Name: "filename", Kind: route.Text, Description: "name of the file; default: its CID"}
+
+// uploadAPI holds the handlers of the upload routes.
+type uploadAPI struct {
+	*responder
+	uploads Uploads
+}
+
+// uploadOperations returns the upload routes, or none if uploads is nil.
+func (s *server) uploadOperations(uploads Uploads) []operation {
+	if uploads == nil {
+		return nil
+	}
+	u := uploadAPI{s.responder, uploads}
+	addErrors := withCodes(allocateErrors, api.CodeOverQuota, api.CodeNoSpace, api.CodeTooLarge)
+	return []operation{
+		op("POST", "/upload-urls", u.createURL, route.Route{
+			Summary: "Creates a URL that adds content once, with the options given here and without other credentials. " +
+				"`max-size` limits the bytes of file content. See [uploads](../guides/uploads.md).",
+			Params: append([]route.Param{{Name: "expiry", Kind: route.Duration,
+				Description: "time within which the upload must begin, at most `7d`; default: `15m`"}}, dagParams...),
+			Sets: []route.Set{pinParams}, Responses: []any{api.UploadURL{}},
+			Errors: withCodes(writeErrors, api.CodeOverQuota, api.CodeUnsupported), Example: "max-size=10MiB&name=avatar"}),
+		op("POST", api.UploadURLPrefix+"{secret}", u.addByURL, route.Route{
+			Summary: "Uses an upload URL, from any origin, and returns the root that was added. " +
+				"A body of any other media type is the content of one file.",
+			Params: []route.Param{filenameParam},
+			Body: &route.Body{Media: "multipart/form-data", Description: "one file, or several if the URL has `wrap-with-directory`",
+				Example: "-F file=@hello.txt"},
+			Responses: []any{api.AddedOutput{}}, Errors: addErrors}),
+		op("OPTIONS", api.UploadURLPrefix+"{secret}", noParams(serveUploadPreflight), route.Route{
+			Summary: "Responds to a browser's CORS preflight request for an upload URL."}),
+		op("OPTIONS", "/uploads", u.resumable, route.Route{
+			Summary: "Lists the supported version and extensions of the [tus protocol](https://tus.io/protocols/resumable-upload) in headers."}),
+		op("POST", "/uploads", u.createResumable, route.Route{
+			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. " +
+				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
+			Params: append([]route.Param{filenameParam}, dagParams...), Sets: []route.Set{pinParams},
+			Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
+		op("HEAD", "/uploads/{id}", u.resumable, route.Route{
+			Summary: "Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.",
+			Errors:  []api.Code{api.CodeNotFound}}),
+		op("PATCH", "/uploads/{id}", u.resumable, route.Route{
+			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
+				"when the file is added; if the add fails, send that byte again.",
+			Errors: withCodes(addErrors, api.CodeNotFound)}),
+		op("DELETE", "/uploads/{id}", u.resumable, route.Route{
+			Summary: "Discards a resumable upload. If it was added, its pin stays.", Errors: []api.Code{api.CodeNotFound}}),
+	}
+}
+
+// ParseAddQuery parses the query string of POST /add, ignoring unknown parameters. Uploads that are
+// added after they were requested store their options in that form.
+func ParseAddQuery(text string) (api.AddParams, error) {
+	values, err := url.ParseQuery(text)
+	if err != nil {
+		return api.AddParams{}, api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
+	}
+	q := &query{values: values, known: newParamSet(addParams)}
+	maps.Copy(q.known, newParamSet(pinParams.Params))
+	params := q.addParams(time.Now())
+	return params, q.err
+}
+
+func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
+	expiry := cmp.Or(q.duration("expiry"), defaultURLExpiry)
+	if expiry > maxURLExpiry {
+		q.reject("expiry", "a duration of at most 7 days")
+	}
+	grant := api.UploadGrant{MaxBytes: q.pinOptions(time.Now()).MaxSize}
+	if q.err != nil {
+		u.fail(w, r, q.err)
+		return
+	}
+	for _, name := range []string{"expiry", "max-size", "namespace"} {
+		q.values.Del(name)
+	}
+	grant.Query = q.values.Encode()
+	created, err := u.uploads.CreateURL(r.Context(), grant, expiry)
+	created.URL = baseURL(r) + created.Path
+	w.Header().Set("Cache-Control", "no-store")
+	u.respond(w, r, created, err)
+}
+
+// baseURL returns the scheme and host to which the client sent r. The headers of a reverse proxy are
+// safe to believe, because the result goes only to that client.
+func baseURL(r *http.Request) string {
+	first := func(header string) string {
+		value, _, _ := strings.Cut(r.Header.Get(header), ",")
+		return strings.TrimSpace(value)
+	}
+	scheme := "http"
+	if r.TLS != nil || first("X-Forwarded-Proto") == "https" {
+		scheme = "https"
+	}
+	return scheme + "://" + cmp.Or(first("X-Forwarded-Host"), r.Host)
+}
+
+func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Access-Control-Expose-Headers", "Retry-After, "+headerRequestID)
+	filename := q.text("filename")
+	if q.values.Del("filename"); q.err == nil && len(q.values) > 0 {
+		q.err = api.Errorf(api.CodeInvalid, "an upload URL takes no parameter except filename; its options were fixed when it was created")
+	}
+	if q.err != nil {
+		u.fail(w, r, q.err)
+		return
+	}
+	root, err := u.uploads.AddByURL(r, pathVar(r, "secret"), filename)
+	u.respond(w, r, root, err)
+}
+
+// serveUploadPreflight allows every origin. That is safe because an upload URL ignores cookies and
+// all other credentials.
+func serveUploadPreflight(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Access-Control-Allow-Origin", "*")
+	h.Set("Access-Control-Allow-Methods", http.MethodPost)
+	h.Set("Access-Control-Allow-Headers", "*")
+	h.Set("Access-Control-Max-Age", "600")
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func (u uploadAPI) createResumable(w http.ResponseWriter, r *http.Request, q *query) {
+	if q.err != nil { // a misspelled parameter
+		u.fail(w, r, q.err)
+		return
+	}
+	u.resumable(w, r, q)
+}
+
+func (u uploadAPI) resumable(w http.ResponseWriter, r *http.Request, _ *query) {
+	if err := u.uploads.ServeResumable(w, r, pathVar(r, "id")); err != nil {
+		u.fail(w, r, err)
+	}
+}

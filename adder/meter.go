@@ -1,0 +1,151 @@
+package adder
+
+import (
+	"context"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+)
+
+// meter measures an add for its namespace. It stops the upload when the distinct blocks exceed the
+// quota, and remembers their links, so that each root gets the size that a holder's dag.Walk would
+// report. A nil meter does nothing.
+type meter struct {
+	quota  *quota
+	memory *reservation
+
+	index map[blockKey]uint32 // into nodes
+	nodes []meteredNode
+	bytes uint64             // of the distinct blocks received
+	sizes map[cid.Cid]uint64 // by root; set by measure
+}
+
+// meteredNode is a block that was received or linked to.
+type meteredNode struct {
+	links    []uint32
+	size     uint32
+	walk     uint32 // number of the last walk that counted the block
+	raw      bool
+	received bool
+}
+
+// newMeter returns nil if quota is nil.
+func newMeter(quota *quota, memory *reservation) *meter {
+	if quota == nil {
+		return nil
+	}
+	return &meter{quota: quota, memory: memory, index: make(map[blockKey]uint32), sizes: make(map[cid.Cid]uint64)}
+}
+
+// add records a block. It fails with api.CodeOverQuota if the block does not fit.
+func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
+	if m == nil {
+		return nil
+	}
+	at, err := m.node(c)
+	if err != nil || m.nodes[at].received {
+		return err
+	}
+	m.bytes += uint64(len(data))
+	if err := m.quota.check(ctx, m.bytes, 1); err != nil {
+		return err
+	}
+	return m.receive(at, c, data)
+}
+
+// node returns the index of c, and adds it if it is new. An identity CID brings its own block.
+func (m *meter) node(c cid.Cid) (uint32, error) {
+	key := keyOf(c)
+	if at, ok := m.index[key]; ok {
+		return at, nil
+	}
+	if err := m.memory.acquire(bytesPerMetered); err != nil {
+		return 0, err
+	}
+	at := uint32(len(m.nodes))
+	m.index[key], m.nodes = at, append(m.nodes, meteredNode{raw: c.Type() == cid.Raw})
+	if block, ok := dag.Identity(c); ok {
+		return at, m.receive(at, c, block.RawData())
+	}
+	return at, nil
+}
+
+// receive records the size and links of a block.
+func (m *meter) receive(at uint32, c cid.Cid, data []byte) error {
+	m.nodes[at].size, m.nodes[at].received = uint32(len(data)), true
+	if c.Type() == cid.DagProtobuf && dag.IsDataOnly(data, len(data)) {
+		return nil
+	}
+	links, _, err := decodeBlock(m.memory, c, data)
+	if err != nil {
+		return err
+	}
+	if err := m.memory.acquire(len(links) * bytesPerLink); err != nil {
+		return err
+	}
+	children := make([]uint32, 0, len(links))
+	for i, link := range links {
+		if i > 0 && link == links[i-1] { // a run of identical blocks counts once
+			continue
+		}
+		child, err := m.node(link)
+		if err != nil {
+			return err
+		}
+		children = append(children, child)
+	}
+	m.nodes[at].links = children
+	return nil
+}
+
+// measure computes the size of each root. It fails with api.CodeOverQuota unless all of them fit
+// together, so that none is pinned.
+func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
+	if m == nil {
+		return nil
+	}
+	var total uint64
+	for _, root := range roots {
+		if _, measured := m.sizes[root.Cid.Cid]; measured {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return uploadError(ctx, err)
+		}
+		at, err := m.node(root.Cid.Cid)
+		if err != nil {
+			return err
+		}
+		size := m.walk(at, uint32(len(m.sizes)+1))
+		m.sizes[root.Cid.Cid], total = size, total+size
+		if err := m.quota.check(ctx, total, len(m.sizes)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// walk returns the size of the DAG below root. As in dag.Walk, a raw block counts once for each link
+// to it, and any other block once. Each walk needs a new number above 0.
+func (m *meter) walk(root, number uint32) (size uint64) {
+	for stack := []uint32{root}; len(stack) > 0; {
+		node := &m.nodes[stack[len(stack)-1]]
+		stack = stack[:len(stack)-1]
+		if node.raw || node.walk != number {
+			node.walk = number
+			size += uint64(node.size)
+			stack = append(stack, node.links...)
+		}
+	}
+	return size
+}
+
+// size returns the measured size of a root, or 0 if it was not measured.
+func (m *meter) size(root cid.Cid) uint64 {
+	if m == nil {
+		return 0
+	}
+	return m.sizes[root]
+}

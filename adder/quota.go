@@ -1,0 +1,86 @@
+package adder
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// quota checks an add against this peer's replica of its namespace, so that an upload that cannot
+// be pinned stops early. The state machine has the final say when the pin is applied. A nil quota
+// allows everything.
+type quota struct {
+	deps      Deps
+	namespace string
+	pins      bool // the add pins its roots
+}
+
+// consistentReader is a Cluster that can wait until the local pinset is current.
+type consistentReader interface {
+	ReadAt(context.Context, api.ReadPoint) (uint64, error)
+}
+
+// quotaOf returns the quota of the caller, or nil if the add is not charged to a namespace.
+func (a *Adder) quotaOf(ctx context.Context, params api.AddParams) *quota {
+	namespace := api.CallerOf(ctx).In()
+	if a.deps.Namespace == nil || namespace == api.DefaultNamespace || params.OnlyHash {
+		return nil
+	}
+	return &quota{deps: a.deps, namespace: namespace, pins: !params.NoPin}
+}
+
+// check fails with api.CodeOverQuota unless the namespace can take that many more bytes and roots.
+func (q *quota) check(ctx context.Context, bytes uint64, roots int) error {
+	if q == nil {
+		return nil
+	}
+	err := q.checkReplica(ctx, bytes, roots)
+	reader, ok := q.deps.Cluster.(consistentReader)
+	if err == nil || !ok {
+		return err
+	}
+	// The replica may lack the unpin or the new quota that made space for this add.
+	if _, err := reader.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+		return api.Errorf(api.CodeOf(err), "read the quota of namespace %s: %w", q.namespace, err)
+	}
+	return q.checkReplica(ctx, bytes, roots)
+}
+
+func (q *quota) checkReplica(ctx context.Context, bytes uint64, roots int) error {
+	n, ok := q.deps.Namespace(q.namespace)
+	if !ok {
+		return api.Errorf(api.CodeNotFound, "namespace %s does not exist; create it with 'cluster-ctl namespace create'", q.namespace)
+	}
+	if q.pins && n.Quota.MaxPins > 0 && n.Usage.Pins+uint64(roots) > n.Quota.MaxPins {
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the upload needs %d more; "+
+			"nothing was pinned: unpin something, or have max-pins raised", n.Name, n.Usage.Pins, n.Quota.MaxPins, roots)
+	}
+	left, limited := n.BytesLeft()
+	if !limited {
+		return nil
+	}
+	var reserved uint64
+	if q.deps.Reserved != nil {
+		reserved = q.deps.Reserved(ctx)
+	}
+	if left -= min(left, reserved); bytes <= left {
+		return nil
+	}
+	used := fmt.Sprintf("%s of %s are used", formatBytes(n.Usage.Bytes), formatBytes(n.Quota.MaxBytes))
+	if reserved > 0 {
+		used += fmt.Sprintf(", and unfinished resumable uploads reserve %s", formatBytes(reserved))
+	}
+	return api.Errorf(api.CodeOverQuota, "the upload needs at least %s, but namespace %s has %s left: %s; "+
+		"nothing was pinned: unpin something, or have max-bytes raised", formatBytes(bytes), n.Name, formatBytes(left), used)
+}
+
+// formatBytes gives the exact figure too, since the sizes in a quota error are often close.
+func formatBytes(n uint64) string {
+	if n < 1024 {
+		return fmt.Sprintf("%d bytes", n)
+	}
+	return fmt.Sprintf("%s (%d bytes)", humanize.IBytes(n), n)
+}
