@@ -25,6 +25,10 @@ type Uploads interface {
 	ServeResumable(w http.ResponseWriter, r *http.Request, id string) error
 }
 
+// IsUploadURL reports whether r is for an upload URL. Such a request needs no credentials and may
+// come from any origin, because its handler checks the secret in the path.
+func IsUploadURL(r *http.Request) bool { return api.IsUploadURL(r.URL.Path) }
+
 // Lifetimes of an upload URL.
 const (
 	defaultURLExpiry = 15 * time.Minute
@@ -44,15 +48,16 @@ type uploadAPI struct {
 	uploads Uploads
 }
 
-// uploadOperations returns the upload routes, or none if uploads is nil.
-func (s *server) uploadOperations(uploads Uploads) []operation {
-	if uploads == nil {
+// uploadOperations returns the upload routes, or none without Config.Uploads.
+func (s *server) uploadOperations() []operation {
+	if s.config.Uploads == nil {
 		return nil
 	}
-	u := uploadAPI{s.responder, uploads}
+	u := uploadAPI{s.responder, s.config.Uploads}
 	addErrors := withCodes(allocateErrors, api.CodeOverQuota, api.CodeNoSpace, api.CodeTooLarge)
 	return []operation{
 		op("POST", "/upload-urls", u.createURL, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Creates a URL that adds content once, with the options given here and without other credentials. " +
 				"`max-size` limits the bytes of file content. See [uploads](../guides/uploads.md).",
 			Params: append([]route.Param{{Name: "expiry", Kind: route.Duration,
@@ -60,29 +65,33 @@ func (s *server) uploadOperations(uploads Uploads) []operation {
 			Sets: []route.Set{pinParams}, Responses: []any{api.UploadURL{}},
 			Errors: withCodes(writeErrors, api.CodeOverQuota, api.CodeUnsupported), Example: "max-size=10MiB&name=avatar"}),
 		op("POST", api.UploadURLPrefix+"{secret}", u.addByURL, route.Route{
+			Scope: route.Public, Audited: true,
 			Summary: "Uses an upload URL, from any origin, and returns the root that was added. " +
 				"A body of any other media type is the content of one file.",
 			Params: []route.Param{filenameParam},
 			Body: &route.Body{Media: "multipart/form-data", Description: "one file, or several if the URL has `wrap-with-directory`",
 				Example: "-F file=@hello.txt"},
 			Responses: []any{api.AddedOutput{}}, Errors: addErrors}),
-		op("OPTIONS", api.UploadURLPrefix+"{secret}", noParams(serveUploadPreflight), route.Route{
-			Summary: "Responds to a browser's CORS preflight request for an upload URL."}),
 		op("OPTIONS", "/uploads", u.resumable, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Lists the supported version and extensions of the [tus protocol](https://tus.io/protocols/resumable-upload) in headers."}),
 		op("POST", "/uploads", u.createResumable, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. " +
 				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
 			Params: append([]route.Param{filenameParam}, dagParams...), Sets: []route.Set{pinParams},
 			Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
 		op("HEAD", "/uploads/{id}", u.resumable, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.",
 			Errors:  []api.Code{api.CodeNotFound}}),
 		op("PATCH", "/uploads/{id}", u.resumable, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
 				"when the file is added; if the add fails, send that byte again.",
 			Errors: withCodes(addErrors, api.CodeNotFound)}),
 		op("DELETE", "/uploads/{id}", u.resumable, route.Route{
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Discards a resumable upload. If it was added, its pin stays.", Errors: []api.Code{api.CodeNotFound}}),
 	}
 }
@@ -110,7 +119,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 		u.fail(w, r, q.err)
 		return
 	}
-	for _, name := range []string{"expiry", "max-size", "namespace"} {
+	for _, name := range []string{"expiry", "max-size", route.NamespaceParam} {
 		q.values.Del(name)
 	}
 	grant.Query = q.values.Encode()
@@ -135,8 +144,6 @@ func baseURL(r *http.Request) string {
 }
 
 func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {
-	w.Header().Set("Access-Control-Allow-Origin", "*")
-	w.Header().Set("Access-Control-Expose-Headers", "Retry-After, "+headerRequestID)
 	filename := q.text("filename")
 	if q.values.Del("filename"); q.err == nil && len(q.values) > 0 {
 		q.err = api.Errorf(api.CodeInvalid, "an upload URL takes no parameter except filename; its options were fixed when it was created")
@@ -147,17 +154,6 @@ func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	root, err := u.uploads.AddByURL(r, pathVar(r, "secret"), filename)
 	u.respond(w, r, root, err)
-}
-
-// serveUploadPreflight allows every origin. That is safe because an upload URL ignores cookies and
-// all other credentials.
-func serveUploadPreflight(w http.ResponseWriter, r *http.Request) {
-	h := w.Header()
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Allow-Methods", http.MethodPost)
-	h.Set("Access-Control-Allow-Headers", "*")
-	h.Set("Access-Control-Max-Age", "600")
-	w.WriteHeader(http.StatusNoContent)
 }
 
 func (u uploadAPI) createResumable(w http.ResponseWriter, r *http.Request, q *query) {

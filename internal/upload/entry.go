@@ -1,0 +1,63 @@
+package upload
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// entry is a resumable upload. One request at a time holds its lock.
+type entry struct {
+	id string
+	// record is changed only under both the lock and store.mu, so either suffices to read it.
+	record record
+
+	held      chan struct{} // has an element while the entry is locked
+	mu        sync.Mutex
+	interrupt func() // makes the holder stop reading its request body; may be nil
+}
+
+func newEntry(id string, r record) *entry {
+	return &entry{id: id, record: r, held: make(chan struct{}, 1)}
+}
+
+// interruptInterval is how often a waiting request interrupts the holder, which may have changed.
+const interruptInterval = 100 * time.Millisecond
+
+// lock waits for the entry. It interrupts a holder that is receiving data, because a client that
+// lost its connection returns long before this peer notices the loss.
+func (e *entry) lock(ctx context.Context) error {
+	for !e.tryLock() {
+		e.mu.Lock()
+		if e.interrupt != nil {
+			e.interrupt()
+		}
+		e.mu.Unlock()
+		select {
+		case e.held <- struct{}{}:
+			return nil
+		case <-time.After(interruptInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (e *entry) tryLock() bool {
+	select {
+	case e.held <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (e *entry) unlock() { <-e.held }
+
+// setInterrupt replaces the holder's interrupt function. The old one is not called after it returns.
+func (e *entry) setInterrupt(interrupt func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.interrupt = interrupt
+}
