@@ -114,7 +114,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 	if expiry > maxURLExpiry {
 		q.reject("expiry", "a duration of at most 7 days")
 	}
-	grant := api.UploadGrant{MaxBytes: q.pinOptions(time.Now()).MaxSize}
+	grant := api.UploadGrant{MaxBytes: uint64(q.pinOptions(time.Now()).MaxSize)}
 	if q.err != nil {
 		u.fail(w, r, q.err)
 		return

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 // Cluster writes tokens through the log, as the caller in the context.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 // lifetime is how long an upload, or its result, is kept after its last write.

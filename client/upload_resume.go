@@ -1,0 +1,267 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+// Resumable describes one file to add with AddResumable.
+type Resumable struct {
+	Name    string      // file name; may be empty
+	Content io.ReaderAt // must not change until the upload is finished
+	Size    int64
+	// Upload, unless zero, is the upload of an earlier call with the same content and parameters. It
+	// is continued if its peer still has it.
+	Upload UploadRef
+	// Created, if set, is called with each new upload before any content is sent, so that the caller
+	// can save it. Its error ends the add.
+	Created func(UploadRef) error
+	// Progress, if set, is called with the number of bytes sent. It decreases after a retry.
+	Progress func(bytes int64)
+}
+
+// UploadRef identifies a resumable upload, which exists only on the peer that created it.
+type UploadRef struct {
+	Peer string `json:"peer"` // URL of the peer's API
+	ID   string `json:"id"`
+}
+
+const (
+	// resumeChunk is the size of one request. Many reverse proxies limit the size of a body.
+	resumeChunk = 64 << 20
+	// resumeAttempts is the number of failures without progress at which an upload is given up. With
+	// the default backoff that takes about a minute, enough for a peer to restart.
+	resumeAttempts = 14
+	// resumeSlowdown is how much longer than other requests an upload waits between attempts.
+	resumeSlowdown = 8
+)
+
+// AddResumable adds a file by the tus protocol and returns its root, which is the same as with Add.
+// It continues after broken connections and restarts of the peer. If the peer stays unreachable, it
+// starts over on another one. After an error, a call with the last UploadRef continues the upload.
+func (c *Client) AddResumable(ctx context.Context, file Resumable, params api.AddParams) (api.AddedOutput, error) {
+	u := &resumer{sender: c.sender, file: file, query: deferredAddQuery(params)}
+	setText(u.query, "filename", file.Name)
+	if at := c.peerOf(file.Upload); at >= 0 {
+		u.peer, u.id = at, file.Upload.ID
+	}
+	root, err := u.run(ctx)
+	if err != nil && u.unreachable && u.id != "" && len(c.targets) > 1 && ctx.Err() == nil {
+		c.last.Store(int32((u.peer + 1) % len(c.targets)))
+		u.id, u.reached = "", 0
+		root, err = u.run(ctx)
+	}
+	if err == nil && !params.Wrap {
+		root.Name = cmp.Or(file.Name, root.Cid.String())
+	}
+	return root, err
+}
+
+// CancelUpload discards a resumable upload, which frees the quota and disk space that it reserves.
+func (c *Client) CancelUpload(ctx context.Context, upload UploadRef) error {
+	at := c.peerOf(upload)
+	if at < 0 {
+		return api.Errorf(api.CodeInvalid, "the upload is on %s, which is not one of the client's peers", upload.Peer)
+	}
+	u := &resumer{sender: c.sender, peer: at, id: upload.ID}
+	_, err := u.request(ctx, http.MethodDelete, nil, nil)
+	return err
+}
+
+// peerOf returns the index of the target that has an upload, or -1.
+func (s *sender) peerOf(upload UploadRef) int {
+	return slices.IndexFunc(s.targets, func(t target) bool { return t.base == upload.Peer && upload.ID != "" })
+}
+
+// resumer is the state of one resumable upload.
+type resumer struct {
+	*sender
+	file  Resumable
+	query url.Values
+
+	peer        int    // index of the target that has the upload
+	id          string // empty until the upload is created
+	reached     int64  // highest offset that the peer has confirmed
+	unreachable bool   // the last request got no response
+	fatal       error  // a failure of the caller's file or callback, which is not retried
+}
+
+// run makes attempts until one succeeds, fails permanently, or too many make no progress.
+func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
+	delay := backoff.New(u.retry.initialBackoff*resumeSlowdown, u.retry.maxBackoff*resumeSlowdown)
+	for failures := 1; ; failures++ {
+		before := u.reached
+		root, err := u.attempt(ctx)
+		if err == nil || u.fatal != nil {
+			return root, cmp.Or(u.fatal, err)
+		}
+		if u.reached > before {
+			failures = 1
+			delay.Reset()
+		}
+		code := api.CodeOf(err)
+		switch {
+		case failures >= resumeAttempts:
+			return root, err
+		case code == api.CodeNotFound && u.id != "":
+			u.id, u.reached = "", 0 // it has expired
+		case u.id == "" && u.unreachable: // there is nothing to resume, and the address may be wrong
+			return root, err
+		case !isRetryable(code) && code != api.CodeRateLimited && code != api.CodeConflict, !delay.Wait(ctx):
+			return root, err
+		}
+	}
+}
+
+// attempt creates the upload or reads its offset, and sends the rest of the file.
+func (u *resumer) attempt(ctx context.Context) (api.AddedOutput, error) {
+	var header http.Header
+	var err error
+	if u.id == "" {
+		header, err = u.create(ctx)
+	} else {
+		header, err = u.request(ctx, http.MethodHead, nil, nil)
+	}
+	for sent := int64(-1); err == nil; {
+		if header.Get(api.HeaderUploadCid) != "" {
+			return parseUploadRoot(header)
+		}
+		offset, parseErr := strconv.ParseInt(cmp.Or(header.Get("Upload-Offset"), "0"), 10, 64)
+		if parseErr != nil || offset <= sent || offset >= u.file.Size {
+			return api.AddedOutput{}, api.Errorf(api.CodeInternal, "the peer reports offset %q and no CID for an upload of %d bytes; "+
+				"check that a proxy passes the Upload-* and X-Cluster-* headers", header.Get("Upload-Offset"), u.file.Size)
+		}
+		u.reached, sent = max(u.reached, offset), offset
+		body := &chunk{file: u.file, offset: offset, end: min(offset+resumeChunk, u.file.Size)}
+		header, err = u.request(ctx, http.MethodPatch, http.Header{"Upload-Offset": {strconv.FormatInt(offset, 10)}}, body)
+		u.fatal = body.stop()
+	}
+	return api.AddedOutput{}, err
+}
+
+// create creates the upload on the first peer that is available.
+func (u *resumer) create(ctx context.Context) (header http.Header, err error) {
+	start := int(u.last.Load())
+	for i := range u.targets {
+		u.peer = (start + i) % len(u.targets)
+		k := call{method: http.MethodPost, path: "/uploads", query: withNamespace(u.query, u.config.Namespace), recent: true}
+		if err = u.checkSupported(ctx, u.targets[u.peer], k); err == nil {
+			header, err = u.request(ctx, http.MethodPost, http.Header{"Upload-Length": {strconv.FormatInt(u.file.Size, 10)}}, nil)
+		} else if u.unreachable = !errors.As(err, new(*api.Error)); u.unreachable {
+			err = api.Errorf(api.CodeUnavailable, "POST %s/uploads: %w", u.targets[u.peer].base, explainTransportError(err))
+		}
+		if !isRetryable(api.CodeOf(err)) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	location, err := url.Parse(header.Get("Location"))
+	if err != nil || location.Path == "" {
+		return nil, api.Errorf(api.CodeInternal, "the response to POST /uploads has no valid Location")
+	}
+	u.id = path.Base(location.Path)
+	u.last.Store(int32(u.peer))
+	if u.file.Created != nil {
+		u.fatal = u.file.Created(UploadRef{Peer: u.targets[u.peer].base, ID: u.id})
+	}
+	return header, u.fatal
+}
+
+// request sends one request of the tus protocol and returns the headers of a successful response.
+// Config.Timeout does not apply, because any request may have to wait for the add.
+func (u *resumer) request(ctx context.Context, method string, header http.Header, body *chunk) (http.Header, error) {
+	t, at, query := u.targets[u.peer], "/uploads", u.query
+	if method != http.MethodPost {
+		at, query = at+"/"+url.PathEscape(u.id), nil
+	}
+	req, err := http.NewRequestWithContext(ctx, method, t.base+at, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.URL.RawQuery = withNamespace(query, u.config.Namespace).Encode()
+	u.setHeaders(req, call{}, "")
+	req.Header.Set("Tus-Resumable", "1.0.0")
+	for name, values := range header {
+		req.Header[name] = values
+	}
+	if body != nil {
+		req.Body, req.ContentLength = io.NopCloser(body), body.end-body.offset
+		req.Header.Set("Content-Type", "application/offset+octet-stream")
+	}
+	resp, err := t.http.Do(req)
+	if u.unreachable = err != nil; err != nil {
+		return nil, api.Errorf(api.CodeUnavailable, "%s %s%s: %w", method, t.base, at, explainTransportError(err))
+	}
+	defer resp.Body.Close()
+	switch {
+	case resp.StatusCode == http.StatusBadGateway: // a reverse proxy has lost the peer
+		return nil, api.Errorf(api.CodeUnavailable, "%w", readError(resp))
+	case resp.StatusCode >= 300:
+		return nil, readError(resp)
+	}
+	return resp.Header, nil
+}
+
+func parseUploadRoot(header http.Header) (api.AddedOutput, error) {
+	root, err := api.DecodeCid(header.Get(api.HeaderUploadCid))
+	if err != nil {
+		return api.AddedOutput{}, api.Errorf(api.CodeInternal, "read the CID of the upload: %w", err)
+	}
+	// Both are informational.
+	size, _ := strconv.ParseUint(header.Get(api.HeaderUploadSize), 10, 64)
+	copies, _ := strconv.Atoi(header.Get(api.HeaderUploadCopies))
+	return api.AddedOutput{Cid: root, Size: size, Copies: copies}, nil
+}
+
+// chunk is the body of one request: a range of the file.
+type chunk struct {
+	file Resumable
+	end  int64
+
+	mu      sync.Mutex // net/http may still read after an early response
+	offset  int64
+	stopped bool
+	err     error
+}
+
+func (c *chunk) Read(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.offset == c.end:
+		return 0, io.EOF
+	case c.stopped:
+		return 0, errRequestEnded
+	}
+	p = p[:min(int64(len(p)), c.end-c.offset)]
+	if n, err := c.file.Content.ReadAt(p, c.offset); n < len(p) {
+		c.err = api.Errorf(api.CodeInvalid, "cannot add: read at byte %d of %d: %w", c.offset+int64(n), c.file.Size, err)
+		return 0, c.err
+	}
+	if c.offset += int64(len(p)); c.file.Progress != nil {
+		c.file.Progress(c.offset)
+	}
+	return len(p), nil
+}
+
+// stop ends the use of the file and returns the error from reading it.
+func (c *chunk) stop() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopped = true
+	return c.err
+}
