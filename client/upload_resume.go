@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -101,7 +100,7 @@ type resumer struct {
 // run makes attempts until one succeeds, fails permanently, or too many make no progress.
 func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
 	delay := backoff.New(u.retry.initialBackoff*resumeSlowdown, u.retry.maxBackoff*resumeSlowdown)
-	for failures := 1; ; failures++ {
+	for failures, restarted := 1, false; ; failures++ {
 		before := u.reached
 		root, err := u.attempt(ctx)
 		if err == nil || u.fatal != nil {
@@ -115,8 +114,8 @@ func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
 		switch {
 		case failures >= resumeAttempts:
 			return root, err
-		case code == api.CodeNotFound && u.id != "":
-			u.id, u.reached = "", 0 // it has expired
+		case code == api.CodeNotFound && u.id != "" && !restarted: // it has expired; twice means that requests reach different peers
+			u.id, u.reached, restarted = "", 0, true
 		case u.id == "" && u.unreachable: // there is nothing to resume, and the address may be wrong
 			return root, err
 		case !isRetryable(code) && code != api.CodeRateLimited && code != api.CodeConflict, !delay.Wait(ctx):

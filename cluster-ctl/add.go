@@ -31,11 +31,16 @@ func addCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			a := &addRun{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"),
+			a := &addRun{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
 				files: client.Files{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Hidden: c.Bool("hidden"), Stdin: p.in}}
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
 				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
+			}
+			if a.resume {
+				if err := checkResumable(a.files.Paths); err != nil {
+					return err
+				}
 			}
 			if err := a.measure(); err != nil {
 				return usagef("%v", err)
@@ -60,6 +65,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-stream", Usage: "print all results at the end; with --enc json, as one array"},
 		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
 		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them"},
+		&cli.BoolFlag{Name: "resume", Usage: "upload one large file so that it continues after a broken connection, or when the command is run again"},
 		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
 		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
@@ -82,22 +88,27 @@ func dagFlags() []cli.Flag {
 }
 
 func addParams(c *cli.Context) (api.AddParams, error) {
-	p := api.NewAddParams()
 	if c.NArg() == 0 {
-		return p, usagef("%s needs the path of a file or directory, or - for standard input", c.Command.HelpName)
+		return api.AddParams{}, usagef("%s needs the path of a file or directory, or - for standard input", c.Command.HelpName)
 	}
 	if c.Bool("nocopy") {
-		return p, usagef("--nocopy is not supported: peers must store their own copy of the files; remove the flag")
+		return api.AddParams{}, usagef("--nocopy is not supported: peers must store their own copy of the files; remove the flag")
 	}
-	var err error
+	p, err := dagParams(c)
+	p.Local, p.NoPin = c.Bool("local"), c.Bool("no-pin")
+	p.StreamChannels = !c.Bool("no-stream")
+	return p, err
+}
+
+// dagParams parses the flags of pinFlags and dagFlags.
+func dagParams(c *cli.Context) (p api.AddParams, err error) {
+	p = api.NewAddParams()
 	if p.PinOptions, err = pinOptions(c); err != nil {
 		return p, err
 	}
 	p.ExpireIn = c.Duration("expire-in")
 	p.Format, p.Layout, p.Chunker, p.HashFun = c.String("format"), c.String("layout"), c.String("chunker"), c.String("hash")
 	p.CidVersion, p.RawLeaves = c.Int("cid-version"), c.Bool("raw-leaves")
-	p.Local, p.NoPin = c.Bool("local"), c.Bool("no-pin")
-	p.StreamChannels = !c.Bool("no-stream")
 	p.Wrap = c.Bool("wrap-with-directory") || c.NArg() > 1
 	if p.HashFun != "sha2-256" && !c.IsSet("cid-version") {
 		p.CidVersion = 1
@@ -126,7 +137,7 @@ type addRun struct {
 	files          client.Files
 	total          int64 // bytes to send; -1: unknown
 	quiet, quieter bool
-	array          bool
+	array, resume  bool
 
 	outputs []api.AddedOutput // buffered results, if array is set
 	last    api.AddedOutput
@@ -152,13 +163,24 @@ func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 	}
 	defer bar.Close()
 	a.files.Progress = bar.Set
-	err := a.cluster.AddPaths(ctx, a.files, params, func(out api.AddedOutput) error {
+	err := a.send(ctx, params, func(out api.AddedOutput) error {
 		return bar.Aside(func() error { return a.output(out) })
 	})
 	if err != nil {
 		return err
 	}
 	return a.finish()
+}
+
+func (a *addRun) send(ctx context.Context, params api.AddParams, emit func(api.AddedOutput) error) error {
+	if !a.resume {
+		return a.cluster.AddPaths(ctx, a.files, params, emit)
+	}
+	root, err := a.addResumable(ctx, params)
+	if err != nil {
+		return err
+	}
+	return emit(root)
 }
 
 // reportCopies prints the number of complete copies of the root to stderr. JSON output has the
