@@ -102,6 +102,7 @@ type FoundPins struct {
 type FoundPin struct {
 	Pin    Pin
 	Status GlobalPinInfo
+	Claim  string // key of the claim that Pin describes; see ClaimID
 }
 
 // Selects reports whether pin meets the time, metadata and name conditions. The caller checks Cids

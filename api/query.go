@@ -100,6 +100,8 @@ type BelowQuery struct {
 	Sought []Cid     // blocks to look for, each reported with one pin; empty lists all blocks
 	Among  []peer.ID // when listing all, use only pins whose first holder among these peers is the queried peer
 	Whole  bool      `json:",omitempty"` // use only fully recursive pins
+	// Namespace, if set, uses only the pins of that namespace.
+	Namespace string `json:",omitempty" codec:",omitempty"`
 }
 
 // Below is an indirectly pinned block.

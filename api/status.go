@@ -197,6 +197,11 @@ type GlobalPinInfo struct {
 	Created     time.Time               `json:"created"`
 	Metadata    map[string]string       `json:"metadata"`
 	PeerMap     map[string]PinInfoShort `json:"peer_map"`
+
+	// Namespace is the namespace that the pin belongs to; absent for the default namespace.
+	Namespace string `json:"namespace,omitempty"`
+	// Claimed reports that the pin is derived from claim records.
+	Claimed bool `json:"-" codec:",omitempty"`
 }
 
 // UnmarshalJSON decodes the status, parsing origins as multiaddrs.
@@ -257,7 +262,7 @@ type StatusQuery struct {
 // GlobalInfo returns a GlobalPinInfo for p with an empty PeerMap.
 func (p Pin) GlobalInfo() GlobalPinInfo {
 	g := GlobalPinInfo{Cid: p.Cid, Name: p.Name, Allocations: p.Allocations, Origins: p.Origins,
-		Created: p.Timestamp, Metadata: p.Metadata, PeerMap: map[string]PinInfoShort{}}
+		Created: p.Timestamp, Metadata: p.Metadata, PeerMap: map[string]PinInfoShort{}, Namespace: p.Namespace, Claimed: p.Claimed}
 	if g.Allocations == nil {
 		g.Allocations = []peer.ID{}
 	}

@@ -51,6 +51,11 @@ func (c *Lineage) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error
 	return c.above(ctx, api.BelowQuery{Sought: sought})
 }
 
+// AboveIn is Above for the pins of one namespace.
+func (c *Lineage) AboveIn(ctx context.Context, namespace string, sought []api.Cid) ([]api.Cid, error) {
+	return c.above(ctx, api.BelowQuery{Sought: sought, Namespace: namespace})
+}
+
 // above is Above with a query that may restrict the pins searched.
 func (c *Lineage) above(ctx context.Context, q api.BelowQuery) ([]api.Cid, error) {
 	sought := q.Sought
@@ -76,16 +81,19 @@ func (c *Lineage) above(ctx context.Context, q api.BelowQuery) ([]api.Cid, error
 
 // Below streams all indirectly pinned blocks that are not pins themselves. Duplicates are
 // suppressed within a bounded window, so a very long listing may repeat a block.
-func (c *Lineage) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
+func (c *Lineage) Below(ctx context.Context) iter.Seq2[api.Cid, error] { return c.BelowIn(ctx, "") }
+
+// BelowIn is Below for the pins of one namespace.
+func (c *Lineage) BelowIn(ctx context.Context, namespace string) iter.Seq2[api.Cid, error] {
 	return func(yield func(api.Cid, error) bool) {
 		var reported recentSet
-		for item, err := range c.queryPeers(ctx, api.BelowQuery{Among: c.reachableMembers()}) {
+		for item, err := range c.queryPeers(ctx, api.BelowQuery{Among: c.reachableMembers(), Namespace: namespace}) {
 			pinned := false
 			if err == nil {
 				if !reported.add(item.Cid.Cid) {
 					continue
 				}
-				_, pinned, err = c.state.Get(item.Cid.Cid)
+				_, pinned, err = pinIn(c.state, namespace, item.Cid.Cid)
 			}
 			if !pinned && !yield(item.Cid, err) || err != nil {
 				return
@@ -153,7 +161,7 @@ func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[ap
 		if len(q.Sought) > 0 {
 			err = c.search(ctx, q, visit)
 		} else {
-			err = c.list(ctx, q.Among, visit)
+			err = c.list(ctx, q, visit)
 		}
 		if err != nil && more {
 			yield(api.Below{}, err)
@@ -161,15 +169,15 @@ func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[ap
 	}
 }
 
-// list visits the descendants of the pins for which this peer is the first holder in among.
-func (c *Lineage) list(ctx context.Context, among []peer.ID, visit func(root, below cid.Cid) bool) error {
+// list visits the descendants of the pins for which this peer is the first holder in q.Among.
+func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, below cid.Cid) bool) error {
 	select {
 	case c.listSlot <- struct{}{}:
 		defer func() { <-c.listSlot }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.node.Below(ctx, c.roots(ctx, func(pin api.Pin) bool { return c.isFirstHolder(pin, among) }), visit)
+	return c.node.Below(ctx, c.roots(ctx, q.Namespace, func(pin api.Pin) bool { return c.isFirstHolder(pin, q.Among) }), visit)
 }
 
 // search finds the local pins that contain the sought blocks. A block that is not stored here
@@ -193,7 +201,7 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 		return nil
 	}
 	wanted := func(pin api.Pin) bool { return !q.Whole || pin.Mode == api.ModeRecursive }
-	return c.node.Below(ctx, c.roots(ctx, wanted), func(root, below cid.Cid) bool {
+	return c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
 		if !left[below] {
 			return true
 		}
@@ -206,21 +214,22 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 // roots yields this peer's pins that can have descendants. Recent matches come first, because
 // lookups tend to stay in one directory; then the newest pins, which are requested most. MFS roots
 // are skipped: their content is kept but does not count as pinned.
-func (c *Lineage) roots(ctx context.Context, wanted func(api.Pin) bool) iter.Seq2[api.Pin, error] {
+func (c *Lineage) roots(ctx context.Context, namespace string, wanted func(api.Pin) bool) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		eligible := func(pin api.Pin) bool {
+			pin = asPlaced(pin)
 			return pin.Mode != api.ModeDirect && !pin.IsFiles() && pin.Cid.Type() != cid.Raw && pin.AllocatedTo(c.cfg.Self) && wanted(pin)
 		}
 		c.mu.Lock()
 		found := slices.Clone(c.recentRoots)
 		c.mu.Unlock()
 		for _, root := range slices.Backward(found) {
-			pin, exists, err := c.state.Get(root)
+			pin, exists, err := pinIn(c.state, namespace, root)
 			if (err != nil || exists && eligible(pin)) && !yield(pin, err) || err != nil {
 				return
 			}
 		}
-		for pin, err := range c.state.Newest(ctx, api.PinFilter{Types: []api.PinType{api.TypeData}, Peer: c.cfg.Self}) {
+		for pin, err := range c.state.Newest(ctx, api.PinFilter{Types: []api.PinType{api.TypeData}, Peer: c.cfg.Self, Namespace: namespace}) {
 			if (err != nil || eligible(pin)) && !yield(pin, err) || err != nil {
 				return
 			}

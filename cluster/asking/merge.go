@@ -59,7 +59,7 @@ func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
 		m.members = []peer.ID{c.cfg.Self}
 	}
 	perPeer := q
-	perPeer.Limit, perPeer.SignedOnce = 0, true
+	perPeer.Limit, perPeer.SignedOnce, perPeer.Pins.Namespace = 0, true, ""
 	if q.Filter&api.StatusRemote != 0 {
 		// A pin is remote where the tracker has no status for it, so all statuses are needed.
 		perPeer.Filter = api.StatusUndefined

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -37,8 +39,13 @@ func (c *Pinset) Resolve(ctx context.Context, path api.Path) (api.Cid, error) {
 
 // Allocation returns the pin for a CID. Errors: not_found.
 func (c *Pinset) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
+	return c.AllocationIn(ctx, api.AllNamespaces, id)
+}
+
+// AllocationIn returns a namespace's view of the pin for a CID. Errors: not_found.
+func (c *Pinset) AllocationIn(ctx context.Context, namespace string, id api.Cid) (api.Pin, error) {
 	c.agreement.CatchUp(ctx)
-	pin, exists, err := c.state.Get(id.Cid)
+	pin, exists, err := pinIn(c.state, namespace, id.Cid)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -89,29 +96,44 @@ const changeBatchSize = 1000
 // Errors: gone if the feed no longer reaches back to since; unavailable if this peer has not
 // reached it yet.
 func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
+	return c.ChangesIn(ctx, api.AllNamespaces, since, follow)
+}
+
+// idleFollowDelay is how long a follower pauses after it was woken by the changes of other
+// namespaces. It bounds what a busy namespace costs the followers of quiet ones.
+const idleFollowDelay = 100 * time.Millisecond
+
+// ChangesIn is Changes for one namespace, with its views of the pins.
+func (c *Pinset) ChangesIn(ctx context.Context, namespace string, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
 	return func(yield func(api.PinChange, error) bool) {
 		c.agreement.CatchUp(ctx)
-		for {
-			changed := c.state.Changed()
-			changes, err := c.state.SomeChanges(since, changeBatchSize)
+		for woken := false; ; {
+			changed, applied := c.state.Changed(), c.state.Applied()
+			changes, err := c.someChanges(namespace, since)
 			if err != nil {
 				yield(api.PinChange{}, err)
 				return
 			}
 			for _, change := range changes {
-				if item, err := c.withCurrentPin(ctx, change); !yield(item, err) || err != nil {
+				if item, err := c.withCurrentPin(ctx, namespace, change); !yield(item, err) || err != nil {
 					return
 				}
 				since = change.Index
 			}
 			if len(changes) > 0 {
+				woken = false
 				continue
 			}
 			if !follow {
 				return
 			}
+			since = max(since, applied) // the changes of other namespaces are not read again
+			if woken && isScoped(namespace) && c.state.HasClaims() {
+				backoff.Sleep(ctx, idleFollowDelay)
+			}
 			select {
 			case <-changed:
+				woken = true
 			case <-ctx.Done():
 				yield(api.PinChange{}, ctx.Err())
 				return
@@ -120,9 +142,16 @@ func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Se
 	}
 }
 
+func (c *Pinset) someChanges(namespace string, since uint64) ([]api.Change, error) {
+	if isScoped(namespace) {
+		return c.state.NamespaceChanges(namespace, since, changeBatchSize)
+	}
+	return c.state.SomeChanges(since, changeBatchSize)
+}
+
 // withCurrentPin attaches the CID's current pin to a change.
-func (c *Pinset) withCurrentPin(ctx context.Context, change api.Change) (api.PinChange, error) {
-	pin, exists, err := c.state.Get(change.Cid.Cid)
+func (c *Pinset) withCurrentPin(ctx context.Context, namespace string, change api.Change) (api.PinChange, error) {
+	pin, exists, err := pinIn(c.state, namespace, change.Cid.Cid)
 	err = cmp.Or(err, ctx.Err())
 	out := api.PinChange{Index: change.Index, Cid: change.Cid, Removed: !exists}
 	if exists {

@@ -36,6 +36,12 @@ func NewPreviews(pinset *state.Pinset, agreed *agreement.Agreement, lineage *Lin
 // PreviewUnpins yields, in order, what each line would unpin, and changes nothing. It waits for
 // lines to return, so lines must not block after ctx is cancelled.
 func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
+	return c.PreviewUnpinsIn(ctx, "", lines)
+}
+
+// PreviewUnpinsIn is PreviewUnpins for one namespace. It disregards the pins of other namespaces, even
+// if they keep the same content.
+func (c *Previews) PreviewUnpinsIn(ctx context.Context, namespace string, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	return func(yield func(api.UnpinPreview) bool) {
 		c.agreement.CatchUp(ctx)
 		ctx, cancel := context.WithCancel(ctx)
@@ -56,7 +62,7 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 		searchCtx, end := context.WithTimeout(ctx, previewTimeout)
 		defer end()
 		for batch := nextBatch(read); len(batch) > 0; batch = nextBatch(read) {
-			for _, preview := range c.preview(searchCtx, batch) {
+			for _, preview := range c.preview(searchCtx, namespace, batch) {
 				if ctx.Err() != nil || !yield(preview) {
 					return
 				}
@@ -85,7 +91,7 @@ func nextBatch(lines <-chan api.BulkLine) (out []api.BulkLine) {
 }
 
 // preview previews one batch. If the search is cut short, LastCopy stays nil for the pins not found.
-func (c *Previews) preview(searchCtx context.Context, lines []api.BulkLine) []api.UnpinPreview {
+func (c *Previews) preview(searchCtx context.Context, namespace string, lines []api.BulkLine) []api.UnpinPreview {
 	out := make([]api.UnpinPreview, len(lines))
 	var cids []cid.Cid
 	var indexes []int // index in out of each CID
@@ -96,7 +102,7 @@ func (c *Previews) preview(searchCtx context.Context, lines []api.BulkLine) []ap
 		}
 	}
 	pins := make([]api.Pin, len(cids))
-	failed := api.AsError(c.state.GetMany(cids, pins))
+	failed := api.AsError(pinsIn(c.state, namespace, cids, pins))
 	var sought []api.Cid
 	var places []int
 	for k, i := range indexes {
@@ -114,7 +120,7 @@ func (c *Previews) preview(searchCtx context.Context, lines []api.BulkLine) []ap
 		return out
 	}
 	// Search only fully recursive pins: a depth-limited one may contain a root without its descendants.
-	ancestors, err := c.lineage.above(searchCtx, api.BelowQuery{Sought: sought, Whole: true})
+	ancestors, err := c.lineage.above(searchCtx, api.BelowQuery{Sought: sought, Whole: true, Namespace: namespace})
 	for k, i := range places {
 		last := !ancestors[k].Defined()
 		if !last {

@@ -2,7 +2,6 @@ package asking
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -34,26 +33,30 @@ type SearchStatuses interface {
 
 // Latest searches for the newest pins that match a Pinning Service API query, including conditions
 // that have no index, such as status.
-type Latest struct {
-	pinset   SearchPinset
-	statuses SearchStatuses
-}
+type Latest struct{ source pinSource }
 
 // NewLatest returns a Latest.
 func NewLatest(pinset SearchPinset, statuses SearchStatuses) *Latest {
-	return &Latest{pinset: pinset, statuses: statuses}
+	return &Latest{pinSource{pinset: pinset, statuses: statuses}}
 }
 
 // Search returns the newest matching pins and the number of matches. Where possible it reads few
 // more pins than it returns.
 func (s *Latest) Search(ctx context.Context, wanted api.PinSearch) (api.FoundPins, error) {
+	return searcher{s.source}.find(ctx, wanted)
+}
+
+// searcher plans and runs a search.
+type searcher struct{ searchSource }
+
+func (s searcher) find(ctx context.Context, wanted api.PinSearch) (api.FoundPins, error) {
 	found := topN{limit: wanted.Limit + 1} // one extra, to find the page boundary
 	if err := s.search(ctx, query{wanted}, &found); err != nil {
 		return api.FoundPins{}, err
 	}
 	out := api.FoundPins{Count: found.count, Pins: make([]api.FoundPin, 0, len(found.rows))}
 	for _, row := range found.page(wanted.Limit) {
-		out.Pins = append(out.Pins, api.FoundPin{Pin: row.pin, Status: row.info})
+		out.Pins = append(out.Pins, row.pin.withStatus(row.info))
 	}
 	return out, nil
 }
@@ -61,7 +64,7 @@ func (s *Latest) Search(ctx context.Context, wanted api.PinSearch) (api.FoundPin
 // search picks the smallest source of candidates: the listed CIDs; an index, if it has few matches;
 // the unfinished pins, if the query excludes pinned ones; otherwise all pins, newest first, until
 // it has enough.
-func (s *Latest) search(ctx context.Context, q query, found *topN) error {
+func (s searcher) search(ctx context.Context, q query, found *topN) error {
 	if len(q.Cids) > 0 || q.indexed() {
 		pins, all, err := s.candidates(ctx, q)
 		switch {
@@ -81,21 +84,18 @@ func (s *Latest) search(ctx context.Context, q query, found *topN) error {
 
 // candidates returns the pins that match q, ignoring status. all is false if an index lookup found
 // more than maxCandidates.
-func (s *Latest) candidates(ctx context.Context, q query) (pins []api.Pin, all bool, err error) {
+func (s searcher) candidates(ctx context.Context, q query) (pins []entry, all bool, err error) {
 	for _, c := range q.Cids {
-		pin, err := s.pinset.Allocation(ctx, c)
-		switch {
-		case errors.Is(err, api.ErrNotFound):
-		case err != nil:
+		on, err := s.on(ctx, c)
+		if err != nil {
 			return nil, false, err
-		case q.Selects(pin):
-			pins = append(pins, pin)
 		}
+		pins = append(pins, slices.DeleteFunc(on, func(pin entry) bool { return !q.Selects(pin) })...)
 	}
 	if len(q.Cids) > 0 {
 		return pins, true, nil
 	}
-	for pin, err := range s.pinset.Allocations(ctx, q.filter()) {
+	for pin, err := range s.matching(ctx, q.filter()) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -111,14 +111,14 @@ func (s *Latest) candidates(ctx context.Context, q query) (pins []api.Pin, all b
 }
 
 // addMatching fetches the statuses of pins and adds those with a wanted status to found.
-func (s *Latest) addMatching(ctx context.Context, q query, pins []api.Pin, found *topN) error {
+func (s searcher) addMatching(ctx context.Context, q query, pins []entry, found *topN) error {
 	for batch := range slices.Chunk(pins, searchBatch) {
 		infos, err := s.statusesOf(ctx, batch)
 		if err != nil {
 			return err
 		}
-		for _, pin := range batch {
-			found.addIfMatch(q, pin, infoOf(infos, pin))
+		for i, pin := range batch {
+			found.addIfMatch(q, pin, infos[i])
 		}
 	}
 	return nil
@@ -126,7 +126,7 @@ func (s *Latest) addMatching(ctx context.Context, q query, pins []api.Pin, found
 
 // searchPages reads pins newest first until it has more than q.Limit results or runs out. Most pins
 // are pinned, so it reads few.
-func (s *Latest) searchPages(ctx context.Context, q query, found *topN, next pager) error {
+func (s searcher) searchPages(ctx context.Context, q query, found *topN, next pager) error {
 	for n := q.Limit + 1; ; n = max(n, min(4*n, searchBatch)) {
 		pins, err := next(n)
 		if err != nil {
@@ -162,10 +162,10 @@ const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinni
 	api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
 // searchUnpinned searches the pins that are unfinished on some peer.
-func (s *Latest) searchUnpinned(ctx context.Context, q query, found *topN) error {
-	return s.eachUnpinned(ctx, q, func(pins []api.Pin, infos map[string]api.GlobalPinInfo) bool {
-		for _, pin := range pins {
-			found.addIfMatch(q, pin, infoOf(infos, pin))
+func (s searcher) searchUnpinned(ctx context.Context, q query, found *topN) error {
+	return s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
+		for i, pin := range pins {
+			found.addIfMatch(q, pin, infos[i])
 		}
 		return true
 	})
@@ -173,8 +173,8 @@ func (s *Latest) searchUnpinned(ctx context.Context, q query, found *topN) error
 
 // eachUnpinned calls fn with batches of pins that are unfinished on some peer and match q, ignoring
 // status, until fn returns false.
-func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, map[string]api.GlobalPinInfo) bool) error {
-	var pins []api.Pin
+func (s searcher) eachUnpinned(ctx context.Context, q query, fn func([]entry, []api.GlobalPinInfo) bool) error {
+	var pins []entry
 	more := true
 	flush := func() error {
 		infos, err := s.statusesOf(ctx, pins)
@@ -184,14 +184,7 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 		pins = pins[:0]
 		return err
 	}
-	for info, err := range s.statuses.StatusAll(ctx, api.StatusQuery{Filter: unpinnedStatuses}) {
-		if err != nil {
-			return err
-		}
-		pin, err := s.pinset.Allocation(ctx, info.Cid)
-		if errors.Is(err, api.ErrNotFound) {
-			continue // already unpinned; a peer has yet to drop it
-		}
+	for pin, err := range s.unfinished(ctx) {
 		if err != nil {
 			return err
 		}
@@ -211,7 +204,7 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 // total counts the matches of a query that has more than one page. If counting would read too many
 // pins it returns found, which is enough to show that more pages exist. At most about maxCandidates
 // pins are checked for an unwanted status and subtracted.
-func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
+func (s searcher) total(ctx context.Context, q query, found int) (int, error) {
 	n, err := s.countByIndex(ctx, q)
 	// The indexes also count replaced pins, so count a short list by reading it.
 	if err == nil && (n <= searchBatch || q.Name != "" && q.Match != api.MatchExact) {
@@ -224,9 +217,9 @@ func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
 		return n, err
 	}
 	checked := 0
-	err = s.eachUnpinned(ctx, q, func(pins []api.Pin, infos map[string]api.GlobalPinInfo) bool {
-		for _, pin := range pins {
-			if !slices.Contains(q.Statuses, api.ServiceStatusOf(pin, infoOf(infos, pin))) {
+	err = s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
+		for i, pin := range pins {
+			if !slices.Contains(q.Statuses, pin.serviceStatus(infos[i])) {
 				n--
 			}
 		}
@@ -237,8 +230,8 @@ func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
 }
 
 // countByScan counts matches, ignoring status, by reading each pin.
-func (s *Latest) countByScan(ctx context.Context, q query) (n int, err error) {
-	for pin, err := range s.pinset.Allocations(ctx, q.filter()) {
+func (s searcher) countByScan(ctx context.Context, q query) (n int, err error) {
+	for pin, err := range s.matching(ctx, q.filter()) {
 		if err != nil {
 			return 0, err
 		}
@@ -252,7 +245,7 @@ func (s *Latest) countByScan(ctx context.Context, q query) (n int, err error) {
 // countByIndex counts matches, ignoring status and inexact name patterns. The index has a
 // resolution of one second, so the pins in the two boundary seconds are read and checked
 // individually.
-func (s *Latest) countByIndex(ctx context.Context, q query) (int, error) {
+func (s searcher) countByIndex(ctx context.Context, q query) (int, error) {
 	inner := q.filter()
 	edges := map[int64]bool{}
 	inner.CreatedAfter, inner.CreatedBefore = time.Time{}, time.Time{}
@@ -265,14 +258,14 @@ func (s *Latest) countByIndex(ctx context.Context, q query) (int, error) {
 		inner.CreatedBefore = q.Before.Truncate(time.Second)
 		edges[inner.CreatedBefore.Unix()] = true
 	}
-	n, err := s.pinset.Count(ctx, inner)
+	n, err := s.count(ctx, inner)
 	if err != nil {
 		return 0, err
 	}
 	for second := range edges {
 		edge := q.filter()
 		edge.CreatedAfter, edge.CreatedBefore = time.Unix(second, -1), time.Unix(second+1, 0)
-		for pin, err := range s.pinset.Allocations(ctx, edge) {
+		for pin, err := range s.matching(ctx, edge) {
 			if err != nil {
 				return 0, err
 			}
@@ -285,42 +278,16 @@ func (s *Latest) countByIndex(ctx context.Context, q query) (int, error) {
 }
 
 // fillStatuses trims found to one page and fetches its statuses.
-func (s *Latest) fillStatuses(ctx context.Context, q query, found *topN) error {
+func (s searcher) fillStatuses(ctx context.Context, q query, found *topN) error {
 	found.rows = found.page(q.Limit)
 	infos, err := s.statusesOf(ctx, found.pins())
 	if err != nil {
 		return err
 	}
-	for i, row := range found.rows {
-		found.rows[i].info = infoOf(infos, row.pin)
+	for i := range found.rows {
+		found.rows[i].info = infos[i]
 	}
 	return nil
-}
-
-// statusesOf returns the statuses of pins, keyed by Cid.KeyString.
-func (s *Latest) statusesOf(ctx context.Context, pins []api.Pin) (map[string]api.GlobalPinInfo, error) {
-	out := map[string]api.GlobalPinInfo{}
-	if len(pins) == 0 {
-		return out, nil // an empty query would select all pins
-	}
-	query := api.StatusQuery{}
-	for _, pin := range pins {
-		query.Cids = append(query.Cids, pin.Cid)
-	}
-	for info, err := range s.statuses.StatusAll(ctx, query) {
-		if err != nil {
-			return nil, err
-		}
-		out[info.Cid.KeyString()] = info
-	}
-	return out, nil
-}
-
-func infoOf(infos map[string]api.GlobalPinInfo, pin api.Pin) api.GlobalPinInfo {
-	if info, ok := infos[pin.Cid.KeyString()]; ok {
-		return info
-	}
-	return pin.GlobalInfo()
 }
 
 // query adds planning methods to a search.
@@ -328,8 +295,8 @@ type query struct{ api.PinSearch }
 
 // Selects also excludes replaced pins. The cluster keeps them only for their blocks, and the
 // Pinning Service API treats them as deleted.
-func (q query) Selects(pin api.Pin) bool {
-	return pin.Metadata[api.MetaReplacedBy] == "" && q.PinSearch.Selects(pin)
+func (q query) Selects(pin entry) bool {
+	return !pin.replaced() && q.PinSearch.Selects(pin.Pin)
 }
 
 // filter returns a pinset filter that selects a superset of the query's matches.

@@ -2,6 +2,7 @@ package asking
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -11,14 +12,14 @@ import (
 
 // pager returns the next n pins that match a query, ignoring status, newest first. It returns fewer at the
 // end.
-type pager func(n int) ([]api.Pin, error)
+type pager func(n int) ([]entry, error)
 
 // pagesOf returns a pager over pins, which it sorts in place.
-func pagesOf(pins []api.Pin) pager {
-	slices.SortFunc(pins, func(a, b api.Pin) int {
+func pagesOf(pins []entry) pager {
+	slices.SortFunc(pins, func(a, b entry) int {
 		return newerFirst(row{at: a.Requested(), pin: a}, row{at: b.Requested(), pin: b})
 	})
-	return func(n int) ([]api.Pin, error) {
+	return func(n int) ([]entry, error) {
 		page := pins[:min(n, len(pins))]
 		pins = pins[len(page):]
 		return page, nil
@@ -26,22 +27,22 @@ func pagesOf(pins []api.Pin) pager {
 }
 
 // pages returns a pager over the entire pinset.
-func (s *Latest) pages(ctx context.Context, q query) pager {
+func (s searcher) pages(ctx context.Context, q query) pager {
 	find := s.walkNewest
-	var returned []api.Pin // already returned pins from the last microsecond, which the next page overlaps
-	return func(n int) ([]api.Pin, error) {
+	var returned []entry // already returned pins from the last microsecond, which the next page overlaps
+	return func(n int) ([]entry, error) {
 		n += len(returned)
 		page, ok, err := find(ctx, q, n)
 		if err == nil && !ok {
 			find = s.scan
 			page, _, err = find(ctx, q, n)
 		}
-		page = slices.DeleteFunc(page, func(pin api.Pin) bool {
-			return slices.ContainsFunc(returned, func(g api.Pin) bool { return g.Cid == pin.Cid })
+		page = slices.DeleteFunc(page, func(pin entry) bool {
+			return slices.ContainsFunc(returned, func(g entry) bool { return g.Cid == pin.Cid && g.key() == pin.key() })
 		})
 		if len(page) > 0 {
 			last := page[len(page)-1].Requested()
-			returned = slices.DeleteFunc(slices.Concat(returned, page), func(pin api.Pin) bool { return !pin.Requested().Equal(last) })
+			returned = slices.DeleteFunc(slices.Concat(returned, page), func(pin entry) bool { return !pin.Requested().Equal(last) })
 			q.Before = last.Add(time.Microsecond)
 		}
 		return page, err
@@ -50,11 +51,11 @@ func (s *Latest) pages(ctx context.Context, q query) pager {
 
 // walkNewest walks the time index backwards until it has n matches. It gives up (ok is false) after
 // too many misses, because an index step costs as much as several steps of a scan.
-func (s *Latest) walkNewest(ctx context.Context, q query, n int) (_ []api.Pin, ok bool, err error) {
+func (s searcher) walkNewest(ctx context.Context, q query, n int) (_ []entry, ok bool, err error) {
 	page, missed := topN{limit: n}, 0
 	filter := q.filter()
 	filter.Name, filter.Meta = "", nil // match these here, to count the misses
-	for pin, err := range s.pinset.Newest(ctx, filter) {
+	for pin, err := range s.newest(ctx, filter) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -72,14 +73,14 @@ func (s *Latest) walkNewest(ctx context.Context, q query, n int) (_ []api.Pin, o
 }
 
 // scan reads every pin that the filter selects and returns the newest n or more matches.
-func (s *Latest) scan(ctx context.Context, q query, n int) (_ []api.Pin, ok bool, err error) {
+func (s searcher) scan(ctx context.Context, q query, n int) (_ []entry, ok bool, err error) {
 	n = max(n, searchBatch)
-	var pins []api.Pin
+	var pins []entry
 	latest := func() {
 		next := pagesOf(pins)
 		pins, _ = next(n)
 	}
-	for pin, err := range s.pinset.Allocations(ctx, q.filter()) {
+	for pin, err := range s.matching(ctx, q.filter()) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -103,21 +104,24 @@ type topN struct {
 
 type row struct {
 	at   time.Time
-	pin  api.Pin
+	pin  entry
 	info api.GlobalPinInfo
 }
 
 // addIfMatch adds pin if the query selects its status.
-func (n *topN) addIfMatch(q query, pin api.Pin, info api.GlobalPinInfo) {
-	if slices.Contains(q.Statuses, api.ServiceStatusOf(pin, info)) {
+func (n *topN) addIfMatch(q query, pin entry, info api.GlobalPinInfo) {
+	if slices.Contains(q.Statuses, pin.serviceStatus(info)) {
 		n.add(pin, info)
 	}
 }
 
-func (n *topN) add(pin api.Pin, info api.GlobalPinInfo) {
-	n.count++
+func (n *topN) add(pin entry, info api.GlobalPinInfo) {
 	r := row{at: pin.Requested(), pin: pin, info: info}
-	at, _ := slices.BinarySearchFunc(n.rows, r, newerFirst)
+	at, duplicate := slices.BinarySearchFunc(n.rows, r, newerFirst)
+	if duplicate {
+		return
+	}
+	n.count++
 	if at == n.limit {
 		return
 	}
@@ -127,8 +131,8 @@ func (n *topN) add(pin api.Pin, info api.GlobalPinInfo) {
 	n.rows = slices.Insert(n.rows, at, r)
 }
 
-func (n *topN) pins() []api.Pin {
-	var out []api.Pin
+func (n *topN) pins() []entry {
+	var out []entry
 	for _, row := range n.rows {
 		out = append(out, row.pin)
 	}
@@ -156,5 +160,5 @@ func newerFirst(a, b row) int {
 	if c := b.at.Compare(a.at); c != 0 {
 		return c
 	}
-	return bytes.Compare(a.pin.Cid.Bytes(), b.pin.Cid.Bytes())
+	return cmp.Or(bytes.Compare(a.pin.Cid.Bytes(), b.pin.Cid.Bytes()), cmp.Compare(a.pin.key(), b.pin.key()))
 }

@@ -30,7 +30,12 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 			return statusBatch
 		}
 		emit := func(pins []api.Pin) bool {
-			for _, info := range c.StatusOf(ctx, pins, q) {
+			infos, err := c.statusOfViews(ctx, pins, q)
+			if err != nil {
+				yield(api.GlobalPinInfo{}, err)
+				return false
+			}
+			for _, info := range infos {
 				left--
 				if !yield(info, nil) || left == 0 {
 					return false
@@ -72,12 +77,11 @@ func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2
 				return
 			}
 			shown := q.Filter
-			if c.isStuck(info) {
+			if c.isStuck(q.Pins.Namespace, info) {
 				shown |= unfinished | api.StatusClusterError | api.StatusPinned
 				addRemovedHolders(info)
 			}
-			maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(shown) })
-			if len(info.PeerMap) == 0 {
+			if !keepMatching(info, shown) {
 				continue
 			}
 			if sent++; !yield(info, nil) || sent == q.Limit {
@@ -87,13 +91,19 @@ func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2
 	}
 }
 
-// isStuck is false for a CID that is not in the pinset.
-func (c *Statuses) isStuck(info api.GlobalPinInfo) bool {
+// keepMatching removes the statuses that filter does not select, and reports whether any remain.
+func keepMatching(info api.GlobalPinInfo, filter api.TrackerStatus) bool {
+	maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(filter) })
+	return len(info.PeerMap) > 0
+}
+
+// isStuck is false for a CID that the namespace has not pinned.
+func (c *Statuses) isStuck(namespace string, info api.GlobalPinInfo) bool {
 	if !info.Stuck(time.Now()) {
 		return false
 	}
-	_, exists := c.pinOf(info.Cid)
-	return exists
+	_, exists, err := pinIn(c.state, namespace, info.Cid.Cid)
+	return exists && err == nil
 }
 
 // addRemovedHolders adds a status for each holder that is no longer a member.
@@ -107,7 +117,7 @@ func addRemovedHolders(info api.GlobalPinInfo) {
 }
 
 // StatusAll streams the statuses that q selects, ordered by CID bytes. It merges the peers' ordered
-// streams in constant memory.
+// streams in constant memory. If q.Pins names a namespace, the statuses are those of its views.
 func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	if q.Filter&api.StatusStuck != 0 {
 		return c.statusStuck(ctx, q)
@@ -115,9 +125,14 @@ func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 	if len(q.Cids) > 0 {
 		return c.statusEach(ctx, q)
 	}
-	if !q.Pins.SelectsAll() {
+	if !q.Pins.SelectsAll() || !c.hasMostPins(ctx, q.Pins.Namespace) {
 		return c.statusSelected(ctx, q)
 	}
+	return c.statusMerged(ctx, q)
+}
+
+// statusMerged is StatusAll without conditions on the pins, for all namespaces or the default one.
+func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		c.agreement.CatchUp(ctx)
 		ctx, cancel := context.WithCancel(ctx)
@@ -127,6 +142,9 @@ func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 		doubts := c.peers.Doubts()
 		for sent := 0; q.Limit == 0 || sent < q.Limit; {
 			info, ok, err := m.next(ctx)
+			if ok && isScoped(q.Pins.Namespace) {
+				info, err = c.inDefault(info, q.Filter)
+			}
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)
 				return
@@ -170,7 +188,7 @@ func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.Statu
 	out := map[string]api.GlobalPinInfo{}
 	var pins []api.Pin
 	for _, id := range cids {
-		pin, exists, err := c.state.Get(id.Cid)
+		pin, exists, err := pinIn(c.state, q.Pins.Namespace, id.Cid)
 		switch {
 		case err != nil:
 			return nil, err
@@ -182,17 +200,17 @@ func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.Statu
 		case !q.Pins.SelectsAll() && !(exists && q.Pins.Selects(pin)):
 			continue
 		}
-		info, err := c.Status(ctx, id, q.Local)
+		info, err := c.StatusIn(ctx, q.Pins.Namespace, id, q.Local)
 		if err != nil {
 			return nil, err
 		}
-		maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
-		if len(info.PeerMap) > 0 {
+		if keepMatching(info, q.Filter) {
 			out[id.KeyString()] = info
 		}
 	}
-	for _, info := range c.StatusOf(ctx, pins, q) {
+	infos, err := c.statusOfViews(ctx, pins, q)
+	for _, info := range infos {
 		out[info.Cid.KeyString()] = info
 	}
-	return out, nil
+	return out, err
 }

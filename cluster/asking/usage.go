@@ -18,9 +18,10 @@ const sizeBatch = 1024
 
 // Usage returns the storage used by the pins that filter selects. For the entire pinset it sums the
 // peers' last reports, which is cheap and a few seconds old, and queries only pins that their first
-// holder does not report. With a filter it queries every selected pin.
+// holder does not report. With a filter, or for one of several namespaces, it queries every
+// selected pin.
 func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
-	if filter.SelectsAll() {
+	if filter.SelectsAll() && c.hasAllPins(ctx, filter.Namespace) {
 		usage := c.usageOfAll()
 		c.addLeftOut(ctx, &usage)
 		return usage, ctx.Err()
@@ -166,7 +167,8 @@ func (c *Statuses) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[ap
 		batch := make([]api.Pin, 0, sizeBatch)
 		emit := func() bool {
 			sizes := c.sizesOf(ctx, batch)
-			if err := ctx.Err(); err != nil { // a missing size may be due to the cancellation
+			// A missing size may be due to a cancellation.
+			if err := cmp.Or(ctx.Err(), c.restrictSizes(filter.Namespace, batch, sizes)); err != nil {
 				yield(api.SizedPin{}, err)
 				return false
 			}
@@ -202,7 +204,7 @@ func (c *Statuses) sizesOf(ctx context.Context, pins []api.Pin) []api.Amount {
 	held := map[peer.ID][]api.Pin{}
 	for _, member := range c.peers.Members() {
 		for _, pin := range pins {
-			if pin.AllocatedTo(member) {
+			if asPlaced(pin).AllocatedTo(member) {
 				held[member] = append(held[member], pin)
 			}
 		}

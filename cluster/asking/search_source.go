@@ -1,0 +1,143 @@
+package asking
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// entry is a candidate of a search: a pin, or one claim in the form of a pin.
+type entry struct {
+	api.Pin
+	claim *api.Claim // nil for a pin
+}
+
+func (e entry) key() string {
+	if e.claim == nil {
+		return ""
+	}
+	return e.claim.ID.Key
+}
+
+func (e entry) replaced() bool {
+	return e.Metadata[api.MetaReplacedBy] != "" || e.claim != nil && e.claim.ReplacedBy.Defined()
+}
+
+// withStatus returns e as a result. A claim has no holders of its own; they come with its status.
+func (e entry) withStatus(info api.GlobalPinInfo) api.FoundPin {
+	if e.claim != nil {
+		e.Allocations = info.Allocations
+	}
+	return api.FoundPin{Pin: e.Pin, Status: info, Claim: e.key()}
+}
+
+func (e entry) serviceStatus(info api.GlobalPinInfo) api.ServiceStatus {
+	return api.ServiceStatusOf(e.withStatus(info).Pin, info)
+}
+
+// searchSource provides the candidates of a search.
+type searchSource interface {
+	// on returns the entries with a CID.
+	on(context.Context, api.Cid) ([]entry, error)
+	// matching yields the entries that a filter selects, in any order.
+	matching(context.Context, api.PinFilter) iter.Seq2[entry, error]
+	// newest is like matching, but newest first at a resolution of one second.
+	newest(context.Context, api.PinFilter) iter.Seq2[entry, error]
+	count(context.Context, api.PinFilter) (uint64, error)
+	// unfinished yields at least the entries whose status is not pinned.
+	unfinished(context.Context) iter.Seq2[entry, error]
+	// statusesOf returns one status per entry, in order.
+	statusesOf(context.Context, []entry) ([]api.GlobalPinInfo, error)
+}
+
+// pinSource is the searchSource of placement records.
+type pinSource struct {
+	pinset   SearchPinset
+	statuses SearchStatuses
+}
+
+func (s pinSource) on(ctx context.Context, c api.Cid) ([]entry, error) {
+	pin, err := s.pinset.Allocation(ctx, c)
+	switch {
+	case errors.Is(err, api.ErrNotFound):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return []entry{{Pin: pin}}, nil
+}
+
+func (s pinSource) matching(ctx context.Context, filter api.PinFilter) iter.Seq2[entry, error] {
+	return entriesOf(s.pinset.Allocations(ctx, filter), pinEntry)
+}
+
+func (s pinSource) newest(ctx context.Context, filter api.PinFilter) iter.Seq2[entry, error] {
+	return entriesOf(s.pinset.Newest(ctx, filter), pinEntry)
+}
+
+func (s pinSource) count(ctx context.Context, filter api.PinFilter) (uint64, error) {
+	return s.pinset.Count(ctx, filter)
+}
+
+func (s pinSource) unfinished(ctx context.Context) iter.Seq2[entry, error] {
+	return unfinishedOnPeers(ctx, s.statuses, s)
+}
+
+func (s pinSource) statusesOf(ctx context.Context, pins []entry) ([]api.GlobalPinInfo, error) {
+	if len(pins) == 0 {
+		return nil, nil // an empty query would select all pins
+	}
+	query, reported := api.StatusQuery{}, map[api.Cid]api.GlobalPinInfo{}
+	for _, pin := range pins {
+		query.Cids = append(query.Cids, pin.Cid)
+	}
+	for info, err := range s.statuses.StatusAll(ctx, query) {
+		if err != nil {
+			return nil, err
+		}
+		reported[info.Cid] = info
+	}
+	out := make([]api.GlobalPinInfo, len(pins))
+	for i, pin := range pins {
+		var ok bool
+		if out[i], ok = reported[pin.Cid]; !ok {
+			out[i] = pin.GlobalInfo()
+		}
+	}
+	return out, nil
+}
+
+func pinEntry(pin api.Pin) entry { return entry{Pin: pin} }
+
+func entriesOf[T any](items iter.Seq2[T, error], convert func(T) entry) iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		for item, err := range items {
+			if !yield(convert(item), err) {
+				return
+			}
+		}
+	}
+}
+
+// unfinishedOnPeers yields the entries of source whose CID is unfinished on some peer.
+func unfinishedOnPeers(ctx context.Context, statuses SearchStatuses, source searchSource) iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		for info, err := range statuses.StatusAll(ctx, api.StatusQuery{Filter: unpinnedStatuses}) {
+			var entries []entry // none if the CID is unpinned and a peer has yet to drop it
+			if err == nil {
+				entries, err = source.on(ctx, info.Cid)
+			}
+			if err != nil {
+				yield(entry{}, err)
+				return
+			}
+			for _, e := range entries {
+				if !yield(e, nil) {
+					return
+				}
+			}
+		}
+	}
+}

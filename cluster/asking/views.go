@@ -1,0 +1,207 @@
+package asking
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// isScoped reports whether namespace selects one namespace's views, as opposed to placement records.
+func isScoped(namespace string) bool { return namespace != "" && namespace != api.AllNamespaces }
+
+// pinIn returns a namespace's view of a pin, or the placement record if namespace is not scoped.
+func pinIn(pinset *state.Pinset, namespace string, c cid.Cid) (api.Pin, bool, error) {
+	if isScoped(namespace) {
+		return pinset.View(namespace, c)
+	}
+	return pinset.Get(c)
+}
+
+// pinsIn is pinIn for many CIDs. It stores the zero Pin for those that are absent.
+func pinsIn(pinset *state.Pinset, namespace string, cids []cid.Cid, pins []api.Pin) error {
+	err := pinset.GetMany(cids, pins)
+	for i := 0; i < len(pins) && err == nil && isScoped(namespace); i++ {
+		if pins[i].Claimed || namespace != api.DefaultNamespace {
+			var exists bool
+			if pins[i], exists, err = pinset.View(namespace, cids[i]); !exists {
+				pins[i] = api.Pin{}
+			}
+		}
+	}
+	return err
+}
+
+// asPlaced returns a view whose AllocatedTo is right even if another namespace has the content on every peer.
+func asPlaced(view api.Pin) api.Pin {
+	if view.Claimed && len(view.Allocations) == 0 {
+		view.ReplicationFactorMin, view.ReplicationFactorMax = api.Everywhere, api.Everywhere
+	}
+	return view
+}
+
+// hasAllPins reports whether the views of a namespace are the placement records.
+func (c *Statuses) hasAllPins(ctx context.Context, namespace string) bool {
+	if namespace != api.DefaultNamespace {
+		return !isScoped(namespace)
+	}
+	c.agreement.CatchUp(ctx)
+	if !c.state.HasClaims() {
+		return true
+	}
+	return !slices.ContainsFunc(c.state.Namespaces(), func(n api.Namespace) bool { return n.Name != namespace && n.Usage.Pins > 0 })
+}
+
+// mergeAdvantage is about how much cheaper a status is in a merge than in a request by CID.
+const mergeAdvantage = 4
+
+// hasMostPins reports whether merging the statuses of all pins is the cheapest way to list those of
+// a namespace.
+func (c *Statuses) hasMostPins(ctx context.Context, namespace string) bool {
+	if c.hasAllPins(ctx, namespace) {
+		return true
+	}
+	if namespace != api.DefaultNamespace {
+		return false
+	}
+	own, err := c.state.Count(ctx, api.PinFilter{Namespace: namespace})
+	return err == nil && own*mergeAdvantage >= c.state.Size()
+}
+
+// StatusIn is Status for one namespace. A CID that only other namespaces have is reported like one that none has.
+func (c *Statuses) StatusIn(ctx context.Context, namespace string, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	return c.callHoldersIn(ctx, namespace, id, local, c.Status)
+}
+
+// RecoverIn is Recover for one namespace. It does nothing to a CID that the namespace has not pinned.
+func (c *Statuses) RecoverIn(ctx context.Context, namespace string, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	return c.callHoldersIn(ctx, namespace, id, local, c.Recover)
+}
+
+func (c *Statuses) callHoldersIn(ctx context.Context, namespace string, id api.Cid, local bool,
+	call func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) (api.GlobalPinInfo, error) {
+	if !isScoped(namespace) {
+		return call(ctx, id, local)
+	}
+	if !c.hasAllPins(ctx, namespace) {
+		c.agreement.CatchUp(ctx)
+		if _, exists, err := c.state.View(namespace, id.Cid); err != nil || !exists {
+			return c.unpinnedStatus(id, local), err
+		}
+	}
+	info, err := call(ctx, id, local)
+	if err != nil || !info.Claimed && namespace == api.DefaultNamespace {
+		return info, err
+	}
+	info, exists, err := c.StatusAsSeenIn(namespace, info)
+	if !exists {
+		return c.unpinnedStatus(id, local), err
+	}
+	return info, err
+}
+
+// unpinnedStatus returns the status of a CID that is not pinned. It calls no peer, because neither an
+// answer nor its timing may depend on other namespaces.
+func (c *Statuses) unpinnedStatus(id api.Cid, local bool) api.GlobalPinInfo {
+	members := []peer.ID{c.cfg.Self}
+	if !local {
+		members = c.peers.Members()
+	}
+	info := api.Pin{Cid: id}.GlobalInfo()
+	for _, member := range members {
+		info.PeerMap[member.String()] = c.localView(member, api.StatusUnpinned, time.Now(), "")
+	}
+	return info
+}
+
+// StatusAsSeenIn converts the status of a placement record to that of a namespace's view, reusing its
+// PeerMap. It returns false if the namespace has no claim on the CID.
+func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api.GlobalPinInfo, bool, error) {
+	view, exists, err := c.state.View(namespace, info.Cid.Cid)
+	if err != nil || !exists {
+		return api.GlobalPinInfo{}, false, err
+	}
+	out := view.GlobalInfo()
+	out.PeerMap = info.PeerMap
+	return out, true, c.restrict(namespace, out)
+}
+
+// inDefault converts a merged status for the default namespace. The PeerMap of the result is empty if
+// there is nothing to show.
+func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus) (api.GlobalPinInfo, error) {
+	switch {
+	case info.Namespace != "":
+		return api.GlobalPinInfo{}, nil
+	case info.Created.IsZero() && c.state.HasClaims(): // being unpinned, and it is not known for whom
+		return api.GlobalPinInfo{}, nil
+	case !info.Claimed:
+		return info, nil
+	}
+	info, _, err := c.StatusAsSeenIn(api.DefaultNamespace, info)
+	keepMatching(info, filter)
+	return info, err
+}
+
+// statusOfViews is StatusOf for pins that were read in the namespace of q.Pins.
+func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.StatusQuery) ([]api.GlobalPinInfo, error) {
+	if !isScoped(q.Pins.Namespace) || !slices.ContainsFunc(views, func(view api.Pin) bool { return view.Claimed }) {
+		return c.StatusOf(ctx, views, q), nil
+	}
+	for i := range views {
+		views[i] = asPlaced(views[i])
+	}
+	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local}) // a restriction can change a status, so filter later
+	for _, info := range infos {
+		if err := c.restrict(q.Pins.Namespace, info); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(infos, func(info api.GlobalPinInfo) bool { return !keepMatching(info, q.Filter) }), nil
+}
+
+// restrict applies the restriction of a namespace's claims to the peers' statuses in info.
+func (c *Statuses) restrict(namespace string, info api.GlobalPinInfo) error {
+	if !info.Claimed {
+		return nil
+	}
+	own, err := c.restrictionIn(namespace, info.Cid)
+	for member, short := range info.PeerMap {
+		info.PeerMap[member] = own.apply(short)
+	}
+	return err
+}
+
+// restrictSizes is like restrict for the results of sizesOf.
+func (c *Statuses) restrictSizes(namespace string, views []api.Pin, sizes []api.Amount) error {
+	for i, view := range views {
+		if !isScoped(namespace) || !view.Claimed || sizes[i].Pins == 0 {
+			continue
+		}
+		own, err := c.restrictionIn(namespace, view.Cid)
+		if err != nil {
+			return err
+		}
+		short := own.apply(api.PinInfoShort{Status: api.StatusPinned, Blocks: sizes[i].Blocks, Bytes: sizes[i].Bytes})
+		if sizes[i].Blocks, sizes[i].Bytes = short.Blocks, short.Bytes; short.Status != api.StatusPinned {
+			sizes[i] = api.Amount{}
+		}
+	}
+	return nil
+}
+
+func (c *Statuses) restrictionIn(namespace string, id api.Cid) (restriction, error) {
+	claims, err := c.state.ClaimsOf(namespace, id.Cid)
+	if err != nil || len(claims) == 0 {
+		return restriction{}, err
+	}
+	placed := api.Pin{PinOptions: claims[0].Options}
+	if placed.Mode != api.ModeRecursive { // otherwise no claim can be deeper
+		placed, _, err = c.state.Get(id.Cid)
+	}
+	return restrictionOf(claims, placed.Mode), err
+}

@@ -1,0 +1,53 @@
+package tenancy
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// ClaimsEnabled reports whether the cluster's command version has claims.
+func (s *Service) ClaimsEnabled() bool { return s.pinset.Version() >= api.NamespacesSince }
+
+// claimScope is readScope for reads of claims, which exist only within a namespace.
+func (s *Service) claimScope(ctx context.Context) (string, error) {
+	namespace, err := s.readScope(ctx)
+	if namespace == api.AllNamespaces {
+		return "", api.Errorf(api.CodeInvalid, "pin requests belong to one namespace; name it instead of %q", namespace)
+	}
+	return namespace, err
+}
+
+// ClaimsOn returns the caller's claims on a CID, oldest first.
+func (s *Service) ClaimsOn(ctx context.Context, c api.Cid) ([]api.Claim, error) {
+	namespace, err := s.claimScope(ctx)
+	if err == nil {
+		err = s.catchUp(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.pinset.ClaimsOf(namespace, c.Cid)
+}
+
+// ClaimStatus returns one of the caller's claims in the form of a pin, with its status.
+func (s *Service) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundPin, error) {
+	if claim.Namespace != api.CallerOf(ctx).In() {
+		return api.FoundPin{}, errOtherNamespace(ctx)
+	}
+	return s.cluster.ClaimStatus(ctx, claim)
+}
+
+// Search returns the caller's newest claims that match.
+func (s *Service) Search(ctx context.Context, q api.PinSearch) (api.FoundPins, error) {
+	namespace, err := s.claimScope(ctx)
+	if err != nil {
+		return api.FoundPins{}, err
+	}
+	if namespace == api.DefaultNamespace && !s.pinset.HasClaims() {
+		if found, err := s.cluster.Search(ctx, q); !s.pinset.HasClaims() { // the first claim may have arrived meanwhile
+			return found, err
+		}
+	}
+	return s.cluster.SearchClaims(ctx, namespace, q)
+}

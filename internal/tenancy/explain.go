@@ -1,0 +1,64 @@
+package tenancy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Explain describes the placement of one of the caller's pins.
+func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, error) {
+	namespace, err := s.inspectScope(ctx, c)
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	view, err := s.cluster.AllocationIn(ctx, namespace, c)
+	if errors.Is(err, api.ErrNotFound) {
+		err = api.Errorf(api.CodeNotFound, "%s is not part of the pinset; pin it with 'cluster-ctl pin add'", c)
+	}
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	full, err := s.cluster.Explain(ctx, c)
+	if err != nil || namespace == api.AllNamespaces || !full.Pin.Claimed && !view.Claimed {
+		return full, err
+	}
+	if isAdmin(ctx) {
+		full.Pin = view
+		return full, nil
+	}
+	return s.explainView(namespace, view, full)
+}
+
+// explainView reduces the explanation of a placement record to the holders and their progress. The
+// reasons for the placement would reveal the options of other namespaces.
+func (s *Service) explainView(namespace string, view api.Pin, full api.Explanation) (api.Explanation, error) {
+	holders := slices.DeleteFunc(full.Peers, func(p api.PeerReason) bool { return !p.Allocated })
+	info := view.GlobalInfo()
+	for _, p := range holders {
+		info.PeerMap[p.Peer.String()] = p.Status
+	}
+	info, _, err := s.cluster.StatusAsSeenIn(namespace, info)
+	out, complete := api.Explanation{Pin: view, Peers: []api.PeerReason{}}, 0
+	for _, p := range holders {
+		status := info.PeerMap[p.Peer.String()]
+		if status.Trusted() == api.StatusPinned {
+			complete++
+		}
+		out.Peers = append(out.Peers, api.PeerReason{Peer: p.Peer, PeerName: p.PeerName, Allocated: true, Chosen: true,
+			Why: "it holds the pin", Does: describe(status), Status: status})
+	}
+	out.Summary = fmt.Sprintf("complete on %d of %d holders", complete, len(holders))
+	return out, err
+}
+
+func describe(status api.PinInfoShort) string {
+	text := "reports " + status.Trusted().String()
+	if status.Error != "" {
+		text += ": " + status.Error
+	}
+	return text
+}

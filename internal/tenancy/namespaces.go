@@ -1,0 +1,134 @@
+package tenancy
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+func requireAdmin(ctx context.Context) error {
+	if isAdmin(ctx) {
+		return nil
+	}
+	return api.Errorf(api.CodeForbidden, "managing namespaces and tokens needs the scope admin")
+}
+
+// errOtherNamespace is the same whether or not the other namespace exists.
+func errOtherNamespace(ctx context.Context) error {
+	return api.Errorf(api.CodeForbidden, "this token is valid only in the namespace %q", api.CallerOf(ctx).In())
+}
+
+// CreateNamespace creates a namespace.
+func (s *Service) CreateNamespace(ctx context.Context, name string, settings api.NamespaceChange) (api.Namespace, error) {
+	if err := requireAdmin(ctx); err != nil {
+		return api.Namespace{}, err
+	}
+	return s.cluster.CreateNamespace(ctx, name, settings)
+}
+
+// UpdateNamespace changes the settings of a namespace.
+func (s *Service) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
+	if err := requireAdmin(ctx); err != nil {
+		return api.Namespace{}, err
+	}
+	return s.cluster.UpdateNamespace(ctx, name, change)
+}
+
+// RemoveNamespace removes a namespace and its tokens. With force, it unpins everything first.
+func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) error {
+	if err := requireAdmin(ctx); err != nil {
+		return err
+	}
+	return s.cluster.RemoveNamespace(ctx, name, force)
+}
+
+// Namespace returns the caller's namespace or, for an administrator, any.
+func (s *Service) Namespace(ctx context.Context, name string) (api.Namespace, error) {
+	if !isAdmin(ctx) && name != api.CallerOf(ctx).In() {
+		return api.Namespace{}, errOtherNamespace(ctx)
+	}
+	if err := s.catchUp(ctx); err != nil {
+		return api.Namespace{}, err
+	}
+	return s.existing(ctx, name)
+}
+
+// Namespaces returns the namespaces that the caller may see, sorted by name.
+func (s *Service) Namespaces(ctx context.Context) ([]api.Namespace, error) {
+	if !isAdmin(ctx) {
+		own, err := s.Namespace(ctx, api.CallerOf(ctx).In())
+		if err != nil {
+			return nil, err
+		}
+		return []api.Namespace{own}, nil
+	}
+	if err := s.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	all := slices.Clone(s.pinset.Namespaces())
+	if !slices.ContainsFunc(all, func(n api.Namespace) bool { return n.Name == api.DefaultNamespace }) {
+		standard, _ := s.pinset.Namespace(api.DefaultNamespace)
+		all = append(all, standard)
+	}
+	slices.SortFunc(all, func(a, b api.Namespace) int { return strings.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// UsageReport returns the counters of a namespace and its daily usage from the day of since on.
+func (s *Service) UsageReport(ctx context.Context, name string, since time.Time) (api.UsageReport, error) {
+	namespace, err := s.Namespace(ctx, name)
+	if err != nil {
+		return api.UsageReport{}, err
+	}
+	if name == api.DefaultNamespace {
+		return api.UsageReport{}, api.Errorf(api.CodeInvalid,
+			"the default namespace has no usage counters; 'cluster-ctl usage' without a namespace (GET /usage) adds up its pins")
+	}
+	days, err := s.pinset.DailyUsage(name, since, s.wall())
+	if days == nil {
+		days = []api.DailyUsage{}
+	}
+	return api.UsageReport{Namespace: name, Usage: namespace.Usage, Quota: namespace.Quota, Days: days}, err
+}
+
+// Audit yields the audit records that query selects. A caller who is not an administrator gets those
+// of its own namespace, with the addresses of its own tokens only.
+func (s *Service) Audit(ctx context.Context, query api.AuditQuery) iter.Seq2[api.AuditRecord, error] {
+	err := s.catchUp(ctx)
+	if err == nil {
+		err = s.supported()
+	}
+	if err != nil {
+		return failed[api.AuditRecord](err)
+	}
+	if isAdmin(ctx) {
+		return s.pinset.Audit(ctx, query)
+	}
+	own, err := s.Namespace(ctx, cmp.Or(query.Namespace, api.CallerOf(ctx).In()))
+	if err != nil {
+		return failed[api.AuditRecord](err)
+	}
+	if query.Namespace = own.Name; query.Since.Before(own.Created) {
+		query.Since = own.Created // older records belong to a removed namespace of the same name
+	}
+	return func(yield func(api.AuditRecord, error) bool) {
+		isOwn := map[string]bool{"": false} // by token ID
+		for record, err := range s.pinset.Audit(ctx, query) {
+			if _, known := isOwn[record.Token]; !known {
+				token, exists, _ := s.pinset.APIToken(record.Token) // if it cannot be read, the address is hidden
+				isOwn[record.Token] = exists && token.Namespace == own.Name && !token.Scopes.Allows(api.ScopeAdmin)
+			}
+			if !isOwn[record.Token] {
+				record.From = ""
+			}
+			if !yield(record, err) {
+				return
+			}
+		}
+	}
+}

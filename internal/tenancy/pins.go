@@ -1,0 +1,155 @@
+package tenancy
+
+import (
+	"context"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Pin writes a claim of the caller's namespace. Like every write, it is scoped by the cluster.
+func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
+	result, err := s.cluster.Pin(ctx, req)
+	if api.CodeOf(err) == api.CodeOverQuota {
+		s.overQuota()
+	}
+	return result, err
+}
+
+// Unpin removes claims of the caller's namespace.
+func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	return s.cluster.Unpin(ctx, req)
+}
+
+// Bulk executes lines in the caller's namespace.
+func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
+	return func(yield func(api.BulkResult) bool) {
+		for result := range s.cluster.Bulk(ctx, lines) {
+			if result.Err != nil && result.Err.Code == api.CodeOverQuota {
+				s.overQuota()
+			}
+			if !yield(result) {
+				return
+			}
+		}
+	}
+}
+
+// ConfirmUnpins confirms the unpins that the unpin guard refused with token.
+func (s *Service) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
+	return s.cluster.ConfirmUnpins(ctx, token)
+}
+
+// PreviewUnpins yields what each line would unpin in the caller's namespace.
+func (s *Service) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
+	namespace, err := s.readScope(ctx)
+	if err == nil {
+		return s.cluster.PreviewUnpinsIn(ctx, namespace, lines)
+	}
+	return func(yield func(api.UnpinPreview) bool) {
+		for line := range lines {
+			if !yield(api.UnpinPreview{Line: line.Line, Cid: line.Cid, Err: api.AsError(err)}) {
+				return
+			}
+		}
+	}
+}
+
+// Allocation returns the caller's view of a pin.
+func (s *Service) Allocation(ctx context.Context, c api.Cid) (api.Pin, error) {
+	namespace, err := s.readScope(ctx)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	return s.cluster.AllocationIn(ctx, namespace, c)
+}
+
+// Allocations yields the caller's pins that filter selects.
+func (s *Service) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
+	var err error
+	if filter.Namespace, err = s.readScope(ctx); err != nil {
+		return failed[api.Pin](err)
+	}
+	return s.cluster.Allocations(ctx, filter)
+}
+
+// Count returns the number of the caller's pins that filter selects.
+func (s *Service) Count(ctx context.Context, filter api.PinFilter) (_ uint64, err error) {
+	if filter.Namespace, err = s.readScope(ctx); err != nil {
+		return 0, err
+	}
+	return s.cluster.Count(ctx, filter)
+}
+
+// Changes yields the change feed of the caller's namespace.
+func (s *Service) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
+	namespace, err := s.readScope(ctx)
+	if err != nil {
+		return failed[api.PinChange](err)
+	}
+	changes := s.cluster.ChangesIn(ctx, namespace, since, follow)
+	if !follow || api.CallerOf(ctx).Token == "" {
+		return changes
+	}
+	// A follower can stay for days, and must not outlast its token.
+	return func(yield func(api.PinChange, error) bool) {
+		for change, err := range changes {
+			if err == nil {
+				_, err = s.callerToken(ctx)
+			}
+			if err != nil {
+				change = api.PinChange{}
+			}
+			if !yield(change, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Sizes yields the caller's pins that filter selects, with their sizes.
+func (s *Service) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
+	var err error
+	if filter.Namespace, err = s.readScope(ctx); err != nil {
+		return failed[api.SizedPin](err)
+	}
+	return s.cluster.Sizes(ctx, filter)
+}
+
+// Usage returns the total size of the caller's pins that filter selects, as the holders report it.
+func (s *Service) Usage(ctx context.Context, filter api.PinFilter) (_ api.Usage, err error) {
+	if filter.Namespace, err = s.readScope(ctx); err != nil {
+		return api.Usage{}, err
+	}
+	return s.cluster.Usage(ctx, filter)
+}
+
+// Above returns, for each CID, one of the caller's recursive pins that contains it.
+func (s *Service) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error) {
+	namespace, err := s.readScope(ctx)
+	if err != nil {
+		return make([]api.Cid, len(sought)), err
+	}
+	return s.cluster.AboveIn(ctx, namespace, sought)
+}
+
+// Below yields the blocks that the caller's pins keep indirectly.
+func (s *Service) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
+	namespace, err := s.readScope(ctx)
+	if err != nil {
+		return failed[api.Cid](err)
+	}
+	return s.cluster.BelowIn(ctx, namespace)
+}
+
+// Prove collects storage proofs for one of the caller's pins.
+func (s *Service) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
+	namespace, err := s.inspectScope(ctx, in.Cid)
+	if err == nil && (namespace != api.DefaultNamespace || s.pinset.HasClaims()) {
+		_, err = s.cluster.AllocationIn(ctx, namespace, in.Cid)
+	}
+	if err != nil {
+		return api.Proof{}, err
+	}
+	return s.cluster.Prove(ctx, in)
+}

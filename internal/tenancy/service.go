@@ -1,0 +1,99 @@
+package tenancy
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Cluster *cluster.Cluster
+	Pinset  *state.Pinset
+	// Updates finishes the updates of plain pins.
+	Updates Updates
+	// OverQuota is called for each write that a quota refuses.
+	OverQuota func()
+	Wall      func() time.Time
+}
+
+// Service implements the service interfaces of the REST API, the proxy and the Pinning Service API
+// for the caller in each context (api.CallerOf). The routes check the caller's scopes.
+//
+// It does not embed the cluster, so that a method added there is not exposed until it is scoped here.
+type Service struct {
+	cluster   *cluster.Cluster
+	pinset    *state.Pinset
+	updates   Updates
+	overQuota func()
+	wall      func() time.Time
+}
+
+// New returns a Service.
+func New(deps Deps) *Service {
+	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, updates: deps.Updates, overQuota: deps.OverQuota, wall: deps.Wall}
+}
+
+func isAdmin(ctx context.Context) bool { return api.CallerOf(ctx).May(api.ScopeAdmin) }
+
+// readScope returns the namespace that the caller reads, which may be api.AllNamespaces.
+func (s *Service) readScope(ctx context.Context) (string, error) {
+	name := api.CallerOf(ctx).In()
+	switch {
+	case name == api.DefaultNamespace, name == api.AllNamespaces && isAdmin(ctx):
+		return name, nil
+	case name == api.AllNamespaces:
+		return "", api.Errorf(api.CodeForbidden, "reading all namespaces needs the scope admin")
+	}
+	_, err := s.existing(ctx, name)
+	return name, err
+}
+
+// existing returns a namespace. Before it reports that there is none, it catches up with the leader,
+// because the namespace may just have been created through another peer.
+func (s *Service) existing(ctx context.Context, name string) (api.Namespace, error) {
+	if namespace, exists := s.pinset.Namespace(name); exists {
+		return namespace, nil
+	}
+	if err := api.ValidateNamespace(name); err != nil {
+		return api.Namespace{}, err
+	}
+	if err := s.cluster.Barrier(ctx); err != nil {
+		return api.Namespace{}, err
+	}
+	if err := s.supported(); err != nil {
+		return api.Namespace{}, err
+	}
+	namespace, exists := s.pinset.Namespace(name)
+	if !exists {
+		return namespace, api.Errorf(api.CodeNotFound, "there is no namespace %q; 'cluster-ctl namespace ls' lists them", name)
+	}
+	return namespace, nil
+}
+
+// supported fails while the cluster's command version has no namespaces.
+func (s *Service) supported() error {
+	if s.ClaimsEnabled() {
+		return nil
+	}
+	return api.Errorf(api.CodeUnsupported, "namespaces, API tokens and the audit log need command version %d, and the cluster is at %d; "+
+		"upgrade every peer and unset cluster.hold_version", api.NamespacesSince, s.pinset.Version())
+}
+
+// catchUp waits until the pinset has the writes that were made through this peer.
+func (s *Service) catchUp(ctx context.Context) error {
+	_, err := s.cluster.ReadAt(ctx, api.ReadPoint{})
+	return err
+}
+
+// failed returns a sequence that yields only err.
+func failed[T any](err error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var zero T
+		yield(zero, err)
+	}
+}

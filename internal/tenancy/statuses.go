@@ -1,0 +1,77 @@
+package tenancy
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// isOperator reports whether the caller is an administrator who names no particular namespace.
+func isOperator(ctx context.Context) bool {
+	in := api.CallerOf(ctx).In()
+	return isAdmin(ctx) && (in == api.DefaultNamespace || in == api.AllNamespaces)
+}
+
+// inspectScope is readScope for a request about the state of one CID. Alerts name the CIDs of all
+// namespaces, so an operator gets the placement record of a CID that the default namespace lacks.
+func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
+	namespace, err := s.readScope(ctx)
+	if err != nil || !isOperator(ctx) || !s.pinset.HasClaims() {
+		return namespace, err
+	}
+	if _, err = s.cluster.AllocationIn(ctx, namespace, c); errors.Is(err, api.ErrNotFound) {
+		return api.AllNamespaces, nil
+	}
+	return namespace, err
+}
+
+// Status returns the status of one of the caller's pins. Any other CID is reported as unpinned.
+func (s *Service) Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
+	namespace, err := s.inspectScope(ctx, c)
+	if err != nil {
+		return api.GlobalPinInfo{}, err
+	}
+	return s.cluster.StatusIn(ctx, namespace, c, local)
+}
+
+// StatusAll yields the statuses of the caller's pins that q selects.
+func (s *Service) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	var err error
+	if len(q.Cids) == 1 && q.Pins.SelectsAll() {
+		q.Pins.Namespace, err = s.inspectScope(ctx, q.Cids[0])
+	} else {
+		q.Pins.Namespace, err = s.readScope(ctx)
+	}
+	if err != nil {
+		return failed[api.GlobalPinInfo](err)
+	}
+	return s.cluster.StatusAll(ctx, q)
+}
+
+// Recover retries one of the caller's pins.
+func (s *Service) Recover(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
+	namespace, err := s.inspectScope(ctx, c)
+	if err != nil {
+		return api.GlobalPinInfo{}, err
+	}
+	return s.cluster.RecoverIn(ctx, namespace, c, local)
+}
+
+// RecoverAll retries the caller's failed pins or, for an operator, those of all namespaces.
+func (s *Service) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
+	if isOperator(ctx) {
+		return s.cluster.RecoverAll(ctx, local)
+	}
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		for info, err := range s.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinError | api.StatusUnexpectedlyUnpinned, Local: local}) {
+			if err == nil {
+				info, err = s.Recover(ctx, info.Cid, local)
+			}
+			if !yield(info, err) || err != nil {
+				return
+			}
+		}
+	}
+}
