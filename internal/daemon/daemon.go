@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/alertlog"
+	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/capacity"
 	"github.com/holdfast-ipfs/holdfast/internal/divergence"
@@ -31,6 +32,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
+	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
@@ -77,6 +79,7 @@ type Daemon struct {
 	node          Node
 	remote        *rpc.Client
 	adder         *adder.Adder
+	uploads       *upload.Service
 	backups       *backup.Keeper // nil unless configured
 	updates       *pinupdate.List
 	rescue        *divergence.Rescue
@@ -92,6 +95,7 @@ type Daemon struct {
 	rest, proxy, pinsvc, gateway *httpserver.Server
 
 	// These are nil in simulation.
+	auth   *auth.Authenticator
 	host   host.Host
 	gater  *swarm.Gater
 	prober *swarm.Prober

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
@@ -46,13 +48,17 @@ func (d *Daemon) openListeners(g *group) error {
 	if err != nil {
 		return err
 	}
+	d.auth = auth.New(rules, d.loggerFor("http"))
 	shared := httpserver.Shared{
-		Auth:        auth.New(rules, d.loggerFor("http")),
+		Auth:        d.auth,
 		Unavailable: d.membership.Outside,
 		Events:      httpEvents(d.metrics),
 		Logger:      d.logger,
 		Limits:      httpserver.Limits{Connections: d.fds.PerAPI},
 		Timeouts:    httpserver.Timeouts{Pause: c.UploadPause},
+	}
+	if c.AccessLog {
+		shared.AccessLog = d.loggerFor("access")
 	}
 	if c.TLSCert != "" {
 		certificate, err := httpserver.LoadCertificate(c.TLSCert, c.TLSKey, d.loggerFor("http"))
@@ -89,6 +95,7 @@ func (d *Daemon) listeners() []listener {
 		AllowedOrigins: c.RESTOrigins,
 		Deny:           httpserver.DenyREST,
 		Open:           func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
+		Signed:         restapi.IsUploadURL,
 		Health:         restapi.NewHealth(d),
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
@@ -114,6 +121,7 @@ func (d *Daemon) listeners() []listener {
 		Name:            "ipfs.gateway",
 		Listen:          c.IPFSGatewayListen,
 		Deny:            httpserver.DenyREST,
+		Scope:           api.ScopeRead,
 		Anonymous:       !c.GatewayAuth && !restricted,
 		SkipOriginCheck: !restricted,
 		PerClient:       c.GatewayPerClient,
@@ -149,10 +157,18 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 // gatewayConcurrency returns how many requests, each reading ten blocks ahead, fit a memory limit.
 func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
 
-// openHandlers installs the handlers of the HTTP APIs.
+// openHandlers installs the handlers of the HTTP APIs. They see the cluster only through the tenancy service.
 func (d *Daemon) openHandlers() {
 	d.metrics.SetSource(d.snapshot)
-	d.rest.SetHandler(restapi.New(d.cluster, d.adder, restapi.Config{
+	if d.auth != nil {
+		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
+	}
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.seams.Wall})
+	adder := measuredAdder{d.adder, d.metrics}
+	d.rest.SetHandler(restapi.New(service, adder, restapi.Config{
+		Tenancy:  service,
+		Uploads:  d.uploads,
+		Auditor:  d.cluster,
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),
 		Spools:   d.spools,
@@ -168,16 +184,17 @@ func (d *Daemon) openHandlers() {
 		AlertHistory: d.alerts.Records,
 	}))
 	d.proxy.SetHandler(ipfsproxy.New(ipfsproxy.Deps{
-		Service:      d.cluster,
-		Adder:        d.adder,
+		Service:      service,
+		Adder:        adder,
+		Namespace:    d.state.Namespace,
 		Node:         d.node.RPC(),
 		WebUI:        d.node.WebUI(),
 		HoldOff:      d.node.HoldOff,
 		RegisterMFS:  d.files.Register,
-		Replacements: d.updates,
+		Replacements: service.Updates(),
 		Spools:       d.spools,
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.pinsvc.SetHandler(pinsvc.New(d.cluster, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates}))
+	d.pinsvc.SetHandler(pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
 	d.gateway.SetHandler(d.node.Gateway(d.blockSources().NewSession))
 }

@@ -53,11 +53,12 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 			Local:      pins.Everywhere + pins.Peers[d.ID()],
 			DiskBytes:  d.state.DiskBytes(),
 		},
-		Tracker: trackerMetrics(d.tracker),
-		Node:    nodeMetrics(d.node),
-		Repair:  &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},
-		Drain:   &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
-		Moves:   moveMetrics(d.cluster),
+		Namespaces: namespaceMetrics(d.state),
+		Tracker:    trackerMetrics(d.tracker),
+		Node:       nodeMetrics(d.node),
+		Repair:     &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},
+		Drain:      &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
+		Moves:      moveMetrics(d.cluster),
 	}
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() {

@@ -28,10 +28,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
+	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
+	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -238,6 +240,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		RepairRate:     c.RepairRate,
 		RepairBytes:    uint64(c.RepairBytes),
 		RebalanceAbove: float64(c.RebalanceAbove) / 100,
+		AuditRetention: cmp.Or(c.AuditRetention, -1), // the setting 0 means for ever
 		Unpins:         cluster.UnpinGuard{Percent: c.UnpinPercent, Free: c.UnpinFree, Window: c.UnpinWindow},
 	}
 	if d.opts.Cluster.Founder {
@@ -308,14 +311,9 @@ func (d *Daemon) openCluster() (err error) {
 	}
 	d.initGC()
 	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}
-	d.adder = adder.New(adder.Deps{
-		Self:    d.ID(),
-		Cluster: d.cluster,
-		Open:    d.openDestination,
-		Lease:   d.node.Lease,
-		Block:   d.node.Block,
-		Logger:  d.loggerFor("adder"),
-	}, adder.Config{})
+	if err := d.openAdder(); err != nil {
+		return err
+	}
 	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
 	transport.Transport, err = d.seams.RPC(rpc.Services{
 		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf},
@@ -325,6 +323,30 @@ func (d *Daemon) openCluster() (err error) {
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},
 		Events:  events,
 	}, d.roleOf)
+	return err
+}
+
+// openAdder builds the adder and the store of resumable uploads, whose reservations it respects.
+func (d *Daemon) openAdder() (err error) {
+	d.adder = adder.New(adder.Deps{
+		Self:      d.ID(),
+		Cluster:   d.cluster,
+		Open:      d.openDestination,
+		Lease:     d.node.Lease,
+		Block:     d.node.Block,
+		Namespace: d.state.Namespace,
+		Reserved:  func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
+		Logger:    d.loggerFor("adder"),
+	}, adder.Config{})
+	d.uploads, err = upload.Open(upload.Deps{
+		FS:      d.seams.FS,
+		Dir:     filepath.Join(d.opts.Dir, "uploads"),
+		Cluster: d.cluster,
+		Pinset:  d.state,
+		Adder:   measuredAdder{d.adder, d.metrics},
+		Parse:   restapi.ParseAddQuery,
+		Logger:  d.loggerFor("upload"),
+	})
 	return err
 }
 

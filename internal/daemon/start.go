@@ -132,6 +132,7 @@ func (d *Daemon) startPinsetUsers(g *group) {
 	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
 	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))
 	g.start("files", d.afterNode(d.files.Run))
+	g.start("uploads", d.uploads.Run)
 	g.start("GC guards", d.gc.Run)
 	g.start("tracker", d.afterNode(d.tracker.Run))
 }

@@ -39,6 +39,7 @@ func (get part[T]) value(read func(*T) float64) func(Snapshot, emit) {
 var (
 	raft       part[Raft]       = func(s Snapshot) *Raft { return s.Raft }
 	pinset     part[Pinset]     = func(s Snapshot) *Pinset { return s.Pinset }
+	namespaces part[Namespaces] = func(s Snapshot) *Namespaces { return s.Namespaces }
 	tracker    part[Tracker]    = func(s Snapshot) *Tracker { return s.Tracker }
 	node       part[Node]       = func(s Snapshot) *Node { return s.Node }
 	announcing part[Announcing] = func(s Snapshot) *Announcing { return cmp.Or(s.Node, &Node{}).Announcing }
@@ -71,6 +72,10 @@ var pinDefs = []metricDef{
 	{"holdfast_pinset_everywhere_pins", gauge, "Pins that are allocated to every peer.", nil, pinset.value(func(p *Pinset) float64 { return float64(p.Everywhere) })},
 	{"holdfast_pinset_local_pins", gauge, "Pins that are allocated to this peer.", nil, pinset.value(func(p *Pinset) float64 { return float64(p.Local) })},
 	{"holdfast_pinset_size_bytes", gauge, "Disk space used by the pinset database.", nil, pinset.value(func(p *Pinset) float64 { return float64(p.DiskBytes) })},
+	{"holdfast_namespaces", gauge, "Namespaces other than the default one.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Count) })},
+	{"holdfast_namespace_claims", gauge, "Claims in all namespaces but the default one.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Claims) })},
+	{"holdfast_namespace_pending_claims", gauge, "Those of the claims whose content is not complete yet.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Pending) })},
+	{"holdfast_namespace_charged_bytes", gauge, "Logical bytes charged to all namespaces but the default one.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Bytes) })},
 	{"holdfast_tracker_pins", gauge, "Pins of this peer by status.", []string{"status"}, tracker.each(readStatuses)},
 	{"holdfast_tracker_queue_length", gauge, "Pins queued or in progress on this peer.", nil, tracker.value(func(t *Tracker) float64 { return float64(t.Queue) })},
 	{"holdfast_tracker_parked_fetches", gauge, "Fetches that are currently receiving no blocks.", nil, tracker.value(func(t *Tracker) float64 { return float64(t.Parked) })},

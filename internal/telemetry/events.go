@@ -200,3 +200,6 @@ func (m *Metrics) RPCServed(method string, failed bool, took time.Duration) {
 
 // RPCRefused counts a refused call from a non-member.
 func (m *Metrics) RPCRefused() { m.rpc.strangers.Inc() }
+
+// OverQuota counts a write that a quota refused.
+func (m *Metrics) OverQuota() { m.overQuota.Inc() }

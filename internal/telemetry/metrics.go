@@ -31,11 +31,12 @@ type Metrics struct {
 	families []Family
 	source   atomic.Pointer[func() Snapshot]
 
-	applied  prometheus.Observer
-	commands prometheus.Counter
-	absences *prometheus.CounterVec
-	http     httpMetrics
-	rpc      rpcMetrics
+	applied   prometheus.Observer
+	overQuota prometheus.Counter
+	commands  prometheus.Counter
+	absences  *prometheus.CounterVec
+	http      httpMetrics
+	rpc       rpcMetrics
 }
 
 // New returns empty Metrics.
@@ -45,6 +46,7 @@ func New() *Metrics {
 	m.applied = m.histogramVec("holdfast_apply_duration_seconds", "Time to apply a Raft entry to the pinset. The count is the number of entries.",
 		[]float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, 1, 5}).WithLabelValues()
 	m.commands = m.counterVec("holdfast_apply_commands_total", "Commands in the applied Raft entries.").WithLabelValues()
+	m.overQuota = m.counterVec("holdfast_quota_refusals_total", "Pins and adds through this peer that a namespace's quota refused.").WithLabelValues()
 	m.absences = m.counterVec("holdfast_peers_down_total", "Times this peer, as leader, declared another peer down, by reason: "+
 		"refused (its process has exited), stopped (it announced its shutdown) or silent.", "reason")
 	for _, known := range []api.Absence{api.AbsenceRefused, api.AbsenceStopped, api.AbsenceSilent} {

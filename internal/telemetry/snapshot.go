@@ -8,16 +8,17 @@ import (
 
 // Snapshot holds a peer's metric values at one moment. Nil parts are omitted.
 type Snapshot struct {
-	Version string
-	Commit  string
-	Raft    *Raft
-	Pinset  *Pinset
-	Tracker *Tracker
-	Node    *Node
-	Repair  *Repair
-	Drain   *Drain
-	Moves   *Moves
-	Alerts  []string // names; duplicates are ignored
+	Version    string
+	Commit     string
+	Raft       *Raft
+	Pinset     *Pinset
+	Namespaces *Namespaces
+	Tracker    *Tracker
+	Node       *Node
+	Repair     *Repair
+	Drain      *Drain
+	Moves      *Moves
+	Alerts     []string // names; duplicates are ignored
 }
 
 // Raft is this peer's Raft state.
@@ -42,6 +43,11 @@ type Raft struct {
 type Pinset struct {
 	Pins, Everywhere, Local uint64
 	DiskBytes               uint64
+}
+
+// Namespaces holds totals over all namespaces but the default one.
+type Namespaces struct {
+	Count, Claims, Pending, Bytes uint64
 }
 
 // Tracker holds the state of this peer's own pins.

@@ -16,12 +16,19 @@ const page = "../../docs/reference/pinsvc.md"
 func TestPage(t *testing.T) {
 	var rows, list [][]string
 	for _, o := range (&server{}).operations() {
-		rows = append(rows, []string{"`" + o.Method + " " + o.Path + "`", o.Summary})
+		scopes := "`" + string(o.Scope) + "`"
+		if o.also != "" {
+			scopes += " and `" + string(o.also) + "`"
+		}
+		if o.Scope == "" {
+			t.Errorf("%s %s names no scope", o.Method, o.Path)
+		}
+		rows = append(rows, []string{"`" + o.Method + " " + o.Path + "`", scopes, o.Summary})
 		for _, p := range o.Params {
 			list = append(list, []string{"`" + p.Name + "`", string(p.Kind), p.Description})
 		}
 	}
-	refdoc.Table(t, page, []string{"route", "description"}, rows)
+	refdoc.Table(t, page, []string{"route", "scope", "description"}, rows)
 	refdoc.Table(t, page, []string{"parameter", "type", "description"}, list)
 }
 

@@ -37,18 +37,22 @@ type Config struct {
 	Logger *slog.Logger
 	// Replacements is required to serve replace requests.
 	Replacements Replacements
+	// Claims, if set, gives each pin request an ID of its own. Otherwise the ID is the CID, and requests
+	// for one CID update one pin.
+	Claims Claims
 }
 
 type server struct {
 	service      Service
 	replacements Replacements
+	claims       Claims
 	log          *slog.Logger
 }
 
 // New returns the handler of the API, with its routes at the root. The caller is responsible for
 // listening, TLS and authentication.
 func New(service Service, config Config) http.Handler {
-	s := &server{service: service, replacements: config.Replacements, log: config.Logger}
+	s := &server{service: service, replacements: config.Replacements, claims: config.Claims, log: config.Logger}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -60,7 +64,14 @@ func New(service Service, config Config) http.Handler {
 		}
 		r.HandleFunc(o.Path, func(w http.ResponseWriter, req *http.Request) {
 			route.Report(w, o.Path)
-
+			req, refusal := route.Admit(req, o.Scope, o.Reach)
+			if refusal == nil && o.also != "" {
+				refusal = route.Permit(api.CallerOf(req.Context()), o.also)
+			}
+			if refusal != nil {
+				s.fail(w, req, refusal)
+				return
+			}
 			o.serve(w, req)
 		}).Methods(methods...)
 	}
@@ -98,7 +109,7 @@ func (s *server) statusOf(ctx context.Context, pin api.Pin) pinStatus {
 	if err != nil {
 		info = pin.GlobalInfo()
 	}
-	return newStatus(pin, info)
+	return newStatus(api.FoundPin{Pin: pin, Status: info})
 }
 
 func (s *server) get(w http.ResponseWriter, r *http.Request) {
@@ -112,7 +123,7 @@ func (s *server) get(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	s.respond(w, r, http.StatusOK, newStatus(pin, info))
+	s.respond(w, r, http.StatusOK, newStatus(api.FoundPin{Pin: pin, Status: info}))
 }
 
 // replace pins the new CID and unpins the old one once the new pin is complete. Until then the old
@@ -135,17 +146,12 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 	}
 	other := !old.Cid.Equals(body.Cid.Cid) // the new CID may already be pinned
 	if other && old.Protect {              // check before changing anything
-		s.fail(w, r, api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new CID separately",
-			old.Cid))
+		s.fail(w, r, errProtected(old.Cid))
 		return
 	}
 	if _, err := s.service.Allocation(r.Context(), body.Cid); !other || errors.Is(err, api.ErrNotFound) {
 		options.UserAllocations = s.holders(r.Context(), old) // they already have most of the blocks
-		for _, option := range api.Options {
-			if (option.Since > 0 || option.InMeta) && option.Open(&options) { // inherit options that are not set
-				option.Copy(&options, &old.PinOptions)
-			}
-		}
+		inheritOptions(&options, old.PinOptions)
 	}
 	result, err := s.service.Pin(r.Context(), api.PinRequest{Cid: body.Cid, Options: options, RequestID: id + "/pin", Keep: other})
 	if err != nil {
@@ -162,6 +168,19 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		status.prependDetails(stillPinned)
 	}
 	s.respond(w, r, http.StatusAccepted, status)
+}
+
+func errProtected(c api.Cid) error {
+	return api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new CID separately", c)
+}
+
+// inheritOptions copies from old the cluster options that a replacement does not set.
+func inheritOptions(options *api.PinOptions, old api.PinOptions) {
+	for _, option := range api.Options {
+		if (option.Since > 0 || option.InMeta) && option.Open(options) {
+			option.Copy(options, &old)
+		}
+	}
 }
 
 // holders returns the allocations of a pin that are still members. A removed peer stays allocated
@@ -188,8 +207,8 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	if replaced, ok := s.replacements.(discarder); ok && !pin.Protect {
-		if err := replaced.Discard(r.Context(), pin.Cid); err != nil {
+	if !pin.Protect {
+		if err := s.discardReplaced(r.Context(), pin.Cid); err != nil {
 			s.fail(w, r, err)
 			return
 		}
@@ -199,6 +218,14 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.WriteHeader(http.StatusAccepted)
+}
+
+// discardReplaced unpins the pins that wait for next to replace them.
+func (s *server) discardReplaced(ctx context.Context, next api.Cid) error {
+	if replaced, ok := s.replacements.(discarder); ok {
+		return replaced.Discard(ctx, next)
+	}
+	return nil
 }
 
 // catchUp waits until this peer has applied every acknowledged write, because a client's requests
@@ -281,6 +308,8 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 		}
 	case api.CodeNotEnoughPeers:
 		status = http.StatusServiceUnavailable // in this API, 409 means insufficient funds
+	case api.CodeOverQuota:
+		status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS"
 	}
 	writeError(w, status, reason, e.Message)
 }
@@ -318,7 +347,7 @@ func (s *server) list(w http.ResponseWriter, r *http.Request) {
 		Results []pinStatus `json:"results"`
 	}{Count: found.Count, Results: []pinStatus{}}
 	for _, row := range found.Pins {
-		page.Results = append(page.Results, newStatus(row.Pin, row.Status))
+		page.Results = append(page.Results, newStatus(row))
 	}
 	s.respond(w, r, http.StatusOK, page)
 }

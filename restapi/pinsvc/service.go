@@ -34,3 +34,14 @@ type Service interface {
 	// Search returns the most recent pins that meet the conditions.
 	Search(context.Context, api.PinSearch) (api.FoundPins, error)
 }
+
+// Claims gives access to the claims of the caller's namespace (api.CallerOf). With it, Service must
+// honour the Claim and After fields of its requests, and Search must return one result per claim.
+type Claims interface {
+	// ClaimsEnabled reports whether the cluster's command version has claims.
+	ClaimsEnabled() bool
+	// ClaimsOn returns the claims on a CID, oldest first. A plain pin appears as the primary claim.
+	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
+	// ClaimStatus returns a claim in the form of a pin, with its status.
+	ClaimStatus(context.Context, api.Claim) (api.FoundPin, error)
+}

@@ -68,8 +68,9 @@ func (i fixedTime) MarshalJSON() ([]byte, error) {
 	return []byte(time.Time(i).UTC().Format(`"2006-01-02T15:04:05.000000Z"`)), nil
 }
 
-func newStatus(pin api.Pin, info api.GlobalPinInfo) pinStatus {
-	s := pinStatus{RequestID: pin.Cid.String(), Status: api.ServiceStatusOf(pin, info), Created: fixedTime(pin.Requested()),
+func newStatus(found api.FoundPin) pinStatus {
+	pin, info, id := found.Pin, found.Status, api.ClaimID{Cid: found.Pin.Cid, Key: found.Claim}
+	s := pinStatus{RequestID: id.String(), Status: api.ServiceStatusOf(pin, info), Created: fixedTime(pin.Requested()),
 		Pin: pinBody{Cid: pin.Cid, Name: pin.Name, Meta: pin.Metadata}, Delegates: delegates(info)}
 	for _, origin := range pin.Origins {
 		s.Pin.Origins = append(s.Pin.Origins, origin.String())
